@@ -59,7 +59,7 @@ export const costs: Section = {
           target: exactly(publish.units, 2),
         },
         {
-          name: 'poll without news',
+          name: 'poll without changes',
           value: perPoll,
           unit: 'read units',
           target: exactly(perPoll, 0.5),

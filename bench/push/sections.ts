@@ -34,7 +34,7 @@ async function measure(scale: Scale, streamPollMs: number): Promise<Findings> {
   const delays = await delaysOf(changes, streamPollMs);
   const p50 = quantile(delays, 0.5);
   return {
-    title: `A change seen by hint, the stream looked at every ${streamPollMs} ms`,
+    title: `A change seen by hint, the stream polled every ${streamPollMs} ms`,
     method: `${changes} changes, each after the one before was seen; one watcher, polling hourly.`,
     figures: [
       {

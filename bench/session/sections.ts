@@ -36,7 +36,7 @@ export const takeOver: Section = {
   name: 'take-over',
   async run() {
     const fleet = new Fleet();
-    const [owner, successor] = [await fleet.start('owner'), await fleet.start('heir')];
+    const [owner, successor] = [await fleet.start('owner'), await fleet.start('successor')];
     await fleet.acquireAll(owner, LOCKS, { leaseMs: LEASE_MS });
     await fleet.clock.advance(LEASE_MS);
     owner.clock.stop();

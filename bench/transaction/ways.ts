@@ -22,7 +22,7 @@ export type Way = Pick<Engine, 'get' | 'transactWrite'>;
 
 /**
  * The hand-written version: two reads, then two updates that fail if a version has changed. If the
- * SDK repeats the request, it may take effect twice, and after a lost answer there is no way to
+ * SDK repeats the request, it may take effect twice, and after a lost response there is no way to
  * know if the money has moved.
  *
  * @returns true if the table accepted it

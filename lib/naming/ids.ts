@@ -203,7 +203,7 @@ export class Ids<Id extends bigint | string | number> {
     this.#restores = restores;
   }
 
-  /** Stops issuing ids, and gives unused timestamps back. */
+  /** Stops issuing ids, and releases unused timestamps. */
   async #close(): Promise<CloseReport> {
     while (this.#reserving !== undefined) await this.#reserving.catch(() => undefined);
     this.#timer?.cancel();
@@ -365,7 +365,7 @@ class Issuer {
     this.#until = until;
   }
 
-  /** Adds the time for which the monotonic clock stood during a freeze, so that ids stay sorted. */
+  /** Adds the time that the monotonic clock missed during a freeze, so that ids stay sorted. */
   catchUp(): void {
     const now = this.#clock.wallMs() + this.#wallOffsetMs;
     this.#offsetMs = Math.max(this.#offsetMs, now - this.#clock.monotonicMs());

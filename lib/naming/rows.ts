@@ -74,7 +74,7 @@ const RESERVE = updateText(
   'attribute_not_exists(#id) OR #id = :seen',
 );
 
-/** Gives unused timestamps back. Refused if another process has reserved some since. */
+/** Releases unused timestamps. Refused if another process has reserved some since. */
 const RELEASE_SLOT = updateText('SET #until = :until', '#id = :id');
 
 export function idSlotOf(item: Attributes): IdSlot {

@@ -4,7 +4,7 @@ import { MemoryEngine } from '../../lib/table/memory/engine.ts';
 import { comparable, requestsTo } from '../../tools/admin/verify/agreement.ts';
 import { ENGINES, TABLE, useEngine } from './engines.ts';
 
-/** Every engine answers the library's requests as the memory engine does. */
+/** Every engine responds to the library's requests as the memory engine does. */
 describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('$name and memory', (engine) => {
   const running = useEngine(engine);
   const memory = new MemoryEngine({ tables: { [TABLE]: ['pk', 'sk'] } });

@@ -4,7 +4,7 @@ import type { Engine } from '../../lib/table/engine.ts';
 import { type Capability, lackOf } from './capabilities.ts';
 import { ENGINES, freshKey, TABLE, useEngine } from './engines.ts';
 
-/** A scenario with two processes that use the thing called `name`, including its assertions. */
+/** A scenario with two processes that use the resource called `name`, including its assertions. */
 export type Play = (a: Holdfast, b: Holdfast, name: string) => Promise<void>;
 
 /** Opens an instance on an engine's table. */

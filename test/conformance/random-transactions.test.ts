@@ -115,8 +115,8 @@ describe('the embedded table and dynoxide', () => {
       await fc.assert(fc.asyncProperty(sequence, play), { numRuns: 5 });
     }
     for (const client of clients) client.destroy();
-    console.info('answers:', tally);
-    // Check that the generator covers every kind of answer.
+    console.info('responses:', tally);
+    // Check that the generator covers every kind of response.
     for (const name of ['accepted', 'TransactionCanceledException', 'ValidationException']) {
       expect(tally.get(name)).toBeGreaterThan(TRANSACTIONS_MIN / 20);
     }

@@ -8,7 +8,7 @@ import { ENGINES, freshKey, TABLE, useEngine } from './engines.ts';
 
 /**
  * The library sends requests through the SDK's client or directly. Both ways must write the same
- * items and return the same answers.
+ * items and return the same responses.
  */
 describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('both ways to $name', (engine) => {
   const running = useEngine(engine);
@@ -88,7 +88,7 @@ function keyOf() {
   return { pk: { S: pk }, sk: { S: sk } };
 }
 
-/** A result without the parts that can differ between two answers to the same request. */
+/** A result without the parts that can differ between two responses to the same request. */
 function comparable({ dateMs, ...result }: { readonly dateMs?: number }): object {
   if (!('failure' in result)) return result;
   const { cause, ...failure } = result.failure as { readonly cause?: unknown };

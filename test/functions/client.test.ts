@@ -21,7 +21,7 @@ test('messages are grouped by namespace, so that a busy one does not delay other
   expect(sqs.groups).toEqual(['photos']);
 });
 
-test('an unanswered request times out before the function does', async () => {
+test('a request without a response times out before the function does', async () => {
   await using server = createServer(() => {});
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');

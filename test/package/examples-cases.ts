@@ -32,7 +32,7 @@ function readExamples(root: string): readonly Example[] {
 
 /** What runs in one process: a Lambda function differs from others by its environment. */
 const isFunction = ({ text }: Example) => text.includes('export const handler');
-/** Loading the CDK would keep the others from answering in time. */
+/** Loading the CDK would keep the others from responding in time. */
 const isStack = ({ text }: Example) => text.includes("from 'aws-cdk-lib'");
 const GROUPS = {
   functions: isFunction,

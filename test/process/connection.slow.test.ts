@@ -42,7 +42,7 @@ describe.concurrent('a hold behind a bad connection', () => {
   it(
     'survives a delay of two seconds for requests',
     async () => {
-      await using scene = await holdThroughProxy('requests stand still');
+      await using scene = await holdThroughProxy('requests are paused');
       scene.proxy.pause('to-server');
       await delay(2_000);
       scene.proxy.resume();
@@ -54,9 +54,9 @@ describe.concurrent('a hold behind a bad connection', () => {
   );
 
   it(
-    'survives a delay of two seconds for answers',
+    'survives a delay of two seconds for responses',
     async () => {
-      await using scene = await holdThroughProxy('answers stand still');
+      await using scene = await holdThroughProxy('responses are paused');
       scene.proxy.pause('from-server');
       await delay(2_000);
       scene.proxy.resume();
@@ -94,9 +94,9 @@ describe.concurrent('a hold behind a bad connection', () => {
   );
 
   it(
-    'ends before others can get it when the table stops answering',
+    'ends before others can get it when the table stops responding',
     async () => {
-      await using scene = await holdThroughProxy('nothing answers');
+      await using scene = await holdThroughProxy('nothing responds');
       await using other = new Holdfast({
         table: 'coordination',
         clientConfig: local.clientConfig,
@@ -107,7 +107,7 @@ describe.concurrent('a hold behind a bad connection', () => {
         lostAtMs = performance.now();
       });
       scene.proxy.pause('to-server', 'from-server');
-      const next = await other.lock('nothing answers').acquire({ timeoutMs: 4 * LEASE_MS });
+      const next = await other.lock('nothing responds').acquire({ timeoutMs: 4 * LEASE_MS });
       const grantedAtMs = performance.now();
       expect(lostAtMs).toBeLessThan(grantedAtMs);
       expect(scene.hold.signal.reason).toMatchObject({ reason: 'not-renewed' });

@@ -130,7 +130,7 @@ describe('the console server', { timeout: TIME_LIMIT_MS }, () => {
   });
 
   it('survives malformed addresses', async () => {
-    for (const path of ['//', '/%', '/look?input=%', '/look?input={']) {
+    for (const path of ['//', '/%', '/snapshot?input=%', '/snapshot?input={']) {
       expect((await send({ path })).status, path).toBeGreaterThanOrEqual(400);
     }
   });
@@ -258,10 +258,10 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
 
   it('keeps other views working when one fails to render', async () => {
     const page = await open();
-    await page.route('**/look?*', async (route) => {
-      const answer = await (await route.fetch()).json();
-      answer.answer.overview.sequences = [{ name: null, next: 1 }];
-      await route.fulfill({ json: answer });
+    await page.route('**/snapshot?*', async (route) => {
+      const body = await (await route.fetch()).json();
+      body.result.overview.sequences = [{ name: null, next: 1 }];
+      await route.fulfill({ json: body });
     });
     await page.reload();
     await page.getByRole('link', { name: 'Sequences' }).click();
@@ -314,8 +314,8 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
         response.writeHead(400).end(JSON.stringify({ __type: 'AccessDeniedException', message }));
         return;
       }
-      const answer = await fetch(local.endpoint, { method: 'POST', body, headers });
-      response.writeHead(answer.status).end(await answer.text());
+      const upstream = await fetch(local.endpoint, { method: 'POST', body, headers });
+      response.writeHead(upstream.status).end(await upstream.text());
     });
     const restricted = join('restricted', await listen(guard));
     await restricted.lock('known').acquire();
@@ -376,7 +376,7 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     });
     /** Tries to fetch our page and to run its script. */
     const attempt = `Promise.all([
-      fetch('${origin}/').then((answer) => answer.status, () => 'nothing'),
+      fetch('${origin}/').then((response) => response.status, () => 'nothing'),
       new Promise((resolve) => {
         const script = document.createElement('script');
         script.onload = () => resolve('loaded');

@@ -121,7 +121,7 @@ describe.concurrent('a process that watches with hints over MQTT', () => {
       await using holdfast = new Holdfast({ table, clientConfig, hints, label: 'writer' });
       await holdfast.createTable();
       const limits = config(holdfast, 'limits');
-      const workers = group(holdfast, 'crew');
+      const workers = group(holdfast, 'workers');
       await limits.publish({ change: 'the first' });
       const watcher = new Watcher(program, { table, clientConfig, broker: url, pollMs: POLL_MS });
       const scene = { watcher, limits, workers };

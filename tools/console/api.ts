@@ -39,9 +39,9 @@ export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
       const { table, namespace } = runtime;
       return { table, namespace, canWrite, region: await client?.config.region() };
     },
-    look: ({ isFresh = false }: { readonly isFresh?: boolean }) => scanner.latest(isFresh),
+    snapshot: ({ isFresh = false }: { readonly isFresh?: boolean }) => scanner.latest(isFresh),
     progress: async () => scanner.progress ?? null,
-    thing: async (resource: Resource) => (await inspectResource(holdfast, resource)) ?? null,
+    resource: async (resource: Resource) => (await inspectResource(holdfast, resource)) ?? null,
     endings: ({ kind, name, part }: Resource & EndingsOptions) =>
       endings(holdfast, name, { kind, part }),
     schedule: ({ name }: { readonly name: string }) => scheduleControl(holdfast, name).status(),

@@ -5,7 +5,7 @@ import { absent, append, equals, exists, increment, set } from '../../unit/suppo
 import { freshKey } from '../engines.ts';
 import { outcomeOf, type StoreTest } from './harness.ts';
 
-/** Concurrent requests, dates of answers, capacity units and aborts. */
+/** Concurrent requests, dates of responses, capacity units and aborts. */
 export function responseSuite(testOn: StoreTest): void {
   concurrencyTests(testOn);
   dateTests(testOn);
@@ -80,7 +80,7 @@ function concurrencyTests(testOn: StoreTest): void {
 }
 
 function dateTests(testOn: StoreTest): void {
-  testOn('every answer has a date, rounded down to the second', async ({ store, key }) => {
+  testOn('every response has a date, rounded down to the second', async ({ store, key }) => {
     const before = Math.floor(Date.now() / 1_000) * 1_000;
     const update = { kind: 'update', key, actions: [set('owner', 'a')] } as const;
     const responses = [

@@ -28,7 +28,7 @@ function tell(message: FromContender): void {
 
 type Outcome = 'accepted' | 'refused' | 'unknown';
 
-/** Writes once, whatever becomes of connections that were idle while the process stood still. */
+/** Writes once, whatever becomes of connections that were idle while the process was paused. */
 async function write(hold: Hold, id: string): Promise<Outcome> {
   const first = await tryWrite(hold, id);
   if (first !== 'unknown') return first;

@@ -31,7 +31,7 @@ const followVersions = async () => {
     tell({ kind: 'version', version });
 };
 const followMembers = async () => {
-  for await (const { view } of group(holdfast, 'crew', { pollMs }).watch()) {
+  for await (const { view } of group(holdfast, 'workers', { pollMs }).watch()) {
     tell({ kind: 'members', ids: view.members.map(({ id }) => id) });
   }
 };

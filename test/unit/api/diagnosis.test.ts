@@ -36,7 +36,7 @@ function open(table: string, clientConfig: object = local.clientConfig): Holdfas
   return holdfast;
 }
 
-test('a timeout names the connection error if nothing answers', async () => {
+test('a timeout names the connection error if nothing responds', async () => {
   const acquiring = open('locks', clientFor(1)).lock('a').acquire({ timeoutMs: 2_000 });
   await expect(acquiring).rejects.toMatchObject({
     code: 'acquire-timeout',
@@ -89,7 +89,7 @@ test('credentials that fail to load at first are loaded again', async () => {
   const credentials = async () => {
     lookups += 1;
     if (lookups > 2) return local.clientConfig.credentials;
-    throw Object.assign(new Error('no answer'), { name: 'CredentialsProviderError' });
+    throw Object.assign(new Error('no response'), { name: 'CredentialsProviderError' });
   };
   const hold = await open('locks', { ...local.clientConfig, credentials })
     .lock('a')
@@ -131,7 +131,7 @@ describe.each(Object.entries(WAITS))('a wait for %s that times out', (_, acquire
     expect(outage.message).toMatch(/within 3000 ms; .*: timeout: no response/);
   });
 
-  test('is not reported as contention if the table never answered', async () => {
+  test('is not reported as contention if the table never responded', async () => {
     const stage = new Stage();
     const a = stage.actor('a');
     a.network.isolate();

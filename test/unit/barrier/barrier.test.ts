@@ -122,7 +122,7 @@ describe('a barrier', () => {
       stage.ledger.clear();
       const last = await stage.comes(c, 3);
       expect(last.result).toBe(generation);
-      expect(stage.ledger.names('c')).toEqual(['read', 'other', 'look']);
+      expect(stage.ledger.names('c')).toEqual(['read', 'other', 'poll']);
       await stage.advance(1_000);
       expect(waits.map(({ result }) => result)).toEqual([generation, generation]);
     }

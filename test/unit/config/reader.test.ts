@@ -128,7 +128,7 @@ describe('a configuration', () => {
     await expect(limits.publish({ uploads: 1 })).rejects.toMatchObject({ code: 'closed' });
   });
 
-  test('waits for a table that does not answer at first', async () => {
+  test('waits for a table that does not respond at first', async () => {
     const configs = new Configs();
     const [a, b] = await configs.stage.actors('a', 'b');
     await configs.publishes(configs.of(b), 4);

@@ -122,7 +122,7 @@ describe('leading', () => {
     expect(await stage.run(leading)).toBe('done');
   });
 
-  test('fails when the table has never answered', async () => {
+  test('fails when the table has never responded', async () => {
     const stage = new HoldStage();
     const a = stage.process('a');
     a.isCutOff = () => true;
@@ -211,7 +211,7 @@ describe('a proclamation', () => {
   test('fails once the leadership is over', async () => {
     const { stage, leadership } = await elect('a');
     await stage.run(leadership.resign());
-    const proclaiming = leadership.proclaim('news');
+    const proclaiming = leadership.proclaim('address');
     await expect(proclaiming).rejects.toMatchObject({ code: 'hold-ended', reason: 'released' });
   });
 });
@@ -259,7 +259,7 @@ describe('a transfer', () => {
 
   test.each([
     ['is lost', LOST],
-    ['has no answer', RESPONSE_LOST],
+    ['has no response', RESPONSE_LOST],
   ])('elects its candidate even if the request %s', async (_, fate) => {
     const { stage, processes, campaigns, leadership } = await elect('a', 'b', 'c');
     processes[0]?.next('released', fate);

@@ -53,7 +53,7 @@ describe('what a group costs', () => {
     await stage.advance(3 * SWEEP_MS);
     stage.ledger.clear();
     await stage.advance(60_000);
-    const reads = stage.ledger.arrivals.filter(({ name }) => name === 'look');
+    const reads = stage.ledger.arrivals.filter(({ name }) => name === 'poll');
     expect(reads.length).toBeGreaterThanOrEqual(50);
     expect(reads.every(({ units }) => units === 0.5)).toBe(true);
     stage.group(b);
@@ -77,7 +77,7 @@ describe('what a group costs', () => {
     expect(sweeps).toBeGreaterThanOrEqual(intervals - 1);
     const claims = stage.ledger.count('other');
     expect(claims).toBe(sweeps);
-    const polls = stage.ledger.count('look') / WATCHERS / intervals;
+    const polls = stage.ledger.count('poll') / WATCHERS / intervals;
     // Two polls of one second, and less than one check for the sweeper.
     expect(polls).toBeLessThan(3);
   });

@@ -69,7 +69,7 @@ guarantee(
 );
 
 guarantee(
-  'a change with a lost answer is repeated with a later heartbeat',
+  'a change with a lost response is repeated with a later heartbeat',
   { without: 'group-change-given-up' },
   async (library) => {
     const stage = new GroupStage(library);
@@ -81,7 +81,7 @@ guarantee(
       () => false,
       () => true,
     );
-    if (!(await stage.run(failing))) throw new Error('it had an answer');
+    if (!(await stage.run(failing))) throw new Error('it had a response');
     a.network.heal();
     await stage.advance(30_000);
     return told.words.includes('updated a');
@@ -144,7 +144,7 @@ guarantee(
     const [a, b, watcher] = await stage.actors('a', 'b', 'w');
     const told = new Told(stage.group(watcher, { pollMs: 200, sweepMs: 60_000 }).watch());
     await stage.advance(2_000);
-    // An answer with the members before b joined, delayed for longer than a poll.
+    // A response with the members before b joined, delayed for longer than a poll.
     const slow = watcher.network.onNextQuery({ kind: 'delay-answer', byMs: 900 });
     await stage.enters(a);
     await stage.until(() => slow.hit);

@@ -178,7 +178,7 @@ describe('a membership', () => {
     expect(await stage.sees(b)).toEqual([]);
   });
 
-  test('is created even if answers to its join are lost', async () => {
+  test('is created even if responses to its join are lost', async () => {
     for (let lost = 1; lost <= 3; lost += 1) {
       const stage = new GroupStage();
       const [a, watcher] = await stage.actors('a', 'w');

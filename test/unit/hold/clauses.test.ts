@@ -55,7 +55,7 @@ clause('a take is refused if too little is free', 'take-more-than-free', (table,
   return table.row().free === 1;
 });
 
-clause('a newcomer does not overtake the line', 'take-before-the-line', (table, client) => {
+clause('a newcomer does not overtake the wait queue', 'take-before-the-line', (table, client) => {
   table.send(client.take('a', 1, 100), client.join('b', 3));
   return table.send(client.take('c', 1, 200)) === 'refused';
 });
@@ -135,7 +135,7 @@ clause('a second copy of a join has no effect', 'join-twice', (table, client) =>
 });
 
 clause(
-  'a holder does not join the line by a late request',
+  'a holder does not join the wait queue by a late request',
   'join-as-the-holder',
   (table, client) => {
     return table.send(client.take('a', 3, 100), client.join('a', 3)) === 'applied refused';

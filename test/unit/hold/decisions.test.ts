@@ -59,7 +59,7 @@ describe('the next step', () => {
     ],
     ['finds its own hold', row({ holders: [holder(NOW + 6_400, { id: 'me' })] }), 'hold'],
     [
-      'gives back a hold that is about to expire',
+      'releases a hold that is about to expire',
       row({ holders: [holder(NOW + 900, { id: 'me' })] }),
       'release',
     ],
@@ -72,7 +72,7 @@ describe('the next step', () => {
     expect(decide(seen, contender(), known(), undefined).kind).toBe(kind);
   });
 
-  test('gives back a hold beyond the maximum number of holders', () => {
+  test('releases a hold beyond the maximum number of holders', () => {
     const others = Array.from({ length: HOLDERS_MAX }, (_, index) => {
       return holder(NOW + 5_000, { id: `${index}` });
     });
@@ -180,7 +180,7 @@ guarantee(
 );
 
 guarantee(
-  'a hold whose end is too far ahead because of a wrong clock is given back',
+  'a hold whose end is too far ahead because of a wrong clock is released',
   { without: 'end-too-far-ahead' },
   ({ decide }) => {
     const seen = row({ holders: [holder(NOW + 240_000, { id: 'me' })] });

@@ -38,7 +38,7 @@ describe('a hold', () => {
     expect(next.token).toBeGreaterThan(hold.token);
   });
 
-  test('sends nothing after a loss, even if no heartbeat was ever answered', async () => {
+  test('sends nothing after a loss, even if no heartbeat ever got a response', async () => {
     const stage = new HoldStage();
     const a = stage.process('a');
     const hold = await stage.run(a.queue().acquire());
@@ -149,7 +149,7 @@ describe('a hold', () => {
 
 describe('a release', () => {
   test.each([
-    ['without an answer', RESPONSE_LOST],
+    ['without a response', RESPONSE_LOST],
     ['that never arrived', LOST],
   ])('%s is repeated', async (_, fate) => {
     const stage = new HoldStage();

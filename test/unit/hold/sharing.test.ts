@@ -77,7 +77,7 @@ describe('callers of one process', () => {
 });
 
 describe('a wait', () => {
-  test('ends on time, and leaves the line', async () => {
+  test('ends on time, and leaves the wait queue', async () => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const hold = await stage.run(a.queue().acquire());
@@ -89,7 +89,7 @@ describe('a wait', () => {
     await stage.run(hold.release());
   });
 
-  test('reports if the table did not answer', async () => {
+  test('reports if the table did not respond', async () => {
     const stage = new HoldStage();
     const a = stage.process('a');
     a.isCutOff = () => true;

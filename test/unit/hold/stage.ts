@@ -21,7 +21,7 @@ import { nameOfWrite, type RequestName } from '../support/request-name.ts';
 
 export const LEASE_MS = 6_000;
 
-/** Scripted delivery of a request and its answer. */
+/** Scripted delivery of a request and its response. */
 export interface Fate {
   /** Additional delay of the request, `undefined` if it never arrives. */
   readonly arrivesAfterMs: number | undefined;
@@ -36,7 +36,7 @@ const LACKING = {
   failure: { reason: 'unsupported', retryable: false, message: 'no transactions' },
 } as const;
 
-/** DynamoDB's answer to a copy of a request that is still in progress. */
+/** DynamoDB's response to a copy of a request that is still in progress. */
 const IN_PROGRESS = {
   kind: 'failed',
   failure: { reason: 'conflict', retryable: true, message: 'TransactionInProgressException' },
@@ -57,7 +57,7 @@ export class Process {
   isInProgress = false;
   /** Requests that are lost at the moment. */
   isCutOff: (name: RequestName) => boolean = () => false;
-  /** True if the network sends each request twice, and returns the second answer. */
+  /** True if the network sends each request twice, and returns the second response. */
   isRepeating = false;
   /** Age of the data that an eventually consistent read returns. */
   lagMs = 0;
@@ -110,7 +110,7 @@ export class Process {
     this.clock.stop();
   }
 
-  /** The local line for a lock, or for something else. */
+  /** The local queue for a lock, or for something else. */
   queue(terms: Partial<Terms> = {}): LocalQueue {
     return this.holds.queue({ kind: 'lock', name: 'it', units: 1, limit: 1, ...terms });
   }
@@ -173,7 +173,7 @@ export class HoldStage {
     clock: this.clock,
     onChange: (change) => this.#changes.push({ ...change, atMs: this.clock.monotonicMs() }),
   });
-  /** Network latency of each request, and of each answer. */
+  /** Network latency of each request, and of each response. */
   travelMs = 5;
   /** Largest number of watched holds that believed to be valid at the same time. */
   holdersMax = 0;
@@ -205,7 +205,7 @@ export class HoldStage {
     }
   }
 
-  /** Lets time pass until the process has sent another request of this name and got its answer. */
+  /** Lets time pass until the process has the response to another request of this name. */
   async next(process: Process, name: RequestName): Promise<void> {
     const count = process.count(name);
     while (process.count(name) === count) await this.advance(20);

@@ -52,7 +52,7 @@ describe('the local table', () => {
     expect(again.endpoint).toBe(local.endpoint);
   });
 
-  it('answers requests that arrived before it was stopped', async () => {
+  it('responds to requests that arrived before it was stopped', async () => {
     const engine = await LocalEngine.open();
     const asked = [1, 2, 3].map(() => engine.respond('ListTables', {}));
     const closed = engine.close();

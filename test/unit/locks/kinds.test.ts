@@ -15,7 +15,7 @@ import { Stage } from '../support/stage.ts';
 /** A name that contains the separators and words used in keys. */
 const NAME = 'it#lock#slot#00000';
 
-/** For each kind of thing, a use that leaves rows behind. */
+/** For each kind of resource, a use that leaves rows behind. */
 const KINDS = {
   lock: ({ holdfast }: Actor) => holdfast.lock(NAME).acquire(),
   election: ({ holdfast }: Actor) => holdfast.election(NAME).campaign('here'),
@@ -48,7 +48,7 @@ const PAIRS = (Object.keys(KINDS) as Kind[]).flatMap((first) =>
     .map((second) => [first, second] as const),
 );
 
-describe('two kinds of things with the same name', () => {
+describe('two kinds of resources with the same name', () => {
   test.each(PAIRS)('do not affect each other: %s, then %s', async (first, second) => {
     const stage = new Stage();
     const [a, b] = await stage.actors('a', 'b');

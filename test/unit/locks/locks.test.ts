@@ -182,7 +182,7 @@ describe('several locks', () => {
 });
 
 guarantee(
-  'several locks: a request takes effect once even if its answer is lost',
+  'several locks: a request takes effect once even if its response is lost',
   { without: 'locks-asked-for-anew' },
   async (library) => {
     const stage = new HoldStage(library);
@@ -195,7 +195,7 @@ guarantee(
 );
 
 guarantee(
-  'several locks: holds that have expired when the answer arrives are not returned',
+  'several locks: holds that have expired when the response arrives are not returned',
   { without: 'locks-granted-too-late' },
   async (library) => {
     const stage = new HoldStage(library);

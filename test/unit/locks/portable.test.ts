@@ -60,7 +60,7 @@ describe('a portable hold', () => {
     expect(await isFree(stage, b)).toBe(true);
   });
 
-  test('is exported and adopted even if answers are lost', async () => {
+  test('is exported and adopted even if responses are lost', async () => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const hold = await stage.run(a.queue().acquire());

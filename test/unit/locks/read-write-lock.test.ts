@@ -33,9 +33,9 @@ describe('a read-write lock', () => {
   });
 
   test.each([
-    ['is answered', { arrivesAfterMs: 0, hasResponse: true }],
+    ['has a response', { arrivesAfterMs: 0, hasResponse: true }],
     ['is lost', LOST],
-    ['has no answer', RESPONSE_LOST],
+    ['has no response', RESPONSE_LOST],
   ])('converts a hold once even if the request %s', async (_, fate) => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];

@@ -166,9 +166,9 @@ describe('ids', () => {
       const stage = new Stage();
       const [a] = await stage.actors('a');
       const isReservation = (request: object) => JSON.stringify(request).includes('"until"');
-      const line = a.network.onNextWrite({ kind }, isReservation);
+      const scripted = a.network.onNextWrite({ kind }, isReservation);
       await stage.run(idsOf(a).ready(), 20_000);
-      expect(line.hit).toBe(true);
+      expect(scripted.hit).toBe(true);
       expect(idsOf(a).next()).toBeGreaterThan(0);
     },
   );

@@ -86,7 +86,7 @@ guarantee(
 );
 
 guarantee(
-  "names under a hold: that ends before the answer comes, they are nobody's",
+  "names under a hold: that ends before the response comes, they are nobody's",
   { without: 'names-kept-under-an-ended-hold' },
   async (library) => {
     const stage = new HoldStage(library);

@@ -62,7 +62,7 @@ export class Ledger {
     let [readUnits, writeUnits] = [0, 0];
     const arrivals = this.#from(from);
     for (const { name, units } of arrivals) {
-      if (name === 'look' || name === 'read') readUnits += units;
+      if (name === 'poll' || name === 'read') readUnits += units;
       else writeUnits += units;
     }
     return { requests: arrivals.length, readUnits, writeUnits };
@@ -91,5 +91,5 @@ export class Ledger {
 }
 
 function nameOfRead({ consistent }: { readonly consistent: boolean }): RequestName {
-  return consistent ? 'read' : 'look';
+  return consistent ? 'read' : 'poll';
 }

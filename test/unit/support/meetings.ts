@@ -37,7 +37,7 @@ export class Meetings extends Stage {
     const id = actor.label;
     const call = new Call(this.barrier(actor, parties).arrive({ id, timeoutMs }));
     await this.until(() => call.isOver || this.waits(id));
-    // Wait for the answer.
+    // Wait for the response.
     await this.advance(20);
     return call;
   }

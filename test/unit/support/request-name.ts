@@ -14,12 +14,12 @@ export type RequestName =
   | 'converted'
   | 'beat'
   | 'end'
-  | 'give-back'
+  | 'revoke'
   /** The record of a takeover, or of an operator's end. */
   | 'ending'
   | 'other'
   /** An eventually consistent read. */
-  | 'look'
+  | 'poll'
   | 'read'
   | 'query'
   /** Several writes by one request. */
@@ -35,6 +35,6 @@ export function nameOfWrite(statement: WriteStatement): RequestName {
   const [, event = ''] = /event=(:\w+)/.exec(update) ?? [];
   if (event !== '') return (values[event] as { S: RequestName }).S;
   if (update.includes('beat=')) return 'beat';
-  if (update.includes('drop:')) return 'give-back';
+  if (update.includes('drop:')) return 'revoke';
   return update.includes('endedAt=') ? 'end' : 'other';
 }

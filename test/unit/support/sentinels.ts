@@ -120,7 +120,7 @@ export class SentinelStage extends GroupStage {
     this.#started += 1;
     const label = `function-${this.#started}`;
     const engine = this.ledger.watch(label, this.engine);
-    const step = <Answer>(effect: () => Promise<Answer>) => this.#step(instance, effect);
+    const step = <Result>(effect: () => Promise<Result>) => this.#step(instance, effect);
     const stepping: Engine = {
       get: (...call) => step(() => engine.get(...call)),
       batchGet: (...call) => step(() => engine.batchGet(...call)),
@@ -138,11 +138,11 @@ export class SentinelStage extends GroupStage {
   }
 
   /** Runs a step, or lets the process die before or after it. */
-  async #step<Answer>(instance: Actor, effect: () => Promise<Answer>): Promise<Answer> {
+  async #step<Result>(instance: Actor, effect: () => Promise<Result>): Promise<Result> {
     this.steps += 1;
     const crash = this.crashAt(this.steps);
     const response = crash === 'before' ? undefined : await effect();
-    if (crash === undefined) return response as Answer;
+    if (crash === undefined) return response as Result;
     this.crashes += 1;
     instance.die();
     return new Promise<never>(() => undefined);

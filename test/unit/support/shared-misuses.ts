@@ -15,7 +15,7 @@ async function inside({ a, b, run }: Scene) {
   return doubleBarrier(a.holdfast, 'it', pair);
 }
 
-/** Misuses of things that several processes share. */
+/** Misuses of resources that several processes share. */
 export const SHARED_MISUSES: readonly Misuse[] = [
   {
     title: 'a semaphore with a different number of permits',

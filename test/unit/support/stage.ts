@@ -39,13 +39,13 @@ export class Stage {
     this.#library = library;
   }
 
-  /** Set this to false to leave out the `Date` of answers, which tells clients the table's time. */
+  /** False leaves out the `Date` of responses, which tells clients the table's time. */
   set dated(isDated: boolean) {
     this.#isDated = isDated;
     for (const { network } of this.#actors) network.setRates(isDated ? {} : UNDATED);
   }
 
-  /** Starts a process. Each request and each answer takes 5 ms. */
+  /** Starts a process. Each request and each response takes 5 ms. */
   actor(label: string, options: ActorOptions = {}): Actor {
     const { Holdfast } = this.#library;
     const actor = new Actor({

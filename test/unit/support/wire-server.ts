@@ -25,9 +25,9 @@ export type WireResponse =
       readonly body: string | object;
       readonly headers?: Readonly<Record<string, string>>;
     }
-  /** Closes the connection without an answer. */
+  /** Closes the connection without a response. */
   | 'cut'
-  /** Never answers. */
+  /** Never responds. */
   | 'silence';
 
 export interface WireServer {
@@ -36,7 +36,7 @@ export interface WireServer {
   close(): Promise<void>;
 }
 
-/** Starts a server with DynamoDB's protocol that answers, or fails to, as a test decides. */
+/** Starts a server with DynamoDB's protocol that responds, or fails to, as a test decides. */
 export async function startWireServer(
   reply: (request: WireRequest) => WireResponse | Promise<WireResponse>,
 ): Promise<WireServer> {
@@ -75,7 +75,7 @@ export function serviceError(name: string, message = 'in words', status = 400): 
   return { status, body: { __type, message } };
 }
 
-/** Forwards a request to a real engine, and returns its answer. */
+/** Forwards a request to a real engine, and returns its response. */
 export async function passOn(
   { client }: { readonly client: DynamoDBClientConfig },
   { operation, body }: WireRequest,

@@ -6,7 +6,7 @@ import { systemClock } from '../../../lib/util/clock.ts';
 import { systemRandom } from '../../../lib/util/random.ts';
 import { nextTurn } from '../../../lib/util/turn.ts';
 
-test('a late answer to an aborted request does not abort another one', async () => {
+test('a late response to an aborted request does not abort another one', async () => {
   const engine = new MemoryEngine();
   const wasAborted: boolean[] = [];
   let respondLate = () => {};

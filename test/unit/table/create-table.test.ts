@@ -21,7 +21,7 @@ const TABLE = {
 
 const ok = (body: object): WireResponse => ({ status: 200, body });
 
-/** A server that answers as if the table were fine, except for the given answers. */
+/** A server that responds as if the table were fine, except for the given responses. */
 async function serviceWith(responses: Readonly<Record<string, WireResponse | WireResponse[]>>) {
   const all: Record<string, WireResponse | WireResponse[]> = {
     CreateTable: ok({ TableDescription: TABLE }),

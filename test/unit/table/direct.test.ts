@@ -228,7 +228,7 @@ test('each request is published on the diagnostics channel', async () => {
   ]);
 });
 
-test('an abort ends the wait for the rest of an answer', async () => {
+test('an abort ends the wait for the rest of a response', async () => {
   const server = await serve(({ number }) => {
     const headers: Record<string, string> = number === 0 ? {} : { 'content-length': '100' };
     return { status: 200, body: '{}', headers };

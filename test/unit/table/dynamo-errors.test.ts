@@ -46,7 +46,7 @@ const otherKey = (message: string): Row => [
   ...(['failed', 'table-missing', never, /pk \(S, HASH\), sk \(S, RANGE\)/] as const),
 ];
 
-/** Answers in wire format, and the expected outcome of a write. */
+/** Responses in wire format, and the expected outcome of a write. */
 const RESPONSES: readonly Row[] = [
   named('TransactionConflictException', 'failed', 'conflict', again),
   named('TransactionInProgressException', 'failed', 'conflict', again),
@@ -95,8 +95,8 @@ const RESPONSES: readonly Row[] = [
   ['status 500', serviceError('InternalServerError', 'oh', 500), 'unknown', 'unavailable', again],
   ['status 503', serviceError('ServiceUnavailable', 'oh', 503), 'unknown', 'unavailable', again],
   ['a page of HTML', { status: 502, body: '<html>' }, 'unknown', 'unavailable', again],
-  ['half an answer', { status: 200, body: '{"Attr' }, 'unknown', 'unavailable', again],
-  ['no answer, the connection cut', 'cut', 'unknown', 'unavailable', again, /connection broke/],
+  ['half a response', { status: 200, body: '{"Attr' }, 'unknown', 'unavailable', again],
+  ['no response, the connection cut', 'cut', 'unknown', 'unavailable', again, /connection broke/],
 ];
 
 describe('an error of the service', () => {
@@ -172,7 +172,7 @@ describe('an error by itself', () => {
   });
 
   test('from a timeout leaves the outcome unknown', () => {
-    const error = Object.assign(new Error('no answer'), { name: 'TimeoutError' });
+    const error = Object.assign(new Error('no response'), { name: 'TimeoutError' });
     const failure = { reason: 'timeout', retryable: true };
     expect(classify(error)).toMatchObject({ kind: 'unknown', failure });
   });
@@ -191,7 +191,7 @@ describe('an error by itself', () => {
 
 describe('before anything is sent', () => {
   test('any error means that the write has failed', () => {
-    const error = Object.assign(new Error('answer lost'), { name: 'TimeoutError' });
+    const error = Object.assign(new Error('response lost'), { name: 'TimeoutError' });
     const facts = { error, table: 'locks' };
     expect(outcomeOfError({ ...facts, sent: false })).toMatchObject({ kind: 'failed' });
     expect(outcomeOfError({ ...facts, sent: true })).toMatchObject({ kind: 'unknown' });

@@ -59,7 +59,7 @@ it('a refused put needs no permission to describe the table', async () => {
   await server.close();
 });
 
-it('a write with a lost answer is unknown, and is not repeated', async () => {
+it('a write with a lost response is unknown, and is not repeated', async () => {
   const server = await startWireServer(() => 'cut');
   const engine = new DynamoEngine({ client: server.client });
   expect(await engine.write(insert)).toMatchObject({ kind: 'unknown' });

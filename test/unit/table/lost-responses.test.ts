@@ -33,10 +33,10 @@ const take = (owner: string): WriteRequest => ({
   condition: absent('owner'),
 });
 
-describe('an answer that is lost after the write was applied', () => {
+describe('a response that is lost after the write was applied', () => {
   const engine = dynaliteEngine();
 
-  /** Forwards all requests, but cuts the connection instead of sending the first answer. */
+  /** Forwards all requests, but cuts the connection instead of sending the first response. */
   const losingFirstResponse = () =>
     startWireServer(async (request) => {
       const response = await passOn(engine, request);
@@ -153,8 +153,8 @@ describe('a refusal', () => {
   });
 });
 
-describe('the date of an answer', () => {
-  test('belongs to its own request, whatever the order of the answers', async () => {
+describe('the date of a response', () => {
+  test('belongs to its own request, whatever the order of the responses', async () => {
     const second = (n: number) => Date.UTC(2026, 10, 22, 20, 0, n);
     const server = await startWireServer(async ({ body }) => {
       const n = Number(JSON.parse(body).Key.sk.S);

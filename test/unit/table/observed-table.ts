@@ -2,17 +2,17 @@ import { instantOf, type TableClock } from '../../../lib/table/table-clock.ts';
 import type { ClientClock, ClientClockOptions } from '../../../lib/testing/client-clock.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 
-/** A request and its answer, timed by the table's clock. */
+/** A request and its response, timed by the table's clock. */
 export interface Exchange {
   readonly requestMs?: number;
   readonly responseMs?: number;
-  /** Clock error of the front end that answers. */
+  /** Clock error of the front end that responds. */
   readonly skewMs?: number;
-  /** Runs between sending the request and receiving the answer. */
+  /** Runs between sending the request and receiving the response. */
   readonly meanwhile?: () => Promise<void> | void;
 }
 
-/** A table with its own clock, and a client that estimates the table's time from its answers. */
+/** A table with its own clock, and a client that estimates the table's time from its responses. */
 export class ObservedTable {
   /** The table's clock. Starts on a whole second. */
   readonly trueClock = new VirtualClock();
@@ -24,7 +24,7 @@ export class ObservedTable {
     this.tableClock = new Clock(this.local);
   }
 
-  /** Sends a request. The front end dates the answer when the request arrives. */
+  /** Sends a request. The front end dates the response when the request arrives. */
   async exchange(exchange: Exchange = {}): Promise<void> {
     const { requestMs = 0, responseMs = 0, skewMs = 0, meanwhile } = exchange;
     const sent = instantOf(this.local);
@@ -35,7 +35,7 @@ export class ObservedTable {
     this.tableClock.observe({ sent, received: instantOf(this.local), dateMs });
   }
 
-  /** Suspends the client's machine: its monotonic clock stands still. */
+  /** Suspends the client's machine: its monotonic clock stops. */
   async suspend(durationMs: number): Promise<void> {
     this.local.suspend();
     await this.trueClock.advance(durationMs);

@@ -24,7 +24,7 @@ guarantee(
 );
 
 guarantee(
-  'rule 1: an answer that took long to arrive is older than it looks',
+  'rule 1: a response that took long to arrive is older than it looks',
   { without: 'date-dated-from-answer' },
   async ({ TableClock }) => {
     const table = new ObservedTable(TableClock);
@@ -49,7 +49,7 @@ for (const driftPpm of [500, -500]) {
     { without: 'drift-ignored' },
     async ({ TableClock }) => {
       const table = new ObservedTable(TableClock, { driftPpm });
-      // Two answers that pin the time down to two milliseconds, from either side.
+      // Two responses that pin the time down to two milliseconds, from either side.
       await table.trueClock.advance(499);
       await table.exchange({ skewMs: -500 });
       await table.trueClock.advance(1);
@@ -72,7 +72,7 @@ guarantee(
 );
 
 guarantee(
-  'rule 2: an answer is ignored if the machine was suspended during the request',
+  'rule 2: a response is ignored if the machine was suspended during the request',
   { without: 'slow-step-unnoticed' },
   async ({ TableClock }) => {
     const table = new ObservedTable(TableClock);
@@ -90,7 +90,7 @@ guarantee(
 );
 
 guarantee(
-  'rule 2: an answer to a request of the previous invocation is ignored',
+  'rule 2: a response to a request of the previous invocation is ignored',
   { without: 'answer-across-gap-kept' },
   async ({ TableClock }) => {
     const table = new ObservedTable(TableClock);
@@ -106,7 +106,7 @@ guarantee(
 );
 
 guarantee(
-  'rule 2: answers that contradict each other are not combined',
+  'rule 2: responses that contradict each other are not combined',
   { without: 'contradiction-kept' },
   async ({ TableClock }) => {
     const table = new ObservedTable(TableClock);
@@ -117,7 +117,7 @@ guarantee(
 );
 
 guarantee(
-  'rule 2: after a contradiction, a single answer is not enough',
+  'rule 2: after a contradiction, a single response is not enough',
   { without: 'one-sample-trusted' },
   async ({ TableClock }) => {
     const table = new ObservedTable(TableClock);

@@ -3,11 +3,11 @@ import { TableClock } from '../../../lib/table/table-clock.ts';
 import { ObservedTable } from './observed-table.ts';
 
 describe('the table clock', () => {
-  it('knows nothing before the first answer', () => {
+  it('knows nothing before the first response', () => {
     expect(new ObservedTable(TableClock).tableClock.now()).toBeUndefined();
   });
 
-  it('knows the time to two seconds and the round trip after one answer', async () => {
+  it('knows the time to two seconds and the round trip after one response', async () => {
     const table = new ObservedTable(TableClock);
     await table.exchange({ requestMs: 30, responseMs: 40 });
     expect(table.widthMs()).toBeCloseTo(2_070, 0);
@@ -21,7 +21,7 @@ describe('the table clock', () => {
     expect(table.isRight()).toBe(true);
   });
 
-  it('narrows its estimate with answers at different parts of a second', async () => {
+  it('narrows its estimate with responses at different parts of a second', async () => {
     const table = new ObservedTable(TableClock);
     for (let responses = 0; responses < 10; responses += 1) {
       await table.trueClock.advance(1_100);
@@ -31,7 +31,7 @@ describe('the table clock', () => {
     expect(table.isRight()).toBe(true);
   });
 
-  it('widens its estimate without answers, and drops it after a minute', async () => {
+  it('widens its estimate without responses, and drops it after a minute', async () => {
     const table = new ObservedTable(TableClock);
     await table.exchange();
     await table.trueClock.advance(59_000);
@@ -69,7 +69,7 @@ describe('the table clock', () => {
     expect(table.tableClock.now()).toBeDefined();
   });
 
-  it('accepts two answers that agree after a contradiction', async () => {
+  it('accepts two responses that agree after a contradiction', async () => {
     const table = new ObservedTable(TableClock);
     await table.exchange();
     await table.exchange({ skewMs: 10_000 });

@@ -28,32 +28,32 @@ describe('ClientClock', () => {
     expect(clock.pendingTimers).toBe(0);
   });
 
-  test('holds back timers and answers of a paused client while its clocks run on', async () => {
+  test('holds back timers and responses of a paused client while its clocks run on', async () => {
     const clock = new VirtualClock();
     const client = clock.clientClock();
     const seen: string[] = [];
     client.startTimer(200, () => seen.push(`late timer at ${client.monotonicMs()}`));
     client.startTimer(100, () => seen.push(`timer at ${client.monotonicMs()}`));
     client.pause();
-    client.deliver(() => seen.push('answer'));
+    client.deliver(() => seen.push('response'));
     await clock.advance(1_000);
     expect(seen).toEqual([]);
     client.resume();
     await clock.advance(0);
-    expect(seen).toEqual(['timer at 1000', 'late timer at 1000', 'answer']);
+    expect(seen).toEqual(['timer at 1000', 'late timer at 1000', 'response']);
   });
 
-  test('can deliver answers before timers when it resumes', async () => {
+  test('can deliver responses before timers when it resumes', async () => {
     const clock = new VirtualClock();
     const client = clock.clientClock();
     const seen: string[] = [];
     client.startTimer(100, () => seen.push('timer'));
     client.pause();
-    client.deliver(() => seen.push('answer'));
+    client.deliver(() => seen.push('response'));
     await clock.advance(1_000);
     client.resume('answers-first');
     await clock.advance(0);
-    expect(seen).toEqual(['answer', 'timer']);
+    expect(seen).toEqual(['response', 'timer']);
   });
 
   test('stops only the monotonic clock of a suspended client', async () => {
@@ -80,14 +80,14 @@ describe('ClientClock', () => {
     const client = clock.clientClock();
     const seen: string[] = [];
     client.pause();
-    client.deliver(() => seen.push('answer'));
+    client.deliver(() => seen.push('response'));
     client.resume();
     client.pause();
     await clock.advance(1_000);
     expect(seen).toEqual([]);
     client.resume();
     await clock.advance(0);
-    expect(seen).toEqual(['answer']);
+    expect(seen).toEqual(['response']);
   });
 
   test('never runs anything of a stopped client again', async () => {

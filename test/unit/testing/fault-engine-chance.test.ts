@@ -109,7 +109,7 @@ describe('FaultEngine with random faults', () => {
     expect(read).toMatchObject({ item: { count: 1 } });
   });
 
-  test('delivers answers to a paused client only when it resumes', async () => {
+  test('delivers responses to a paused client only when it resumes', async () => {
     const clock = new VirtualClock();
     const client = clock.clientClock();
     const { store } = setUp({ clock, deliver: (callback) => client.deliver(callback) });

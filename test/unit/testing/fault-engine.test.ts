@@ -20,7 +20,7 @@ describe('FaultEngine without faults', () => {
     for (const name of FAULT_NAMES) expect(engine.counts[name]).toBe(0);
   });
 
-  test('dates answers with the table’s time, rounded down to seconds', async () => {
+  test('dates responses with the table’s time, rounded down to seconds', async () => {
     const { clock, store } = setUp();
     await clock.advance(123_456);
     const { dateMs } = await clock.run(store.write(addOne));
@@ -62,26 +62,26 @@ describe('FaultEngine without faults', () => {
 describe('FaultEngine with scripted faults', () => {
   async function writeWith(fault: Parameters<FaultEngine['onNextWrite']>[0]) {
     const world = setUp();
-    const line = world.engine.onNextWrite(fault);
+    const scripted = world.engine.onNextWrite(fault);
     const result = await world.clock.run(world.store.write(addOne));
-    expect(line.hit).toBe(true);
+    expect(scripted.hit).toBe(true);
     return { ...world, result };
   }
 
-  test('drops a request without an answer until the connection breaks', async () => {
+  test('drops a request without a response until the connection breaks', async () => {
     const { result, count, clock } = await writeWith({ kind: 'drop' });
     expect(result).toMatchObject({ kind: 'unknown', failure: { reason: 'timeout' } });
     expect(clock.monotonicMs()).toBe(10_000);
     expect(count()).toBe(0);
   });
 
-  test('applies a request and loses its answer', async () => {
+  test('applies a request and loses its response', async () => {
     const { result, count } = await writeWith({ kind: 'lose-answer' });
     expect(result).toMatchObject({ kind: 'unknown', failure: { reason: 'timeout' } });
     expect(count()).toBe(1);
   });
 
-  test('applies a request and answers with an error', async () => {
+  test('applies a request and responds with an error', async () => {
     const { result, count } = await writeWith({ kind: 'error-after' });
     expect(result).toMatchObject({ kind: 'unknown', failure: { reason: 'unavailable' } });
     expect(count()).toBe(1);
@@ -120,7 +120,7 @@ describe('FaultEngine with scripted faults', () => {
     expect(count()).toBe(1);
   });
 
-  test('delays an answer', async () => {
+  test('delays a response', async () => {
     const { clock, engine, store, count } = setUp();
     engine.onNextRead({ kind: 'delay-answer', byMs: 5_000 });
     const call = watch(store.get({ key: KEY, consistent: true }));
@@ -150,9 +150,9 @@ describe('FaultEngine with scripted faults', () => {
 
   test('applies a scripted fault only to the first matching call', async () => {
     const { clock, engine, store } = setUp();
-    const line = engine.onNextWrite({ kind: 'drop' }, (request) => request.kind === 'delete');
+    const scripted = engine.onNextWrite({ kind: 'drop' }, (request) => request.kind === 'delete');
     expect(await clock.run(store.write(addOne))).toMatchObject({ kind: 'applied' });
-    expect(line.hit).toBe(false);
+    expect(scripted.hit).toBe(false);
     const remove = () => clock.run(store.write({ kind: 'delete', key: KEY }));
     expect(await remove()).toMatchObject({ kind: 'unknown' });
     expect(await remove()).toMatchObject({ kind: 'applied' });
@@ -169,7 +169,7 @@ describe('FaultEngine with scripted faults', () => {
     expect(count()).toBe(2);
   });
 
-  test('isolates a client in both directions, or only from answers', async () => {
+  test('isolates a client in both directions, or only from responses', async () => {
     const { clock, engine, store, count } = setUp();
     engine.isolate();
     expect(await clock.run(store.write(addOne))).toMatchObject({ kind: 'unknown' });

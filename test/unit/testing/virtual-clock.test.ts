@@ -105,7 +105,7 @@ describe('VirtualClock', () => {
     await slept;
   });
 
-  test('stands still during real input and output', async () => {
+  test('is paused during real input and output', async () => {
     const clock = new VirtualClock();
     let atEndMs: number | undefined;
     clock.startTimer(10, () => {

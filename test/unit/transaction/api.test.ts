@@ -148,7 +148,7 @@ describe('the outcome of a transaction', () => {
     }
   });
 
-  test('can be looked up after the table did not answer', async () => {
+  test('can be looked up after the table did not respond', async () => {
     const stage = new Stage();
     const silent: Network = async (_, serve) => {
       await serve();

@@ -72,7 +72,7 @@ describe('a hold that is released by a transaction', () => {
     expect((await lock.explain()).holders).toEqual([]);
   });
 
-  test('is known to be released even if the answer was lost', async () => {
+  test('is known to be released even if the response was lost', async () => {
     const stage = new Stage();
     const holdfast = stage.holdfast();
     const hold = await stage.clock.run(holdfast.lock('album').acquire());
@@ -123,7 +123,7 @@ describe('numbers of a sequence in transactions', () => {
     expect(numbers.toSorted()).toEqual([1, 2, 3, 4]);
   });
 
-  test('are not lost with an answer, even if the transaction does nothing else', async () => {
+  test('are not lost with a response, even if the transaction does nothing else', async () => {
     const stage = new Stage();
     const holdfast = stage.holdfast();
     const invoices = sequence(holdfast, 'invoices');

@@ -17,7 +17,7 @@ type Result = Awaited<ReturnType<Engine['write' | 'get' | 'transactWrite' | 'tra
 /** Simulates the network. Each call of `serve` lets the table execute the request. */
 export type Network = (request: Request, serve: () => Promise<Result>) => Promise<Result>;
 
-const LOST: Failure = { reason: 'timeout', retryable: true, message: 'no answer' };
+const LOST: Failure = { reason: 'timeout', retryable: true, message: 'no response' };
 const CONFLICT: Failure = { reason: 'conflict', retryable: true, message: 'TransactionConflict' };
 
 export const lost = { kind: 'unknown', failure: LOST } as const;
@@ -27,7 +27,7 @@ export const unsupported = {
 } as const;
 export const busy = { kind: 'failed', failure: CONFLICT } as const;
 
-/** DynamoDB's answer while other transactions use the items. */
+/** DynamoDB's response while other transactions use the items. */
 export function busyWith({ statements }: Request) {
   return { kind: 'cancelled', reasons: statements.map(() => busy) } as const;
 }

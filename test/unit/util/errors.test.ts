@@ -12,13 +12,13 @@ import { errorOf } from '../../../lib/table/failure.ts';
 import { loadLibrary } from '../../planted/load.ts';
 
 describe('an error of the library', () => {
-  const ended = new HoldEndedError("lock 'a'", 7, 'not-renewed', 'the table did not answer');
+  const ended = new HoldEndedError("lock 'a'", 7, 'not-renewed', 'the table did not respond');
 
   it('has a name, a code, and a message that names the lock', () => {
     expect(ended).toMatchObject({
       name: 'HoldEndedError',
       code: 'hold-ended',
-      message: "lock 'a' is no longer held (token 7): the table did not answer",
+      message: "lock 'a' is no longer held (token 7): the table did not respond",
       reason: 'not-renewed',
       token: 7,
     });

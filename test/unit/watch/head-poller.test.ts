@@ -13,7 +13,7 @@ import { guarantee } from '../../planted/control.ts';
 import type { Library } from '../../planted/load.ts';
 import { Rows } from '../support/rows.ts';
 
-const KEY = { pk: 'default#thing#it', sk: 'head' };
+const KEY = { pk: 'default#resource#it', sk: 'head' };
 const POLL_MS = 1_000;
 
 function addressOf(sk: string) {
@@ -61,7 +61,7 @@ class Watched {
       hints: hinted ? this.hints : undefined,
     });
     this.poller = library.headPoller(library.runtimeOf(this.holdfast), {
-      kind: 'thing',
+      kind: 'resource',
       name: 'it',
       address: addressOf(KEY.sk),
       parse: (item) => Number(item === undefined ? 0 : decodeItem(item).revision),
@@ -200,7 +200,7 @@ describe('a head poller', () => {
     expect(watched.requests).toBeGreaterThanOrEqual(8);
     expect(watched.requests).toBeLessThanOrEqual(13);
     await watched.writes(3);
-    const topic = { namespace: 'default', kind: 'thing', name: 'it' };
+    const topic = { namespace: 'default', kind: 'resource', name: 'it' };
     for (let count = 0; count < 10; count += 1) watched.hints.publish({ ...topic, revision: 3 });
     await watched.clock.advance(50);
     expect(watched.seen.at(-1)).toBe(3);
@@ -217,7 +217,7 @@ describe('a head poller', () => {
     const read = watched.poller.fresh();
     await watched.clock.advance(6);
     await watched.table.write({ kind: 'put', item: { ...KEY, revision: 4 } });
-    watched.hints.publish({ namespace: 'default', kind: 'thing', name: 'it', revision: 4 });
+    watched.hints.publish({ namespace: 'default', kind: 'resource', name: 'it', revision: 4 });
     await watched.clock.run(read);
     await watched.clock.advance(40);
     expect(watched.seen.at(-1)).toBe(4);
@@ -252,7 +252,7 @@ describe('a head poller', () => {
   test('still follows hints after the table was restored', async () => {
     const watched = new Watched(true);
     const hints = (revision: number) =>
-      watched.hints.publish({ namespace: 'default', kind: 'thing', name: 'it', revision });
+      watched.hints.publish({ namespace: 'default', kind: 'resource', name: 'it', revision });
     watched.follows();
     await watched.clock.advance(100);
     await watched.writes(9);
@@ -324,7 +324,7 @@ guarantee(
     await watched.clock.advance(600);
     watched.network.setRates({});
     await watched.clock.advance(5_000);
-    if (watched.network.counts['stale-read'] === 0) throw new Error('no look was stale');
+    if (watched.network.counts['stale-read'] === 0) throw new Error('no poll was stale');
     return watched.seen.length === 1;
   },
 );

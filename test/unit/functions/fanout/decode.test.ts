@@ -45,7 +45,12 @@ describe('a stream record', () => {
   });
 
   test('of a member says if it joined, changed or left', () => {
-    const common = { kind: 'member', name: 'resizers', member: 'a#1', incarnation: 'life-1' };
+    const common = {
+      kind: 'member',
+      name: 'resizers',
+      member: 'a#1',
+      incarnation: 'incarnation-1',
+    };
     expect(changeOf(join('a#1'))).toMatchObject({ ...common, change: 'joined', generation: 7 });
     expect(changeOf(leave('a#1'))).toMatchObject({ ...common, change: 'left' });
     expect(changeOf(die('a#1'))).toMatchObject({ ...common, change: 'left', version: 1 });
@@ -56,7 +61,7 @@ describe('a stream record', () => {
   test.each([
     ['taken', 'elected', { token: 8 }, { token: 9 }],
     ['taken', 'elected', {}, { token: 9 }],
-    ['proclaimed', 'proclaimed', { token: 9 }, { token: 9, value: 'news' }],
+    ['proclaimed', 'proclaimed', { token: 9 }, { token: 9, value: 'address' }],
     ['released', 'resigned', { token: 9 }, {}],
   ])('of an election with %s says that a leader was %s', (event, changes, before, after) => {
     const common = { ...NAMES, name: 'it', kind: 'leader', term: 9, leader: 'host/1' };

@@ -34,7 +34,7 @@ describe('an event', () => {
 });
 
 guarantee(
-  'fan-out: an event without an id in the answer counts as failed',
+  'fan-out: an event without an id in the response counts as failed',
   { without: 'failed-entries-unseen' },
   ({ errorsOfEntries: errorsOf }) => {
     const errors = errorsOf(3, [{ EventId: 'e' }, { ErrorCode: 'ThrottlingException' }]);

@@ -31,7 +31,7 @@ class Outside {
       records,
       {
         putEvents: async (entries) => {
-          if (this.breakBus) throw new Error('no answer');
+          if (this.breakBus) throw new Error('no response');
           const events = entries.map(({ DetailType, Detail }) => `${DetailType} ${Detail}`);
           this.requests.push(events);
           return events.map(this.refuse);
@@ -74,7 +74,7 @@ describe('a batch', () => {
         transition('lock', 'door', 'released', { token: 4 }),
       ),
     );
-    const member = { member: 'a', incarnation: 'life-1', generation: 7, version: 1 };
+    const member = { member: 'a', incarnation: 'incarnation-1', generation: 7, version: 1 };
     const common = { namespace: 'photos' };
     expect(outside.events).toEqual([
       {
@@ -156,7 +156,7 @@ describe('a batch', () => {
     outside.breakBus = true;
     const report = await outside.fanOut(recordsOf(publish('a', 1), publish('b', 1)));
     expect(failuresOf(report)).toEqual(['100']);
-    expect(report).toMatchObject({ failed: 2, failure: 'Error: no answer' });
+    expect(report).toMatchObject({ failed: 2, failure: 'Error: no response' });
   });
 
   test('stops after a request that failed in part', async () => {
@@ -210,7 +210,7 @@ describe('a batch', () => {
   });
 });
 
-describe('several changes of one thing in a batch', () => {
+describe('several changes of one resource in a batch', () => {
   test('are merged into the latest, which also stands for a failure', async () => {
     const outside = new Outside();
     outside.refuse = (event) => (event.includes('"limits"') ? 'Throttled' : undefined);

@@ -55,7 +55,7 @@ const MEMBER = {
 const BEAT = { beat: 3, expiresAt: 9 };
 
 export function memberKey(member: string): Key {
-  return { pk: 'photos#group#resizers', sk: `member#${encodeURIComponent(member)}#life-1` };
+  return { pk: 'photos#group#resizers', sk: `member#${encodeURIComponent(member)}#incarnation-1` };
 }
 
 export function join(member: string): Written {

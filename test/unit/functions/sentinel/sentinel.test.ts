@@ -145,7 +145,7 @@ guarantee(
       await sleep(stage.clock, 1_000);
     };
     await stage.advance(QUIET_MS);
-    if (joining === undefined) throw new Error('nobody has looked after the group');
+    if (joining === undefined) throw new Error('no sentinel has checked the group');
     return stage.links === 1;
   },
 );

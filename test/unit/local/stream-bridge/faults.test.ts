@@ -18,7 +18,7 @@ function note({ failed }: Faulty, kind: string): void {
   failed.set(kind, (failed.get(kind) ?? 0) + 1);
 }
 
-/** A function that randomly fails before or after its effect, in part, or with a wrong answer. */
+/** A function that randomly fails before or after its effect, in part, or with a wrong response. */
 function invoke(faulty: Faulty, records: readonly BridgeRecord[]): unknown {
   const { scene, chance, failed } = faulty;
   const luck = chance();

@@ -7,7 +7,7 @@ const failing = (...names: readonly unknown[]) => ({
   batchItemFailures: names.map((itemIdentifier) => ({ itemIdentifier })),
 });
 
-describe('an answer', () => {
+describe('a response', () => {
   test.each([
     [undefined],
     [null],
