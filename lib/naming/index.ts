@@ -23,7 +23,8 @@ export {
   type SlotsOptions,
 } from '../locks/slots.ts';
 export type { IdBits, IdLayout, NameChange, TransactionHandle } from './deprecated.ts';
-export type { DecodedId, IdKind, IdKinds, IdOptions, Ids } from './ids.ts';
+export type { DecodedId } from './id-layout.ts';
+export type { IdKind, IdKinds, IdOptions, Ids } from './ids.ts';
 export type { ClaimOptions, NamedEntry, Names, ReleaseNameOptions } from './names.ts';
 export type { HoldReference } from './rows.ts';
 export type { Sequence, SequenceOptions } from './sequence.ts';

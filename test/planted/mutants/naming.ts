@@ -29,14 +29,14 @@ export const NAMING_MUTANTS = [
   {
     name: 'ids-reserved-again',
     realBug: 'worker ids have plain leases, and the next process starts at the current time',
-    file: 'lib/naming/ids.ts',
+    file: 'lib/naming/id-reservation.ts',
     find: 'const from = Math.max(seen.until, Math.floor(earliest));',
     replace: 'const from = Math.floor(earliest);',
   },
   {
     name: 'ids-by-the-clock',
     realBug: "timestamps come from the machine's clock, with only a lease to prevent duplicates",
-    file: 'lib/naming/ids.ts',
+    file: 'lib/naming/id-issuer.ts',
     find: 'if (time >= this.#until) {',
     replace: 'if (time < 0) {',
   },
@@ -57,7 +57,7 @@ export const NAMING_MUTANTS = [
   {
     name: 'ids-given-back-unused',
     realBug: 'a process that issued nothing frees timestamps that its predecessor used',
-    file: 'lib/naming/ids.ts',
+    file: 'lib/naming/id-issuer.ts',
     find: 'return Math.max(this.#from, this.#time + 1);',
     replace: 'return this.#time + 1;',
   },

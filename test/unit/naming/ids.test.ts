@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { decodeId, layoutOf, textOfId } from '../../../lib/naming/ids.ts';
+import { decodeId, layoutOf, textOfId } from '../../../lib/naming/id-layout.ts';
 import * as naming from '../../../lib/naming/index.ts';
 import { guarantee } from '../../planted/control.ts';
 import type { Actor } from '../support/actor.ts';

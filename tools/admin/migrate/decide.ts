@@ -1,6 +1,6 @@
 import { NEVER } from '../../../lib/hold/rows.ts';
 import type { IdLayout } from '../../../lib/naming/deprecated.ts';
-import { EPOCH_MS, textOfLayout } from '../../../lib/naming/ids.ts';
+import { EPOCH_MS, textOfLayout } from '../../../lib/naming/id-layout.ts';
 import { formOf } from '../../../lib/naming/names.ts';
 import { defined, type PlainItem } from '../../../lib/table/codec.ts';
 import type { RowKey } from '../../../lib/table/format-0.ts';

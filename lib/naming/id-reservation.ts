@@ -1,0 +1,120 @@
+import type { Runtime } from '../hold/runtime.ts';
+import type { RetryLoop } from '../table/retry-loop.ts';
+import { HoldfastError } from '../util/errors.ts';
+import type { IdLayout } from './deprecated.ts';
+import type { IdIssuer } from './id-issuer.ts';
+import { textOfLayout } from './id-layout.ts';
+import {
+  fixLayout,
+  freeSlots,
+  ID_SLOT,
+  type IdSlot,
+  idSlotOf,
+  releaseSlot,
+  reserve,
+  storedLayoutOf,
+} from './rows.ts';
+
+interface ReservationTerms {
+  readonly name: string;
+  /** Start of error messages, such as `ids 'orders'`. */
+  readonly title: string;
+  readonly layout: IdLayout;
+  readonly reserveMs: number;
+}
+
+/** Reserves timestamps in the table, and passes them to an issuer. Calls must not overlap. */
+export class IdReservation {
+  readonly #runtime: Runtime;
+  readonly #issuer: IdIssuer;
+  readonly #terms: ReservationTerms;
+  /** This process's slot, as last written. */
+  #slot: IdSlot | undefined;
+  #hasLayout = false;
+
+  constructor(runtime: Runtime, issuer: IdIssuer, terms: ReservationTerms) {
+    this.#runtime = runtime;
+    this.#issuer = issuer;
+    this.#terms = terms;
+  }
+
+  /** Reserves timestamps in this process's slot, or in a free one if it has none or lost it. */
+  async renew(): Promise<void> {
+    const { holds, random } = this.#runtime;
+    const { client } = holds;
+    const retry = holds.retry(this.#terms.title);
+    // The response also tells the table's time.
+    if (!this.#hasLayout || !client.time.isKnown) await this.#checkLayout(retry);
+    if (this.#slot !== undefined && (await this.#take(this.#slot, retry))) return;
+    if (this.#issuer.isSuspended) this.#issuer.stop();
+    const size = 2 ** this.#terms.layout.slot;
+    const { items } = await retry.send(() => client.list(this.#address('layout'), ID_SLOT));
+    const slots = items.map(idSlotOf);
+    const free = freeSlots(slots, size, client.time.latest());
+    // Processes that start together would all try the first one.
+    const start = Math.floor(random.fraction() * free.length);
+    for (const slot of [...free.slice(start), ...free.slice(0, start)]) {
+      if (await this.#take(slot, retry)) return;
+    }
+    const labels = slots.slice(0, 8).map(({ label }) => label);
+    const message =
+      `${this.#terms.title}: ${size} processes make ids already (${labels.join(', ')}, ...); ` +
+      'start a new name with larger `slotBits`';
+    throw new HoldfastError('slots-full', message);
+  }
+
+  /** Stops the issuer, and releases the timestamps that it has not used. */
+  async release(): Promise<void> {
+    const { usedUntil } = this.#issuer;
+    this.#issuer.stop();
+    if (this.#slot === undefined) return;
+    // If this fails, the slot is free once its timestamps have passed.
+    const request = releaseSlot(this.#addressOf(this.#slot), this.#slot, usedUntil);
+    this.#slot = undefined;
+    await this.#runtime.holds.client.write(request, idSlotOf);
+  }
+
+  async #checkLayout(retry: RetryLoop): Promise<void> {
+    const { client } = this.#runtime.holds;
+    const ours = textOfLayout(this.#terms.layout);
+    const request = fixLayout(this.#address('layout'), ours);
+    const { row: made } = await retry.send(() => client.write(request, storedLayoutOf));
+    if (made !== ours) {
+      const message =
+        `${this.#terms.title}: the first ids had the layout ${made}, not ${ours}; ` +
+        'use the same options, or another name';
+      throw new HoldfastError('layout-mismatch', message);
+    }
+    this.#hasLayout = true;
+  }
+
+  /** Reserves timestamps in a slot. Returns false if another process was faster. */
+  async #take(seen: IdSlot, retry: RetryLoop): Promise<boolean> {
+    const { client } = this.#runtime.holds;
+    const { earliest, latest } = client.time.sure(this.#terms.title);
+    const from = Math.max(seen.until, Math.floor(earliest));
+    const until = this.#terms.reserveMs + Math.ceil(Math.max(latest, this.#issuer.usedUntil));
+    const slot = {
+      ...seen,
+      until: Math.max(from, until),
+      id: client.random.id(),
+      label: client.label,
+    };
+    const request = reserve(this.#addressOf(seen), seen, slot);
+    const { restores } = client.invocations;
+    const { row } = await retry.send(() => client.write(request, idSlotOf));
+    // If the snapshot was taken meanwhile, every copy finds its id in the row.
+    if (row?.id !== slot.id || restores !== client.invocations.restores) return false;
+    this.#slot = slot;
+    this.#issuer.add(slot, from, earliest);
+    return true;
+  }
+
+  #addressOf({ number }: IdSlot) {
+    return this.#address(ID_SLOT + number);
+  }
+
+  #address(part: string) {
+    return this.#runtime.holds.client.addressOf({ kind: 'ids', name: this.#terms.name, part });
+  }
+}
