@@ -9,7 +9,6 @@ import { type ScheduleStatusOptions, scheduleControl } from '../../lib/jobs/sche
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
 import type { Attributes } from '../../lib/table/attribute.ts';
 import type { Resource } from '../../lib/table/client.ts';
-import { scanPage } from '../../lib/table/dynamo/scan.ts';
 import { holdSortKey } from '../../lib/table/schema.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
 import {
@@ -20,6 +19,7 @@ import {
   overviewOf,
   type ScanProgress,
 } from './overview.ts';
+import { scanTable } from './scan-table.ts';
 import type { EndOutcome, ScheduleAction } from './wording.ts';
 
 export interface InspectOptions extends ScheduleStatusOptions {
@@ -38,23 +38,17 @@ export async function inspect(
   holdfast: Holdfast,
   { onProgress, graceMs }: InspectOptions = {},
 ): Promise<Overview> {
-  const { namespace, connection, clock, holds } = runtimeOf(holdfast);
-  if (connection === undefined) {
-    throw new InvalidArgumentError('holdfast', 'an instance on a DynamoDB table', holdfast);
-  }
-  const { table } = holds.client.sessionAddressOf('');
-  const retry = holds.retry(`table '${table}'`);
+  const runtime = runtimeOf(holdfast);
   const items: Attributes[] = [];
-  let after: Attributes | undefined;
-  // DynamoDB ends a page after one megabyte.
-  for (let megabytes = 1; ; megabytes += 1) {
-    const scan = { table, prefix: `${namespace}#`, after };
-    const page = await retry.send(() => scanPage(connection, scan));
+  let megabytes = 0;
+  let dateMs: number | undefined;
+  for await (const page of scanTable(runtime, { prefix: `${runtime.namespace}#` })) {
     items.push(...page.items);
-    after = page.next;
-    if (after === undefined) return overviewOf(items, page.dateMs ?? clock.wallMs(), graceMs);
-    onProgress?.({ megabytes, rows: items.length });
+    megabytes += 1;
+    dateMs = page.dateMs;
+    if (page.next !== undefined) onProgress?.({ megabytes, rows: items.length });
   }
+  return overviewOf(items, dateMs ?? runtime.clock.wallMs(), graceMs);
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Runtime } from '../../lib/hold/runtime.ts';
 import { isFormat0 } from '../../lib/table/format-0.ts';
 import { isHoldfastError } from '../../lib/util/errors.ts';
-import { scanTable } from '../admin/migrate/migrate.ts';
+import { scanTable } from '../admin/scan-table.ts';
 import type { Finding } from './doctor.ts';
 
 /** A page has up to 1 MB, so this keeps the check under 2,600 read units. */
@@ -12,7 +12,7 @@ export async function checkRowFormat(runtime: Runtime): Promise<Finding> {
   const about = 'row format';
   let pages = 0;
   try {
-    for await (const items of scanTable(runtime)) {
+    for await (const { items } of scanTable(runtime)) {
       if (items.some(isFormat0)) {
         const detail = 'version 0.1.0 wrote rows in format 0: run `npx holdfast table migrate`';
         return { about, kind: 'problem', detail };

@@ -2,11 +2,10 @@ import type { Holdfast } from '../../../lib/api/holdfast.ts';
 import { type Runtime, runtimeOf } from '../../../lib/hold/runtime.ts';
 import { type Attributes, sameAttributes, stringOf } from '../../../lib/table/attribute.ts';
 import { decodeItem, encodeItem, type PlainItem } from '../../../lib/table/codec.ts';
-import { scanPage } from '../../../lib/table/dynamo/scan.ts';
 import type { WriteStatement } from '../../../lib/table/engine.ts';
 import { isFormat0, rowKeyOf } from '../../../lib/table/format-0.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../../../lib/table/retry-loop.ts';
-import { InvalidArgumentError } from '../../../lib/util/errors.ts';
+import { scanTable } from '../scan-table.ts';
 import { decide, parentOf, type Step } from './decide.ts';
 
 /** A row that stays in format 0, because converting it would lose something. */
@@ -31,6 +30,7 @@ export interface MigrationOptions {
 }
 
 const TITLE = 'table migrate';
+const RETRIES = { outageMaxMs: OUTAGE_MAX_MS.wait };
 const CHANGED: Step = {
   kind: 'conflict',
   reason: 'changed meanwhile: stop its writer, and repeat',
@@ -47,20 +47,8 @@ export function migrate(
   return new Migration(runtimeOf(holdfast), options).run();
 }
 
-/** Reads the whole table, page by page. */
-export async function* scanTable(runtime: Runtime): AsyncGenerator<readonly Attributes[]> {
-  const { connection, table } = runtime;
-  if (connection === undefined) throw new InvalidArgumentError('table', 'a DynamoDB table', table);
-  let after: Attributes | undefined;
-  do {
-    const page = await retryLoop(runtime).send(() => scanPage(connection, { table, after }));
-    yield page.items;
-    after = page.next;
-  } while (after !== undefined);
-}
-
 function retryLoop({ holds, closing }: Runtime): RetryLoop {
-  return new RetryLoop(holds.client, TITLE, { outageMaxMs: OUTAGE_MAX_MS.wait }, closing);
+  return new RetryLoop(holds.client, TITLE, RETRIES, closing);
 }
 
 class Migration {
@@ -75,7 +63,7 @@ class Migration {
 
   async run(): Promise<MigrationReport> {
     const parents: Attributes[] = [];
-    for await (const items of scanTable(this.#runtime)) {
+    for await (const { items } of scanTable(this.#runtime, RETRIES)) {
       this.#report.scanned += items.length;
       this.#options.onProgress?.(this.#report);
       for (const item of items.filter(isFormat0)) {
