@@ -13,6 +13,7 @@
  */
 import { runBenchmark } from './common/run-benchmark.ts';
 import { bursts, overload, permits } from './scale/bursts.ts';
+import { calls } from './scale/calls/section.ts';
 import { coldConfig } from './scale/cold-config.ts';
 import { FLEET_SECTIONS } from './scale/fleet/sections.ts';
 import { onceBurst, schedules } from './scale/jobs.ts';
@@ -22,6 +23,7 @@ import { standbys } from './scale/standbys.ts';
 Error.stackTraceLimit = 0;
 
 await runBenchmark('scale', [
+  calls,
   bursts,
   permits,
   overload,

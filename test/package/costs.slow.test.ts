@@ -1,6 +1,7 @@
 import { test } from 'vitest';
+import { HOUR_TABLE } from '../../bench/scale/calls/section.ts';
 import { STEADY } from '../../bench/scale/fleet/results.ts';
-import { expectPublishedCost } from './remeasure.ts';
+import { expectPublishedCost, expectPublishedTable } from './remeasure.ts';
 
 // Shared reads and standbys begin at 64 processes.
 test.each(STEADY)(
@@ -8,3 +9,5 @@ test.each(STEADY)(
   (scenario) => expectPublishedCost(scenario, 100),
   120_000,
 );
+
+test('background work costs what the manual says', () => expectPublishedTable(HOUR_TABLE), 120_000);

@@ -1,4 +1,6 @@
+import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
+import { type CostTable, measure, pageWith } from '../../bench/scale/calls/section.ts';
 import { Fleet, type Scenario } from '../../bench/scale/fleet/fleet.ts';
 import { readResults } from '../../bench/scale/fleet/results.ts';
 
@@ -12,4 +14,11 @@ export async function expectPublishedCost(scenario: Scenario, size: number): Pro
   const advice = `PUBLISH=1 npm run bench -- scale ${scenario.name}`;
   const message = `it costs $${dollars}, the manual says $${published}; if intended, run ${advice}`;
   expect(Math.abs(dollars / published - 1), message).toBeLessThan(TOLERANCE);
+}
+
+/** Measures each row of a table on today's code, and compares it with the manual. */
+export async function expectPublishedTable(table: CostTable): Promise<void> {
+  const [path, measured] = pageWith(table, await measure(table));
+  const message = `${path} differs; if intended, run PUBLISH=1 npm run bench -- scale calls`;
+  expect(measured, message).toBe(readFileSync(path, 'utf8'));
 }

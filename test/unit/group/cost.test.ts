@@ -5,20 +5,6 @@ import { GroupStage, LEASE_MS, SWEEP_MS } from '../support/groups.ts';
 const WATCHERS = 50;
 
 describe('what a group costs', () => {
-  test('two writes to join, three to leave, and five to drain', async () => {
-    const stage = new GroupStage();
-    const [a] = await stage.actors('a');
-    const first = await stage.enters(a);
-    expect(stage.ledger.bill()).toEqual({ requests: 4, readUnits: 2, writeUnits: 2 });
-    stage.ledger.clear();
-    await stage.run(first.leave());
-    expect(stage.ledger.bill()).toEqual({ requests: 3, readUnits: 0, writeUnits: 3 });
-    const second = await stage.enters(a);
-    stage.ledger.clear();
-    await stage.run(second.drain(500));
-    expect(stage.ledger.bill()).toEqual({ requests: 5, readUnits: 0, writeUnits: 5 });
-  });
-
   test('two writes to update a member, whatever its metadata', async () => {
     const stage = new GroupStage();
     const [a] = await stage.actors('a');

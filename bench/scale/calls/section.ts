@@ -1,0 +1,82 @@
+/** The cost of each call. `PUBLISH=1` writes the results into the manual. */
+import { writeFileSync } from 'node:fs';
+import { fill, markdownOf } from '../../common/markdown.ts';
+import type { Figure, Section } from '../../common/report.ts';
+import { MODEL } from '../world.ts';
+import { background } from './background.ts';
+import { barriers } from './barriers.ts';
+import { configuration } from './configuration.ts';
+import { groups } from './groups.ts';
+import { holds } from './holds.ts';
+import { jobs } from './jobs.ts';
+import { type Cases, type Cost, MeteredWorld } from './metered-world.ts';
+import { naming } from './naming.ts';
+import { rateLimits } from './rate-limits.ts';
+import { transacting } from './transactions.ts';
+
+export interface CostTable {
+  /** Name of its marker in the page. */
+  readonly block: string;
+  /** Heading of the first column. */
+  readonly heading: string;
+  readonly cases: Cases;
+}
+
+type Row = Cost & { readonly label: string };
+
+export const CALL_TABLES: readonly CostTable[] = Object.entries({
+  holds,
+  barriers,
+  jobs,
+  'rate-limits': rateLimits,
+  configuration,
+  groups,
+  naming,
+  transactions: transacting,
+}).map(([block, cases]) => ({ block, heading: 'call', cases }));
+
+export const HOUR_TABLE: CostTable = { block: 'hour', heading: 'for an hour', cases: background };
+
+export const calls: Section = {
+  name: 'calls',
+  async run(scale) {
+    const figures: Figure[] = [];
+    for (const table of scale === 'quick' ? CALL_TABLES : [...CALL_TABLES, HOUR_TABLE]) {
+      const rows = await measure(table);
+      if (scale === 'full' && process.env.PUBLISH === '1') writeFileSync(...pageWith(table, rows));
+      for (const { label, requests, writeUnits, readUnits } of rows) {
+        const name = `${table.block}: ${label}`;
+        figures.push(
+          { name, value: requests, unit: 'requests' },
+          { name, value: writeUnits, unit: 'write units' },
+          { name, value: readUnits, unit: 'read units' },
+        );
+      }
+    }
+    return { title: 'Requests and units of each call', method: `${MODEL}; one seed`, figures };
+  },
+};
+
+export async function measure({ cases }: CostTable): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const [label, run] of Object.entries(cases)) {
+    const world = new MeteredWorld(1);
+    const cost = await world.clock.run(run(world)).catch((cause: unknown) => {
+      throw new Error(`could not measure ${label}`, { cause });
+    });
+    rows.push({ label, ...cost });
+  }
+  return rows;
+}
+
+/** Returns the path of the page, and its text with these rows in the table. */
+export function pageWith({ block, heading }: CostTable, rows: readonly Row[]): [string, string] {
+  const text = markdownOf([
+    [heading, 'requests', 'write units', 'read units'],
+    ...rows.map(({ label, requests, writeUnits, readUnits }) => [
+      label,
+      ...[requests, writeUnits, readUnits].map((value) => value.toLocaleString('en-US')),
+    ]),
+  ]);
+  return fill('docs/costs.md', { [block]: text });
+}
