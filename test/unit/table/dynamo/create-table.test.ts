@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { createTable } from '../../../lib/table/dynamo/create-table.ts';
-import { serviceError, startWireServer, type WireResponse } from '../support/wire-server.ts';
+import { createTable } from '../../../../lib/table/dynamo/create-table.ts';
+import { serviceError, startWireServer, type WireResponse } from '../../support/wire-server.ts';
 
 // Tests in test/conformance create tables on real engines.
 

@@ -7,9 +7,9 @@ import {
   type DueAfter,
   dueTimesOf,
   timingOf,
-} from '../../../lib/jobs/schedule/cron.ts';
-import { ambiguityOf } from '../../../lib/jobs/schedule/dialects.ts';
-import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
+} from '../../../../lib/jobs/schedule/cron.ts';
+import { ambiguityOf } from '../../../../lib/jobs/schedule/dialects.ts';
+import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 
 /** A Saturday in a leap year. */
 const START = Date.parse('2028-01-01T00:00:00Z');

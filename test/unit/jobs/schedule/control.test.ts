@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { scheduleControl } from '../../../lib/api/once.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
-import { RESPONSE_LOST } from '../hold/stage.ts';
-import { Fleet, HOUR_MS, MINUTE_MS, pass } from './fleet.ts';
+import { scheduleControl } from '../../../../lib/api/once.ts';
+import { guarantee } from '../../../planted/control.ts';
+import type { Library } from '../../../planted/load.ts';
+import { RESPONSE_LOST } from '../../hold/stage.ts';
+import { Fleet, HOUR_MS, MINUTE_MS, pass } from '../fleet.ts';
 
 const at = (time: string) => Date.parse(`2030-03-17T${time}Z`);
 

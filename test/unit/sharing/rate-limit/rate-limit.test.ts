@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import { type RateLimit, type RateLimitOptions, rateLimit } from '../../../lib/api/once.ts';
-import { Holdfast } from '../../../lib/index.ts';
-import { localHoldfast } from '../../../lib/local/index.ts';
+import { type RateLimit, type RateLimitOptions, rateLimit } from '../../../../lib/api/once.ts';
+import { Holdfast } from '../../../../lib/index.ts';
+import { localHoldfast } from '../../../../lib/local/index.ts';
 import {
   MemoryEngine,
   SeededRandom,
   VirtualClock,
   VirtualTable,
-} from '../../../lib/testing/index.ts';
-import { sleep } from '../../../lib/util/clock.ts';
-import { type AllowedCall, checkRate } from '../../check/rate.ts';
-import { demand } from '../../check/verdict.ts';
-import { guarantee } from '../../planted/control.ts';
+} from '../../../../lib/testing/index.ts';
+import { sleep } from '../../../../lib/util/clock.ts';
+import { type AllowedCall, checkRate } from '../../../check/rate.ts';
+import { demand } from '../../../check/verdict.ts';
+import { guarantee } from '../../../planted/control.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import * as recipes from '../../../lib/api/recipes.ts';
-import { Holdfast, isHoldfastError, LeaseLostError, LockHold } from '../../../lib/index.ts';
-import { MemoryStore } from '../../../lib/testing/index.ts';
-import { Stage } from '../support/stage.ts';
+import * as recipes from '../../../../lib/api/recipes.ts';
+import { Holdfast, isHoldfastError, LeaseLostError, LockHold } from '../../../../lib/index.ts';
+import { MemoryStore } from '../../../../lib/testing/index.ts';
+import { Stage } from '../../support/stage.ts';
 
 describe('the deprecated names of holds', () => {
   it('show holders and waiters', async () => {

@@ -6,7 +6,7 @@ import {
   INPUT_BYTES_MAX,
   readBytes,
   readDocument,
-} from '../../../../tools/admin/document/read.ts';
+} from '../../../../../tools/admin/document/read.ts';
 
 function read(name: string, input: string | Uint8Array) {
   return readDocument(Buffer.from(input), { name, format: formatOf(name) });

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import * as functions from '../../../functions/index.ts';
-import { type BalancerOptions, group } from '../../../lib/group/index.ts';
-import { Holdfast } from '../../../lib/index.ts';
-import { MemoryEngine } from '../../../lib/testing/index.ts';
-import { type Transaction, transactions } from '../../../lib/transaction/index.ts';
-import { Stage } from '../support/stage.ts';
+import * as functions from '../../../../functions/index.ts';
+import { type BalancerOptions, group } from '../../../../lib/group/index.ts';
+import { Holdfast } from '../../../../lib/index.ts';
+import { MemoryEngine } from '../../../../lib/testing/index.ts';
+import { type Transaction, transactions } from '../../../../lib/transaction/index.ts';
+import { Stage } from '../../support/stage.ts';
 
 describe('deprecated options and handlers', () => {
   it('make a transaction idempotent and fenced, and report its retries', async () => {

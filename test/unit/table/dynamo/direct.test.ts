@@ -6,18 +6,18 @@ import { DynamoDBClient, type DynamoDBClientConfig } from '@aws-sdk/client-dynam
 import { SignatureV4 } from '@smithy/signature-v4';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import type { HttpRequest } from '../../../lib/table/dynamo/attempt.ts';
-import { DynamoEngine } from '../../../lib/table/dynamo/engine.ts';
-import { scopeOf, signatureOf } from '../../../lib/util/signature.ts';
-import { nextTurn } from '../../../lib/util/turn.ts';
-import { Sha256 } from '../support/sha256.ts';
+import type { HttpRequest } from '../../../../lib/table/dynamo/attempt.ts';
+import { DynamoEngine } from '../../../../lib/table/dynamo/engine.ts';
+import { scopeOf, signatureOf } from '../../../../lib/util/signature.ts';
+import { nextTurn } from '../../../../lib/util/turn.ts';
+import { Sha256 } from '../../support/sha256.ts';
 import {
   clientFor,
   serviceError,
   startWireServer,
   type WireRequest,
   type WireResponse,
-} from '../support/wire-server.ts';
+} from '../../support/wire-server.ts';
 
 /** Requests sent without the SDK's client. Only the first request of a process goes through it. */
 

@@ -1,13 +1,18 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { semaphore } from '../../../lib/api/recipes.ts';
-import { config } from '../../../lib/config/index.ts';
-import { group } from '../../../lib/group/index.ts';
-import { Holdfast } from '../../../lib/index.ts';
-import { startLocalTable } from '../../../lib/local/index.ts';
-import { names, sequence } from '../../../lib/naming/index.ts';
-import { doctor } from '../../../tools/cli/doctor.ts';
-import { guarantee } from '../../planted/control.ts';
-import { passOn, serviceError, startWireServer, type WireServer } from '../support/wire-server.ts';
+import { semaphore } from '../../../../lib/api/recipes.ts';
+import { config } from '../../../../lib/config/index.ts';
+import { group } from '../../../../lib/group/index.ts';
+import { Holdfast } from '../../../../lib/index.ts';
+import { startLocalTable } from '../../../../lib/local/index.ts';
+import { names, sequence } from '../../../../lib/naming/index.ts';
+import { doctor } from '../../../../tools/cli/doctor.ts';
+import { guarantee } from '../../../planted/control.ts';
+import {
+  passOn,
+  serviceError,
+  startWireServer,
+  type WireServer,
+} from '../../support/wire-server.ts';
 
 const TABLE = 'strong';
 /** Operations that strongly consistent global tables don't support. */
