@@ -11,11 +11,13 @@ import type {
   ItemAddress,
   TransactionResult,
 } from '../../../lib/table/engine.ts';
-import { type ItemChange, MemoryTables } from '../../../lib/table/memory/tables.ts';
+import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
+import type { ItemChange } from '../../../lib/table/memory/tables.ts';
 import { TableClock } from '../../../lib/table/table-clock.ts';
 import type { ClientClock, ClientClockOptions } from '../../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
+import { type Call, ScheduledEngine } from '../../explore/scheduled-engine.ts';
 import type { Library } from '../../planted/load.ts';
 import { nameOfWrite, type RequestName } from '../support/request-name.ts';
 
@@ -28,6 +30,7 @@ export interface Fate {
   readonly hasResponse: boolean;
 }
 
+const DELIVERED: Fate = { arrivesAfterMs: 0, hasResponse: true };
 export const LOST: Fate = { arrivesAfterMs: undefined, hasResponse: false };
 export const RESPONSE_LOST: Fate = { arrivesAfterMs: 0, hasResponse: false };
 
@@ -77,7 +80,9 @@ export class Process {
       wallOffsetMs: options.wallOffsetMs,
       driftPpm: options.driftPpm,
     });
-    this.engine = this.#engine(stage);
+    this.engine = new ScheduledEngine(stage.engine, label, this.clock, (call) =>
+      this.#deliver(stage, call),
+    );
     this.#open = () =>
       new library.Holdfast({
         ...{ engine: this.engine, table: 'table', namespace: 'stage', label },
@@ -124,55 +129,57 @@ export class Process {
     return this.sent.filter((each) => each === name).length;
   }
 
-  #engine(stage: HoldStage): Engine {
-    const { clock, tables } = stage;
-    const send = <Result extends Answer>(name: RequestName, execute: () => Result) => {
-      this.sent.push(name);
-      const index = this.#script.findIndex((queue) => queue.name === name);
-      const [queue] = index < 0 ? [] : this.#script.splice(index, 1);
-      const fate = queue?.fate ?? { arrivesAfterMs: 0, hasResponse: true };
-      return new Promise<Result>((resolve) => {
-        if (queue === undefined && this.isCutOff(name)) return;
-        if (fate.arrivesAfterMs === undefined) return;
-        clock.startTimer(stage.travelMs + fate.arrivesAfterMs, () => {
-          if (this.isRepeating) execute();
-          const result = execute();
-          if (!fate.hasResponse) return;
-          clock.startTimer(stage.travelMs, () => this.clock.deliver(() => resolve(result)));
-        });
-      });
-    };
-    return {
-      get: (request) =>
-        send('read', () => {
-          const result = tables.get(request);
-          if (request.consistent || this.lagMs === 0) return result;
-          const item = stage.itemBefore(request, this.lagMs);
-          const sight = item === undefined ? { kind: 'missing' } : { kind: 'found', item };
-          return { ...result, ...sight } as GetResult;
-        }),
-      write: (statement) => send(nameOfWrite(statement), () => tables.write(statement)),
-      query: (request) => send('query', () => tables.query(request)),
-      batchGet: () => Promise.reject(new Error('nothing here needs this')),
-      transactWrite: (statements, { token } = {}) =>
-        send<TransactionResult>('together', () => {
-          if (this.isInProgress) return IN_PROGRESS;
-          return this.lacksTransactions ? LACKING : tables.transactWrite(statements, token);
-        }),
-      transactGet: () => Promise.reject(new Error('nothing here needs this')),
-    };
+  #deliver(stage: HoldStage, call: Call): void {
+    const name = nameOfCall(call);
+    this.sent.push(name);
+    const { arrivesAfterMs, hasResponse } = this.#takeFate(name);
+    if (arrivesAfterMs === undefined) return;
+    stage.clock.startTimer(stage.travelMs + arrivesAfterMs, async () => {
+      if (this.isRepeating) void this.#execute(stage, call);
+      const response = await this.#execute(stage, call);
+      if (!hasResponse) return;
+      stage.clock.startTimer(stage.travelMs, () =>
+        this.clock.deliver(() => call.respond(response)),
+      );
+    });
   }
+
+  #takeFate(name: RequestName): Fate {
+    const index = this.#script.findIndex((scripted) => scripted.name === name);
+    const [scripted] = index < 0 ? [] : this.#script.splice(index, 1);
+    return scripted?.fate ?? (this.isCutOff(name) ? LOST : DELIVERED);
+  }
+
+  async #execute(stage: HoldStage, call: Call): Promise<Answer | GetResult | TransactionResult> {
+    const { isWrite, request } = call;
+    const isTransaction = isWrite && request === undefined;
+    if (isTransaction && this.isInProgress) return IN_PROGRESS;
+    if (isTransaction && this.lacksTransactions) return LACKING;
+    const response = await call.execute();
+    const mayLag = request !== undefined && 'consistent' in request && !request.consistent;
+    if (!mayLag || this.lagMs === 0) return response;
+    const item = stage.itemBefore(request, this.lagMs);
+    return item === undefined
+      ? { ...response, kind: 'missing' }
+      : { ...response, kind: 'found', item };
+  }
+}
+
+function nameOfCall({ isWrite, request }: Call): RequestName {
+  if (request === undefined) return isWrite ? 'together' : 'query';
+  return 'consistent' in request ? 'read' : nameOfWrite(request);
 }
 
 /** A table and simulated processes in virtual time, for scripted schedules. */
 export class HoldStage {
   readonly clock = new VirtualClock();
   readonly #changes: (ItemChange & { readonly atMs: number })[] = [];
-  readonly tables = new MemoryTables({
+  readonly engine = new MemoryEngine({
     tables: { table: ['pk', 'sk'] },
     clock: this.clock,
     onChange: (change) => this.#changes.push({ ...change, atMs: this.clock.monotonicMs() }),
   });
+  readonly tables = this.engine.tables;
   /** Network latency of each request, and of each response. */
   travelMs = 5;
   /** Largest number of watched holds that believed to be valid at the same time. */
