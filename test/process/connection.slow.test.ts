@@ -39,25 +39,14 @@ async function holdThroughProxy(name: string): Promise<Scene> {
 
 // Concurrent, because each test spends most of its time waiting.
 describe.concurrent('a hold behind a bad connection', () => {
-  it(
-    'survives a delay of two seconds for requests',
-    async () => {
-      await using scene = await holdThroughProxy('requests are paused');
-      scene.proxy.pause('to-server');
-      await delay(2_000);
-      scene.proxy.resume();
-      await delay(LEASE_MS);
-      expect(scene.hold.signal.aborted).toBe(false);
-      expect(await scene.hold.release()).toEqual({ outcome: 'released' });
-    },
-    TIMEOUT_MS,
-  );
-
-  it(
-    'survives a delay of two seconds for responses',
-    async () => {
-      await using scene = await holdThroughProxy('responses are paused');
-      scene.proxy.pause('from-server');
+  it.each([
+    ['requests', 'to-server'],
+    ['responses', 'from-server'],
+  ] as const)(
+    'survives a delay of two seconds for %s',
+    async (messages, direction) => {
+      await using scene = await holdThroughProxy(`${messages} are paused`);
+      scene.proxy.pause(direction);
       await delay(2_000);
       scene.proxy.resume();
       await delay(LEASE_MS);
