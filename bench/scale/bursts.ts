@@ -44,6 +44,7 @@ export const bursts = sectionOf('bursts', 'A crowd at one lock', [
     targets: { overtakers: 30 },
   },
   { name: '1,000 with 100 ms holds', ...SLOW_THOUSAND, targets: { readUnitsPerGrant: 25 } },
+  { name: '1,000 with random holds, 100 ms on average', ...SLOW_THOUSAND, varies: true },
   {
     name: '1,000 in Lambda, with handler()',
     ...THOUSAND,

@@ -7,6 +7,8 @@ import { ROUND_TRIP_MS, World } from './world.ts';
 export interface Crowd {
   readonly size: number;
   readonly holdMs: number;
+  /** True if holds are exponentially distributed, with `holdMs` as their mean. */
+  readonly varies?: boolean;
   /** More than 1 for a semaphore. */
   readonly permits?: number;
   /** Splits the permits among this many semaphores. Each caller picks one at random. */
@@ -40,7 +42,7 @@ export async function runCrowd(crowd: Crowd, seed: number): Promise<CrowdResult>
   const { clock, random, capacity } = world;
   /** In order of arrival. */
   const waiters = new Set<{ overtakers: number }>();
-  let [holders, overtakers, faults, endMs] = [0, 0, 0, 0];
+  let [holders, overtakers, faults, endMs, heldMs] = [0, 0, 0, 0, 0];
 
   async function takeTurn(acquire: () => Promise<SharedHold>): Promise<void> {
     const waiter = { overtakers: 0 };
@@ -54,7 +56,9 @@ export async function runCrowd(crowd: Crowd, seed: number): Promise<CrowdResult>
     overtakers = Math.max(overtakers, waiter.overtakers);
     holders += 1;
     if (holders > permits) faults += 1;
-    await sleep(clock, holdMs, hold.signal);
+    const turnMs = crowd.varies ? -holdMs * Math.log(1 - random.fraction()) : holdMs;
+    heldMs += turnMs;
+    await sleep(clock, turnMs, hold.signal);
     if (hold.signal.aborted) faults += 1;
     holders -= 1;
     endMs = clock.monotonicMs();
@@ -85,7 +89,7 @@ export async function runCrowd(crowd: Crowd, seed: number): Promise<CrowdResult>
   const grants = size * rounds;
   const { readUnits, writeUnits } = capacity.bill();
   return {
-    percentOfIdeal: (100 * Math.ceil(grants / permits) * (holdMs + ROUND_TRIP_MS)) / endMs,
+    percentOfIdeal: (100 * Math.ceil(grants / permits) * (heldMs / grants + ROUND_TRIP_MS)) / endMs,
     readUnitsPerGrant: readUnits / grants,
     writeUnitsPerGrant: writeUnits / grants,
     overtakers,

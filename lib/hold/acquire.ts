@@ -142,6 +142,9 @@ export class Acquisition {
     // The row may have been deleted since, and declared anew with another number of units.
     const isUseful = !isTry && row.last !== undefined && accepts(row.last, request.limit);
     const step = this.#decide(isUseful ? row.last : undefined);
+    // Right after a release, the crowd that its response showed is still there.
+    const { clock, roundTripMs } = row.client;
+    if (step.kind === 'draw' && clock.monotonicMs() - row.lastSeenMs < roundTripMs) return step;
     // The remembered row may be outdated. If it says to wait, check by trying to take.
     return ['wait', 'check-session', 'draw'].includes(step.kind) ? { kind: 'take' } : step;
   }

@@ -41,6 +41,8 @@ export class HeldRow {
   readonly grantRate = new GrantRate();
   /** The row in the last response. It may be outdated, so every write checks its own conditions. */
   last: Row | undefined;
+  /** Time of that response, on the monotonic clock. */
+  lastSeenMs = 0;
   front: FrontSight | undefined;
   /** Failure of the last request, if it failed. */
   failure: Failure | undefined;
@@ -218,6 +220,7 @@ export class HeldRow {
   /** Notes the row that a response showed, and returns it with wrongly guessed ends corrected. */
   remember(row: Row | undefined, mayWrite: boolean): Row | undefined {
     this.last = row && { ...row, holders: row.holders.map((each) => this.#limit(each, mayWrite)) };
+    this.lastSeenMs = this.client.clock.monotonicMs();
     return this.last;
   }
 

@@ -24,8 +24,10 @@ const POLLS_PER_STALL = 64;
 /** Well under two seconds, after which others pass a waiter that could take and does not. */
 const LONGEST_FIRST_MS = 750;
 const LONGEST_QUEUED_MS = 1_000;
-/** In a crowd, the rate is a rougher estimate, and oversleeping costs the place. */
+/** In a crowd, the rate is a mean, and the next few holds may be much shorter. */
 const PART_OF_THE_WAY_IN_A_CROWD = 0.45;
+/** A ticket has many holds ahead, and delays only itself if it oversleeps. */
+const PART_OF_THE_WAY_OUTSIDE = 0.7;
 /** The first waiter of a crowd polls this often, or without pause if grants are very short. */
 const POLLS_PER_GRANT = 16;
 const OVERLAP_ROUND_TRIPS = 4;
@@ -40,6 +42,11 @@ const LONGEST_OUTSIDE_MS = 30_000;
 const SAMPLES_MAX = 4;
 /** Time to hand over from one holder to the next: release, poll and take. */
 const ROUND_TRIPS_PER_HANDOVER = 3;
+/**
+ * Limit for the first guess of a queue's speed. Our own round trips say little about the others':
+ * in a process that has just started, they include loading code and connecting.
+ */
+const GUESSED_ROUND_TRIP_MS = 5;
 
 /** Speed of a queue, remembered from one acquisition to the next. */
 export class GrantRate {
@@ -54,9 +61,8 @@ export class GrantRate {
    * it for as long as this process did shows how fast the queue could be.
    */
   msPerGrant(roundTripMs: number): number {
-    const handoverMs = ROUND_TRIPS_PER_HANDOVER * roundTripMs;
-    if (this.#samples.length === 0) return handoverMs;
-    return Math.min(...this.#samples, this.#heldMs + handoverMs);
+    if (this.#samples.length === 0) return guessMs(ROUND_TRIPS_PER_HANDOVER, roundTripMs);
+    return Math.min(...this.#samples, this.#heldMs + ROUND_TRIPS_PER_HANDOVER * roundTripMs);
   }
 
   /** Notes for how long this process held the units. */
@@ -104,7 +110,7 @@ export class PollSchedule {
     if (this.#crowdMsPerGrant === undefined || this.#joined !== undefined)
       this.#startAt(place, nowMs);
     this.#joined = undefined;
-    this.#crowdMsPerGrant ??= Math.max(SHORTEST_MS, 2 * roundTripMs);
+    this.#crowdMsPerGrant ??= Math.max(SHORTEST_MS, guessMs(2, roundTripMs));
     this.#moveTo(place, nowMs);
   }
 
@@ -141,7 +147,7 @@ export class PollSchedule {
   /** Returns the pause before the next poll. `fraction` is random, in [0, 1). */
   pauseMs(nowMs: number, roundTripMs: number, fraction: number): number {
     // Jitter only shortens a pause, because the upper bounds must hold.
-    if (this.#joined === undefined) return this.#outsideMs(nowMs) * (0.5 + 0.5 * fraction);
+    if (this.#joined === undefined) return this.#outsideMs(nowMs) * (0.7 + 0.3 * fraction);
     const longestMs = this.#place === 0 ? LONGEST_FIRST_MS : LONGEST_QUEUED_MS;
     const stalledMs = this.stalledMs(nowMs);
     const pauseMs =
@@ -159,13 +165,17 @@ export class PollSchedule {
   #outsideMs(nowMs: number): number {
     const place = this.#place;
     const grants = Math.max(PLACE_OF_ENTRY, place - PLACE_OF_ENTRY);
-    const wayMs = PART_OF_THE_WAY_IN_A_CROWD * grants * (this.#crowdMsPerGrant ?? SHORTEST_MS);
+    const wayMs = PART_OF_THE_WAY_OUTSIDE * grants * (this.#crowdMsPerGrant ?? SHORTEST_MS);
     const stallMs =
       (this.stalledMs(nowMs) / POLLS_PER_STALL) * Math.max(1, place / POLLS_PER_STALL);
     // All tickets ahead may be abandoned, so a newcomer does not sleep for long.
     const extraMs = Math.min(nowMs - this.#beganMs, LONGEST_PER_PLACE_MS * grants);
     return Math.min(wayMs + stallMs, LONGEST_QUEUED_MS + extraMs, LONGEST_OUTSIDE_MS);
   }
+}
+
+function guessMs(roundTrips: number, roundTripMs: number): number {
+  return roundTrips * Math.min(roundTripMs, GUESSED_ROUND_TRIP_MS);
 }
 
 function pauseAmongFewMs(

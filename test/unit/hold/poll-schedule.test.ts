@@ -53,6 +53,25 @@ describe('a queue', () => {
     expect(grants).toBeGreaterThan(4_000 / 22);
   });
 
+  test.each([10, 30])('of %i does not idle because each first response was slow', async (count) => {
+    const stage = new HoldStage();
+    stage.travelMs = 100;
+    stage.clock.startTimer(350, () => {
+      stage.travelMs = 2;
+    });
+    const grantsMs = await stage.run(
+      Promise.all(
+        Array.from({ length: count }, (_, index) =>
+          stage
+            .process(`p${index}`)
+            .holdfast.lock('it')
+            .using(() => stage.clock.monotonicMs()),
+        ),
+      ),
+    );
+    expect(Math.max(...grantsMs)).toBeLessThan(700 + 10 * count);
+  });
+
   test('for three permits moves faster than one for a lock', async () => {
     // Permits are not handed over, so each grant takes a read and a write.
     const { grants, turnsApart } = await crowd(10, 5, { limit: 3 });

@@ -41,7 +41,7 @@ test('behind a long hold, 48 waiters are listed in order, and the rest counted',
   const lock = stage.process('holder').holdfast.lock('it');
   await stage.run(lock.acquire());
   void crowd(stage, 55, 20);
-  await stage.clock.advance(3_500);
+  await stage.clock.advance(4_500);
   const { waiting, moreWaiting } = await stage.run(lock.explain());
   expect(waiting).toEqual(Array.from({ length: 48 }, (_, number) => `p${number}`));
   expect(moreWaiting).toBe(7);
@@ -59,6 +59,26 @@ test('ten contenders draw no tickets', async () => {
   await stage.run(crowd(stage, 10, 0));
   expect(stage.tables.peek(COUNTER)).toBeUndefined();
 });
+
+test.each([
+  { pauseMs: 0, takes: 0 },
+  { pauseMs: 50, takes: 1 },
+])(
+  'a caller that returns to a crowd tries to take only if its view is old: %o',
+  async ({ pauseMs, takes }) => {
+    const stage = new HoldStage();
+    const process = stage.process('again');
+    const hold = await stage.run(process.queue().acquire());
+    void crowd(stage, 20, 0);
+    await stage.advance(100);
+    await stage.run(hold.release());
+    await stage.advance(pauseMs);
+    const before = process.count('taken');
+    await stage.run(process.queue().acquire());
+    console.log(process.sent.join());
+    expect(process.count('taken') - before).toBe(takes);
+  },
+);
 
 async function msToServeWith(stage: HoldStage, counter: Attributes): Promise<number> {
   stage.tables.write({ kind: 'put', table: 'table', item: { ...COUNTER.key, ...counter } });
