@@ -7,6 +7,7 @@
  *   npm run bench -- lock --json             prints JSON
  *   npm run bench -- lock --output FILE      also writes JSON to a file
  *
+ * The section `zookeeper` needs the Debian package of that name.
  * Exits with 1 if a target is missed; with --quick, only if a count is wrong.
  */
 import { runBenchmark } from './common/run-benchmark.ts';
@@ -15,5 +16,6 @@ import { contention } from './lock/contention.ts';
 import { deadHolder } from './lock/dead-holder.ts';
 import { idle } from './lock/idle.ts';
 import { uncontended } from './lock/uncontended.ts';
+import { zookeeper } from './lock/zookeeper.ts';
 
-await runBenchmark('lock', [uncontended, deadHolder, contention, burst, idle]);
+await runBenchmark('lock', [uncontended, deadHolder, contention, zookeeper, burst, idle]);

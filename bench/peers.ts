@@ -1,7 +1,7 @@
 /**
  * Compares Holdfast with its alternatives, each on its own kind of server:
  *
- *   npm run bench -- peers                 all sections, takes five minutes
+ *   npm run bench -- peers                 all sections, takes eight minutes
  *   npm run bench -- peers cycle killed    some of them
  *   npm run bench -- peers --quick         takes half a minute, to check that everything works
  *   npm run bench -- peers --output docs/bench/peers.json

@@ -53,7 +53,7 @@ export const contention: Section = {
         { ...writes, target: atMost(writes.value, 2.1) },
         figure('requests', 'requests', 'a grant'),
         {
-          name: `${kind}: overtaken in line`,
+          name: `${kind}: overtaken in the queue`,
           value: overtaken,
           unit: 'waiters',
           target: exactly(overtaken, 0),

@@ -16,25 +16,25 @@ export class Field {
   readonly #program: string;
   #lastTurn: Promise<unknown> = Promise.resolve();
 
-  private constructor(servers: Servers, program: string) {
+  private constructor(libraries: readonly Library[], servers: Servers, program: string) {
     this.#servers = servers;
     this.#program = program;
-    this.libraries = LIBRARIES.filter(({ server }) => servers.has(server));
+    this.libraries = libraries.filter(({ server }) => servers.has(server));
   }
 
-  static async open(): Promise<Field> {
+  static async open(libraries: readonly Library[] = LIBRARIES): Promise<Field> {
     await installPackages();
     const servers = new Servers();
-    await servers.start();
-    return new Field(servers, await bundle('bench/peers/worker.ts'));
+    await servers.start(new Set(libraries.map(({ server }) => server)));
+    return new Field(libraries, servers, await bundle('bench/peers/worker.ts'));
   }
 
-  /** Sentence for the report about servers that are not installed. */
-  get skipped(): string {
-    const packages = Object.entries(SERVERS)
-      .filter(([name]) => !this.#servers.has(name as keyof typeof SERVERS))
-      .map(([name, { package: debian }]) => `${name} is skipped: install the package ${debian}`);
-    return packages.join('; ');
+  /** Returns `method`, with a sentence for each server that is not installed. */
+  withSkipped(method: string): string {
+    const skipped = this.#servers.missing.map(
+      (name) => `${name} is skipped: install the package ${SERVERS[name].package}`,
+    );
+    return [method, ...skipped].join('. ');
   }
 
   /** Runs `work` with one process that uses a library. */

@@ -32,7 +32,7 @@ const TABLES: Readonly<Record<string, readonly [section: string, Columns]>> = {
   cycle: [
     'An uncontended',
     {
-      'taken and given back': 'cycle',
+      'taken and released': 'cycle',
       requests: 'requests',
       'first lock of a process': 'first lock',
     },
@@ -133,7 +133,7 @@ export function plotsOf(found: readonly Findings[]): ReadonlyMap<string, string>
   return new Map([
     [
       'peers-cycle',
-      draw('An uncontended', 'Milliseconds to take a free lock and give it back', (row) => {
+      draw('An uncontended', 'Milliseconds to take a free lock and release it', (row) => {
         const cycle = row.get('cycle');
         return [{ from: 0, to: cycle?.value ?? 0, kind: 'one', label: textOf(cycle) }];
       }),

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Figure, Scale, Section } from '../common/report.ts';
 import { median, range } from '../common/statistics.ts';
+import { CONTENTION_METHOD, contention } from './contention.ts';
 import { type Field, ROUND_TRIP_MS } from './field.ts';
 import { LEASE_MS, type Library } from './libraries.ts';
 import type { Search, Worker } from './team.ts';
 
 const OUTAGE_MS = 13_000;
-const CONTEST_MS = 4_000;
 const HELD_LOCKS = 100;
 /** Time limit for libraries that recover late or never. */
 const TIMEOUT_MS = 22_000;
@@ -23,27 +23,23 @@ export function sectionsOf(openField: () => Promise<Field>): readonly Section[] 
     async run(scale) {
       const field = await openField();
       const figures = await measure(field, scale);
-      return { title, method: [method, field.skipped].filter(Boolean).join('. '), figures };
+      return { title, method: field.withSkipped(method), figures };
     },
   });
   return [
     section(
       'cycle',
-      'An uncontended lock, taken and given back',
+      'An uncontended lock, taken and released',
       `median of 150, ${ROUND_TRIP_MS} ms away; the first lock includes loading the library`,
       cycle,
     ),
-    section(
-      'contention-10',
-      '10 clients that want the same lock',
-      `for ${CONTEST_MS / 1_000} s, each again and again, held for 5 ms each time`,
-      inTurns((field, library, scale) => contention(field, library, 10, scale)),
-    ),
-    section(
-      'contention-50',
-      '50 clients that want the same lock',
-      'the same',
-      inTurns((field, library, scale) => contention(field, library, 50, scale)),
+    ...[10, 50].map((size) =>
+      section(
+        `contention-${size}`,
+        `${size} clients that want the same lock`,
+        CONTENTION_METHOD,
+        (field, scale) => contention(field, size, scale),
+      ),
     ),
     section(
       'held',
@@ -73,15 +69,6 @@ export function sectionsOf(openField: () => Promise<Field>): readonly Section[] 
 }
 
 type Measure = (field: Field, library: Library, scale: Scale) => Promise<Figure[]>;
-
-/** Measures one library at a time. For measurements of speed. */
-function inTurns(measure: Measure) {
-  return async (field: Field, scale: Scale): Promise<Figure[]> => {
-    const figures: Figure[] = [];
-    for (const library of field.libraries) figures.push(...(await measure(field, library, scale)));
-    return figures;
-  };
-}
 
 /** Measures all libraries at once. For measurements that mostly wait. */
 function together(measure: Measure) {
@@ -114,29 +101,6 @@ async function cycle(field: Field, scale: Scale): Promise<Figure[]> {
     { name: `${name}: requests`, value: requests, unit: 'a cycle' },
     { name: `${name}: first lock`, value: median(firstMs), unit: 'ms' },
   ]);
-}
-
-async function contention(
-  field: Field,
-  library: Library,
-  size: number,
-  scale: Scale,
-): Promise<Figure[]> {
-  if (library.waits === false || (scale === 'quick' && size > 10)) return [];
-  return field.withOne(library, async (worker, way) => {
-    const durationMs = scale === 'quick' ? 300 : CONTEST_MS;
-    await worker.tell('join', size);
-    const before = await way.count();
-    const { grants, served, longestWaitMs } = await worker.tell('contend', durationMs);
-    const requests = (await way.count()) - before;
-    const { name } = library;
-    return [
-      { name: `${name}: grants`, value: (1_000 * grants) / durationMs, unit: 'a second' },
-      { name: `${name}: requests`, value: requests / Math.max(1, grants), unit: 'a grant' },
-      { name: `${name}: served`, value: served, unit: `of ${size}` },
-      { name: `${name}: longest wait`, value: longestWaitMs, unit: 'ms' },
-    ];
-  });
 }
 
 async function held(field: Field, library: Library, scale: Scale): Promise<Figure[]> {

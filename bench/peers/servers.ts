@@ -130,17 +130,18 @@ export interface Way {
 
 /** Starts the servers that are installed on this machine. */
 export class Servers {
+  /** Servers that were asked for, and are not installed. */
+  readonly missing: ServerName[] = [];
   readonly #running = new Map<ServerName, ServerProcess>();
   /** In memory if possible, so that the disk doesn't affect the figures. */
   readonly #folder = mkdtempSync(join(existsSync('/dev/shm') ? '/dev/shm' : tmpdir(), 'peers-'));
 
-  async start(): Promise<void> {
-    const names = Object.keys(SERVERS) as ServerName[];
+  async start(names: ReadonlySet<ServerName>): Promise<void> {
     await Promise.all(
-      names.map(async (name) => {
+      [...names].map(async (name) => {
         const { program, start } = SERVERS[name];
-        if (program !== undefined && !existsSync(program)) return;
-        this.#running.set(name, await start(this.#folder));
+        if (program !== undefined && !existsSync(program)) this.missing.push(name);
+        else this.#running.set(name, await start(this.#folder));
       }),
     );
   }

@@ -30,12 +30,12 @@ export interface Contest {
   readonly longestWaitMs: number;
 }
 
-export interface Answer {
+export interface CommandResult {
   readonly result: unknown;
 }
 
 /** Grant or loss of a lock, as reported by a process. */
-export interface Sight {
+export interface LockEvent {
   readonly lock: number;
   readonly what: 'held' | 'lost';
   readonly atMs: number;
@@ -43,7 +43,7 @@ export interface Sight {
 
 /** A process that uses one of the libraries. */
 export class Worker {
-  readonly sights: Sight[] = [];
+  readonly events: LockEvent[] = [];
   /** Time at which the process ended by itself. */
   endedMs: number | undefined;
   /** Last part of its error output. */
@@ -60,21 +60,21 @@ export class Worker {
     this.#child.stderr?.on('data', (bytes: Buffer) => {
       this.#complaint = `${this.#complaint}${bytes}`.slice(-2_000);
     });
-    this.#child.on('message', (message: Answer | Sight) => {
-      if ('what' in message) this.sights.push(message);
+    this.#child.on('message', (message: CommandResult | LockEvent) => {
+      if ('what' in message) this.events.push(message);
     });
     this.#child.once('exit', () => {
       this.endedMs = Date.now();
     });
   }
 
-  /** Runs a command in the process. Rejects if the process ends before it answers. */
+  /** Runs a command in the process. Rejects if the process ends before it responds. */
   tell<Name extends keyof Commands>(
     command: Name,
     ...[argument]: Parameters<Commands[Name]>
   ): Promise<Awaited<ReturnType<Commands[Name]>>> {
     return new Promise((resolve, reject) => {
-      const hear = (message: Answer | Sight) => {
+      const hear = (message: CommandResult | LockEvent) => {
         if (!('result' in message)) return;
         this.#child.off('message', hear);
         resolve(message.result as Awaited<ReturnType<Commands[Name]>>);
@@ -88,8 +88,8 @@ export class Worker {
   }
 
   /** Time at which it got a lock, or learned of its loss. */
-  at(what: Sight['what'], lock: number): number | undefined {
-    return this.sights.find((sight) => sight.what === what && sight.lock === lock)?.atMs;
+  at(what: LockEvent['what'], lock: number): number | undefined {
+    return this.events.find((event) => event.what === what && event.lock === lock)?.atMs;
   }
 
   kill(): void {

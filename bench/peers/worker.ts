@@ -5,8 +5,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Client, LIBRARIES } from './libraries.ts';
-import type { Answer, Commands, Sight } from './team.ts';
+import type { CommandResult, Commands, LockEvent } from './team.ts';
 
+/** A run ends by killing its process, and the next must not wait for the locks that it left. */
+const CONTENDED = `contended ${process.pid}`;
 const HOLD_MS = 5;
 const RETRY_MS = 100;
 const ATTEMPTS = 20;
@@ -54,7 +56,7 @@ const commands: Commands = {
     const contender = async (client: Client, own: (typeof waits)[number]) => {
       while (performance.now() < endMs) {
         own.sinceMs = performance.now();
-        const release = await take(client, 'contended');
+        const release = await take(client, CONTENDED);
         if (performance.now() > endMs) return;
         own.longestMs = Math.max(own.longestMs, performance.now() - own.sinceMs);
         own.grants += 1;
@@ -119,7 +121,7 @@ async function seek(name: string, lock: number): Promise<void> {
   }
 }
 
-function tell(message: Answer | Sight): void {
+function tell(message: CommandResult | LockEvent): void {
   process.send?.(message);
 }
 
