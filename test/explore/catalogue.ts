@@ -46,11 +46,11 @@ const GROUP_CLIENTS: Cast<GroupScenario['clients']> = {
     { alice: 'visit', bob: 'visit' },
     { alice: 'replace', bob: 'replace' },
     { alice: 'swap', bob: 'replace' },
-    { alice: 'stay', bob: 'look' },
+    { alice: 'stay', bob: 'read' },
   ],
   three: [
-    { alice: 'visit', bob: 'visit', carol: 'look' },
-    { alice: 'swap', bob: 'replace', carol: 'look' },
+    { alice: 'visit', bob: 'visit', carol: 'read' },
+    { alice: 'swap', bob: 'replace', carol: 'read' },
   ],
 };
 

@@ -26,7 +26,7 @@ export type ConfigUse = 'append' | 'rename' | 'read' | 'watch';
 type Names = readonly string[];
 
 const POLL_MS = 500;
-/** Errors of publishers that are expected after a conflict or a lost answer. */
+/** Errors of publishers that are expected after a conflict or a lost response. */
 const EXPECTED_ERRORS = ['config-conflict', 'outcome-unknown', 'store-unavailable'] as const;
 
 /** Runs one execution. Returns the number of requests. @throws if a guarantee is broken */

@@ -22,9 +22,9 @@ export interface GroupScenario {
  * - `stay`: joins for longer than a lease, reads the members, and leaves.
  * - `replace`: joins under an id that others use too, and does not leave.
  * - `swap`: joins under that id, and leaves.
- * - `look`: reads the members three times.
+ * - `read`: reads the members three times.
  */
-export type GroupUse = 'visit' | 'stay' | 'replace' | 'swap' | 'look';
+export type GroupUse = 'visit' | 'stay' | 'replace' | 'swap' | 'read';
 
 const EVERYBODYS_ID = 'same';
 /** Interval of the sweeps for dead members. */
@@ -123,7 +123,7 @@ class GroupPlay {
         else this.#staying.add(membership);
         return;
       }
-      case 'look':
+      case 'read':
         for (let observe = 0; observe < 3; observe += 1) {
           await this.#observe(group);
           await sleep(clock, SWEEP_MS);

@@ -80,7 +80,7 @@ const LIBRARY = { Holdable, Holds, ReadWriteLock, Semaphore, TableClock };
 export type HoldLibrary = typeof LIBRARY;
 
 /**
- * Processes that hold things in a table. A chooser decides the fate of each request. Every written
+ * Processes that hold resources in a table. A chooser decides the fate of each request. Every written
  * row is checked, and after every event, so are the holds that processes believe they have.
  */
 export class HoldWorld {
@@ -247,7 +247,7 @@ export class HoldWorld {
     await semaphore.resize(this.#limit);
   }
 
-  /** Checks at the end that the thing is free. */
+  /** Checks at the end that the resource is free. */
   async #probe(process: Process, name: string): Promise<void> {
     await sleep(process.clock, PROBE_MS);
     // A process may have died after it shrank the pool.

@@ -1,6 +1,6 @@
 import type { Job, WorldOptions } from './hold-world.ts';
 
-/** A few processes that hold things, and the possible faults. */
+/** A few processes that hold resources, and the possible faults. */
 export interface HoldWorldPlan {
   readonly options: WorldOptions;
   readonly jobs: readonly Job[];

@@ -15,7 +15,7 @@ async function playDrawn(library?: Library): Promise<void> {
   }
 }
 
-describe('processes that hold things', () => {
+describe('processes that hold resources', () => {
   test('keep every guarantee in random scenarios', () => playDrawn());
 
   describe('with a maximum of two holders', () => {
@@ -34,7 +34,7 @@ describe('processes that hold things', () => {
 
     test('no more than two hold', () => play('row.holders.length > HOLDERS_MAX'));
 
-    test('control: more do if excess holds are not given back', async () => {
+    test('control: more do if excess holds are not released', async () => {
       await expect(play('false')).rejects.toThrow('at the same time');
     });
   });

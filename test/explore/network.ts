@@ -15,25 +15,25 @@ import { type Call, ScheduledEngine } from './scheduled-engine.ts';
 
 /** Fault of a request. */
 export type Fault =
-  /** The request takes effect, but its answer is lost. */
-  | 'answer-lost'
+  /** The request takes effect, but its response is lost. */
+  | 'response-lost'
   /** The request never arrives. */
   | 'lost'
   /** The request arrives after its sender has stopped waiting. */
   | 'late'
-  /** The request is answered, and arrives again later. */
+  /** The request gets its response, and arrives again later. */
   | 'twice'
-  /** A lagging replica answers. */
+  /** A lagging replica responds. */
   | 'stale'
   /** The sender dies before it sends the request. */
   | 'crash'
   /** The sender dies after the request has taken effect. */
   | 'crash-after'
-  /** The sender is paused for longer than a lease before it gets the answer. */
+  /** The sender is paused for longer than a lease before it gets the response. */
   | 'pause';
 
 const FAULTS_OF_WRITES: readonly Fault[] = [
-  'answer-lost',
+  'response-lost',
   'lost',
   'late',
   'twice',
@@ -155,7 +155,7 @@ export class Network {
         this.#trouble(this.#clock.monotonicMs() + PAUSE_MS);
         this.#clock.startTimer(PAUSE_MS, () => clock.resume());
       }
-      if (fault !== 'answer-lost') clock.deliver(() => call.respond(result));
+      if (fault !== 'response-lost') clock.deliver(() => call.respond(result));
     };
     this.#onWay.push({ dueMs: nowMs + TRAVEL_MS, client, run });
     this.#clock.startTimer(TRAVEL_MS, () => this.#arrive());

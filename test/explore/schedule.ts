@@ -8,7 +8,7 @@ import { type Call, ScheduledEngine } from './scheduled-engine.ts';
 
 /** Maximum number of faults of each kind in one execution. */
 export interface FaultBudget {
-  /** A write takes effect, but its answer is lost. */
+  /** A write takes effect, but its response is lost. */
   readonly lostResponses?: number;
   /** A write arrives again, at any later time. */
   readonly duplicates?: number;
@@ -34,7 +34,7 @@ export interface ScheduledClient {
 interface ClientState extends ScheduledClient {
   done: boolean;
   pausedSinceMs: number;
-  /** True if a request that matters was sent or answered since a pause was last an option. */
+  /** True if a request that matters was sent or completed since a pause was last an option. */
   isActive: boolean;
   /** Value of `#happened` when resuming the client was last an option. */
   askedAt: number;
@@ -45,7 +45,7 @@ interface ClientState extends ScheduledClient {
 /** A delayed request or a copy of one. */
 interface LateCall {
   readonly call: Call;
-  /** False for a copy, because the sender only gets the answer to the first one. */
+  /** False for a copy, because the sender only gets the response to the first one. */
   readonly hasResponse: boolean;
   /** Value of `#happened` when its arrival was last an option. */
   askedAt: number;
@@ -68,17 +68,17 @@ const SHOWN_MAX = 60;
 
 /**
  * Runs clients on a table and lets a chooser decide everything that depends on chance: whose
- * request takes effect next, which answer is lost, who is paused, and when time passes.
+ * request takes effect next, which response is lost, who is paused, and when time passes.
  *
  * To keep the number of executions small, it leaves out orders that make no difference:
  *
- * - A request takes effect and is answered in one move. A late answer looks like a late *next*
+ * - A request takes effect and gets its response in one move. A late response looks like a late *next*
  *   request, except for the client's clock, and pauses cover that.
  * - Time passes only when no request is on its way, except for delayed ones, because requests are
  *   faster than timers.
  * - Late requests arrive, and paused clients resume, only just after a write or a consistent read,
  *   or while one is on its way. The table does not change in between.
- * - A client is paused only when it has just sent such a request, or got its answer.
+ * - A client is paused only when it has just sent such a request, or got its response.
  */
 export class Schedule {
   readonly clock = new VirtualClock({ settles: 'microtasks' });
@@ -235,7 +235,7 @@ export class Schedule {
     };
     return [
       ...moves,
-      ...this.#fault('lostResponses', `${words}; the answer is lost`, arrive(false)),
+      ...this.#fault('lostResponses', `${words}; the response is lost`, arrive(false)),
       ...this.#fault('duplicates', `${words}; a copy will follow`, duplicate),
       ...this.#fault('delays', `${words} is delayed`, delay),
     ];

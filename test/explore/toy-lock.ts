@@ -58,7 +58,7 @@ async function acquire(client: ScheduledClient): Promise<number | undefined> {
   return result.kind === 'applied' ? (result.item?.token as number) : undefined;
 }
 
-/** Adds one to a counter, and retries until it gets a positive answer. */
+/** Adds one to a counter, and retries until it gets a positive response. */
 export async function countOnce(
   client: ScheduledClient,
   options: { readonly recognisesItself: boolean },

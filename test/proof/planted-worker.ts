@@ -3,7 +3,7 @@ import { type ExecutionError, explore } from '../explore/explore.ts';
 import { EVERY_WORKLOAD } from '../sim/catalogue.ts';
 import { runSeed } from '../sim/run.ts';
 import { runTransactions } from '../sim/transactions/run.ts';
-import type { Search, Sighting } from './planted.ts';
+import type { Detection, Search } from './planted.ts';
 import { TRANSACTIONS } from './territory.ts';
 
 /**
@@ -19,7 +19,7 @@ const search = JSON.parse(process.argv[2] ?? '{}') as Search;
 console.log(JSON.stringify((await firstSeed()) ?? (await firstWorld()) ?? null));
 process.exit(0);
 
-async function firstSeed(): Promise<Sighting | undefined> {
+async function firstSeed(): Promise<Detection | undefined> {
   for (let seed = 1; seed <= search.seeds; seed += 1) {
     for (const workload of search.workloads) {
       const check = await failureOfSeed(workload, seed);
@@ -42,7 +42,7 @@ async function failureOfSeed(name: string, seed: number): Promise<string | undef
 }
 
 /** Runs a few executions of each scenario with two clients and one fault. */
-async function firstWorld(): Promise<Sighting | undefined> {
+async function firstWorld(): Promise<Detection | undefined> {
   for (const primitive of search.worlds) {
     const worlds: readonly SmallWorld[] = EXPLORED[primitive]('two', SINGLE_FAULTS);
     for (const { title, run } of worlds) {

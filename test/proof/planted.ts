@@ -16,7 +16,7 @@ import { everywhere, type Territory, territoryOf } from './territory.ts';
  * Writes `docs/proof/planted.md`. Fails if a bug is found by neither of them nor by a directed
  * test, or if they find a failure in the original library.
  */
-export type Sighting =
+export type Detection =
   | {
       readonly kind: 'seed';
       readonly workload: string;
@@ -44,7 +44,7 @@ const WORKER = 'test/proof/planted-worker.ts';
 interface Row {
   readonly mutant: Mutant;
   /** `undefined` if the bug was not found, `elsewhere` if neither tool covers that code. */
-  readonly sighting: Sighting | 'elsewhere' | undefined;
+  readonly detection: Detection | 'elsewhere' | undefined;
   readonly tests: readonly string[];
 }
 
@@ -74,7 +74,9 @@ async function prove(): Promise<boolean> {
   };
   await Promise.all(Array.from({ length: Number(values.processes) }, work));
   rows.sort((one, other) => one.mutant.name.localeCompare(other.mutant.name));
-  const unseen = rows.filter(({ sighting, tests }) => !isSighting(sighting) && tests.length === 0);
+  const unseen = rows.filter(
+    ({ detection, tests }) => !isDetection(detection) && tests.length === 0,
+  );
   for (const { mutant } of unseen) console.error(`nothing notices ${mutant.name}`);
   writeFileSync(PATH, documentOf(rows));
   console.log(`\n${summaryOf(rows)}`);
@@ -84,22 +86,22 @@ async function prove(): Promise<boolean> {
 async function rowOf(mutant: Mutant): Promise<Row> {
   const tests = directedTests(mutant.name);
   const territory = territoryOf(mutant.file);
-  if (territory === undefined) return { mutant, sighting: 'elsewhere', tests };
-  return { mutant, sighting: await watch(mutant, territory), tests };
+  if (territory === undefined) return { mutant, detection: 'elsewhere', tests };
+  return { mutant, detection: await watch(mutant, territory), tests };
 }
 
 /** Searches in a separate process, because a bug can cause an endless loop. */
 async function watch(
   mutant: Mutant | undefined,
   territory: Territory,
-): Promise<Sighting | undefined> {
+): Promise<Detection | undefined> {
   const path = await bundlePlanted(WORKER, 'planted-sim', mutant?.name, QUICK);
   const [seeds, executions] = [Number(values.seeds), Number(values.executions)];
   const search: Search = { ...territory, seeds, executions };
   const options = { timeout: Number(values.seconds) * 1_000, killSignal: 'SIGKILL' } as const;
   const args = [...NODE_FLAGS, path, JSON.stringify(search)];
   const { code, stdout } = await runProcess(process.execPath, args, options);
-  if (code === 0) return (JSON.parse(stdout) as Sighting | null) ?? undefined;
+  if (code === 0) return (JSON.parse(stdout) as Detection | null) ?? undefined;
   if (code === options.killSignal) return undefined;
   const workload = territory.workloads.join(', ');
   return { kind: 'seed', workload, seed: 1, check: 'an unhandled error' };
@@ -121,21 +123,21 @@ function testFiles(): readonly (readonly [string, string])[] {
   return files;
 }
 
-function isSighting(sighting: Row['sighting']): sighting is Sighting {
-  return typeof sighting === 'object';
+function isDetection(detection: Row['detection']): detection is Detection {
+  return typeof detection === 'object';
 }
 
 function summaryOf(rows: readonly Row[]): string {
-  const met = rows.filter(({ sighting }) => sighting !== 'elsewhere');
-  const sightings = met.map(({ sighting }) => sighting).filter(isSighting);
-  const seeds = sightings.flatMap((each) => (each.kind === 'seed' ? [each.seed] : []));
+  const met = rows.filter(({ detection }) => detection !== 'elsewhere');
+  const detections = met.map(({ detection }) => detection).filter(isDetection);
+  const seeds = detections.flatMap((each) => (each.kind === 'seed' ? [each.seed] : []));
   const median = seeds.toSorted((one, other) => one - other)[seeds.length >> 1];
   const directed = rows.filter(({ tests }) => tests.length > 0).length;
   return [
     `${rows.length} planted bugs. ${directed} are noticed by a directed test each, in every`,
     `build. The simulator and the explorer run the code of ${met.length} of them.`,
     `${seeds.length} are noticed within ${values.seeds} seeds of 800 requests (median: seed`,
-    `${median}), and ${sightings.length - seeds.length} more within ${values.executions}`,
+    `${median}), and ${detections.length - seeds.length} more within ${values.executions}`,
     'executions of each small world of two processes and one fault.',
   ].join('\n');
 }
@@ -155,18 +157,18 @@ ${rows.map(lineOf).join('\n')}
 `;
 }
 
-function lineOf({ mutant, sighting, tests }: Row): string {
-  const seen = seenIn(sighting);
+function lineOf({ mutant, detection, tests }: Row): string {
+  const seen = seenIn(detection);
   const where = tests.map((path) => `\`${path}\``).join(', ') || 'none';
   return `| \`${mutant.name}\` | ${mutant.realBug.replaceAll('|', '\\|')} | ${seen} | ${where} |`;
 }
 
-function seenIn(sighting: Row['sighting']): string {
-  if (sighting === undefined) return 'not noticed';
-  if (sighting === 'elsewhere') return 'not covered';
-  if (sighting.kind === 'seed') {
-    return `seed ${sighting.seed} of ${sighting.workload}: ${sighting.check}`;
+function seenIn(detection: Row['detection']): string {
+  if (detection === undefined) return 'not noticed';
+  if (detection === 'elsewhere') return 'not covered';
+  if (detection.kind === 'seed') {
+    return `seed ${detection.seed} of ${detection.workload}: ${detection.check}`;
   }
-  const { primitive, title, execution } = sighting;
+  const { primitive, title, execution } = detection;
   return `execution ${execution} of ${primitive}: ${title}`;
 }
