@@ -129,8 +129,24 @@ describe('the console server', { timeout: TIME_LIMIT_MS }, () => {
     expect((await publish('7')).body).toContain('"version":1');
   });
 
+  it('keeps the names of released routes and fields', async () => {
+    const look = JSON.parse((await send({ path: '/look' })).body);
+    expect(look).toMatchObject({ answer: { overview: {}, news: expect.any(Array) } });
+    const routes = {
+      GET: ['about', 'progress', 'thing', 'endings', 'schedule', 'document', 'history', 'usage'],
+      POST: ['end', 'control', 'publish', 'rollback', 'steer'],
+    };
+    for (const [method, names] of Object.entries(routes)) {
+      for (const name of [...names, 'unknown']) {
+        // The input is malformed, so nothing runs.
+        const { status } = await send({ method, path: `/${name}?input={` });
+        expect(status === 404, name).toBe(name === 'unknown');
+      }
+    }
+  });
+
   it('survives malformed addresses', async () => {
-    for (const path of ['//', '/%', '/snapshot?input=%', '/snapshot?input={']) {
+    for (const path of ['//', '/%', '/look?input=%', '/look?input={']) {
       expect((await send({ path })).status, path).toBeGreaterThanOrEqual(400);
     }
   });
@@ -258,9 +274,9 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
 
   it('keeps other views working when one fails to render', async () => {
     const page = await open();
-    await page.route('**/snapshot?*', async (route) => {
+    await page.route('**/look?*', async (route) => {
       const body = await (await route.fetch()).json();
-      body.result.overview.sequences = [{ name: null, next: 1 }];
+      body.answer.overview.sequences = [{ name: null, next: 1 }];
       await route.fulfill({ json: body });
     });
     await page.reload();

@@ -29,7 +29,10 @@ interface HistoryQuery {
   readonly reach?: number | undefined;
 }
 
-/** Everything the page can read. Its client derives its types from these functions. */
+/**
+ * Everything the page can read. Its client derives its types from these functions. Their names are
+ * released routes, and must stay.
+ */
 export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
   const scanner = new Scanner(holdfast);
   const runtime = runtimeOf(holdfast);
@@ -39,9 +42,9 @@ export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
       const { table, namespace } = runtime;
       return { table, namespace, canWrite, region: await client?.config.region() };
     },
-    snapshot: ({ isFresh = false }: { readonly isFresh?: boolean }) => scanner.latest(isFresh),
+    look: ({ isFresh = false }: { readonly isFresh?: boolean }) => scanner.latest(isFresh),
     progress: async () => scanner.progress ?? null,
-    resource: async (resource: Resource) => (await inspectResource(holdfast, resource)) ?? null,
+    thing: async (resource: Resource) => (await inspectResource(holdfast, resource)) ?? null,
     endings: ({ kind, name, part }: Resource & EndingsOptions) =>
       endings(holdfast, name, { kind, part }),
     schedule: ({ name }: { readonly name: string }) => scheduleControl(holdfast, name).status(),

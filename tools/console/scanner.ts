@@ -11,7 +11,7 @@ import { type Change, changesBetween } from './changes.ts';
 export interface Snapshot {
   readonly overview: Overview;
   /** Changes found by each scan, newest first. */
-  readonly changeSets: readonly ChangeSet[];
+  readonly news: readonly ChangeSet[];
   /** Cost of this scan in dollars. */
   readonly cost: number;
   readonly ageMs: number;
@@ -81,7 +81,7 @@ export class Scanner {
     const ageMs = clock.monotonicMs() - atMs;
     return {
       overview,
-      changeSets: this.#changeSets,
+      news: this.#changeSets,
       cost,
       ageMs,
       nextInMs: Math.max(0, intervalMs - ageMs),

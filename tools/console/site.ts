@@ -102,8 +102,8 @@ export class Site {
     const handler = Object.hasOwn(known, name) ? known[name] : undefined;
     if (handler === undefined) return refusal(404, 'Not found.');
     try {
-      const result = await handler((await readInput()) as never);
-      return json(200, { at: this.#tableMs(), result });
+      const answer = await handler((await readInput()) as never);
+      return json(200, { at: this.#tableMs(), answer });
     } catch (error) {
       const { message } = error as Error;
       const code = isHoldfastError(error) ? error.code : undefined;

@@ -47,8 +47,8 @@ async function send<Result>(path: string, options: RequestInit): Promise<Result>
   const headers = { authorization: `Bearer ${localStorage.getItem(STORED)}` };
   const response = await fetch(path, { ...options, headers }).catch(() => undefined);
   if (response === undefined) throw new ApiError('gone', 'The console isn’t responding.');
-  const { at, result, message, code = `${response.status}` } = await response.json();
+  const { at, answer, message, code = `${response.status}` } = await response.json();
   if (!response.ok) throw new ApiError(code, message);
   setTableTime(at);
-  return result;
+  return answer;
 }

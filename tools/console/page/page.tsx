@@ -68,7 +68,7 @@ const NOTICE_MS = 10_000;
 function Page() {
   const route = useRoute();
   const about = useLive('about', undefined, () => Number.POSITIVE_INFINITY).data;
-  const live = useLive('snapshot', {}, ({ nextInMs }) => nextInMs);
+  const live = useLive('look', {}, ({ nextInMs }) => nextInMs);
   const [notice, notify] = useState('');
   const main = useRef<HTMLElement>(null);
   useSearchKey();
@@ -146,7 +146,7 @@ function View({ route, live }: ViewProps) {
         kind={kind}
         name={name}
         part={part}
-        changeSets={snapshot?.changeSets ?? []}
+        changeSets={snapshot?.news ?? []}
       />
     );
   }
@@ -169,7 +169,7 @@ interface OverallProps {
 }
 
 /** Views that show part of the last scan. */
-function Overall({ view, name, snapshot: { overview, changeSets } }: OverallProps) {
+function Overall({ view, name, snapshot: { overview, news } }: OverallProps) {
   switch (view) {
     case 'leaders':
       return <LeadersView overview={overview} />;
@@ -188,7 +188,7 @@ function Overall({ view, name, snapshot: { overview, changeSets } }: OverallProp
     case 'sequences':
       return <SequencesView overview={overview} />;
     case 'changes':
-      return <ChangesView changeSets={changeSets} />;
+      return <ChangesView changeSets={news} />;
     default:
       return <HeldView overview={overview} search={name} />;
   }

@@ -27,7 +27,7 @@ interface ResourceProps {
 /** A lock or anything else that can be held, with its holders and waiters. */
 export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
   const address = { kind, name, ...(part !== undefined && { part }) };
-  const { data: resource, failure, refresh } = useLive('resource', address, () => POLL_MS);
+  const { data: resource, failure, refresh } = useLive('thing', address, () => POLL_MS);
   const { holders = [], waiting = [], free = 0 } = resource ?? {};
   const own = changeSets.flatMap((each) => {
     const changes = each.changes.filter(

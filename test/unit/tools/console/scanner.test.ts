@@ -24,7 +24,7 @@ it('shares one scan between all pages until its interval is over', async () => {
   const scanner = new Scanner(holdfast);
   const [first, second] = await Promise.all([scanner.latest(false), scanner.latest(false)]);
   expect(second.overview).toBe(first.overview);
-  expect(first).toMatchObject({ changeSets: [], ageMs: 0, nextInMs: 2_000 });
+  expect(first).toMatchObject({ news: [], ageMs: 0, nextInMs: 2_000 });
   expect(first.cost).toBeGreaterThan(0);
   nowMs += 1_999;
   expect(await scanner.latest(false)).toMatchObject({ ageMs: 1_999, nextInMs: 1 });
@@ -33,7 +33,7 @@ it('shares one scan between all pages until its interval is over', async () => {
   await holdfast.lock('deploy').tryAcquire();
   nowMs += 1;
   expect(await scanner.latest(false)).toMatchObject({
-    changeSets: [{ changes: [{ event: 'taken', name: 'deploy', to: 'a' }] }],
+    news: [{ changes: [{ event: 'taken', name: 'deploy', to: 'a' }] }],
   });
   await scanner.latest(true);
   expect(scans).toBe(3);
