@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -7,6 +6,7 @@ import { bundlePlanted } from '../planted/load.ts';
 import type { Mutant } from '../planted/mutant.ts';
 import { MUTANTS } from '../planted/mutants.ts';
 import { QUICK } from '../quick/quick-bundle.ts';
+import { currentCommit } from '../support/commit.ts';
 import { runProcess } from '../support/processes.ts';
 import { NODE_FLAGS } from './pool.ts';
 import { everywhere, type Territory, territoryOf } from './territory.ts';
@@ -58,7 +58,7 @@ const { values } = parseArgs({
 });
 
 // Read at the start, because the run takes a while.
-const commit = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
+const commit = currentCommit();
 const date = new Date().toISOString().slice(0, 10);
 process.exitCode = (await prove()) ? 0 : 1;
 

@@ -1,7 +1,7 @@
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { runChaos } from '../process/chaos/rounds.ts';
+import { currentCommit } from '../support/commit.ts';
 
 /**
  * Long version of the process tests: `npm run proof:processes`, which takes about five minutes on
@@ -27,7 +27,7 @@ const { verdicts, ...figures } = await runChaos(plan);
 const violations = verdicts.flatMap((verdict) => (verdict.ok ? [] : [verdict.explanation]));
 const result = {
   date: new Date().toISOString().slice(0, 10),
-  commit: execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim(),
+  commit: currentCommit(),
   node: process.version,
   seconds: Math.round((performance.now() - beganMs) / 1_000),
   ...figures,

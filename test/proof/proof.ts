@@ -1,8 +1,8 @@
-import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { quickBundle } from '../quick/quick-bundle.ts';
+import { currentCommit } from '../support/commit.ts';
 import type { ResultOf } from './jobs.ts';
 import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
 import { nextJob, type ProofJob, partOfJob, planProof } from './plan.ts';
@@ -49,7 +49,7 @@ if (values.help || !(scale > 0) || jobs.length === 0) {
 }
 
 async function prove(): Promise<ReadonlyMap<string, PartReport>> {
-  const circumstances = { commit: commit(), date: new Date().toISOString().slice(0, 10) };
+  const circumstances = { commit: currentCommit(), date: new Date().toISOString().slice(0, 10) };
   const parts = new Map<string, PartReport>();
   const add = (entry: Entry) => addResult(parts, partOfJob(entry.result.job), entry);
   const journal = new Journal(JOURNAL_PATH);
@@ -100,8 +100,4 @@ function report(parts: ReadonlyMap<string, PartReport>): boolean {
     writeFileSync(PROOF_PATH, `${JSON.stringify({ totals, ...proof }, undefined, 2)}\n`);
   }
   return totals.failures === 0 && totals.faultsNotHit.length === 0;
-}
-
-function commit(): string {
-  return execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
 }

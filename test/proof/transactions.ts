@@ -1,10 +1,10 @@
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { quickBundle } from '../quick/quick-bundle.ts';
 import { FAULTS } from '../sim/transactions/faults.ts';
 import { runTransactions, sumOf, type TransactionReport } from '../sim/transactions/run.ts';
+import { currentCommit } from '../support/commit.ts';
 import type { TransactionJob, TransactionJobResult } from './jobs.ts';
 import { runJobs } from './pool.ts';
 import { REAL_ENGINES, type RealEngine, runOnEndpoint } from './real-engines.ts';
@@ -55,7 +55,7 @@ async function prove(): Promise<boolean> {
     const { endpoint, serial: isSerial } = values;
     return isGood(endpoint, await runOnEndpoint(endpoint, { seed: 1, steps, isSerial }));
   }
-  const commit = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
+  const commit = currentCommit();
   const virtual = await timed('virtual time', runInVirtualTime);
   for (const { name, unavailable } of REAL_ENGINES) {
     if (unavailable !== undefined) console.log(`Not run: ${name}: ${unavailable}`);

@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { currentCommit } from '../support/commit.ts';
 import { EVERY_WORKLOAD } from './catalogue.ts';
 import type { Fleet } from './previous-faults.ts';
 import { type RunOptions, type RunReport, runSeed } from './run.ts';
@@ -42,7 +42,7 @@ export async function describeFailure(options: SeedOptions, report: RunReport): 
   const flags = `--seed ${seed} --operations ${operations}${FLEET_FLAGS[fleet]}`;
   const command = `npm run sim -- --workload ${workload} ${flags}`;
   return [
-    `workload ${workload}, seed ${seed}, commit ${commit()}: ${failure.name}`,
+    `workload ${workload}, seed ${seed}, commit ${currentCommit()}: ${failure.name}`,
     failure.explanation,
     events === undefined
       ? `shows at the end of the run, after ${report.events} events`
@@ -79,14 +79,4 @@ export function runOptions({ workload, seed, operations, fleet }: SeedOptions): 
   const factory = EVERY_WORKLOAD[workload];
   if (factory === undefined) throw new Error(`no workload is called ${workload}`);
   return { seed, operations, fleet, workload: factory };
-}
-
-function commit(): string {
-  try {
-    const head = execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8' }).trim();
-    const changes = execFileSync('git', ['status', '--porcelain', 'lib'], { encoding: 'utf8' });
-    return changes === '' ? head : `${head} with changes in lib`;
-  } catch {
-    return 'unknown';
-  }
 }
