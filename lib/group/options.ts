@@ -1,6 +1,7 @@
 import { attributesBytes } from '../table/attribute.ts';
 import { decodeItem, encodeArgument } from '../table/codec.ts';
 import type { ValueMap } from '../table/value.ts';
+import { hasTag } from '../table/value.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber, checkSignal } from '../util/option-checks.ts';
@@ -70,7 +71,7 @@ export interface JoinOptions<Meta extends ValueMap = ValueMap> extends MemberDet
   readonly id?: string | undefined;
   /**
    * Time that the member counts as alive after its last heartbeat, in whole milliseconds. At least
-   * 2,000 and three times the `requestTimeoutMs`, at most 24 hours.
+   * 3 seconds, at most 24 hours.
    *
    * @default 15000; after `beginInvocation` the rest of the invocation
    */
@@ -98,7 +99,7 @@ const PERIOD_MS_MAX = 3_600_000;
 const ID_BYTES_MAX = 128;
 const ADDRESS_BYTES_MAX = 256;
 const ZONE_BYTES_MAX = 64;
-/** Keeps a member's row below 1 KB, so that a heartbeat costs one write unit. */
+/** Keeps a typical member's row below 1 KB, so that a heartbeat costs one write unit. */
 const META_BYTES_MAX = 512;
 const WEIGHT_MAX = 1_000_000;
 
@@ -161,8 +162,18 @@ function checkDetails({ address, zone, weight, meta }: MemberDetails<never>): vo
 
 function checkMetaValue(meta: unknown): void {
   const isMap = typeof meta === 'object' && meta !== null && !Array.isArray(meta);
-  if (isMap && attributesBytes(encodeArgument('meta', meta)) <= META_BYTES_MAX) return;
+  if (isMap && metaBytes(meta) <= META_BYTES_MAX) return;
   throw new InvalidArgumentError('meta', `an object of at most ${META_BYTES_MAX} bytes`, meta);
+}
+
+/** Returns the smaller of two sizes: as DynamoDB counts it, and as JSON, which users can count. */
+function metaBytes(meta: object): number {
+  const storedBytes = attributesBytes(encodeArgument('meta', meta));
+  const json = JSON.stringify(meta, (_, value) => {
+    if (hasTag(value, 'Set')) return [...value];
+    return typeof value === 'bigint' ? `${value}` : value;
+  });
+  return Math.min(storedBytes, Buffer.byteLength(json));
 }
 
 function checkText(argument: string, value: unknown, bytesMax: number): void {

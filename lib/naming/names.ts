@@ -173,7 +173,7 @@ export class Names {
   }
 
   /**
-   * Lists the claimed names, sorted by their normalized form. Costs a read unit for about 15 names.
+   * Lists the claimed names, sorted by their normalized form. Costs a read unit for each 4 KB.
    *
    * @param options `prefix` lists only the names that start with it
    * @throws the same errors as {@link resolve}

@@ -202,6 +202,7 @@ describe('a membership', () => {
       { address: 'a'.repeat(257) },
       { weight: -1 },
       { meta: { text: 'm'.repeat(510) } },
+      { meta: { set: new Set(['m'.repeat(510)]), count: 1n } as never },
       { meta: [] as never },
       { leaseMs: 10 },
       { name: 'a' } as never,
@@ -209,6 +210,15 @@ describe('a membership', () => {
     for (const options of wrong) {
       await expect(it.join(options)).rejects.toMatchObject({ code: 'invalid-argument' });
     }
+  });
+
+  test('may have 512 bytes of JSON as metadata, even if DynamoDB counts more', async () => {
+    const stage = new GroupStage();
+    const [a] = await stage.actors('a');
+    const meta = { ab: Array.from({ length: 252 }, () => 1) };
+    expect(JSON.stringify(meta)).toHaveLength(512);
+    await stage.run(stage.group(a).join({ meta }));
+    expect((await stage.run(stage.group(a).view())).members).toMatchObject([{ meta }]);
   });
 
   test('is validated by the schema of its group', async () => {
