@@ -204,7 +204,7 @@ export class Replica<Output> {
     if (number < (this.#view?.number ?? 0)) return;
     // A head from the cache doesn't show that the table is back.
     if (asOf !== this.#view?.asOf) this.#failed = undefined;
-    this.#view = { ...(sides.get(own.id) as Choice<Output>), head, asOf, sides, number };
+    this.#view = { head, asOf, sides, number, ...(sides.get(own.id) as Choice<Output>) };
     this.#notify();
   }
 

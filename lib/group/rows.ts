@@ -129,13 +129,13 @@ export function memberRowOf(item: Attributes): MemberRow {
   const { sk, member, event, tombstone } = decodeItem(item, Number);
   const [name = '', incarnation = ''] = `${sk}`.slice(MEMBER.length).split('#');
   const marks = { isNew: event === 'joined', isTombstone: tombstone === true };
-  const row = { ...sessionRowOf(item), ...marks, id: decodeURIComponent(name), incarnation };
+  const row = { id: decodeURIComponent(name), incarnation, ...sessionRowOf(item), ...marks };
   if (member === undefined) return { ...row, member };
   const details = member as unknown as GroupMember;
   const numbers = [details.generation, details.version, details.weight];
   if (numbers.every((value) => typeof value === 'number') && typeof details.meta === 'object') {
     const { address, zone } = details;
-    return { ...row, member: { ...details, address, zone, id: row.id, incarnation } };
+    return { member: Object.assign(details, { address, zone, id: row.id, incarnation }), ...row };
   }
   throw new HoldfastError('row-invalid', `${sk}: Holdfast did not write this row`);
 }

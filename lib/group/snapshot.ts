@@ -76,7 +76,8 @@ export function replay(known: Snapshot, { stamp, deltas }: Log): Snapshot | unde
   return { stamp, members, expired };
 }
 
-/** Restores the properties that JSON leaves out. */
+/** Restores the properties that JSON leaves out, unless another reader has done so. */
 export function fromJson(member: GroupMember): GroupMember {
+  if (Object.isFrozen(member)) return member;
   return deepFreeze(Object.assign(member, { address: member.address, zone: member.zone }));
 }

@@ -91,11 +91,24 @@ export class CacheRow<Content> {
     if (data === undefined || !('B' in data)) return undefined;
     try {
       // gzip's checksum shows damage, and the name shows content that belongs under another key.
-      const text = gunzipSync(data.B, { maxOutputLength: INFLATED_BYTES_MAX }).toString();
-      const [name, content] = JSON.parse(text) as [string, Content];
+      const [name, content] = inflate(data.B) as [string, Content];
       return name === this.#name ? content : undefined;
     } catch {
       return undefined;
     }
   }
+}
+
+/**
+ * A table in memory gives all readers the same bytes. They share one parsed copy, or a simulated
+ * group of 3,000 would keep nine million members.
+ */
+const INFLATED = new WeakMap<Uint8Array, unknown>();
+
+function inflate(bytes: Uint8Array): unknown {
+  if (!INFLATED.has(bytes)) {
+    const text = gunzipSync(bytes, { maxOutputLength: INFLATED_BYTES_MAX }).toString();
+    INFLATED.set(bytes, JSON.parse(text));
+  }
+  return INFLATED.get(bytes);
 }

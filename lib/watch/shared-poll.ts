@@ -47,7 +47,7 @@ export class SharedPoll {
       const ageMs = now.latest - copy.at;
       if (ageMs >= 0 && ageMs <= maxAgeMs) {
         this.#misses = 0;
-        return copy.sights.map((sight) => ({ ...sight, ageMs }));
+        return copy.sights.map((sight) => ({ ageMs, ...sight }));
       }
     }
     this.#misses += 1;

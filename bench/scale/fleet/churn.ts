@@ -75,8 +75,10 @@ export const deploy: Scenario = {
       await clock.advance(1_000);
       const nowMs = clock.monotonicMs();
       const sample = [...fleet.running].filter(({ number }) => number % Math.ceil(size / 50) === 0);
-      for (const { incarnation } of sample.flatMap((each) => each.servers.current?.members ?? [])) {
-        lagMs = Math.max(lagMs, nowMs - (leftAtMs.get(incarnation) ?? nowMs));
+      for (const server of sample) {
+        for (const { incarnation } of server.servers.current?.members ?? []) {
+          lagMs = Math.max(lagMs, nowMs - (leftAtMs.get(incarnation) ?? nowMs));
+        }
       }
     }
     return { lag: lagMs / 1_000, failed: fleet.failedStarts.size };

@@ -140,10 +140,11 @@ export class Fleet extends World {
   #agrees(): boolean {
     const all = [...this.running];
     const truth = new Set(all.map(({ membership }) => membership?.incarnation));
-    return all.every(({ membership, servers }) => {
-      const members = servers.current?.members ?? [];
-      const isComplete = membership?.state === 'joined' && members.length === all.length;
-      return isComplete && members.every(({ incarnation }) => truth.has(incarnation));
-    });
+    const views = all.map(({ servers }) => servers.current?.members ?? []);
+    return (
+      all.every(({ membership }) => membership?.state === 'joined') &&
+      views.every((members) => members.length === all.length) &&
+      views.every((members) => members.every(({ incarnation }) => truth.has(incarnation)))
+    );
   }
 }

@@ -20,7 +20,7 @@ export const WATCHING_MUTANTS = [
     name: 'shared-poll-undated',
     realBug: 'the age of a shared copy adds to the polling interval',
     file: 'lib/watch/shared-poll.ts',
-    find: '({ ...sight, ageMs })',
+    find: '({ ageMs, ...sight })',
     replace: 'sight',
   },
 ] as const satisfies readonly Mutant[];
