@@ -15,12 +15,23 @@ export interface Candidate {
   restsUntilMs: number;
 }
 
+/** A planned pick of round-robin. */
+interface Turn {
+  readonly candidate: Candidate;
+  /** The candidate needs more credit than this. */
+  readonly threshold: number;
+  /** Rounds since it has earned the turn. */
+  readonly overdue: number;
+}
+
 /** The strategies of a balancer, for one set of candidates with positive weights. */
 export class Selection {
   readonly #candidates: readonly Candidate[];
   /** Running totals of the weights. Each candidate owns the range that ends at its total. */
   readonly #ends: number[] = [];
   readonly #total: number = 0;
+  /** Rest of the current round, with the next turn last. */
+  readonly #turns: Turn[] = [];
 
   constructor(candidates: readonly Candidate[]) {
     this.#candidates = candidates;
@@ -30,16 +41,18 @@ export class Selection {
     }
   }
 
-  /** Smooth weighted round-robin: the picks of a heavy member are spread between the others. */
+  /** Weighted round-robin. One sort plans a round of about as many picks as there are members. */
   nextInTurn(): Candidate | undefined {
-    let next = this.#candidates[0];
-    if (next === undefined) return undefined;
-    for (const candidate of this.#candidates) {
-      candidate.credit += candidate.member.weight / this.#total;
-      if (candidate.credit > next.credit) next = candidate;
+    if (this.#candidates.length === 0) return undefined;
+    while (true) {
+      const turn = this.#turns.pop();
+      if (turn === undefined) this.#planRound();
+      // A retry picks from another selection, and may have used the credit.
+      else if (turn.candidate.credit > turn.threshold) {
+        turn.candidate.credit -= 1;
+        return turn.candidate;
+      }
     }
-    next.credit -= 1;
-    return next;
   }
 
   /**
@@ -65,6 +78,25 @@ export class Selection {
       ? this.#indexAt(fraction * this.#total)
       : Math.floor(fraction * this.#candidates.length);
     return this.#candidates[index];
+  }
+
+  /** Finishes the round that an earlier selection began, or else starts the next. */
+  #planRound(): void {
+    const count = this.#candidates.length;
+    // Staggered, so that the turns of equal members fall between those of a heavy one.
+    const thresholdAt = (index: number) => (index + 0.5) / count;
+    const isNew = this.#candidates.every(({ credit }, index) => credit <= thresholdAt(index));
+    for (const [index, candidate] of this.#candidates.entries()) {
+      const threshold = thresholdAt(index);
+      const share = (count * candidate.member.weight) / this.#total;
+      if (isNew) candidate.credit += share;
+      // A member whose weight was lowered must not keep the turns of its old weight.
+      else candidate.credit = Math.min(candidate.credit, share + 1);
+      for (let left = candidate.credit - threshold; left > 0; left -= 1) {
+        this.#turns.push({ candidate, threshold, overdue: left / share });
+      }
+    }
+    this.#turns.sort((one, other) => one.overdue - other.overdue);
   }
 
   #indexAt(point: number): number {

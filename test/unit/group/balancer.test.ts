@@ -51,6 +51,25 @@ describe('a balancer', () => {
     expect(scene.picks(300)).toEqual({ a: 100, b: 100, c: 100 });
   });
 
+  test("spreads a heavy member's turns, also if the view changes before every pick", () => {
+    const members = [...ABC, member('heavy', { weight: 3 }), member('canary', { weight: 0.001 })];
+    const scene = new Scene(members, { strategy: 'round-robin' });
+    const ids = Array.from({ length: 60 }, () => {
+      scene.becomes([...members]);
+      return scene.balancer.pick().member.id;
+    });
+    const counts = members.map((each) => ids.filter((id) => id === each.id).length);
+    expect(counts).toEqual([10, 10, 10, 30, 0]);
+    expect(ids.join()).not.toContain('heavy,heavy,heavy');
+  });
+
+  test('counts a retry as a turn', () => {
+    const scene = new Scene(ABC, { strategy: 'round-robin' });
+    const first = scene.balancer.pick().member;
+    const retry = scene.balancer.pick({ except: [first] }).member;
+    expect([first, retry, scene.balancer.pick().member]).toEqual(ABC);
+  });
+
   test('picks the less busy of two members, relative to weight', () => {
     const scene = new Scene([member('a'), member('b', { weight: 3 })]);
     const load: Record<string, number> = {};
