@@ -170,7 +170,10 @@ export class Roster {
       this.#noteOutage();
       throw error;
     }
-    this.#confirmed = { ...asOf, tableMs: time && Math.floor(time.earliest - ageMs) };
+    // Each date is a lower bound, and the new one may be less exact than the last.
+    const lastMs = this.#confirmed?.tableMs;
+    const tableMs = time ? Math.max(lastMs ?? 0, Math.floor(time.earliest - ageMs)) : lastMs;
+    this.#confirmed = { tableMs, ...asOf };
     this.#isFailing = false;
     this.#sharePolls();
   }

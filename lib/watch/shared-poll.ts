@@ -11,8 +11,10 @@ interface Copy {
 /** Result of reading a head. It may be up to `ageMs` older than the request. */
 export type DatedSight = Sight & { readonly ageMs?: number };
 
-/** After this many misses in a row, probably no other process follows the same rows... */
-const MISSES_MAX = 6;
+/** A miss reads and writes the copy in vain, which costs as much as polling this many rows. */
+const MISS_COST = 11;
+/** At this loss, too few other processes follow the same rows... */
+const LOSS_MAX = 6 * MISS_COST;
 /** ...so only this part of the polls tries the cache. */
 const RETRY_PART = 1 / 16;
 
@@ -25,7 +27,8 @@ export class SharedPoll {
   readonly largeGroups = new Set<string>();
   readonly #runtime: WatchRuntime;
   #cache: { readonly key: string; readonly row: CacheRow<Copy> } | undefined;
-  #misses = 0;
+  /** Cost of recent misses that hits have not made up for, in polled rows. */
+  #loss = 0;
 
   constructor(runtime: WatchRuntime) {
     this.#runtime = runtime;
@@ -33,7 +36,7 @@ export class SharedPoll {
 
   isWorthTrying(): boolean {
     if (this.largeGroups.size === 0) return false;
-    return this.#misses < MISSES_MAX || this.#runtime.random.fraction() < RETRY_PART;
+    return this.#loss < LOSS_MAX || this.#runtime.random.fraction() < RETRY_PART;
   }
 
   /** @param addresses in the same order in every process */
@@ -46,11 +49,11 @@ export class SharedPoll {
     if (copy !== undefined && now !== undefined) {
       const ageMs = now.latest - copy.at;
       if (ageMs >= 0 && ageMs <= maxAgeMs) {
-        this.#misses = 0;
+        this.#loss = Math.max(0, this.#loss - (addresses.length - 1));
         return copy.sights.map((sight) => ({ ageMs, ...sight }));
       }
     }
-    this.#misses += 1;
+    this.#loss = Math.min(LOSS_MAX, this.#loss + MISS_COST);
     const sights = await holds.client.readTogether(addresses, false);
     if (now !== undefined && sights.every(({ kind }) => kind !== 'failed')) {
       // A process that knows the time less exactly must not replace a copy that others still use.

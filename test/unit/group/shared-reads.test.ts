@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
 import { LARGE_GROUP } from '../../../lib/group/snapshot-cache.ts';
+import { runtimeOf } from '../../../lib/hold/runtime.ts';
+import { VirtualTable } from '../../../lib/testing/virtual-table.ts';
+import { SharedPoll } from '../../../lib/watch/shared-poll.ts';
 import { guarantee } from '../../planted/control.ts';
 import type { Library } from '../../planted/load.ts';
 import { GroupStage } from '../support/groups.ts';
@@ -97,3 +100,32 @@ guarantee(
     return true;
   },
 );
+
+test.each([
+  { rows: 4, sharers: 2, partMax: 1.4 },
+  { rows: 7, sharers: 2, partMax: 1.2 },
+  { rows: 20, sharers: 10, partMax: 0.25 },
+])('$sharers processes share polls of $rows rows only if that pays', async (each) => {
+  const table = new VirtualTable();
+  const runtime = runtimeOf(table.process('reader').holdfast);
+  const { client } = runtime.holds;
+  const addresses = Array.from({ length: each.rows }, (_, index) =>
+    client.addressOf({ kind: 'config', name: `${index}`, part: 'head' }),
+  );
+  const shared = new SharedPoll(runtime);
+  const poll = () =>
+    shared.isWorthTrying() ? shared.read(addresses, 3_000) : client.readTogether(addresses, false);
+  // One process sends the polls of all, so that it meets their average of hits and misses.
+  const dollarsPerMonth = async () => {
+    table.capacity.reset();
+    for (let count = 0; count < 200; count += 1) {
+      if (count % each.sharers === 0) await table.clock.advance(5_000);
+      await table.clock.run(poll());
+      await table.clock.advance(20);
+    }
+    return table.capacity.bill().dollarsPerMonth;
+  };
+  const alone = await dollarsPerMonth();
+  shared.largeGroups.add('it');
+  expect((await dollarsPerMonth()) / alone).toBeLessThan(each.partMax);
+});

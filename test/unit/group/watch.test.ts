@@ -4,6 +4,22 @@ import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../support/groups.ts';
 
 describe('watching a group', () => {
+  test('the date of a view never goes back, although the wall clock jumps', async () => {
+    const stage = new GroupStage();
+    const [follower] = await stage.actors('f');
+    const group = stage.group(follower);
+    await stage.run(group.follow());
+    const dates: number[] = [];
+    for (const stepMs of [0, 600_000, -600_000, 600_000]) {
+      const reading = group.view();
+      follower.clock.stepWall(stepMs);
+      dates.push((await stage.run(reading)).asOf ?? 0);
+      await stage.advance(3_000);
+    }
+    expect(dates).toEqual(dates.toSorted((one, other) => one - other));
+    expect(dates.at(-1)).toBeGreaterThan(stage.clock.wallMs() - 7_000);
+  });
+
   test('starts with a snapshot, even of an empty group, and ends with its signal', async () => {
     const stage = new GroupStage();
     const [watcher] = await stage.actors('w');

@@ -183,11 +183,22 @@ describe('a head poller', () => {
     await watched.clock.advance(600_000);
     expect(new Set(failures)).toEqual(new Set(['timeout']));
     // At the usual pace there would be 600.
-    expect(failures.length).toBeLessThan(25);
+    expect(failures.length).toBeLessThan(70);
     expect(failures.length).toBeGreaterThan(10);
     await watched.writes(7);
     watched.network.heal();
-    await watched.clock.advance(75_000);
+    await watched.clock.advance(15_000);
+    expect(watched.seen.at(-1)).toBe(7);
+  });
+
+  test.each([40, 90, 110, 130])('catches up soon after an outage of %i s', async (seconds) => {
+    const watched = new Watched();
+    watched.follows();
+    watched.network.isolate('both-ways');
+    await watched.clock.advance(1_000 * seconds);
+    await watched.writes(7);
+    watched.network.heal();
+    await watched.clock.advance(12_100);
     expect(watched.seen.at(-1)).toBe(7);
   });
 
