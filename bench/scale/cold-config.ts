@@ -1,7 +1,7 @@
 import { config } from '../../lib/config/index.ts';
-import { exactly, type Section } from '../common/report.ts';
-import { sum } from '../common/statistics.ts';
-import { MODEL, medianFigure, World, withSeeds } from './world.ts';
+import type { Section } from '../common/report.ts';
+import { publish } from './fleet/publish.ts';
+import { MODEL, medianFigure, none, World, withSeeds } from './world.ts';
 
 /** About the longest that API Gateway waits. */
 const TIMEOUT_MS = 30_000;
@@ -12,15 +12,18 @@ export const coldConfig: Section = {
   async run(scale) {
     const size = scale === 'quick' ? 20 : 1_000;
     const runs = await withSeeds(scale, (seed) => measure(size, seed));
-    const fallbacks = sum(runs.map((run) => run.fallbacks));
+    publish(scale, 'cold-config', size, runs);
     return {
       title: `${size} cold functions read a 300 KB document`,
       method: `${MODEL}; each has a timeout of ${TIMEOUT_MS / 1_000} s`,
       figures: [
-        { name: 'get the fallback', value: fallbacks, unit: '', target: exactly(fallbacks, 0) },
+        none(
+          'get the fallback',
+          runs.map((run) => run.failed),
+        ),
         medianFigure(
           'until the last one has it',
-          runs.map((run) => run.tookMs / 1_000),
+          runs.map((run) => run.seconds),
           's',
         ),
         medianFigure(
@@ -44,6 +47,10 @@ async function measure(size: number, seed: number) {
     holdfast.beginInvocation({ getRemainingTimeInMillis: () => TIMEOUT_MS });
     return config(holdfast, 'large', { fallback: '' }).get();
   });
-  const fallbacks = (await clock.run(Promise.all(readings))).filter(({ stale }) => stale).length;
-  return { fallbacks, tookMs: clock.monotonicMs() - startMs, readUnits: capacity.bill().readUnits };
+  const failed = (await clock.run(Promise.all(readings))).filter(({ stale }) => stale).length;
+  return {
+    failed,
+    seconds: (clock.monotonicMs() - startMs) / 1_000,
+    readUnits: capacity.bill().readUnits,
+  };
 }

@@ -1,8 +1,8 @@
 import { once, schedule, scheduleControl } from '../../lib/api/once.ts';
 import { sleep } from '../../lib/util/clock.ts';
-import { atMost, exactly, type Figure, type Section } from '../common/report.ts';
-import { sum } from '../common/statistics.ts';
-import { MODEL, medianFigure, World, withSeeds } from './world.ts';
+import { atMost, type Section } from '../common/report.ts';
+import { publish } from './fleet/publish.ts';
+import { MODEL, medianFigure, none, World, withSeeds } from './world.ts';
 
 const MINUTE_MS = 60_000;
 const ONCE_WORK_MS = 10_000;
@@ -15,12 +15,13 @@ export const onceBurst: Section = {
   async run(scale) {
     const size = scale === 'quick' ? 20 : 3_000;
     const runs = await withSeeds(scale, (seed) => measureOnce(size, seed));
+    publish(scale, 'once', size, runs);
     const all = (name: keyof (typeof runs)[number]) => runs.map((run) => run[name]);
     return {
       title: `${size} callers of one once() key`,
       method: `${MODEL}; all call at the same moment, and the function takes 10 s`,
       figures: [
-        none('failed callers', all('failures')),
+        none('failed callers', all('failed')),
         none('extra runs', all('extraRuns')),
         medianFigure('last caller has the result after', all('seconds'), 's'),
         medianFigure('read units per caller', all('readUnits'), ''),
@@ -35,6 +36,7 @@ export const schedules: Section = {
   async run(scale) {
     const [size, count] = scale === 'quick' ? [20, 2] : [1_000, 20];
     const runs = await withSeeds(scale, (seed) => measureSchedules(size, count, seed));
+    publish(scale, 'schedules', size, runs);
     const all = (name: keyof (typeof runs)[number]) => runs.map((run) => run[name]);
     return {
       title: `${size} instances with ${count} schedules`,
@@ -48,17 +50,11 @@ export const schedules: Section = {
           atMost(value, 30),
         ),
         none('missed or extra runs', all('wrongRuns')),
-        none('failed calls', all('failures')),
+        none('failed calls', all('failed')),
       ],
     };
   },
 };
-
-/** A count that must be zero with every seed. */
-function none(name: string, counts: readonly number[]): Figure {
-  const value = sum(counts);
-  return { name, value, unit: '', target: exactly(value, 0) };
-}
 
 async function measureOnce(size: number, seed: number) {
   const world = new World(seed);
@@ -70,7 +66,7 @@ async function measureOnce(size: number, seed: number) {
   const calls = Array.from({ length: size }, () => once(world.process().holdfast, 'key', work));
   const results = await world.clock.run(Promise.allSettled(calls));
   return {
-    failures: results.filter(({ status }) => status === 'rejected').length,
+    failed: results.filter(({ status }) => status === 'rejected').length,
     extraRuns: runs - 1,
     seconds: world.clock.monotonicMs() / 1_000,
     readUnits: world.capacity.bill().readUnits / size,
@@ -82,7 +78,7 @@ async function measureSchedules(size: number, count: number, seed: number) {
   const { clock, capacity } = world;
   const names = Array.from({ length: count }, (_, index) => `job-${index}`);
   const delaysMs = { scheduled: [] as number[], manual: [] as number[] };
-  let failures = 0;
+  let failed = 0;
   const job = (_: unknown, dueAt: number) => {
     delaysMs[dueAt % MINUTE_MS === 0 ? 'scheduled' : 'manual'].push(clock.wallMs() - dueAt);
     return sleep(clock, JOB_MS);
@@ -90,7 +86,7 @@ async function measureSchedules(size: number, count: number, seed: number) {
   const start = () => {
     const { holdfast } = world.process();
     for (const name of names)
-      schedule(holdfast, name, '* * * * *', job, { onError: () => (failures += 1) });
+      schedule(holdfast, name, '* * * * *', job, { onError: () => (failed += 1) });
   };
   start();
   // Ends ten seconds after a due time.
@@ -110,7 +106,7 @@ async function measureSchedules(size: number, count: number, seed: number) {
   const { scheduled, manual } = delaysMs;
   return {
     dollarsPerMonth,
-    failures,
+    failed,
     lateSeconds: Math.max(...scheduled) / 1_000,
     manualSeconds: Math.max(...manual) / 1_000,
     wrongRuns:

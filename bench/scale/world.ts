@@ -6,8 +6,8 @@ import { CapacityMeter } from '../../lib/testing/capacity-meter.ts';
 import type { ClientClock } from '../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../lib/testing/virtual-clock.ts';
-import { type Figure, type Scale, type Target, textOf } from '../common/report.ts';
-import { median } from '../common/statistics.ts';
+import { exactly, type Figure, type Scale, type Target, textOf } from '../common/report.ts';
+import { median, sum } from '../common/statistics.ts';
 
 /** DynamoDB's usual round trip from within its region. Each way varies by 30%. */
 export const ROUND_TRIP_MS = 4.5;
@@ -105,4 +105,10 @@ export function medianFigure(
   const value = median(values);
   const spread = `${textOf(Math.min(...values))}..${textOf(Math.max(...values))}`;
   return { name, value, unit, spread, target: target?.(value) };
+}
+
+/** A count that must be zero with every seed. */
+export function none(name: string, counts: readonly number[]): Figure {
+  const value = sum(counts);
+  return { name, value, unit: '', target: exactly(value, 0) };
 }

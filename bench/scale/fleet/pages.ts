@@ -12,6 +12,31 @@ interface Series extends Metric {
 
 const SIZES = [10, 100, 1_000];
 
+/** Sections that are measured at one size, each with the figure that the manual shows. */
+const JOBS = [
+  {
+    section: 'once',
+    size: 3_000,
+    key: 'seconds',
+    unit: 's',
+    label: 'one `once` key whose function takes 10 s: all callers have the result',
+  },
+  {
+    section: 'cold-config',
+    size: 1_000,
+    key: 'seconds',
+    unit: 's',
+    label: 'cold functions read a 300 KB document: all have it',
+  },
+  {
+    section: 'schedules',
+    size: 1_000,
+    key: 'dollarsPerMonth',
+    unit: '$',
+    label: '20 schedules, each due every minute: a month on demand',
+  },
+] as const;
+
 /** Returns the content of every file of the manual that shows these results. */
 export function filesOf(results: Results): ReadonlyMap<string, string> {
   const seriesOf = (scenarios: readonly Scenario[]): Series[] =>
@@ -24,7 +49,7 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
     );
   const costs = seriesOf(STEADY).filter(({ key }) => key === 'dollars');
   const ceilings = seriesOf(STEADY)
-    .filter(({ key }) => key === 'ceiling')
+    .filter(({ key }) => key.startsWith('ceiling'))
     .map((series) => [series.label, cellOf(series, 1_000)]);
   const churn = seriesOf(CHURN);
   return new Map([
@@ -32,6 +57,7 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
     fill('docs/limits.md', {
       ceilings: markdownOf([['', 'fill one key'], ...ceilings]),
       churn: tableOf(churn, [...SIZES, 3_000]),
+      jobs: jobsTableOf(results),
     }),
     fill('docs/comparison.md', { prices: markdownOf(priceTable(results)) }),
     [
@@ -41,7 +67,7 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
     [
       'docs/images/fleet-delay.svg',
       plotOf(
-        'Seconds',
+        'Delay in seconds',
         churn.filter(({ unit }) => unit === 's'),
         () => 1,
       ),
@@ -60,6 +86,16 @@ function tableOf(all: readonly Series[], wanted: readonly number[]): string {
   ]);
 }
 
+function jobsTableOf(all: Results): string {
+  const rows = JOBS.map(({ section, size, ...metric }) => {
+    const results = all[section] ?? {};
+    const { failed = '–', seeds = 0 } = results[size] ?? {};
+    const result = cellOf({ ...metric, results }, size);
+    return [metric.label, size.toLocaleString('en-US'), result, `${failed}`, `${seeds}`];
+  });
+  return markdownOf([['', 'processes', 'median', 'failed calls', 'seeds'], ...rows]);
+}
+
 function cellOf({ key, unit, results }: Series, size: number): string {
   const value = results[size]?.[key];
   if (value === undefined) return '–';
@@ -69,11 +105,14 @@ function cellOf({ key, unit, results }: Series, size: number): string {
 }
 
 function plotOf(title: string, all: readonly Series[], factor: (size: number) => number): string {
-  const rows = all.flatMap(({ label, key, results }): [string, Bar[]][] => [
-    [label.replace(/.*(?=, with hints)/, 'the same'), []],
+  const rows = all.flatMap(({ label, key, unit, results }): [string, Bar[]][] => [
+    [label.replace(/.*(?=, with hints)/, 'the same').replace(/4 locks a minute/, 'locks'), []],
     ...Object.entries(results).map(([size, values]): [string, Bar[]] => {
       const to = (values[key] ?? 0) * factor(Number(size));
-      return [`${size} processes`, [{ from: 0, to, kind: 'one', label: to.toFixed(0) }]];
+      return [
+        `${Number(size).toLocaleString('en-US')} processes`,
+        [{ from: 0, to, kind: 'one', label: to.toFixed(unit === 's' ? 1 : 0) }],
+      ];
     }),
   ]);
   return plot(title, rows);

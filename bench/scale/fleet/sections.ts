@@ -2,12 +2,11 @@
  * Sections about long-running fleets. `SIZES=10,200` measures other sizes, and `PUBLISH=1` writes
  * the results into the manual.
  */
-import { writeFileSync } from 'node:fs';
 import { atMost, type Figure, type Scale, type Section } from '../../common/report.ts';
-import { MODEL, medianFigure, withSeeds } from '../world.ts';
+import { MODEL, medianFigure, none, withSeeds } from '../world.ts';
 import { Fleet, type Scenario } from './fleet.ts';
-import { filesOf } from './pages.ts';
-import { CHURN, readResults, STEADY, writeResults } from './results.ts';
+import { publish } from './publish.ts';
+import { CHURN, STEADY } from './results.ts';
 
 export const FLEET_SECTIONS = [...STEADY, ...CHURN].map(
   (scenario): Section => ({
@@ -25,19 +24,11 @@ export const FLEET_SECTIONS = [...STEADY, ...CHURN].map(
 
 async function figuresOf(scenario: Scenario, size: number, scale: Scale): Promise<Figure[]> {
   const runs = await withSeeds(scale, (seed) => scenario.measure(new Fleet(seed), size));
-  const medians: Record<string, number> = { seeds: runs.length };
-  const figures = Object.entries(scenario.metrics).map(([key, { label, unit, atMost: most }]) => {
+  publish(scale, scenario.name, size, runs);
+  return Object.entries(scenario.metrics).map(([key, { label, unit, atMost: most }]) => {
     const values = runs.map((run) => run[key] ?? Number.NaN);
+    if (most === 0) return none(`${size}: ${label}`, values);
     const target = most === undefined ? undefined : (value: number) => atMost(value, most);
-    const figure = medianFigure(`${size}: ${label}`, values, unit, target);
-    medians[key] = Number(figure.value.toFixed(2));
-    return figure;
+    return medianFigure(`${size}: ${label}`, values, unit, target);
   });
-  if (scale === 'full' && process.env.PUBLISH === '1') {
-    const results = readResults();
-    results[scenario.name] = { ...results[scenario.name], [size]: medians };
-    writeResults(results);
-    for (const [path, text] of filesOf(results)) writeFileSync(path, text);
-  }
-  return figures;
 }

@@ -2,6 +2,8 @@
 
 import { quota as quotaOf, partitions as share } from '../../../lib/api/once.ts';
 import { config } from '../../../lib/config/index.ts';
+import { GroupStore } from '../../../lib/group/store.ts';
+import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import { monthProvisioned } from '../../../lib/table/prices.ts';
 import type { Bill } from '../../../lib/testing/capacity-meter.ts';
 import { sleep } from '../../../lib/util/clock.ts';
@@ -9,6 +11,7 @@ import type { Fleet, Scenario, Server } from './fleet.ts';
 
 const SIZES = [10, 100, 1_000];
 const BILLED_MS = 60_000;
+const POLL_S = 5;
 const PARTITIONS = 1_024;
 
 async function watchDocuments(fleet: Fleet, servers: readonly Server[], count: number) {
@@ -28,6 +31,19 @@ function perSecond({ readUnits, writeUnits, durationMs }: Bill) {
 function ceilingOf(bill: Bill, size: number): number {
   const { reads, writes } = perSecond({ ...bill, ...bill.keys[0] });
   return 100 * Math.floor((size * Math.min(3_000 / reads, 1_000 / writes)) / 100);
+}
+
+/** Derives the size of a group, in whole tens, that fills its key if every poll leads to a query. */
+async function unsharedCeilingOf(fleet: Fleet, size: number): Promise<number> {
+  for (const { clock } of fleet.running) clock.stop();
+  // Their last requests must not count.
+  await fleet.clock.advance(1_000);
+  fleet.measure();
+  await fleet.clock.run(
+    new GroupStore(runtimeOf(fleet.process().holdfast), 'servers').memberRows(),
+  );
+  const unitsPerMember = fleet.capacity.bill().readUnits / size;
+  return 10 * Math.floor(Math.sqrt((3_000 * POLL_S) / unitsPerMember) / 10);
 }
 
 function monthOf(name: string, hasHints: boolean): Scenario {
@@ -66,11 +82,16 @@ export const members: Scenario = {
   metrics: {
     dollars: { label: 'member and follower of one group', unit: '$' },
     ceiling: { label: 'members of a group, with leases of 15 s', unit: '' },
+    ceilingUnshared: {
+      label: 'members that all follow, in a deploy without shared queries',
+      unit: '',
+    },
   },
   async measure(fleet, size) {
     await fleet.settle(fleet.start(size));
     const bill = await fleet.billFor(BILLED_MS);
-    return { dollars: bill.dollarsPerMonth, ceiling: ceilingOf(bill, size) };
+    const ceilingUnshared = await unsharedCeilingOf(fleet, size);
+    return { dollars: bill.dollarsPerMonth, ceiling: ceilingOf(bill, size), ceilingUnshared };
   },
 };
 
