@@ -48,6 +48,8 @@ export type SessionSight =
 export interface FrontSight {
   readonly id: string;
   readonly sinceMs: number;
+  /** The row's `changedAt`, which a wrong clock may put in the future, and when we first saw it. */
+  readonly change?: { readonly at: number; readonly seenAt: number };
 }
 
 /** Everything that a decision depends on besides the row. */
@@ -185,7 +187,9 @@ export function watchFront(
   if (row === undefined || first === undefined) return undefined;
   // No one else may take what the first waiter needs, so once it can take, it can until it does.
   if (first.units > takeStock(row, known).free) return undefined;
-  return before?.id === first.id ? before : { id: first.id, sinceMs: known.nowMs };
+  const front = before?.id === first.id ? before : { id: first.id, sinceMs: known.nowMs };
+  const seenAt = front.change?.at === row.changedAt ? front.change.seenAt : Infinity;
+  return { ...front, change: { at: row.changedAt, seenAt: Math.min(seenAt, known.time.latest) } };
 }
 
 /** Returns the ids of dead holders, and the sessions to check before more can be said. */
@@ -246,8 +250,9 @@ interface Turn {
 }
 
 function turnOf(row: Row, stock: Stock, ahead: number, front: FrontSight | undefined): Turn {
+  const changedAt = Math.min(row.changedAt, front?.change?.seenAt ?? Infinity);
   return {
-    since: Math.max(row.changedAt, stock.lastDeathAt),
+    since: Math.max(changedAt, stock.lastDeathAt),
     graceMs: TURN_MS + TURN_PER_PLACE_MS * ahead,
     front,
   };
