@@ -2,15 +2,17 @@ import { describe, expect, test } from 'vitest';
 import {
   checkCleanup,
   checkLeases,
+  checkNotices,
   checkProgress,
+  checkPromptness,
   checkReleases,
   checkReports,
+  checkTerms,
   healthyMs,
 } from './holds.ts';
-import type { Verdict } from './verdict.ts';
+import { anomalyOf } from './verdict.ts';
 
 const span = (from: number, to: number) => ({ fromMs: 1_000 * from, toMs: 1_000 * to });
-const anomalyOf = (verdict: Verdict) => (verdict.ok ? 'none' : verdict.anomaly);
 
 describe('the checkers of holds', () => {
   test('count overlapping faults once', () => {
@@ -30,6 +32,29 @@ describe('the checkers of holds', () => {
     );
   });
 
+  test.each([
+    ['none', 14_900, true],
+    ['overlong-hold', 15_100, true],
+    ['none', 15_100, false],
+    ['overlong-hold', 18_000, false],
+  ])('find %s in %i ms of a lease of 15 s, guessed: %s', (anomaly, remainingMs, isGuess) => {
+    expect(anomalyOf(checkTerms([{ name: 'a', leaseMs: 15_000, remainingMs, isGuess }]))).toBe(
+      anomaly,
+    );
+  });
+
+  test('give a holder ten minutes without faults to notice that its entry is gone', () => {
+    const check = (to: number) =>
+      checkNotices([{ name: 'a', ...span(0, to), faults: [span(10, 40)] }]);
+    expect([check(630), check(631)].map(anomalyOf)).toEqual(['none', 'never-told']);
+  });
+
+  test('allow a second and the travel after each fault', () => {
+    const check = (to: number) =>
+      checkPromptness([{ name: 'a', ...span(0, to), faults: [span(1, 2), span(3, 4)] }], 200);
+    expect([check(5.1), check(5.3)].map(anomalyOf)).toEqual(['none', 'slow']);
+  });
+
   test('excuse a leftover entry only while its owner has faults', () => {
     const check = (to: number) =>
       checkCleanup([{ name: 'a', ...span(0, 20), faults: [span(0, to)] }]);
@@ -37,11 +62,12 @@ describe('the checkers of holds', () => {
   });
 
   test('excuse a long wait only by holders and faults', () => {
-    const queue = { waits: [{ name: 'a', ...span(0, 100) }], faults: [], longestLeaseMs: 15_000 };
+    const wait = { name: 'a', ...span(0, 100), faults: [] };
+    const queue = { waits: [wait], longestLeaseMs: 15_000 };
     const verdicts = [
       checkProgress({ ...queue, uses: [span(0, 50), span(120, 130)] }),
       checkProgress({ ...queue, uses: [span(0, 50), span(75, 75)] }),
-      checkProgress({ ...queue, uses: [], faults: [span(10, 90)] }),
+      checkProgress({ ...queue, uses: [], waits: [{ ...wait, faults: [span(10, 90)] }] }),
     ];
     expect(verdicts.map(anomalyOf)).toEqual(['starved', 'none', 'none']);
   });

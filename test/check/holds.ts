@@ -12,17 +12,26 @@ const SLACK_MS = 2_500;
 const CLEANUP_MS = 5_000;
 /** Longest time without faults that a waiter needs, beyond a lease, to pass everything dead. */
 const TAKEOVER_MS = 15_000;
+/** Longest time until a release is sent again, or a waiter notices that a lock is free. */
+const PROMPT_MS = 1_000;
+/** Longest time without faults until a holder notices that its entry is gone. */
+const NOTICE_MS = 10 * 60_000;
 
-/** Returns how much of a span is not covered by any of the faults, which may overlap. */
-export function healthyMs({ fromMs, toMs }: Span, faults: readonly Span[]): number {
-  const within = faults.filter((fault) => fault.toMs > fromMs && fault.fromMs < toMs);
-  let sumMs = 0;
+/** Returns the parts of a span that none of the others cover. Those may overlap. */
+function gapsIn({ fromMs, toMs }: Span, others: readonly Span[]): readonly Span[] {
+  const within = others.filter((other) => other.toMs > fromMs && other.fromMs < toMs);
+  const gaps: Span[] = [];
   let atMs = fromMs;
-  for (const fault of within.sort((one, other) => one.fromMs - other.fromMs)) {
-    sumMs += Math.max(0, fault.fromMs - atMs);
-    atMs = Math.max(atMs, fault.toMs);
+  for (const other of within.sort((one, another) => one.fromMs - another.fromMs)) {
+    if (other.fromMs > atMs) gaps.push({ fromMs: atMs, toMs: other.fromMs });
+    atMs = Math.max(atMs, other.toMs);
   }
-  return sumMs + Math.max(0, toMs - atMs);
+  return toMs > atMs ? [...gaps, { fromMs: atMs, toMs }] : gaps;
+}
+
+/** Returns how much of a span is not covered by any of the faults. */
+export function healthyMs(span: Span, faults: readonly Span[]): number {
+  return gapsIn(span, faults).reduce((sumMs, { fromMs, toMs }) => sumMs + toMs - fromMs, 0);
 }
 
 export interface Lease {
@@ -31,6 +40,8 @@ export interface Lease {
   readonly leaseMs: number;
   readonly grantedAtMs: number;
   readonly remainingMs: number;
+  /** True if it was held before the caller got it, like the first of several locks. */
+  readonly isUsed?: boolean;
   /** Set if the hold was lost without an operator's doing. */
   readonly lostAtMs: number | undefined;
   /** Times when the holder was paused or its requests failed. */
@@ -42,10 +53,10 @@ export interface Lease {
  * took about half of it.
  */
 export function checkLeases(leases: readonly Lease[]): Verdict<'short-lease' | 'needless-loss'> {
-  for (const { name, leaseMs, grantedAtMs, remainingMs, lostAtMs, faults } of leases) {
+  for (const { name, leaseMs, grantedAtMs, remainingMs, isUsed, lostAtMs, faults } of leases) {
     const faultyMs = (toMs: number) =>
       Math.round(leaseMs - healthyMs({ fromMs: toMs - leaseMs, toMs }, faults));
-    if (remainingMs + faultyMs(grantedAtMs) < 0.9 * leaseMs - SLACK_MS) {
+    if (!isUsed && remainingMs + faultyMs(grantedAtMs) < 0.9 * leaseMs - SLACK_MS) {
       return failed('short-lease', `${name} began with ${remainingMs} of ${leaseMs} ms`);
     }
     if (lostAtMs !== undefined && faultyMs(lostAtMs) <= Math.max(0, leaseMs / 2 - SLACK_MS)) {
@@ -56,14 +67,54 @@ export function checkLeases(leases: readonly Lease[]): Verdict<'short-lease' | '
   return passed(leases.length);
 }
 
-/** An entry, from the moment when its live owner gave it up until it stopped blocking others. */
-export interface Leftover extends Span {
+/** The time that a new hold claims to have left. */
+export interface Term extends Pick<Lease, 'name' | 'leaseMs' | 'remainingMs'> {
+  /** True if its end was guessed. Others then time the lease itself, which leaves no slack. */
+  readonly isGuess: boolean;
+}
+
+/** Checks that no hold begins with more than its lease. */
+export function checkTerms(terms: readonly Term[]): Verdict<'overlong-hold'> {
+  const long = terms.find(
+    (each) => each.remainingMs > each.leaseMs + (each.isGuess ? 0 : SLACK_MS),
+  );
+  if (long === undefined) return passed(terms.length);
+  return failed(
+    'overlong-hold',
+    `${long.name} began with ${long.remainingMs} of ${long.leaseMs} ms`,
+  );
+}
+
+/** The time that a live process took to react, and the faults that excuse parts of it. */
+export interface Delay extends Span {
   readonly name: string;
   readonly faults: readonly Span[];
 }
 
+/** Checks the delays from the removal of a holder's entry until its signal aborts. */
+export function checkNotices(delays: readonly Delay[]): Verdict<'never-told'> {
+  const late = delays.find((each) => healthyMs(each, each.faults) > NOTICE_MS);
+  if (late === undefined) return passed(delays.length);
+  return failed(
+    'never-told',
+    `${late.name} was gone at ${late.fromMs} ms, and in use at ${late.toMs} ms`,
+  );
+}
+
+/** Checks that no delay goes on for more than a second after a fault, plus `travelMs`. */
+export function checkPromptness(delays: readonly Delay[], travelMs: number): Verdict<'slow'> {
+  for (const delay of delays) {
+    const gap = gapsIn(delay, delay.faults).find(
+      ({ fromMs, toMs }) => toMs - fromMs > PROMPT_MS + travelMs,
+    );
+    if (gap === undefined) continue;
+    return failed('slow', `nothing held up ${delay.name} from ${gap.fromMs} to ${gap.toMs} ms`);
+  }
+  return passed(delays.length);
+}
+
 /** Checks that owners remove the entries of their lost, released and abandoned holds and waits. */
-export function checkCleanup(leftovers: readonly Leftover[]): Verdict<'orphan'> {
+export function checkCleanup(leftovers: readonly Delay[]): Verdict<'orphan'> {
   const orphan = leftovers.find((each) => healthyMs(each, each.faults) > CLEANUP_MS);
   if (orphan === undefined) return passed(leftovers.length);
   const { name, fromMs, toMs } = orphan;
@@ -71,26 +122,20 @@ export function checkCleanup(leftovers: readonly Leftover[]): Verdict<'orphan'> 
 }
 
 export interface Queue {
-  readonly waits: readonly (Span & { readonly name: string })[];
+  readonly waits: readonly Delay[];
   /** Times when a caller had the resource, and moments when the table granted it. */
   readonly uses: readonly Span[];
-  /** Faults of all processes. */
-  readonly faults: readonly Span[];
   readonly longestLeaseMs: number;
 }
 
 /** Checks that a resource with a live waiter never lies unused for much longer than a lease. */
-export function checkProgress({ waits, uses, faults, longestLeaseMs }: Queue): Verdict<'starved'> {
-  const sorted = uses.toSorted((one, other) => one.fromMs - other.fromMs);
+export function checkProgress({ waits, uses, longestLeaseMs }: Queue): Verdict<'starved'> {
   for (const wait of waits) {
-    let fromMs = wait.fromMs;
-    for (const use of [...sorted, { fromMs: wait.toMs, toMs: wait.toMs }]) {
-      const toMs = Math.min(use.fromMs, wait.toMs);
-      if (toMs > fromMs && healthyMs({ fromMs, toMs }, faults) > longestLeaseMs + TAKEOVER_MS) {
-        return failed('starved', `${wait.name} waited for no one from ${fromMs} to ${toMs} ms`);
-      }
-      fromMs = Math.max(fromMs, use.toMs);
-    }
+    const gap = gapsIn(wait, uses).find(
+      (each) => healthyMs(each, wait.faults) > longestLeaseMs + TAKEOVER_MS,
+    );
+    if (gap === undefined) continue;
+    return failed('starved', `${wait.name} waited for no one from ${gap.fromMs} to ${gap.toMs} ms`);
   }
   return passed(waits.length);
 }

@@ -28,6 +28,10 @@ export function failed<Anomaly extends string>(
   return { ok: false, anomaly, explanation };
 }
 
+export function anomalyOf(verdict: Verdict): string {
+  return verdict.ok ? 'none' : verdict.anomaly;
+}
+
 /**
  * Throws unless the verdict is a pass *and* is based on at least `atLeast` facts. Use this in tests
  * instead of `ok`, so that a workload without operations fails.

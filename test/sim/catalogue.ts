@@ -2,6 +2,7 @@ import type { WorkloadFactory } from './workload.ts';
 import { ConfigWorkload } from './workloads/config.ts';
 import { CrowdWorkload } from './workloads/crowd.ts';
 import { ElectionWorkload } from './workloads/election.ts';
+import { FootprintWorkload } from './workloads/footprint/workload.ts';
 import { GroupWorkload } from './workloads/group.ts';
 import { HoldingsWorkload } from './workloads/holdings.ts';
 import { LambdaWorkload } from './workloads/lambda/workload.ts';
@@ -13,14 +14,16 @@ import { PartitionsWorkload } from './workloads/partitions.ts';
 import { PermitsWorkload } from './workloads/permits.ts';
 import { QuotaWorkload } from './workloads/quota.ts';
 import { RateLimitWorkload } from './workloads/rate-limit.ts';
+import { ResizingWorkload } from './workloads/resizing.ts';
 import { RolloutWorkload } from './workloads/rollout.ts';
 import { ScheduleWorkload } from './workloads/schedule.ts';
+import { longHolds, quickTurns, variedCalls } from './workloads/untidy/styles.ts';
 import { UntidyWorkload } from './workloads/untidy/workload.ts';
 
 /** Workloads by their names on the command line. */
 export const WORKLOADS = {
   lock: (random) => new LockWorkload(random),
-  untidy: (random) => new UntidyWorkload(random),
+  untidy: (random) => new UntidyWorkload(random, variedCalls),
   election: (random) => new ElectionWorkload(random),
   permits: (random) => new PermitsWorkload(random),
   meetings: (random) => new MeetingsWorkload(random),
@@ -35,7 +38,10 @@ export const WORKLOADS = {
   rollout: (random) => new RolloutWorkload(random),
   holdings: (random) => new HoldingsWorkload(random),
   once: (random) => new OnceWorkload(random),
-  'hand-over': (random) => new UntidyWorkload(random, { isContended: true }),
+  'hand-over': (random) => new UntidyWorkload(random, quickTurns),
+  'long-holds': (random) => new UntidyWorkload(random, longHolds),
+  resizing: (random) => new ResizingWorkload(random),
+  footprint: (random) => new FootprintWorkload(random),
   crowd: (random) => new CrowdWorkload(random),
   schedule: (random) => new ScheduleWorkload(random),
 } satisfies Readonly<Record<string, WorkloadFactory>>;

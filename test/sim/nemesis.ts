@@ -57,6 +57,15 @@ export class Nemesis {
     return fate;
   }
 
+  /** Aims a fault at a call that is too brief to be hit by chance, if the run has such faults. */
+  aim(name: NemesisName, client: SimulatedClient, withinMs: number): void {
+    if (!this.#world.faultProfile.nemeses.has(name)) return;
+    this.#after(this.#random.between(0, withinMs), () => {
+      if (this.#world.phase === 'faulty' && client.clock.state === 'running')
+        this.#strike(name, client);
+    });
+  }
+
   #begin(): void {
     for (const [name, everyMs] of this.#world.faultProfile.nemeses) this.#schedule(name, everyMs);
   }

@@ -8,6 +8,7 @@ import * as onceApi from '../../lib/api/once.ts';
 import * as recipesApi from '../../lib/api/recipes.ts';
 import * as configApi from '../../lib/config/index.ts';
 import * as groupApi from '../../lib/group/index.ts';
+import * as runtimeApi from '../../lib/hold/runtime.ts';
 import * as coreApi from '../../lib/index.ts';
 import * as namingApi from '../../lib/naming/index.ts';
 import * as transactionApi from '../../lib/transaction/index.ts';
@@ -21,12 +22,32 @@ const CURRENT = {
   ...onceApi,
   ...recipesApi,
   ...transactionApi,
+  runtimeOf: runtimeApi.runtimeOf,
 };
 const ENTRY_POINTS = ['', '/config', '/group', '/naming', '/once', '/recipes', '/transaction'];
 
 type Release = typeof CURRENT;
 
+let current: Release = CURRENT;
 let previous: Release | undefined;
+
+/** Runs simulations in which a build with a planted bug stands in for today's release. */
+export async function withBuild<Result>(
+  build: Partial<Release>,
+  simulate: () => Promise<Result>,
+): Promise<Result> {
+  current = { ...CURRENT, ...build };
+  try {
+    return await simulate();
+  } finally {
+    current = CURRENT;
+  }
+}
+
+/** Identifies the build that runs as today's release. */
+export function currentBuild(): object {
+  return current.Holdfast;
+}
 
 /** Loads 1.0.0-rc.1, built from git history. It has today's types, but lacks what is newer. */
 export function previousRelease(): Release {
@@ -42,13 +63,13 @@ export function createHoldfast(
   client: { readonly isPrevious: boolean },
   options: coreApi.HoldfastOptions,
 ): coreApi.Holdfast {
-  return new (client.isPrevious ? previousRelease() : CURRENT).Holdfast(options);
+  return new (client.isPrevious ? previousRelease() : current).Holdfast(options);
 }
 
 function dispatch<Name extends keyof Release>(name: Name): Release[Name] {
   const call = (first: object, ...rest: unknown[]) => {
-    const isCurrent = first instanceof CURRENT.Holdfast || first instanceof CURRENT.Hold;
-    const release = isCurrent ? CURRENT : (previous ?? CURRENT);
+    const isCurrent = first instanceof current.Holdfast || first instanceof current.Hold;
+    const release = isCurrent ? current : (previous ?? current);
     return (release[name] as (...all: unknown[]) => unknown)(first, ...rest);
   };
   return call as Release[Name];
@@ -67,6 +88,7 @@ export const once = dispatch('once');
 export const partitions = dispatch('partitions');
 export const quota = dispatch('quota');
 export const readWriteLock = dispatch('readWriteLock');
+export const runtimeOf = dispatch('runtimeOf');
 export const schedule = dispatch('schedule');
 export const semaphore = dispatch('semaphore');
 export const sequence = dispatch('sequence');

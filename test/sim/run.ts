@@ -7,6 +7,7 @@ import { drawFaultProfile, type FaultProfile, type NemesisName } from './faults.
 import type { Fleet } from './previous-faults.ts';
 import { SimulatedTable } from './table.ts';
 import { Trace } from './trace.ts';
+import { collectWarnings } from './warnings.ts';
 import type { Workload, WorkloadFactory } from './workload.ts';
 import { type FaultCounts, World } from './world.ts';
 
@@ -82,7 +83,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     fleet: options.fleet ?? 'current',
     program: (client, world) => workload.program(client, world),
   });
-  const problem = await play(world, options, capacity);
+  const problem = await collectWarnings(() => play(world, options, capacity));
   const checked = check(workload);
   return {
     seed: options.seed,

@@ -131,4 +131,26 @@ export const HOLDER_MUTANTS = [
     find: 'void this.recordEndings(evicted,',
     replace: 'void this.recordEndings([],',
   },
+  {
+    name: 'release-retried-slowly',
+    realBug: 'a long backoff keeps a lock taken for seconds after a short outage',
+    file: 'lib/hold/cleanup.ts',
+    find: 'isHolder ? holderBackoff(reply.failure) : undefined',
+    replace: '{ firstMs: 250, longestMs: 5_000 }',
+  },
+  {
+    name: 'deadline-from-stepped-clock',
+    realBug: 'the wall clock is set back during an adoption, and the hold outlives its entry',
+    file: GRANT,
+    find: 'this.#ownDeadline = time',
+    replace:
+      'this.#ownDeadline = !time.isKnown ? time.deadlineIn(this.entry.until - clock.wallMs()) : time',
+  },
+  {
+    name: 'forgotten-hold-keeps-process-alive',
+    realBug: 'the heartbeat of a hold that no code awaits keeps a finished program running',
+    file: SESSION,
+    find: 'keepsProcessAlive: false',
+    replace: 'keepsProcessAlive: true',
+  },
 ] as const satisfies readonly Mutant[];

@@ -114,4 +114,11 @@ export const SEVERAL_MUTANTS = [
     find: 'RETAKES_MAX = 2',
     replace: 'RETAKES_MAX = 0',
   },
+  {
+    name: 'loss-of-one-lock-unreported',
+    realBug: 'the release of several locks reports success although one of them was lost',
+    file: TOGETHER,
+    find: "ending('lost') ?? ",
+    replace: '',
+  },
 ] as const satisfies readonly Mutant[];

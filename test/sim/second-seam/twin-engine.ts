@@ -1,6 +1,6 @@
-import { isDeepStrictEqual } from 'node:util';
 import type { Engine, ItemAddress } from '../../../lib/table/engine.ts';
 import type { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
+import { comparable } from '../../../tools/admin/verify/agreement.ts';
 
 type Addressed = Pick<ItemAddress, 'table'>;
 
@@ -27,10 +27,8 @@ export function twinEngine(
   ): Promise<Result> => {
     const expected = ask(memory, (request) => request);
     const actual = await clock.standStill(() => ask(real, (request) => ({ ...request, table })));
-    const [one, other] = [plain(await expected), plain(actual)];
-    if (!isDeepStrictEqual(one, other)) {
-      onDifference(`${JSON.stringify(other)} instead of ${JSON.stringify(one)}`);
-    }
+    const [one, other] = [textOf(await expected), textOf(actual)];
+    if (one !== other) onDifference(`${other} instead of ${one}`);
     return expected;
   };
   return {
@@ -44,14 +42,7 @@ export function twinEngine(
   };
 }
 
-/** A result without its date and error message. */
-function plain(result: object): unknown {
-  const isOwn = (name: string) => ['dateMs', 'message', 'host', 'cause'].includes(name);
-  function comparable(this: Record<string, unknown>, name: string, value: unknown) {
-    // A Buffer and a Uint8Array with the same bytes have different JSON.
-    const given = this[name];
-    if (given instanceof Uint8Array) return [...given];
-    return isOwn(name) ? undefined : value;
-  }
-  return JSON.parse(JSON.stringify(result, comparable));
+function textOf(result: object): string {
+  // Cloning turns each Buffer into a Uint8Array. With the same bytes, their JSON would differ.
+  return comparable(structuredClone(result));
 }

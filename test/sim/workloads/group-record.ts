@@ -117,8 +117,23 @@ export class GroupRecord {
     return [
       { name: 'accuracy', verdict: checkAccuracy({ ...run, changes: this.#kills }) },
       { name: 'freshness', verdict: checkFreshness(run) },
-      { name: 'convergence', verdict: checkConvergence(run) },
+      {
+        name: 'convergence',
+        verdict: checkConvergence({ ...run, changes: this.#withExpiries(endMs) }),
+      },
     ];
+  }
+
+  /** Returns the changes, as if each dead member that no sweep has found was removed in time. */
+  #withExpiries(endMs: number): readonly MemberChange[] {
+    const startWallMs = (this.#clock?.wallMs() ?? 0) - this.#nowMs();
+    const expiries = [...this.#present].flatMap((member): MemberChange[] => {
+      const expiryMs = (this.#rows.get(member)?.expiresAt ?? Infinity) - startWallMs;
+      const joinedMs = this.#changes.findLast((change) => change.member === member)?.atMs ?? 0;
+      const atMs = Math.max(expiryMs, joinedMs);
+      return atMs < endMs ? [{ member, kind: 'removed', atMs, revision: Infinity }] : [];
+    });
+    return [...this.#changes, ...expiries].sort((one, other) => one.atMs - other.atMs);
   }
 
   #limited(view: View, endMs: number): View {

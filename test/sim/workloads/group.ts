@@ -27,6 +27,8 @@ export interface GroupWorkloadOptions {
   readonly checkedLeaseFactor?: number | undefined;
   /** Adds so many idle members that followers share cache rows, and damages those rows. */
   readonly isLarge?: boolean | undefined;
+  /** Gives all watchers read-only credentials, so that no process sweeps. @default at random */
+  readonly isUnswept?: boolean | undefined;
 }
 
 /** Longest delay of a request, which may still arrive after the fault phase. */
@@ -47,6 +49,7 @@ export class GroupWorkload implements Workload {
   readonly #traffic = { sessions: 0, updates: 0, drains: 0, leaves: 0, events: 0 };
   readonly #ready = new Set<string>();
   readonly #isLarge: boolean;
+  readonly #isUnswept: boolean;
   readonly #cacheFaults = new CacheFaults();
   /** Idle members that still have to join. */
   #idleLeft: number;
@@ -65,6 +68,7 @@ export class GroupWorkload implements Workload {
     const leaseMs = habits.leaseMs * (options.checkedLeaseFactor ?? 1);
     this.#record = new GroupRecord({ leaseMs, promisedMs: habits.leaseMs, agreeWithinMs });
     this.#settleMs = agreeWithinMs + LATENESS_MS;
+    this.#isUnswept = options.isUnswept ?? (!this.#isLarge && random.chance(0.25));
   }
 
   get clientNames(): readonly string[] {
@@ -107,21 +111,25 @@ export class GroupWorkload implements Workload {
 
   async #work(thread: Thread): Promise<void> {
     const images = this.#open(thread);
-    this.#observe(thread, images);
-    const reader = thread.random.chance(0.3) ? this.#startReader(thread) : undefined;
+    const sweeps = this.#sweeps(thread);
+    if (sweeps) this.#observe(thread, images);
+    const reader = !sweeps || thread.random.chance(0.3) ? this.#startReader(thread) : undefined;
     await repeat(thread, this.#habits, this.#endings, async () => {
       await this.#use(thread, await this.#join(thread, images));
     });
-    await reader?.close();
+    await reader?.holdfast.close();
+  }
+
+  #sweeps({ world, client }: Thread): boolean {
+    return !this.#isUnswept || world.exempts('dead-members', client);
   }
 
   /** Starts an instance with read-only credentials that watches the group. */
-  #startReader(thread: Thread): Thread['holdfast'] {
+  #startReader(thread: Thread): { holdfast: Thread['holdfast']; observer: string } {
     const { client, random, label } = thread;
     const settings = { clock: client.clock, random, label, namespace: NAMESPACE };
     const holdfast = createHoldfast(client, { ...settings, engine: readOnly(client.engine) });
-    this.#observe(thread, this.#open({ ...thread, holdfast }));
-    return holdfast;
+    return { holdfast, observer: this.#observe(thread, this.#open({ ...thread, holdfast })) };
   }
 
   /** Writes their rows directly, with leases that need no heartbeat. */
@@ -159,12 +167,14 @@ export class GroupWorkload implements Workload {
   async #lastRound(thread: Thread): Promise<void> {
     const { client, random } = thread;
     const images = this.#open(thread);
-    const observer = this.#observe(thread, images);
+    const reader = this.#sweeps(thread) ? undefined : this.#startReader(thread);
+    const observer = reader?.observer ?? this.#observe(thread, images);
     await this.#join(thread, images);
     this.#ready.add(observer);
     while (this.#ready.size < this.clientNames.length) await sleep(client.clock, 500);
     await sleep(client.clock, this.#settleMs + random.between(0, 100));
     this.#record.end([...this.#ready]);
+    await reader?.holdfast.close();
   }
 
   #open({ holdfast }: Thread): Group {

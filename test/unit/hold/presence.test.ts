@@ -47,6 +47,27 @@ guarantee(
   },
 );
 
+guarantee(
+  'dead waiters are passed in seconds after a release with a clock that is ahead',
+  { without: 'future-change-believed' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const holder = stage.process('holder');
+    const hold = await stage.run(holder.queue().acquire());
+    for (const name of ['first', 'second']) {
+      const waiter = stage.process(name);
+      void waiter.queue().acquire();
+      await stage.clock.advance(500);
+      waiter.clock.stop();
+    }
+    holder.clock.stepWall(120_000);
+    await stage.run(hold.release());
+    const freedMs = stage.clock.monotonicMs();
+    await stage.run(stage.process('live').queue().acquire());
+    return stage.clock.monotonicMs() - freedMs < 6_000;
+  },
+);
+
 test('a try passes waiters that died a minute ago', async () => {
   const stage = new HoldStage();
   await stage.run((await abandonQueue(stage, 2)).release());

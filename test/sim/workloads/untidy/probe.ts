@@ -1,3 +1,4 @@
+import { originalId } from '../../../../lib/hold/tombstone.ts';
 import type { Answer, Engine, Failed, WriteStatement } from '../../../../lib/table/engine.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
 import type { Span } from '../../../check/holds.ts';
@@ -7,8 +8,6 @@ import { SLOWEST_MS } from '../../faults.ts';
 import type { Incident } from '../../nemesis.ts';
 import type { World } from '../../world.ts';
 
-export const LEASES_MS = [3_000, 6_000, 15_000, 30_000];
-export const LONGEST_LEASE_MS = Math.max(...LEASES_MS);
 export const REQUEST_TIMEOUT_MS = 400;
 
 /** A failed request also excuses the pause before the next attempt. */
@@ -19,6 +18,10 @@ const CONFLICT: Failed = {
   kind: 'failed',
   failure: { reason: 'conflict', retryable: true, message: 'TransactionConflictException' },
 };
+const UNAVAILABLE: Failed = {
+  kind: 'failed',
+  failure: { reason: 'unavailable', retryable: true, message: 'ServiceUnavailable' },
+};
 
 /** Stands between a process and its network, and records what could excuse the library. */
 export class Probe {
@@ -26,26 +29,28 @@ export class Probe {
   readonly world: World;
   readonly label: string;
   readonly engine: Engine;
-  /** Time of the first request that removes an entry, by the name of its attribute. */
-  readonly removals = new Map<string, number>();
+  /** Requests that remove an entry, each until its timeout, by the name of the entry's attribute. */
+  readonly removals = new Map<string, readonly Span[]>();
   /** Entries, by attribute name, whose holders send guarded transactions. That excuses nothing. */
   readonly guarded = new Set<string>();
   readonly #failures = new Set<Span>();
+  readonly #longestLeaseMs: number;
+  #outageUntilMs = 0;
 
-  constructor(client: SimulatedClient, world: World) {
+  constructor(client: SimulatedClient, world: World, longestLeaseMs: number) {
     const { engine } = client;
     this.client = client;
     this.world = world;
+    this.#longestLeaseMs = longestLeaseMs;
     this.label = `${client.name}.${client.incarnation}`;
     this.engine = {
       ...engine,
-      get: (...call) => this.#watch(engine.get(...call)),
-      transactWrite: (...call) => this.#watch(engine.transactWrite(...call)),
+      get: (...call) => this.#watch(() => engine.get(...call)),
+      transactWrite: (...call) => this.#watch(() => engine.transactWrite(...call)),
       write: async (statement, options) => {
         this.#noteRemoval(statement);
-        if (!this.#conflicts(statement)) return this.#watch(engine.write(statement, options));
-        await sleep(client.clock, 4);
-        return CONFLICT;
+        if (!this.#conflicts(statement)) return this.#watch(() => engine.write(statement, options));
+        return this.#fail(CONFLICT);
       },
     };
   }
@@ -63,21 +68,40 @@ export class Probe {
     return this.incidents.find(({ kind }) => kind === 'crash')?.fromMs ?? this.nowMs;
   }
 
+  /** Times when the process did not run, or its requests failed. */
+  get stalls(): readonly Span[] {
+    return [...this.incidents, ...this.#failures];
+  }
+
+  /** The stalls, and the times in which a jump of its clocks may end a hold. */
   get faults(): readonly Span[] {
     // A step ahead looks like a suspension, and the process may notice either up to a lease later.
     const spans = this.incidents.map(({ kind, fromMs, toMs }) =>
       kind === 'wall-step' || kind === 'suspend'
-        ? { fromMs: fromMs - LONGEST_LEASE_MS, toMs: toMs + LONGEST_LEASE_MS }
+        ? { fromMs: fromMs - this.#longestLeaseMs, toMs: toMs + this.#longestLeaseMs }
         : { fromMs, toMs },
     );
     return [...spans, ...this.#failures];
   }
 
-  async #watch<Result extends Answer>(request: Promise<Result>): Promise<Result> {
+  /** Makes every request fail at once for a while. Unlike a timeout, that leads to a backoff. */
+  beginOutage(durationMs: number): void {
+    if (this.world.phase !== 'faulty') return;
+    this.world.note(`${this.client.name} has an outage of ${durationMs} ms`);
+    this.#outageUntilMs = this.nowMs + durationMs;
+  }
+
+  async #fail(failure: Failed): Promise<Failed> {
+    await sleep(this.client.clock, 4);
+    return failure;
+  }
+
+  async #watch<Result extends Answer>(send: () => Promise<Result>): Promise<Result | Failed> {
     const fromMs = this.nowMs;
     const failure = { fromMs, toMs: fromMs + REQUEST_TIMEOUT_MS + BACKOFF_MS };
     this.#failures.add(failure);
-    const result = await request;
+    if (fromMs < this.#outageUntilMs) return this.#fail(UNAVAILABLE);
+    const result = await send();
     const isPrompt = this.nowMs - fromMs <= 2 * SLOWEST_MS;
     const isUsable = !('failure' in result) && result.dateMs !== undefined;
     if (isPrompt && isUsable) this.#failures.delete(failure);
@@ -87,8 +111,10 @@ export class Probe {
   #noteRemoval(statement: WriteStatement): void {
     if (statement.kind !== 'update' || !['released', 'left'].includes(nameOfWrite(statement)))
       return;
-    for (const name of Object.values(statement.names ?? {})) {
-      if (!this.removals.has(name)) this.removals.set(name, this.nowMs);
+    const attempt = { fromMs: this.nowMs, toMs: this.nowMs + REQUEST_TIMEOUT_MS };
+    for (const name of Object.values(statement.names ?? {}).map(originalId)) {
+      if (name.includes(this.label))
+        this.removals.set(name, [...(this.removals.get(name) ?? []), attempt]);
     }
   }
 

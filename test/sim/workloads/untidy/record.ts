@@ -5,20 +5,27 @@ import { checkExclusion } from '../../../check/exclusion.ts';
 import {
   checkCleanup,
   checkLeases,
-  checkProgress,
+  checkNotices,
+  checkPromptness,
   checkReleases,
   checkReports,
+  checkTerms,
+  type Delay,
   type Lease,
-  type Leftover,
   type Release,
   type Report,
+  type Term,
 } from '../../../check/holds.ts';
+import { SLOWEST_MS } from '../../faults.ts';
 import type { CheckResult } from '../../workload.ts';
-import { LONGEST_LEASE_MS, type Probe } from './probe.ts';
+import type { Probe } from './probe.ts';
 import { RowHistory, type Stay } from './row-history.ts';
+import { checkWaits } from './waits.ts';
 
 /** Others can be sure of an expiry only this much later, and its holder gives up as much sooner. */
 const UNCERTAINTY_MS = 4_000;
+/** The library may raise a shorter lease to this, if a round trip takes the whole timeout. */
+const RAISED_LEASE_MS = 5_000;
 
 /** A call, or the time until a hold's signal aborted. `toMs` is infinite until then. */
 interface Activity {
@@ -28,10 +35,14 @@ interface Activity {
   toMs: number;
 }
 
-export interface Tenure extends Activity {
+/** An entry, from the moment when its live owner gave it up until it stopped blocking others. */
+type Leftover = Activity & Delay;
+
+export interface Tenure extends Activity, Term {
+  readonly record: ResourceRecord;
   readonly stay: Stay;
-  readonly leaseMs: number;
-  readonly remainingMs: number;
+  /** All locks of the same call, if it took several. */
+  parts?: readonly Tenure[];
   isLost: boolean;
 }
 
@@ -40,22 +51,27 @@ export class ResourceRecord {
   readonly history: RowHistory;
   readonly tenures: Tenure[] = [];
   readonly #waits: Activity[] = [];
+  /** Calls that may have the resource without a caller: exports, and waits for a further lock. */
+  readonly #reservations: Activity[] = [];
+  readonly #longestLeaseMs: number;
   readonly #releases: Release[] = [];
   readonly #reports: Report[] = [];
   /** Ids of holds that an operator has tried to end. */
   readonly #targets = new Set<string>();
 
-  constructor(pk: string) {
+  constructor(pk: string, longestLeaseMs: number) {
+    this.#longestLeaseMs = longestLeaseMs;
     this.history = new RowHistory(pk);
   }
 
   /** Returns a function to call when the wait is over. */
   waiting(probe: Probe): () => void {
-    const wait = { probe, name: probe.label, fromMs: probe.nowMs, toMs: Infinity };
-    this.#waits.push(wait);
-    return () => {
-      wait.toMs = Math.min(wait.toMs, probe.nowMs);
-    };
+    return begin(this.#waits, probe);
+  }
+
+  /** Returns a function to call when the reservation is over. */
+  reserving(probe: Probe): () => void {
+    return begin(this.#reservations, probe);
   }
 
   /** From here on only the signal is watched: polling the hold would make it notice its end. */
@@ -67,10 +83,11 @@ export class ResourceRecord {
     );
     if (stay === undefined) throw new Error(`the table never granted ${name}`);
     const times = { fromMs: probe.nowMs, toMs: Infinity, remainingMs: hold.remainingMs() };
-    const tenure = { ...times, probe, name, stay, leaseMs, isLost: false };
+    const isGuess = grant.entry.guess !== undefined;
+    const tenure = { ...times, record: this, probe, name, stay, leaseMs, isGuess, isLost: false };
     const end = () => {
       tenure.toMs = probe.nowMs;
-      tenure.isLost = signal.reason.reason !== 'released';
+      tenure.isLost = !['released', 'converted'].includes(signal.reason.reason);
     };
     if (signal.aborted) end();
     else signal.addEventListener('abort', end);
@@ -78,22 +95,28 @@ export class ResourceRecord {
     return tenure;
   }
 
-  released({ probe, name, stay, isLost, toMs }: Tenure, outcome: Release['outcome']): void {
+  /** Notes the result of a release. For several locks, the worst truth counts. */
+  released(tenure: Tenure, outcome: Release['outcome']): void {
+    const truths = (tenure.parts ?? [tenure]).map((part) => part.record.#truthOf(part));
+    const truth = (['ousted', 'disturbed'] as const).find((each) => truths.includes(each));
+    this.#releases.push({ name: tenure.name, outcome, truth: truth ?? 'held' });
+  }
+
+  #truthOf(tenure: Tenure): Release['truth'] {
+    const { probe, stay, isLost, toMs, parts } = tenure;
     const { world, client } = probe;
     const isDisturbed = isLost || this.#isTampered(stay);
+    const isLast = this.tenures.findLast((each) => each.stay === stay) === tenure;
+    const isSent = parts ? isLast && probe.removals.has(stay.attribute) : probe.nowMs > toMs;
     // A pass within the process sends nothing, and a late take can put a deleted entry back.
     const isKnowable =
-      probe.nowMs > toMs &&
+      isSent &&
       this.history.stays.findLast(({ attribute }) => attribute === stay.attribute) === stay;
     // Without the previous release's help, a recreated row can't be told from the old one.
     const isDeleted = this.history.deletionsMs.some((atMs) => atMs >= stay.fromMs);
     const isExempt = world.exempts('blind-release', isDeleted ? undefined : client);
     const isOusted = stay.oustedAtMs < toMs && isKnowable && !isExempt;
-    this.#releases.push({
-      name,
-      outcome,
-      truth: isOusted ? 'ousted' : isDisturbed ? 'disturbed' : 'held',
-    });
+    return isOusted ? 'ousted' : isDisturbed ? 'disturbed' : 'held';
   }
 
   /** Call this before an operator ends a hold. */
@@ -113,7 +136,9 @@ export class ResourceRecord {
       return stay.toMs >= fromMs && (showsDead || expiryMs + UNCERTAINTY_MS >= fromMs);
     });
     const required = this.tenures
-      .filter((each) => each.fromMs <= fromMs && awareUntilMs(each) === probe.nowMs)
+      .filter(
+        (each) => each.fromMs <= fromMs && awareUntilMs(each, this.#longestLeaseMs) === probe.nowMs,
+      )
       .filter(({ stay }) => !this.#isTampered(stay));
     this.#reports.push({
       name: `${call}() of ${probe.label} at ${fromMs} ms`,
@@ -126,25 +151,25 @@ export class ResourceRecord {
   check(probes: readonly Probe[]): readonly CheckResult[] {
     const signals = this.tenures.map((tenure) => {
       const { name: holder, fromMs, stay } = tenure;
-      const safeUntilMs = Math.min(awareUntilMs(tenure), stay.forcedAtMs);
+      const safeUntilMs = Math.min(awareUntilMs(tenure, this.#longestLeaseMs), stay.forcedAtMs);
       return { holder, token: stay.token ?? 0, fromMs, safeUntilMs };
     });
-    const grants = this.history.stays.filter(({ token }) => token !== undefined);
-    const waits = this.#waits.filter(({ probe }) => !probe.world.exempts('guessed-expiry'));
+    const leftovers = probes.flatMap((probe) => this.#leftoversOf(probe));
     const verdicts = {
       signals: checkExclusion(signals.filter((each) => each.safeUntilMs > each.fromMs)),
       leases: checkLeases(this.tenures.flatMap((tenure) => this.#leaseOf(tenure))),
-      cleanup: checkCleanup(probes.flatMap((probe) => this.#leftoversOf(probe))),
+      terms: checkTerms(this.tenures.flatMap(termOf)),
+      notices: checkNotices(this.tenures.flatMap(noticeOf)),
+      cleanup: checkCleanup(leftovers),
+      removals: checkPromptness(leftovers.flatMap(removalOf), SLOWEST_MS),
       releases: checkReleases(this.#releases),
       reports: checkReports(this.#reports),
-      progress: checkProgress({
-        waits: waits.map(whileAlive),
-        uses: [
-          ...this.tenures.map(whileAlive),
-          ...grants.map(({ fromMs }) => ({ fromMs, toMs: fromMs })),
-        ],
-        faults: probes.flatMap(({ faults }) => faults),
-        longestLeaseMs: LONGEST_LEASE_MS,
+      ...checkWaits({
+        history: this.history,
+        probes,
+        waits: this.#waits.map(whileAlive),
+        uses: [...this.tenures, ...this.#reservations].map(whileAlive),
+        longestLeaseMs: this.#longestLeaseMs,
       }),
     };
     return Object.entries(verdicts).map(([name, verdict]) => ({
@@ -159,10 +184,20 @@ export class ResourceRecord {
   }
 
   #leaseOf(tenure: Tenure): Lease[] {
-    const { probe, stay, fromMs, toMs, isLost } = tenure;
+    const { probe, stay, fromMs, toMs, isLost, parts } = tenure;
     if (probe.world.exempts('short-hand-over', probe.client)) return [];
-    const lostAtMs = isLost && !this.#isTampered(stay, toMs) ? toMs : undefined;
-    return [{ ...tenure, grantedAtMs: fromMs, lostAtMs, faults: probe.faults }];
+    // The loss of one lock ends the renewal of the others.
+    const isAbandoned = parts?.some((part) => part.toMs < toMs);
+    const lostAtMs = isLost && !isAbandoned && !this.#isTampered(stay, toMs) ? toMs : undefined;
+    return [
+      {
+        ...tenure,
+        grantedAtMs: fromMs,
+        isUsed: parts !== undefined,
+        lostAtMs,
+        faults: probe.faults,
+      },
+    ];
   }
 
   #leftoversOf(probe: Probe): Leftover[] {
@@ -173,7 +208,7 @@ export class ResourceRecord {
       const loss = this.tenures.find((tenure) => tenure.stay === stay && tenure.isLost);
       const fromMs = Math.min(
         loss?.toMs ?? Infinity,
-        probe.removals.get(stay.attribute) ?? Infinity,
+        probe.removals.get(stay.attribute)?.[0]?.fromMs ?? Infinity,
       );
       // An entry that a late request adds after its removal has no owner. Waiters deal with it.
       if (fromMs === Infinity || fromMs < stay.fromMs) return [];
@@ -181,9 +216,38 @@ export class ResourceRecord {
       const { atMs, expiresAtMs } = this.history.heartbeatOf(stay);
       const renewedMs = Math.min(atMs, expiresAtMs - UNCERTAINTY_MS);
       const toMs = Math.min(stay.toMs, aliveUntilMs, Math.max(leaseEndMs, renewedMs));
-      return [{ name: stay.attribute, fromMs, toMs, faults }];
+      return [{ name: stay.attribute, probe, fromMs, toMs, faults }];
     });
   }
+}
+
+function begin(activities: Activity[], probe: Probe): () => void {
+  const activity = { probe, name: probe.label, fromMs: probe.nowMs, toMs: Infinity };
+  activities.push(activity);
+  return () => {
+    activity.toMs = Math.min(activity.toMs, probe.nowMs);
+  };
+}
+
+function termOf(tenure: Tenure): Term[] {
+  const { world, client } = tenure.probe;
+  if (world.exempts('overlong-hold', client)) return [];
+  return [{ ...tenure, leaseMs: Math.max(tenure.leaseMs, RAISED_LEASE_MS) }];
+}
+
+/** Returns the time for which a holder worked on after an operator had taken its entry. */
+function noticeOf(tenure: Tenure): Delay[] {
+  const { probe, stay } = tenure;
+  if (stay.oustedAtMs === Infinity || probe.world.exempts('deletion-unnoticed', probe.client))
+    return [];
+  return [{ ...whileAlive(tenure), fromMs: stay.oustedAtMs, faults: probe.faults }];
+}
+
+/** Returns the time from the first attempt of a release. Only attempts and pauses excuse it. */
+function removalOf({ probe, name, toMs }: Leftover): Delay[] {
+  const attempts = probe.removals.get(name) ?? [];
+  if (attempts[0] === undefined || !name.startsWith('held:')) return [];
+  return [{ name, fromMs: attempts[0].fromMs, toMs, faults: [...attempts, ...probe.incidents] }];
 }
 
 function whileAlive(activity: Activity): Activity {
@@ -194,11 +258,11 @@ function whileAlive(activity: Activity): Activity {
  * Returns the time until which a signal said "held" although it could have aborted. No timer fires
  * during a pause, and after a suspension all timers are late.
  */
-function awareUntilMs(tenure: Tenure): number {
+function awareUntilMs(tenure: Tenure, longestLeaseMs: number): number {
   let { toMs } = whileAlive(tenure);
   for (const incident of tenure.probe.incidents.toReversed()) {
     const isPaused = incident.kind === 'pause' && incident.toMs + 1 >= toMs;
-    const isLate = incident.kind === 'suspend' && incident.toMs + LONGEST_LEASE_MS >= toMs;
+    const isLate = incident.kind === 'suspend' && incident.toMs + longestLeaseMs >= toMs;
     if (isPaused || isLate) toMs = Math.min(toMs, incident.fromMs);
   }
   return toMs;
