@@ -33,7 +33,7 @@ export interface Guard<Values = PlainItem> {
 /** A {@link Guard} for a `TransactWriteItemsCommand` of the plain client. */
 export type MarshalledGuard = Guard<Record<string, { S: string } | { N: string }>>;
 
-/** The local line that granted a hold. */
+/** The local queue that granted a hold. */
 export interface HoldOrigin {
   /** Passes the hold on to the next caller in this process, or releases it in the table. */
   giveUp(hold: Hold): Promise<ReleaseResult>;

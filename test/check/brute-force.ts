@@ -5,7 +5,7 @@ import type { Model } from './model.ts';
 
 /*
  * Checks linearizability and serializability by definition: tries every order of the operations,
- * with and without unanswered ones. Only for histories of about five operations. The real
+ * with and without pending ones. Only for histories of about five operations. The real
  * checkers are tested against this.
  */
 

@@ -38,7 +38,7 @@ describe('a name of a directory', () => {
       ],
     ],
     [
-      'can be taken by an unanswered claim',
+      'can be taken by a pending claim',
       [unknown('a', 1, claim('a')), completed('b', 2, 3, claim('b'), taken)],
     ],
   ])('%s', (_, history) => {

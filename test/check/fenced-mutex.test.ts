@@ -25,7 +25,7 @@ describe('a fenced lock', () => {
       ],
     ],
     [
-      'can be taken after an unanswered release',
+      'can be taken after a pending release',
       [
         completed('a', 1, 2, acquire, granted(1)),
         unknown('a', 3, release(1)),
@@ -33,7 +33,7 @@ describe('a fenced lock', () => {
       ],
     ],
     [
-      'can be held by an unanswered acquire',
+      'can be held by a pending acquire',
       [unknown('a', 1, acquire), completed('a', 2, 3, release(1), done)],
     ],
   ])('%s', (_, history) => {

@@ -16,7 +16,7 @@ export type MutexOutput =
 export type MutexState =
   | { readonly kind: 'free'; readonly last: number }
   | { readonly kind: 'held'; readonly token: number }
-  /** Held by an unanswered acquire. Only a lower bound of its token is known. */
+  /** Held by a pending acquire. Only a lower bound of its token is known. */
   | { readonly kind: 'held-by-unknown'; readonly atLeast: number };
 
 type MutexOperation = Operation<MutexInput, MutexOutput>;

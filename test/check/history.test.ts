@@ -27,7 +27,7 @@ describe('history', () => {
 });
 
 describe('recorder', () => {
-  it('records answers and pending operations, but none without an effect', () => {
+  it('records responses and pending operations, but none without an effect', () => {
     const recorder = new HistoryRecorder<string, string>();
     const returned = recorder.call('a', 'x');
     recorder.call('b', 'y');

@@ -7,13 +7,13 @@
  */
 export interface Interval {
   readonly calledAt: number;
-  /** `Infinity` without an answer: the operation can take effect at any later time, or never. */
+  /** `Infinity` without a response: the operation can take effect at any later time, or never. */
   readonly returnedAt: number;
 }
 
 export type Operation<Input, Output> = CompletedOperation<Input, Output> | UnknownOperation<Input>;
 
-/** An answered operation. Leave out operations that certainly had no effect. */
+/** A completed operation. Leave out operations that certainly had no effect. */
 export interface CompletedOperation<Input, Output> extends Interval {
   readonly kind: 'completed';
   readonly process: string;
@@ -21,7 +21,7 @@ export interface CompletedOperation<Input, Output> extends Interval {
   readonly output: Output;
 }
 
-/** An unanswered operation. Takes effect at any time after its call, or never. */
+/** An operation without a response. Takes effect at any time after its call, or never. */
 export interface UnknownOperation<Input> extends Interval {
   readonly kind: 'unknown';
   readonly process: string;

@@ -3,7 +3,7 @@ import { checkTokens, type TokenAnomaly } from './fencing.ts';
 import type { Interval } from './history.ts';
 import { allOf, failed, passed, type Verdict } from './verdict.ts';
 
-/** A campaign for leadership. Without an answer, the candidate may have won an unknown term. */
+/** A campaign for leadership. Without a response, the candidate may have won an unknown term. */
 export interface Campaign extends Interval {
   readonly candidate: string;
   /** Term that it won, `undefined` if the outcome is unknown. */

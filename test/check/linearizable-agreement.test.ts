@@ -10,7 +10,7 @@ import { narrowByTokens } from './token-order.ts';
 
 const HISTORIES = 2_000;
 
-/** Draws a tiny history with random answers from few values, so that some are valid. */
+/** Draws a tiny history with random responses from few values, so that some are valid. */
 function tinyHistory<Input, Output>(
   random: Seeded,
   draw: (random: Seeded) => { readonly input: Input; readonly output: Output },

@@ -20,7 +20,7 @@ describe('a linearizable register', () => {
       [completed('a', 1, 9, write(1), written), completed('b', 2, 3, read, value(1))],
     ],
     [
-      'allows an unanswered write to take effect late',
+      'allows a pending write to take effect late',
       [
         unknown('a', 1, write(1)),
         completed('b', 2, 3, read, value(null)),
@@ -28,7 +28,7 @@ describe('a linearizable register', () => {
       ],
     ],
     [
-      'allows an unanswered write to never take effect',
+      'allows a pending write to never take effect',
       [unknown('a', 1, write(1)), completed('b', 90, 99, read, value(null))],
     ],
     [
@@ -60,7 +60,7 @@ describe('a register that is not linearizable', () => {
       [completed('a', 1, 2, write(1), written), completed('b', 3, 4, read, value(7))],
     ],
     [
-      'an unanswered write that appears and disappears',
+      'a pending write that appears and disappears',
       [
         unknown('a', 1, write(1)),
         completed('b', 2, 3, read, value(1)),
@@ -115,7 +115,7 @@ describe('a register that is not linearizable', () => {
         '  3..4  b  read() -> 1',
         '  3..?  c  write(2) -> unknown',
         '  5..6  a  read() -> null',
-        '  Every answer before is explained by this order, which leaves 1:',
+        '  Every response before is explained by this order, which leaves 1:',
         '  write(1) -> written; read() -> 1',
       ].join('\n'),
     );

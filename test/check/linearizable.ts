@@ -26,7 +26,7 @@ const DEFAULT_LIMIT = 500_000;
 
 /**
  * Checks that each operation can have taken effect at a single moment between its call and return,
- * so that the model explains every answer. Counts completed operations as facts.
+ * so that the model explains every response. Counts completed operations as facts.
  */
 export function checkLinearizable<State, Input, Output>(
   history: History<Input, Output>,
@@ -94,7 +94,7 @@ function explain<State, Input, Output>(
   const explanation = [
     `no order explains ${culprits.map((culprit) => model.describe(culprit)).join(', ')}`,
     excerpt(failing, { describe: (operation) => model.describe(operation) }),
-    `  Every answer before is explained by this order, which leaves ${model.identify(state)}:`,
+    `  Every response before is explained by this order, which leaves ${model.identify(state)}:`,
     `  ${tail(linearizable, model)}`,
   ].join('\n');
   return { ...failed('not-linearizable', explanation), linearizable, failing };
@@ -111,6 +111,6 @@ function tail<State, Input, Output>(
 function undecided(operations: number, limit: number): Failed<'undecided'> {
   return failed(
     'undecided',
-    `${operations} operations, and still no answer after ${limit} configurations`,
+    `${operations} operations, and still no verdict after ${limit} configurations`,
   );
 }

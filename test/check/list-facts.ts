@@ -11,7 +11,7 @@ import { failed, passed, type Verdict } from './verdict.ts';
 
 /** Facts that follow from the reads in a history. */
 export interface ListFacts {
-  /** Committed transactions, as shown by their own answers or by later reads of their values. */
+  /** Committed transactions, as shown by their own responses or by later reads of their values. */
   readonly committed: readonly ListTransaction[];
   /** Reads of transactions that were told that they committed. */
   readonly reads: readonly PlacedRead[];

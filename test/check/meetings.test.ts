@@ -11,7 +11,7 @@ describe('a latch', () => {
     { part: 'two', calledAt: 7, returnedAt: 8 },
   ];
 
-  it('can have counted unanswered calls or not', () => {
+  it('can have counted pending calls or not', () => {
     const reads = [
       { calledAt: 4, returnedAt: 5, remaining: 1 },
       { calledAt: 4, returnedAt: 5, remaining: 0 },

@@ -2,7 +2,7 @@ import { groupBy } from './group-by.ts';
 import type { Interval } from './history.ts';
 import { failed, passed, type Verdict } from './verdict.ts';
 
-/** A countdown of a latch. `returnedAt` is `Infinity` without an answer. */
+/** A countdown of a latch. `returnedAt` is `Infinity` without a response. */
 export interface Count extends Interval {
   readonly part: string;
 }

@@ -5,14 +5,14 @@ export type StateId = string | number | null;
 
 /**
  * Model of an object whose operations take effect one at a time. An operation can lead to several
- * states, because unanswered ones do.
+ * states, because pending ones do.
  */
 export interface Model<State, Input, Output> {
   readonly initial: State;
 
   /**
    * Returns the possible states after the operation took effect in `state`. Empty if it could not
-   * have given that answer. For an unanswered operation, returns every possible state.
+   * have given that response. For a pending operation, returns every possible state.
    */
   step(state: State, operation: Operation<Input, Output>): readonly State[];
 

@@ -3,7 +3,7 @@ import { completed, unknown } from './history.ts';
 
 /** A pending operation. Report its end once. Without an end, its outcome is unknown. */
 export interface PendingOperation<Output> {
-  /** Call this with the answer. */
+  /** Call this with the response. */
   returned(output: Output): void;
   /** Call this if the operation certainly has no effect. It is removed from the history. */
   hadNoEffect(): void;

@@ -85,7 +85,7 @@ export class Search<State, Input, Output> {
     const choices = this.#model.step(before, operation);
     for (let choice = firstChoice; choice < choices.length; choice += 1) {
       const after = choices[choice] as State;
-      // Skip an unanswered operation without an effect, because it explains nothing.
+      // Skip a pending operation without an effect, because it explains nothing.
       if (operation.kind === 'unknown' && this.#isSame(before, after)) continue;
       this.#visited.flip(index);
       if (!this.#visited.add(this.#model.identify(after))) {

@@ -63,7 +63,7 @@ describe('a sequence', () => {
     demand(checkSequence({ takes: threads, order: 'none' }), 2);
   });
 
-  it('can only have gaps for unanswered calls if it is gapless', () => {
+  it('can only have gaps for pending calls if it is gapless', () => {
     const takes = [take('a', 1, 1, 2), take('b', 3, 5, 6)];
     const run = { takes, order: 'real-time' } as const;
     demand(checkSequence({ ...run, gapless: { first: 1, pendingCalls: [4] } }), 2);

@@ -19,7 +19,7 @@ export interface SequenceRun {
   /** Set this if there must be no gaps. */
   readonly gapless?: {
     readonly first: number;
-    /** Times of unanswered calls, each of which may have used a number. */
+    /** Times of pending calls, each of which may have used a number. */
     readonly pendingCalls: readonly number[];
   };
 }

@@ -34,12 +34,12 @@ describe('serializable transactions', () => {
       [transaction('T1', append('x', 1), read('x', 1), append('x', 2), read('x', 1, 2))],
     ],
     [
-      'can have committed without an answer',
+      'can have committed without a response',
       2,
       [ended('unknown', transaction('T1', append('x', 1))), transaction('T2', read('x', 1))],
     ],
     [
-      'can have failed without an answer, whatever they read',
+      'can have failed without a response, whatever they read',
       1,
       [
         ended('unknown', transaction('T1', read('x', 7), append('x', 1))),

@@ -1,4 +1,4 @@
-/** Checkers for semaphores that are resized, or have more permits than a row has room for holders. */
+/** Checkers for semaphores that are resized, or have more permits than room for holders. */
 import { checkPermits, type PermitInterval } from './permits.ts';
 import { failed, passed, type Verdict } from './verdict.ts';
 

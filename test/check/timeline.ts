@@ -20,7 +20,7 @@ export class Entry<Input, Output> {
 
 /**
  * Calls and returns in order of time, as a doubly linked list. The operations that can take effect
- * next are those called before the first return in the list. Unanswered operations have no return,
+ * next are those called before the first return in the list. Pending operations have no return,
  * because nothing forces them to take effect.
  */
 export class Timeline<Input, Output> {

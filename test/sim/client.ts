@@ -22,7 +22,7 @@ export interface ClientParts {
 }
 
 /**
- * A process of a simulated client. Its code only runs when one of its timers fires or an answer
+ * A process of a simulated client. Its code only runs when one of its timers fires or a response
  * arrives, so it can be paused or killed at every `await`.
  */
 export class SimulatedClient {

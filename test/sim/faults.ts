@@ -18,7 +18,7 @@ export const NEMESIS_NAMES = [
   'wall-step',
   /** No request of the client arrives. */
   'isolation',
-  /** Requests arrive, and no answer does. */
+  /** Requests arrive, and no response does. */
   'half-isolation',
   /** All clients are gone for hours or days. */
   'hibernation',

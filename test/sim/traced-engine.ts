@@ -7,7 +7,7 @@ export interface Arrival {
   /** Key of its first item. `undefined` for a query. */
   readonly key?: Attributes | undefined;
   readonly outcome: string;
-  /** Item in the answer. */
+  /** Item in the response. */
   readonly item?: Attributes | undefined;
 }
 

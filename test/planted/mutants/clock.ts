@@ -27,14 +27,14 @@ export const CLOCK_MUTANTS = [
   },
   {
     name: 'date-dated-from-answer',
-    realBug: 'the Date of an answer is treated as the time when it was received',
+    realBug: 'the Date of a response is treated as the time when it was received',
     file: TABLE_CLOCK,
     find: 'this.#add(sent.monotonicMs, received.monotonicMs, dateMs);\n    const time =',
     replace: 'this.#add(received.monotonicMs, received.monotonicMs, dateMs);\n    const time =',
   },
   {
     name: 'date-dated-from-request',
-    realBug: 'the Date of an answer is treated as the time when the request was sent',
+    realBug: 'the Date of a response is treated as the time when the request was sent',
     file: TABLE_CLOCK,
     find: 'this.#add(sent.monotonicMs, received.monotonicMs, dateMs);\n    const time =',
     replace: 'this.#add(sent.monotonicMs, sent.monotonicMs, dateMs);\n    const time =',
@@ -69,7 +69,7 @@ export const CLOCK_MUTANTS = [
   },
   {
     name: 'one-sample-trusted',
-    realBug: 'after a contradiction, the newest answer is trusted, but it was the wrong one',
+    realBug: 'after a contradiction, the newest response is trusted, but it was the wrong one',
     file: TABLE_CLOCK,
     find: 'this.#trusted = false;',
     replace: '',

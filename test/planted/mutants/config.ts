@@ -67,7 +67,7 @@ export const CONFIG_MUTANTS = [
   },
   {
     name: 'version-overtaken-taken-for-lost',
-    realBug: 'the answer was lost, others have built on our version, and we publish it again',
+    realBug: 'the response was lost, others have built on our version, and we publish it again',
     file: PUBLISH,
     find: 'if (published !== undefined) return published.id === version.id;',
     replace: 'return false;',

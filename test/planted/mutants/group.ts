@@ -134,7 +134,7 @@ export const GROUP_MUTANTS = [
   {
     name: 'group-change-given-up',
     realBug:
-      'the table did not answer an update, and the member has other metadata than others see',
+      'the table did not respond to an update, and the member has other metadata than others see',
     file: 'lib/group/membership.ts',
     find: 'if (this.#isChangePending) await this.#change({})',
     replace: 'if (!this.#isChangePending) await this.#change({})',

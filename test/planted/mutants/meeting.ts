@@ -42,7 +42,7 @@ export const MEETING_MUTANTS = [
   },
   {
     name: 'barrier-gone-unheard',
-    realBug: 'a party is told that it was counted out, although the table did not answer',
+    realBug: 'a party is told that it was counted out, although the table did not respond',
     file: MEETING,
     find: 'if (!(await this.#withdraw(id, party))) throw error;',
     replace: 'if (!(await this.#withdraw(id, party).catch(() => false))) throw error;',

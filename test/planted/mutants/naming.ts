@@ -91,7 +91,8 @@ export const NAMING_MUTANTS = [
   },
   {
     name: 'names-overtaken-is-refused',
-    realBug: 'a release with a lost answer is retried, and reports that the name had another owner',
+    realBug:
+      'a release with a lost response is retried, and reports that the name had another owner',
     file: NAMES,
     find: 'if (reply.isInDoubt && ',
     replace: 'if (reply === undefined && ',

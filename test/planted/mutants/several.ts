@@ -8,14 +8,14 @@ const PORTABLE = 'lib/locks/portable.ts';
 export const SEVERAL_MUTANTS = [
   {
     name: 'locks-asked-for-anew',
-    realBug: 'an unanswered request is repeated with another id, and finds the locks taken',
+    realBug: 'a request without a response is repeated with another id, and finds the locks taken',
     file: TOGETHER,
     find: 'client.writeTogether(statements, token)',
     replace: 'client.writeTogether(statements, token && client.random.id())',
   },
   {
     name: 'locks-granted-too-late',
-    realBug: 'the answer arrives after the leases have ended, but the locks are returned anyway',
+    realBug: 'the response arrives after the leases have ended, but the locks are returned anyway',
     file: TOGETHER,
     find: 'bids.every(isGood)',
     replace: 'bids.every((bid) => isGood(bid) || true)',

@@ -12,7 +12,7 @@ export const STREAM_MUTANTS = [
   {
     name: 'failed-entries-unseen',
     realBug:
-      'an entry counts as accepted unless its answer has an error, even if there is no answer',
+      'an entry counts as accepted unless its response has an error, even if there is no response',
     file: 'functions/fanout/entries.ts',
     find: "return result?.EventId === undefined ? (result?.ErrorCode ?? 'NoAnswer') : undefined;",
     replace: 'return result?.ErrorCode;',

@@ -63,7 +63,7 @@ export const TRANSACTION_MUTANTS = [
   {
     name: 'transaction-lost-answer-is-refusal',
     realBug:
-      'a write with a lost answer took effect, is refused when repeated, and is then done again',
+      'a write with a lost response took effect, is refused when repeated, and is then done again',
     file: 'lib/transaction/requests.ts',
     find: 'if (result.isInDoubt) throw',
     replace: 'if (false) throw',

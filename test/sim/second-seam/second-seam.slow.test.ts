@@ -15,13 +15,13 @@ const SEAM_ENGINES = ENGINES.filter(({ name }) => name === 'dynoxide');
 
 /**
  * Runs seeds through the SDK on a real engine, with the same faults. All checks must pass, and the
- * engine must answer each request as the memory engine does.
+ * engine must respond to each request as the memory engine does.
  */
 describe.each(SEAM_ENGINES)('simulation through the SDK on $name', (server) => {
   const running = useEngine(server);
 
   test.for(WORKLOAD_NAMES)(
-    'runs workload %s with the same answers as in memory',
+    'runs workload %s with the same responses as in memory',
     { timeout: TIME_LIMIT_MS },
     async (name, context) => {
       if (server.unavailable !== undefined) context.skip(server.unavailable);
@@ -44,7 +44,7 @@ describe.each(SEAM_ENGINES)('simulation through the SDK on $name', (server) => {
   );
 });
 
-test('control: a different answer of the second engine is detected', async () => {
+test('control: a different response of the second engine is detected', async () => {
   const clock = new VirtualClock();
   const [memory, other] = [new MemoryEngine({ clock }), new MemoryEngine({ clock })];
   const key = { pk: { S: 'a' }, sk: { S: 'b' } };

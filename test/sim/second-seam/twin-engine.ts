@@ -13,7 +13,7 @@ interface Twin {
 
 /**
  * Sends each simulated request to the memory engine and to a real engine, and reports differences
- * between their answers. The simulation uses the answers of the memory engine. Virtual time stands
+ * between their responses. The simulation uses those of the memory engine. Virtual time stands
  * still during requests.
  */
 export function twinEngine(

@@ -15,17 +15,17 @@ export const FAULTS = [
   'busy',
   /** The request never arrives. */
   'lost',
-  /** The request takes effect, but its answer is lost. */
+  /** The request takes effect, but its response is lost. */
   'answer-lost',
-  /** The request takes effect, but is answered with an error. */
+  /** The request takes effect, but the response is an error. */
   'error-after',
   /** The process dies before it sends the request. */
   'crash-before',
-  /** The request takes effect, but the process dies before the answer. */
+  /** The request takes effect, but the process dies before the response. */
   'crash-after',
   /** The process is paused before it sends the request. */
   'pause-before',
-  /** The process is paused before it sees the answer. */
+  /** The process is paused before it sees the response. */
   'pause-after',
   /** For a while, every request of the process has the same fault. */
   'outage',

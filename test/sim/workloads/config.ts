@@ -108,7 +108,7 @@ export class ConfigWorkload implements Workload {
     await this.#publish(thread);
   }
 
-  /** Reads the current version, `undefined` if the table did not answer. */
+  /** Reads the current version, `undefined` if the table did not respond. */
   async #read(thread: Thread): Promise<number | undefined> {
     const operation = this.#history?.call(thread.name, { kind: 'read' });
     try {

@@ -87,7 +87,7 @@ export class ElectionWorkload implements Workload {
   }
 
   /**
-   * The threads of a process share a place in line, and a grant can go to another thread than the
+   * A process's threads share a queue entry, and a grant can go to another thread than the
    * one that joined. So every campaign of a process counts from the first one.
    */
   #processCampaigns(): Campaign[] {

@@ -26,7 +26,7 @@ export interface GrantedHold {
   released(result: ReleaseResult): void;
 }
 
-/** Records all answers to clients about a lock, and all grants in the table. */
+/** Records all responses to clients about a lock, and all grants in the table. */
 export class LockRecord {
   readonly name: string;
   readonly counter: GuardedCounter;
@@ -86,7 +86,7 @@ export class LockRecord {
   }
 
   /**
-   * The history of the lock. Unanswered calls are only included if the table shows a grant. Leaving
+   * The history of the lock. Pending calls are only included if the table shows a grant. Leaving
    * them all open would make the search too slow, and it would find less.
    */
   #history(): History<MutexInput, MutexOutput> {
@@ -96,7 +96,7 @@ export class LockRecord {
     for (const { token } of this.grants) noResponse.delete(token);
     return [
       ...this.grants.map(({ holder, calledAt, returnedAt, token }) => {
-        // The threads of a process share a place in line, so a thread may get a hold that the table
+        // A process's threads share a queue entry, so a thread may get a hold that the table
         // granted before the thread asked for it.
         const from = Math.min(calledAt, this.#shownAt.get(token) ?? calledAt);
         return completed(holder, from, returnedAt, acquire, granted(token));
@@ -104,7 +104,7 @@ export class LockRecord {
       ...Array.from(noResponse, ([token, at]) =>
         completed('nobody', at, at, acquire, granted(token)),
       ),
-      // Leave out unanswered releases. An expired lease explains the same, and each would double
+      // Leave out pending releases. An expired lease explains the same, and each would double
       // the number of orders to search.
       ...this.#releases.history().filter(({ kind }) => kind === 'completed'),
     ];

@@ -29,7 +29,7 @@ export class Probe {
   readonly world: World;
   readonly label: string;
   readonly engine: Engine;
-  /** Requests that remove an entry, each until its timeout, by the name of the entry's attribute. */
+  /** Requests that remove an entry, each until its timeout, by attribute name. */
   readonly removals = new Map<string, readonly Span[]>();
   /** Entries, by attribute name, whose holders send guarded transactions. That excuses nothing. */
   readonly guarded = new Set<string>();
