@@ -1,7 +1,6 @@
 import { attributesBytes } from '../table/attribute.ts';
 import { decodeItem, encodeArgument } from '../table/codec.ts';
-import type { ValueMap } from '../table/value.ts';
-import { hasTag } from '../table/value.ts';
+import { hasTag, type ValueMap } from '../table/value.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber, checkSignal } from '../util/option-checks.ts';

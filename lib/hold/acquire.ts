@@ -123,7 +123,7 @@ export class Acquisition {
       }
       step = this.#decide(reply.row);
       if (step.kind === 'hold') {
-        this.#waiting.granted();
+        this.#waiting.end();
         const { entry } = step;
         const deadline = this.#deadlineOf(entry);
         return { kind: 'granted', claim: this.#contender, entry, deadline, row: reply.row };
@@ -133,6 +133,7 @@ export class Acquisition {
         return { kind: 'refused', row: row.last };
       }
     }
+    this.#waiting.end();
     await this.#withdraw();
     return { kind: 'stopped' };
   }

@@ -94,14 +94,15 @@ export class Cleanup {
   }
 }
 
-/** Returns the result of a removal, or `undefined` after 5 seconds. The removal continues. */
+/** Returns the result of a removal, or `undefined` after `atMostMs`. The removal continues. */
 export function awaitBriefly<Result>(
   { clock, invocations }: TableClient,
   removal: Promise<Result>,
   keepsProcessAlive = false,
+  atMostMs = WAIT_MS,
 ): Promise<Result | undefined> {
   return new Promise((resolve, reject) => {
-    const waitMs = invocations.limitMs(WAIT_MS, RESERVE_MS.request);
+    const waitMs = invocations.limitMs(atMostMs, RESERVE_MS.request);
     const timer = clock.startTimer(waitMs, () => resolve(undefined), { keepsProcessAlive });
     removal.then((result) => {
       timer.cancel();

@@ -3,6 +3,7 @@ import { AcquireTimeoutError, HoldfastError, isHoldfastError } from '../util/err
 import type { WaitOptions } from '../util/option-checks.ts';
 import { Acquisition } from './acquire.ts';
 import { holdsAround } from './body.ts';
+import { awaitBriefly } from './cleanup.ts';
 import { FULL_LEASE, type HoldRequest } from './decide.ts';
 import { Grant, type Granted, type ReleaseResult } from './grant.ts';
 import type { HeldRow } from './held-row.ts';
@@ -13,6 +14,8 @@ import type { Session } from './session.ts';
 
 /** Even a new hold has about this much less than its lease, as a safety margin. */
 const MARGIN_MS = 250;
+/** Longest delay of a timeout while its caller leaves the queue. */
+const WITHDRAWAL_MS = 200;
 
 /** Terms of the callers in one queue, and what their process provides. */
 interface QueueOptions<Made extends Hold> {
@@ -52,6 +55,8 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   readonly #grants = new Set<Grant>();
   /** The acquisition in progress, for the first caller in the queue. */
   #acquisition: Acquisition | undefined;
+  /** Settles when the last acquisition is over, and has removed what it doesn't need. */
+  #work: Promise<unknown> = Promise.resolve();
   /** Stops the acquisition while it runs. */
   #stop: AbortController | undefined;
 
@@ -122,7 +127,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       const caller: Caller<Made> = {
         leaseMs,
         granted: (hold) => settle('granted', () => resolve(hold)),
-        failed: (error) => settle('given-up', () => reject(error)),
+        failed: (error) => settle('given-up', () => this.#afterWithdrawal(() => reject(error))),
       };
       const timeOut = () => {
         const heldBy = row.last?.holders[0] && labelOf(row.last.holders[0].id);
@@ -137,6 +142,12 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       this.#callers.push(caller);
       this.#pursue();
     });
+  }
+
+  /** Without the wrapper, Lambda may freeze us once the caller knows. Our entry would block others. */
+  #afterWithdrawal(report: () => void): void {
+    if (this.#options.sessionNow !== undefined || this.#callers.length > 0) report();
+    else awaitBriefly(this.row.client, this.#work, true, WITHDRAWAL_MS).then(report, report);
   }
 
   #refuseToWaitForOurselves(): void {
@@ -162,7 +173,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     this.#stop = new AbortController();
     const attempt = { row, request: request(), isTry: false, stop: this.#stop.signal, track };
     this.#acquisition = new Acquisition(attempt);
-    const work = this.#acquisition
+    this.#work = this.#acquisition
       .run()
       .then((result) => {
         this.#stop = undefined;
@@ -177,7 +188,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
         this.#acquisition = undefined;
         this.#pursue();
       });
-    track(work);
+    track(this.#work);
   }
 
   /** Accepts units acquired elsewhere: with other rows, or by another process. */

@@ -137,8 +137,11 @@ export class PollSchedule {
     return nowMs - this.#movedAtMs;
   }
 
-  /** Notes that the contender was granted the units. */
-  granted(nowMs: number): void {
+  /**
+   * Notes that the contender was granted the units, or gave up. If all give up, their timeouts move
+   * the queue. At the rate of earlier grants, each would sleep until its own, beside a free lock.
+   */
+  end(nowMs: number): void {
     if (this.#joined === undefined) return;
     const { place, atMs } = this.#joined;
     this.#grantRate.note((nowMs - atMs) / (place + 1));

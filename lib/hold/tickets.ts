@@ -25,6 +25,8 @@ const ENTRIES_MAX = 64;
 
 export interface Ticket {
   readonly number: number;
+  /** Revision of the row when it was drawn. */
+  readonly revision: number;
   /** Time since its holder last saw the queue move. */
   readonly stalledMs: number;
   /** Time since its holder last saw the queue move, or another ticket join. */
@@ -60,6 +62,10 @@ export function admit(
   // Tickets join a slow queue one by one. Each earlier one gets a second, and is then skipped.
   if (ticket.stalledMs > SLOW_MS && (distance <= 1 || ticket.uncalledMs > SLOW_MS * distance)) {
     return joinWithin(SLOW_PLACES, called + distance);
+  }
+  // Newcomers have filled the queue, and no ticket has stopped them: the next ones are abandoned.
+  if (taken >= FEW_PLACES && crowdSince(row) > ticket.revision) {
+    return joinWithin(PLACES + SPARE_PLACES, called + distance);
   }
   // The first tickets join at once. That tells newcomers to draw, or they would take every place.
   const lastPlace = isCalling(row) ? PLACES : PLACES + SPARE_PLACES;

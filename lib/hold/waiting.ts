@@ -20,6 +20,7 @@ export class Waiting {
   readonly #stop: AbortSignal;
   readonly #schedule: PollSchedule;
   #ticket: number | undefined;
+  #drawnAtRevision = 0;
   #restartsCounter = false;
   /** Last ticket that was seen to join. */
   #call = { number: -1, seenMs: 0 };
@@ -44,11 +45,13 @@ export class Waiting {
     const { called = 0 } = row;
     if (called !== this.#call.number) this.#call = { number: called, seenMs: nowMs };
     const stalledMs = this.#schedule.stalledMs(nowMs);
-    return { number, stalledMs, uncalledMs: Math.min(stalledMs, nowMs - this.#call.seenMs) };
+    const uncalledMs = Math.min(stalledMs, nowMs - this.#call.seenMs);
+    return { number, revision: this.#drawnAtRevision, stalledMs, uncalledMs };
   }
 
-  granted(): void {
-    this.#schedule.granted(this.#row.client.clock.monotonicMs());
+  /** Notes that the wait is over, with or without a grant. */
+  end(): void {
+    this.#schedule.end(this.#row.client.clock.monotonicMs());
   }
 
   /** Tries to draw a ticket. The reply shows `row` again, because the counter is another item. */
@@ -56,6 +59,7 @@ export class Waiting {
     const { client, resource } = this.#row;
     const counter = client.addressOf(counterOf(resource));
     const statement = draw(counter, row, this.#restartsCounter, client.time.latest());
+    this.#drawnAtRevision = row.revision;
     const reply = await client.write(statement, ticketOf);
     if ('failure' in reply) {
       // An unknown outcome only wastes a number, and leaves nothing to clean up.
@@ -71,6 +75,14 @@ export class Waiting {
 
   /** Sleeps until the next poll is due, but at most for `atMostMs`, and reads the row. */
   async poll(atMostMs: number): Promise<Reply<Row>> {
+    const known = this.#row.last?.revision ?? 0;
+    const reply = await this.#readWhenDue(atMostMs);
+    // A lagging replica shows a place far back, from which we would sleep through our turn.
+    const isStale = 'row' in reply && (reply.row?.revision ?? 0) < known;
+    return isStale ? this.#row.read(true) : reply;
+  }
+
+  async #readWhenDue(atMostMs: number): Promise<Reply<Row>> {
     const row = this.#row;
     const { client } = row;
     const { clock, random, roundTripMs } = client;

@@ -41,7 +41,8 @@ export type TryLocksResult =
 const LOCKS_MAX = 100;
 /** Longest wait for a further lock while holding others, in the first round. */
 const HOLD_AND_WAIT_MS = 2_000;
-const HOLD_AND_WAIT_MS_MAX = 60_000;
+/** A caller would never get through a queue that takes longer than this. */
+const HOLD_AND_WAIT_MS_MAX = 86_400_000;
 
 /**
  * Several locks that are acquired together: all or none of them.

@@ -14,7 +14,7 @@ const UNITS = HOLDERS_MAX;
  * Guarantees:
  * - While one writes, no other reads or writes, as long as monotonic clocks are off by less than
  *   500 parts per million.
- * - Callers are served in order of arrival, so neither readers nor writers starve.
+ * - Readers and writers share one queue, so neither starves. Order is as for a lock.
  * - Each writer has a larger token than all earlier ones, and {@link Hold.fence} makes DynamoDB
  *   refuse the writes of a stale one. A stale *reader* is only refused by its {@link Hold.guard}.
  *

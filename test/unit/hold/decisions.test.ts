@@ -94,7 +94,12 @@ describe('the next step', () => {
         known(),
         undefined,
       );
-    const ticket = (number: number, ms: number) => ({ number, stalledMs: ms, uncalledMs: ms });
+    const ticket = (number: number, ms: number) => ({
+      number,
+      revision: 1,
+      stalledMs: ms,
+      uncalledMs: ms,
+    });
     expect(stepOf(20, ticket(3, 2_500)).kind).toBe('wait');
     expect(stepOf(20, ticket(3, 3_500))).toEqual({ kind: 'join', most: 48, called: 3 });
     expect(stepOf(10).kind).toBe('draw');

@@ -10,12 +10,14 @@ const COUNTER = {
 };
 
 /** Lets contenders arrive faster than they are served. Resolves when all have been. */
-async function crowd(stage: HoldStage, size: number, apartMs = 8) {
+async function crowd(stage: HoldStage, size: number, apartMs = 8, lagMs = 0) {
   const served: number[] = [];
   let longestQueue = 0;
   const contend = async (number: number) => {
     await sleep(stage.clock, apartMs * number);
-    const hold = await stage.process(`p${number}`).queue().acquire();
+    const process = stage.process(`p${number}`);
+    process.lagMs = lagMs;
+    const hold = await process.queue().acquire();
     served.push(number);
     longestQueue = Math.max(longestQueue, stage.row().queue.length);
     await sleep(stage.clock, 10);
@@ -32,6 +34,16 @@ guarantee(
     const stage = new HoldStage(library);
     const { longestQueue, placesLost } = await stage.run(crowd(stage, 70));
     return longestQueue <= 12 && placesLost <= 10;
+  },
+);
+
+guarantee(
+  'a lagging replica does not stall a crowd',
+  { without: 'stale-poll-believed' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    await stage.run(crowd(stage, 25, 2, 500));
+    return stage.clock.monotonicMs() < 1_500;
   },
 );
 
