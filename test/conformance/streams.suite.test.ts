@@ -41,6 +41,13 @@ interface Tale {
   readonly bridge: StreamBridge;
 }
 
+// Later files run in the same process, and must not see the function's environment.
+const ENVIRONMENT = { ...process.env };
+afterAll(() => {
+  for (const name of Object.keys(process.env)) if (!(name in ENVIRONMENT)) delete process.env[name];
+  Object.assign(process.env, ENVIRONMENT);
+});
+
 /** Passes the changes made by `write` to the bundled function, with a bus that sometimes fails. */
 async function follow(
   stage: Stage,
