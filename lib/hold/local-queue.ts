@@ -1,5 +1,5 @@
 import { onAbort } from '../util/abort.ts';
-import { AcquireTimeoutError, HoldfastError, isHoldfastError } from '../util/errors.ts';
+import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { Acquisition } from './acquire.ts';
 import { holdsAround } from './body.ts';
@@ -180,8 +180,6 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
         return result.kind === 'granted' ? this.#give(this.#keep(result), 0) : undefined;
       })
       .catch((error: unknown) => {
-        // A lagging replica may show the row before a resize. A new attempt asks with a write.
-        if (this.#acquisition?.hasQueued && isHoldfastError(error, 'count-mismatch')) return;
         for (const caller of [...this.#callers]) caller.failed(error);
       })
       .finally(() => {

@@ -77,7 +77,7 @@ export class Waiting {
   async poll(atMostMs: number): Promise<Reply<Row>> {
     const known = this.#row.last?.revision ?? 0;
     const reply = await this.#readWhenDue(atMostMs);
-    // A lagging replica shows a place far back, from which we would sleep through our turn.
+    // A lagging replica shows an old size, or a place from which we would sleep through our turn.
     const isStale = 'row' in reply && (reply.row?.revision ?? 0) < known;
     return isStale ? this.#row.read(true) : reply;
   }

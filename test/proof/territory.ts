@@ -13,10 +13,13 @@ export interface Territory {
 /** Workloads and scenarios that use a file of the library. The first match counts. */
 const TERRITORIES: readonly (readonly [RegExp, Territory])[] = [
   [/^lib\/election\//, { workloads: ['election'], worlds: ['election'] }],
-  [/^lib\/locks\/(semaphore|read-write-lock)/, { workloads: ['permits'], worlds: [] }],
+  [/^lib\/locks\/(semaphore|read-write-lock)/, { workloads: ['permits', 'resizing'], worlds: [] }],
   [
     /^lib\/(hold\/|util\/|table\/(table-clock|time))/,
-    { workloads: ['untidy', 'lock', 'election', 'permits'], worlds: ['election'] },
+    {
+      workloads: ['untidy', 'lock', 'election', 'permits', 'long-holds', 'resizing', 'footprint'],
+      worlds: ['election'],
+    },
   ],
   [/^lib\/table\/invocation/, { workloads: ['lambda'], worlds: [] }],
   [/^lib\/jobs\/schedule\//, { workloads: ['schedule'], worlds: [] }],

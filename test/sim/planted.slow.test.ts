@@ -88,7 +88,7 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['group-left-row-deleted', 'freshness', 'view-older-than-revision', LATE_JOINS],
   ['resized-count-refused', 'declarations', 'size-refused', RESIZING],
   [
-    'stale-size-believed',
+    'stale-poll-believed',
     'declarations',
     'size-refused',
     only({ rates: { 'stale-read': 0.3 }, staleness: { fromMs: 0, toMs: 5_000 } }, RESIZING),

@@ -157,13 +157,6 @@ export const WAITING_MUTANTS = [
     replace: '',
   },
   {
-    name: 'stale-size-believed',
-    realBug: 'a poll shows a semaphore before its resize, and a waiter with the new size fails',
-    file: 'lib/hold/local-queue.ts',
-    find: "isHoldfastError(error, 'count-mismatch')",
-    replace: 'false',
-  },
-  {
     name: 'future-change-believed',
     realBug: 'a release with a clock that is ahead lets two dead waiters block a free lock',
     file: 'lib/hold/decide.ts',

@@ -87,7 +87,6 @@ test.each([
     await stage.advance(pauseMs);
     const before = process.count('taken');
     await stage.run(process.queue().acquire());
-    console.log(process.sent.join());
     expect(process.count('taken') - before).toBe(takes);
   },
 );
