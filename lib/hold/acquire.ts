@@ -25,6 +25,7 @@ import {
   join,
   type Row,
   sizesOf,
+  TOKENS_PER_MS,
   take,
   takeFromQueue,
 } from './rows.ts';
@@ -51,6 +52,8 @@ export interface Attempt {
 const READ_BACK = { kind: 'read-back' } as const;
 /** After a throttled poll. A crowd's quick, consistent retries would keep the key throttled. */
 const POLL_AGAIN = { kind: 'wait', atMostMs: 2_000 } as const;
+/** Takes of free permits refuse each other only by their tokens, so a few milliseconds apart do. */
+const TAKE_BACKOFF = { firstMs: 6, longestMs: 1_000 } as const;
 
 /**
  * One acquisition, from the first request until the units are held or no longer wanted. Every
@@ -116,7 +119,7 @@ export class Acquisition {
         step = isPollThrottled ? POLL_AGAIN : READ_BACK;
         continue;
       }
-      if (reply.kind === 'refused') await this.#retry.refused(stop);
+      if (reply.kind === 'refused') await this.#backOff(step.kind === 'take');
       else this.#retry.progressed();
       if (step.kind === 'complete' && reply.kind === 'applied') {
         this.#contender = { ...this.#contender, hasExtended: true };
@@ -136,6 +139,15 @@ export class Acquisition {
     this.#waiting.end();
     await this.#withdraw();
     return { kind: 'stopped' };
+  }
+
+  /** Slows down after several refusals. Others take meanwhile, so our next token has to keep up. */
+  async #backOff(isTake: boolean): Promise<void> {
+    const { row, stop } = this.#attempt;
+    if (!(await this.#retry.refused(stop, isTake ? TAKE_BACKOFF : undefined))) return;
+    const pausedMs = row.client.clock.monotonicMs() - row.lastSeenMs;
+    const revision = (row.last?.revision ?? 0) + Math.floor(TOKENS_PER_MS * pausedMs);
+    this.#asked = Math.max(this.#asked, revision);
   }
 
   #firstStep(): Step {

@@ -9,6 +9,8 @@ import { tombstoneOf } from './tombstone.ts';
 
 /** Longest time that a caller, `close()` or the end of an invocation waits for a removal. */
 const WAIT_MS = 5_000;
+/** Longest delay of a timeout or abort, in a function that may be frozen right after it. */
+export const WITHDRAWAL_MS = 200;
 /** Queue entries don't expire, so their removal outlasts any ordinary outage. */
 const LEAVE_MS = 15 * 60_000;
 

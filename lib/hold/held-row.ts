@@ -138,8 +138,7 @@ export class HeldRow {
       const reply = await this.replace(row, { ...amendment, gone }, dead);
       if (reply.kind === 'applied') return reply.row;
       if ('failure' in reply) await retry.backOffOrThrow(reply.failure);
-      else await retry.refused();
-      row = 'failure' in reply ? await this.load(retry) : reply.row;
+      row = 'failure' in reply || (await retry.refused()) ? await this.load(retry) : reply.row;
     }
     return undefined;
   }

@@ -3,7 +3,7 @@ import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { Acquisition } from './acquire.ts';
 import { holdsAround } from './body.ts';
-import { awaitBriefly } from './cleanup.ts';
+import { awaitBriefly, WITHDRAWAL_MS } from './cleanup.ts';
 import { FULL_LEASE, type HoldRequest } from './decide.ts';
 import { Grant, type Granted, type ReleaseResult } from './grant.ts';
 import type { HeldRow } from './held-row.ts';
@@ -14,8 +14,6 @@ import type { Session } from './session.ts';
 
 /** Even a new hold has about this much less than its lease, as a safety margin. */
 const MARGIN_MS = 250;
-/** Longest delay of a timeout while its caller leaves the queue. */
-const WITHDRAWAL_MS = 200;
 
 /** Terms of the callers in one queue, and what their process provides. */
 interface QueueOptions<Made extends Hold> {

@@ -92,7 +92,7 @@ export interface Claim {
 export const TOKENS_PER_GRANT = 8;
 const SPARE_TOKENS = TOKENS_PER_GRANT - 1;
 
-const TOKENS_PER_MS = 1_000;
+export const TOKENS_PER_MS = 1_000;
 /** Margin for writes that raise the revision while a take is under way. */
 const ROOM = 100;
 

@@ -1,5 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { runWith } from '../hold/body.ts';
+import { awaitBriefly, WITHDRAWAL_MS } from '../hold/cleanup.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
 import type { Guard, Hold, MarshalledGuard } from '../hold/hold.ts';
 import {
@@ -134,8 +135,15 @@ export class Locks {
     try {
       stop.signal.throwIfAborted();
       const asking = this.#together(lease, stop.signal, retry);
-      // Locks granted after that are released in the background.
-      const together = await orAbandon(asking, stop.signal, () => undefined);
+      const together = await orAbandon(asking, stop.signal, () => undefined).catch(
+        async (error: unknown) => {
+          // Locks that are granted too late are released, and a freeze must not come in between.
+          if (this.#locks[0]?.queue(lease).request.isFinal) {
+            await awaitBriefly(client, Promise.allSettled([asking]), true, WITHDRAWAL_MS);
+          }
+          throw error;
+        },
+      );
       if (together.kind === 'granted') return this.#holdOf(together.holds);
     } finally {
       stop.dispose();

@@ -131,13 +131,18 @@ export class RetryLoop {
     }
   }
 
-  /** Slows down after several refusals in a row. Throws `store-unavailable` at the deadline. */
-  async refused(signal = this.#signal): Promise<void> {
+  /**
+   * Slows down after several refusals in a row. Returns true if it has paused: the row that the
+   * refusal showed is probably outdated then.
+   *
+   * @throws `store-unavailable` at the deadline
+   */
+  async refused(signal = this.#signal, backoff = this.#policy.backoff): Promise<boolean> {
     this.responded();
     this.#refusals += 1;
-    if (this.#refusals <= REFUSALS_AT_SPEED) return;
-    const hasTime = await this.#sleep(this.#refusals - 1, this.#policy.backoff, signal);
-    if (!hasTime) throw errorOf(this.#name, CONTENTION);
+    if (this.#refusals <= REFUSALS_AT_SPEED) return false;
+    if (await this.#sleep(this.#refusals - 1, backoff, signal)) return true;
+    throw errorOf(this.#name, CONTENTION);
   }
 
   progressed(): void {

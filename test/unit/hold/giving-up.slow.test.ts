@@ -91,3 +91,12 @@ test('several locks are acquired even if the queue of the last one takes minutes
   const both = locks(stage.process('both').holdfast, ['free', 'it']);
   expect(await stage.run(both.using(() => 'done', { timeoutMs: 900_000 }))).toBe('done');
 });
+
+test('a function without the wrapper holds none of several locks when its call fails', async () => {
+  const stage = new HoldStage();
+  const frozen = stage.process('frozen', { renews: false });
+  const call = locks(frozen.holdfast, ['it', 'other']).acquire({ leaseMs: 60_000, timeoutMs: 3 });
+  await stage.run(call.catch(() => frozen.die()));
+  await stage.advance(100);
+  expect(stage.row().holders).toEqual([]);
+});
