@@ -15,12 +15,17 @@ const SEEDS_PER_JOB = 25;
 /** Number of executions per primitive, if it has that many. */
 const EXECUTIONS = 500_000;
 /** Maximum number of executions per scenario. Reports count completely explored scenarios. */
-const EXECUTIONS_PER_WORLD = 20_000;
+export const EXECUTIONS_PER_WORLD = 20_000;
 /** Every 25th seed is run twice to check determinism. */
 const REPEAT_EVERY = 25;
 
 /** All jobs of the proof. A `scale` below 1 makes it smaller. */
-export function planProof(scale: number): readonly ProofJob[] {
+export function planProof(
+  scale: number,
+  executionsPerWorld = EXECUTIONS_PER_WORLD,
+): readonly ProofJob[] {
+  // A smaller proof has fewer scenarios, and fewer executions of each.
+  const limit = Math.ceil(executionsPerWorld * Math.sqrt(scale));
   const simulations = WORKLOAD_NAMES.flatMap((workload) => [
     ...simulateJobs(workload, 'current', scale),
     ...simulateJobs(workload, 'mixed', scale),
@@ -28,7 +33,7 @@ export function planProof(scale: number): readonly ProofJob[] {
   return [
     // If time runs out, every workload has had its share.
     ...simulations.sort((one, other) => one.fromSeed - other.fromSeed),
-    ...EXPLORED_NAMES.flatMap((primitive) => exploreJobs(primitive, scale)),
+    ...EXPLORED_NAMES.flatMap((primitive) => exploreJobs(primitive, limit)),
   ];
 }
 
@@ -58,9 +63,7 @@ export function partOfJob(job: ProofJob): string {
   return `simulate ${job.workload}${job.fleet === 'mixed' ? ', mixed' : ''}`;
 }
 
-function exploreJobs(primitive: ExploredName, scale: number): ExploreJob[] {
-  // A smaller proof has fewer scenarios, and fewer executions of each.
-  const limit = Math.ceil(EXECUTIONS_PER_WORLD * Math.sqrt(scale));
+function exploreJobs(primitive: ExploredName, limit: number): ExploreJob[] {
   return worldsOf(primitive).map((_, world) => ({ kind: 'explore', primitive, world, limit }));
 }
 

@@ -5,7 +5,7 @@ import { quickBundle } from '../quick/quick-bundle.ts';
 import { currentCommit } from '../support/commit.ts';
 import type { ResultOf } from './jobs.ts';
 import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
-import { nextJob, type ProofJob, partOfJob, planProof } from './plan.ts';
+import { EXECUTIONS_PER_WORLD, nextJob, type ProofJob, partOfJob, planProof } from './plan.ts';
 import { runJobs } from './pool.ts';
 import { addResult, type PartReport, type Proof, tableOf, totalsOf } from './report.ts';
 import type { Delivery } from './worker.ts';
@@ -16,10 +16,11 @@ import type { Delivery } from './worker.ts';
  * others.
  */
 const USAGE = `npm run proof -- [--part NAME]... [--scale N] [--minutes N] [--processes N]
-                 [--resume] [--no-write]
+                 [--executions N] [--resume] [--no-write]
 
 --part       runs only this part, such as "simulate lock" or "explore election"
 --scale      how much of the full size to run (1)
+--executions most executions of each small scenario (${EXECUTIONS_PER_WORLD})
 --minutes    begins nothing new after this time (30)
 --processes  how many to run at once (one a core)
 --resume     goes on with the proof that was run last, and leaves out what it has done
@@ -32,6 +33,7 @@ const { values } = parseArgs({
   options: {
     part: { type: 'string', multiple: true },
     scale: { type: 'string', default: '1' },
+    executions: { type: 'string', default: `${EXECUTIONS_PER_WORLD}` },
     minutes: { type: 'string', default: '30' },
     processes: { type: 'string', default: String(availableParallelism()) },
     resume: { type: 'boolean', default: false },
@@ -40,8 +42,11 @@ const { values } = parseArgs({
   },
 });
 const scale = Number(values.scale);
-const jobs = planProof(scale).filter((job) => values.part?.includes(partOfJob(job)) ?? true);
-if (values.help || !(scale > 0) || jobs.length === 0) {
+const executions = Number(values.executions);
+const jobs = planProof(scale, executions).filter(
+  (job) => values.part?.includes(partOfJob(job)) ?? true,
+);
+if (values.help || !(scale > 0 && executions > 0) || jobs.length === 0) {
   console.log(USAGE);
   process.exitCode = values.help ? 0 : 2;
 } else {
