@@ -189,7 +189,10 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
 
     await page.getByRole('link', { name: 'deploy' }).first().click();
     await page.getByText(`${hold.token}`).waitFor();
-    await page.getByRole('listitem').filter({ hasText: 'ci-9/318' }).waitFor();
+    await page
+      .getByRole('listitem')
+      .filter({ hasText: /^ci-9.318$/ })
+      .waitFor();
     await page.getByRole('button', { name: 'Release' }).click();
     await page.getByRole('dialog').getByRole('button', { name: 'Release' }).click();
     await page.getByRole('status').filter({ hasText: 'Told ci-7/4711 to release it' }).waitFor();
