@@ -6,6 +6,8 @@ import { SeededRandom } from './seeded-random.ts';
 
 /** A response during initialization, and the time that it took. */
 interface RecordedResponse {
+  /** The operation, and the item that a `get` asked for. */
+  readonly request: string;
   readonly latencyMs: number;
   readonly response: unknown;
 }
@@ -53,12 +55,12 @@ export class Sandbox {
       startTimer: (...call) => this.process.startTimer(...call),
     };
     this.engine = {
-      get: (...call) => this.#send(() => engine.get(...call)),
-      batchGet: (...call) => this.#send(() => engine.batchGet(...call)),
-      query: (...call) => this.#send(() => engine.query(...call)),
-      write: (...call) => this.#send(() => engine.write(...call)),
-      transactWrite: (...call) => this.#send(() => engine.transactWrite(...call)),
-      transactGet: (...call) => this.#send(() => engine.transactGet(...call)),
+      get: (...call) => this.#send(`get ${JSON.stringify(call[0].key)}`, () => engine.get(...call)),
+      batchGet: (...call) => this.#send('batchGet', () => engine.batchGet(...call)),
+      query: (...call) => this.#send('query', () => engine.query(...call)),
+      write: (...call) => this.#send('write', () => engine.write(...call)),
+      transactWrite: (...call) => this.#send('transactWrite', () => engine.transactWrite(...call)),
+      transactGet: (...call) => this.#send('transactGet', () => engine.transactGet(...call)),
     };
   }
 
@@ -70,24 +72,26 @@ export class Sandbox {
   }
 
   /** Requests leave, and responses arrive, only while the environment runs. */
-  async #send<Response>(send: () => Promise<Response>): Promise<Response> {
+  async #send<Response>(request: string, send: () => Promise<Response>): Promise<Response> {
     const number = this.#requests++;
-    if (this.#phase === 'replaying') return this.#replay(number) as Promise<Response>;
+    if (this.#phase === 'replaying') return this.#replay(number, request) as Promise<Response>;
     const sentMs = this.process.monotonicMs();
     await this.#running();
     const response = await send();
     await this.#running();
     if (this.#phase === 'recording') {
       const latencyMs = this.process.monotonicMs() - sentMs;
-      this.snapshot.responses[number] = { latencyMs, response };
+      this.snapshot.responses[number] = { request, latencyMs, response };
     }
     return response;
   }
 
-  #replay(number: number): Promise<unknown> {
+  #replay(number: number, request: string): Promise<unknown> {
     const recorded = this.snapshot.responses[number];
     return new Promise((resolve) => {
-      if (recorded) this.process.startTimer(recorded.latencyMs, () => resolve(recorded.response));
+      // After a pause, a copy may retry where the original didn't. It must not get another's response.
+      if (recorded?.request !== request) return;
+      this.process.startTimer(recorded.latencyMs, () => resolve(recorded.response));
     });
   }
 
