@@ -323,6 +323,17 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     expect(await page.getByLabel('Find a lock').inputValue()).toBe('fresh ');
   });
 
+  it.each(['Held', 'Leaders'])('loses no key after / in %s, with slow frames', async (view) => {
+    const page = await open();
+    await page.evaluate('void (window.requestAnimationFrame = (draw) => setTimeout(draw, 1000))');
+    await page.getByRole('navigation').getByRole('link', { name: view }).click();
+    await page.keyboard.type('/de');
+    // Work that waited for the frame must not take the focus away.
+    await page.evaluate('new Promise(requestAnimationFrame)');
+    await page.keyboard.type('ploy');
+    expect(await page.getByLabel('Find a lock').inputValue()).toBe('deploy');
+  });
+
   it('names a missing permission, and works without it', async () => {
     // The local table has no permissions, so this proxy denies scans.
     const guard = createServer(async (call, response) => {

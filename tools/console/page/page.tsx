@@ -1,5 +1,5 @@
 import { render, type TargetedKeyboardEvent } from 'preact';
-import { useEffect, useErrorBoundary, useRef, useState } from 'preact/hooks';
+import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Overview } from '../../admin/overview.ts';
 import { needsAttention } from '../../admin/wording.ts';
 import type { Snapshot } from '../scanner.ts';
@@ -15,7 +15,7 @@ import { type Live, useLive } from './live.ts';
 import { OperatorContext } from './operator.ts';
 import { Failure } from './parts.tsx';
 import { ResourceView } from './resource.tsx';
-import { linkTo, useRoute } from './route.ts';
+import { linkTo, pushRoute, useRoute } from './route.ts';
 import { ScheduleDetails } from './schedule.tsx';
 import { SchedulesView } from './schedules.tsx';
 import { SequencesView } from './sequences.tsx';
@@ -71,9 +71,8 @@ function Page() {
   const live = useLive('look', {}, ({ nextInMs }) => nextInMs);
   const [notice, notify] = useState('');
   const main = useRef<HTMLElement>(null);
-  useSearchKey();
   const address = route[0] === 'find' ? '' : route.join('/');
-  useEffect(() => {
+  useLayoutEffect(() => {
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
     const position = { block: 'nearest', inline: 'center' } as const;
@@ -81,6 +80,8 @@ function Page() {
     notify('');
     document.title = [...route.slice(-1), 'Holdfast'].filter(Boolean).join(' · ');
   }, [address]);
+  // After the effect above, so that the search keeps the focus when the view changes too.
+  useSearchKey();
   useEffect(() => (notice === '' ? undefined : startTimer(NOTICE_MS, () => notify(''))), [notice]);
   const place = { table: about?.table, namespace: about?.namespace, region: about?.region };
   const flags = Object.entries(place).flatMap(([name, value]) =>
@@ -213,16 +214,20 @@ function Unreadable({ failure }: { readonly failure: ApiError }) {
   );
 }
 
-/** Moves the focus to the search when the user presses `/`. */
+/** Moves the focus to the search when the user presses `/`, before the next key can arrive. */
 function useSearchKey(): void {
-  useEffect(() => {
+  const [presses, setPresses] = useState(0);
+  useLayoutEffect(() => {
+    if (presses > 0) document.getElementById('search')?.focus();
+  }, [presses]);
+  useLayoutEffect(() => {
     const follow = (event: KeyboardEvent) => {
       const { key, target, ctrlKey, metaKey, altKey } = event;
       const isTyping = (target as Element).matches('input, textarea, select');
       if (key !== '/' || isTyping || ctrlKey || metaKey || altKey) return;
       event.preventDefault();
-      location.hash = linkTo();
-      requestAnimationFrame(() => document.getElementById('search')?.focus());
+      pushRoute(linkTo());
+      setPresses((count) => count + 1);
     };
     addEventListener('keydown', follow);
     return () => removeEventListener('keydown', follow);

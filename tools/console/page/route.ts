@@ -1,4 +1,4 @@
-import { useEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 
 /** Link within the page: `linkTo('held', 'lock', 'deploy')` is `#/held/lock/deploy`. */
 export function linkTo(...parts: readonly (string | undefined)[]): string {
@@ -9,12 +9,18 @@ export function linkTo(...parts: readonly (string | undefined)[]): string {
 /** Returns the parts of the address, and renders the component again when it changes. */
 export function useRoute(): readonly string[] {
   const [route, setRoute] = useState(routeNow);
-  useEffect(() => {
+  useLayoutEffect(() => {
     const follow = () => setRoute(routeNow());
     addEventListener('hashchange', follow);
     return () => removeEventListener('hashchange', follow);
   }, []);
   return route;
+}
+
+/** Follows a link at once. The browser's own event would come after keys that are already waiting. */
+export function pushRoute(link: string): void {
+  location.hash = link;
+  dispatchEvent(new Event('hashchange'));
 }
 
 /** Changes the address without a new history entry, so it can follow each keystroke. */
