@@ -1,6 +1,6 @@
 import type { Attribute, Attributes } from '../table/attribute.ts';
 import {
-  decodeItem,
+  decodeValue,
   defined,
   encodeItem,
   type PlainItem,
@@ -107,41 +107,50 @@ const SIZES_MAX = 16;
 const HELD = 'held:';
 const WAIT = 'wait:';
 
-type Header = Pick<Row, 'revision' | 'free' | 'changedAt' | 'epoch' | 'revoked'> & {
-  readonly declared?: number;
-};
-
-/** @throws `row-invalid` if another program has written the row */
+/**
+ * Decodes attributes one by one. Their names are new in every row, so a decoded copy of the whole
+ * item would be slow to build.
+ *
+ * @throws `row-invalid` if another program has written the row
+ */
 export function rowOf(item: Attributes): Row {
-  const plain = decodeItem(item, Number);
+  const read = (name: string): unknown => item[name] && decodeValue(item[name], Number);
+  const numeric = (value: unknown): number => {
+    if (typeof value === 'number') return value;
+    throw new HoldfastError('row-invalid', `${read('pk')}: this library did not write the row`);
+  };
   const holders: Holder[] = [];
   const queue: Waiter[] = [];
-  for (const [name, value] of Object.entries(plain)) {
+  for (const name of Object.keys(item)) {
     if (name.startsWith(HELD)) {
-      const { guess, ...entry } = value as unknown as Entry;
-      const id = name.slice(HELD.length);
-      holders.push(guess?.until === entry.until ? { ...entry, guess, id } : { ...entry, id });
+      const { guess, token, ...entry } = read(name) as Entry;
+      const holder = { token: numeric(token), ...entry, id: name.slice(HELD.length) };
+      holders.push(guess?.until === entry.until ? { ...holder, guess } : holder);
     } else if (name.startsWith(WAIT)) {
-      const [, units = '', id = ''] = /^wait:(\d+):(.*)$/.exec(name) ?? [];
-      const presence = decodePresence(digitsOf(item[name]));
-      queue.push({ id, units: Number(units), order: value as number, presence });
+      const place = /^wait:(\d+):(.*)$/.exec(name);
+      queue.push({
+        id: place?.[2] ?? '',
+        units: Number(place?.[1] ?? 0),
+        order: numeric(read(name)),
+        presence: decodePresence(digitsOf(item[name])),
+      });
     }
   }
-  const { revision, free, changedAt, epoch, revoked, ...others } = plain as unknown as Header;
-  // The row has this attribute only after a resize.
-  const declared = others.declared ?? free + unitsOf(holders);
-  const numbers = [revision, free, declared, changedAt];
-  const all = [
-    ...numbers,
-    ...holders.map(({ token }) => token),
-    ...queue.map(({ order }) => order),
-  ];
-  if (!all.every((value) => typeof value === 'number')) {
-    throw new HoldfastError('row-invalid', `${plain.pk}: this library did not write the row`);
-  }
-  queue.sort((one, other) => one.order - other.order);
-  const tickets = { called: numberOf(item.called), calledAt: numberOf(item.calledAt) };
-  return { revision, free, declared, changedAt, holders, queue, epoch, revoked, ...tickets, item };
+  const free = numeric(read('free'));
+  return {
+    revision: numeric(read('revision')),
+    free,
+    // The row has this attribute only after a resize.
+    declared: numeric(read('declared') ?? free + unitsOf(holders)),
+    changedAt: numeric(read('changedAt')),
+    holders,
+    queue: queue.sort((one, other) => one.order - other.order),
+    epoch: read('epoch') as Row['epoch'],
+    revoked: read('revoked') as Row['revoked'],
+    called: numberOf(item.called),
+    calledAt: numberOf(item.calledAt),
+    item,
+  };
 }
 
 /** Reads a hint that should be a whole number. Anything else counts as 0. */

@@ -39,7 +39,7 @@ export class ExactNumber {
 
 /** Leaves out `undefined` members, which DynamoDB can't store. */
 export function defined(item: object): PlainItem {
-  return Object.fromEntries(Object.entries(item).filter(([, value]) => value !== undefined));
+  return mapValues(item as PlainItem, (value) => value);
 }
 
 const DEPTH_MAX = 32;
@@ -128,7 +128,8 @@ export function decodeItem(attributes: Attributes, decodeNumber = exactNumber): 
   return mapValues(attributes, (attribute) => decodeValue(attribute, decodeNumber));
 }
 
-function decodeValue(attribute: Attribute, decodeNumber: typeof exactNumber): PlainValue {
+/** Converts one attribute, like {@link decodeItem}. */
+export function decodeValue(attribute: Attribute, decodeNumber: typeof exactNumber): PlainValue {
   if ('S' in attribute) return attribute.S;
   if ('N' in attribute) return decodeNumber(attribute.N);
   if ('B' in attribute) return copyOf(attribute.B);

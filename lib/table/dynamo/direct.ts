@@ -107,7 +107,7 @@ function withBase64(this: Readonly<Record<string, unknown>>, name: string, value
 
 function parsed(text: string): unknown {
   // Most responses have no bytes, and looking at each member takes five times as long.
-  return text.includes('"B') ? JSON.parse(text, withBytes) : JSON.parse(text);
+  return /"BS?"/.test(text) ? JSON.parse(text, withBytes) : JSON.parse(text);
 }
 
 /** Decodes the types `B` and `BS`. An attribute named `B` has an object instead of a text. */
