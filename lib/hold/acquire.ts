@@ -119,7 +119,8 @@ export class Acquisition {
         step = isPollThrottled ? POLL_AGAIN : READ_BACK;
         continue;
       }
-      if (reply.kind === 'refused') await this.#backOff(step.kind === 'take');
+      const isRacing = reply.kind === 'refused' && !this.#queuesNext(step.kind, reply.row);
+      if (isRacing) await this.#backOff(step.kind === 'take');
       else this.#retry.progressed();
       if (step.kind === 'complete' && reply.kind === 'applied') {
         this.#contender = { ...this.#contender, hasExtended: true };
@@ -139,6 +140,12 @@ export class Acquisition {
     this.#waiting.end();
     await this.#withdraw();
     return { kind: 'stopped' };
+  }
+
+  /** True if a refusal sends us on to a place or a ticket. A pause would let newcomers overtake. */
+  #queuesNext(refused: string, row: Row | undefined): boolean {
+    const { kind } = this.#decide(row);
+    return kind !== refused && (kind === 'join' || kind === 'draw');
   }
 
   /** Slows down after several refusals. Others take meanwhile, so our next token has to keep up. */

@@ -87,6 +87,13 @@ export const WAITING_MUTANTS = [
     replace: 'await',
   },
   {
+    name: 'backoff-before-queueing',
+    realBug: 'the losers of a race for free permits pause before they queue, and are served last',
+    file: 'lib/hold/acquire.ts',
+    find: ' && !this.#queuesNext(step.kind, reply.row)',
+    replace: '',
+  },
+  {
     name: 'timeout-before-withdrawal',
     realBug: 'a function that timed out is frozen in the queue, and is handed the lock',
     file: 'lib/hold/local-queue.ts',

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { semaphore } from '../../../lib/api/recipes.ts';
 import { sleep } from '../../../lib/util/clock.ts';
+import { guarantee } from '../../planted/control.ts';
 import { HoldStage } from './stage.ts';
 
 describe('a write that keeps losing races', () => {
@@ -15,6 +16,26 @@ describe('a write that keeps losing races', () => {
       await stage.run(Promise.all(calls));
       expect(stage.row().holders).toHaveLength(30);
       expect(stage.clock.monotonicMs()).toBeLessThan(600);
+    },
+  );
+
+  guarantee(
+    'queues ahead of later arrivals',
+    { without: 'backoff-before-queueing' },
+    async (library) => {
+      const stage = new HoldStage(library);
+      const served: string[] = [];
+      const call = async (label: string, afterMs: number) => {
+        await sleep(stage.clock, afterMs);
+        const hold = await stage.process(label).queue({ limit: 4 }).acquire();
+        served.push(label);
+        await sleep(stage.clock, 500);
+        await hold.release();
+      };
+      // Each round of the race has one winner, so the others are refused four times.
+      const early = Array.from({ length: 8 }, (_, index) => call(`p${index}`, 0));
+      await stage.run(Promise.all([...early, call('late', 45)]));
+      return served.at(-1) === 'late';
     },
   );
 
