@@ -1,25 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { locks } from '../../../lib/api/recipes.ts';
-import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../planted/control.ts';
+import { impatient } from './impatient.ts';
 import { HoldStage } from './stage.ts';
-
-/** Starts processes that ask again whenever they are done or time out. Counts their grants. */
-function impatient(stage: HoldStage, count: number, holdMs: number, timeoutMs: number) {
-  const counts = { grants: 0 };
-  const work = () => {
-    counts.grants += 1;
-    return sleep(stage.clock, holdMs);
-  };
-  const loop = async (index: number) => {
-    const lock = stage.process(`p${index}`).holdfast.lock('it');
-    await sleep(stage.clock, (index * timeoutMs) / count);
-    while (true) await lock.using(work, { timeoutMs }).catch(() => undefined);
-  };
-  stage.travelMs = 2;
-  for (let index = 0; index < count; index += 1) void loop(index);
-  return counts;
-}
 
 describe('among callers that time out', () => {
   guarantee('the lock stays in use', { without: 'timeouts-teach-no-rate' }, async (library) => {
