@@ -1,15 +1,7 @@
-import {
-  atLeast,
-  atMost,
-  exactly,
-  type Figure,
-  type Scale,
-  type Section,
-} from '../common/report.ts';
-import { sum } from '../common/statistics.ts';
+import { atLeast, atMost, type Figure, type Scale, type Section } from '../common/report.ts';
 import { type Crowd, type CrowdResult, runCrowd } from './crowd.ts';
 import { published } from './crowds-page.ts';
-import { MODEL, medianFigure, withSeeds } from './world.ts';
+import { MODEL, medianFigure, none, withSeeds } from './world.ts';
 
 interface Scenario extends Crowd {
   readonly name: string;
@@ -106,13 +98,8 @@ async function figuresOf(scenario: Scenario, scale: Scale): Promise<Figure[]> {
     const values = runs.map((run) => run[key]);
     return medianFigure(`${crowd.name}: ${name}`, values, unit, target);
   };
-  const faults = sum(runs.map((run) => run.faults));
-  const lost = {
-    name: `${crowd.name}: lost or failed`,
-    value: faults,
-    unit: '',
-    target: exactly(faults, 0),
-  };
+  const faults = runs.map((run) => run.faults);
+  const lost = none(`${crowd.name}: lost or failed`, faults);
   if (crowd.durationMs !== undefined) return [lost];
   return [
     figure('percentOfIdeal', 'share of ideal', '%', atLeast),

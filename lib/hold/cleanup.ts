@@ -10,7 +10,7 @@ import { tombstoneOf } from './tombstone.ts';
 /** Longest time that a caller, `close()` or the end of an invocation waits for a removal. */
 const WAIT_MS = 5_000;
 /** Longest delay of a timeout or abort, in a function that may be frozen right after it. */
-export const WITHDRAWAL_MS = 200;
+const WITHDRAWAL_MS = 200;
 /** Queue entries don't expire, so their removal outlasts any ordinary outage. */
 const LEAVE_MS = 15 * 60_000;
 
@@ -94,6 +94,11 @@ export class Cleanup {
       await this.#retry.pause(isHolder ? holderBackoff(reply.failure) : undefined);
     }
   }
+}
+
+/** Gives a failed wait a moment to remove its entries before a freeze. Never rejects. */
+export function awaitWithdrawal(client: TableClient, work: Promise<unknown>): Promise<unknown> {
+  return awaitBriefly(client, Promise.allSettled([work]), true, WITHDRAWAL_MS);
 }
 
 /** Returns the result of a removal, or `undefined` after `atMostMs`. The removal continues. */

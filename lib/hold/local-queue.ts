@@ -3,7 +3,7 @@ import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { Acquisition } from './acquire.ts';
 import { holdsAround } from './body.ts';
-import { awaitBriefly, WITHDRAWAL_MS } from './cleanup.ts';
+import { awaitWithdrawal } from './cleanup.ts';
 import { FULL_LEASE, type HoldRequest } from './decide.ts';
 import { Grant, type Granted, type ReleaseResult } from './grant.ts';
 import type { HeldRow } from './held-row.ts';
@@ -145,7 +145,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   /** Without the wrapper, Lambda may freeze us once the caller knows. Our entry would block others. */
   #afterWithdrawal(report: () => void): void {
     if (this.#options.sessionNow !== undefined || this.#callers.length > 0) report();
-    else awaitBriefly(this.row.client, this.#work, true, WITHDRAWAL_MS).then(report, report);
+    else void awaitWithdrawal(this.row.client, this.#work).then(report);
   }
 
   #refuseToWaitForOurselves(): void {

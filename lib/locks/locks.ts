@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import { runWith } from '../hold/body.ts';
-import { awaitBriefly, WITHDRAWAL_MS } from '../hold/cleanup.ts';
+import { awaitWithdrawal } from '../hold/cleanup.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
 import type { Guard, Hold, MarshalledGuard } from '../hold/hold.ts';
 import {
@@ -138,9 +138,7 @@ export class Locks {
       const together = await orAbandon(asking, stop.signal, () => undefined).catch(
         async (error: unknown) => {
           // Locks that are granted too late are released, and a freeze must not come in between.
-          if (this.#locks[0]?.queue(lease).request.isFinal) {
-            await awaitBriefly(client, Promise.allSettled([asking]), true, WITHDRAWAL_MS);
-          }
+          if (this.#locks[0]?.queue(lease).request.isFinal) await awaitWithdrawal(client, asking);
           throw error;
         },
       );
