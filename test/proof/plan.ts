@@ -14,8 +14,8 @@ const OPERATIONS = 600;
 const SEEDS_PER_JOB = 25;
 /** Number of executions per primitive, if it has that many. */
 const EXECUTIONS = 500_000;
-/** Maximum number of executions per scenario. Reports count completely explored scenarios. */
-export const EXECUTIONS_PER_WORLD = 20_000;
+/** Maximum per scenario. With more, a primitive's executions would run out before its scenarios. */
+export const EXECUTIONS_PER_WORLD = 5_000;
 /** Every 25th seed is run twice to check determinism. */
 const REPEAT_EVERY = 25;
 

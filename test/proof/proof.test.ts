@@ -44,6 +44,15 @@ describe('the long proof', () => {
     expect(nextJob(withSeeds, 1, () => 0)).toBe(one);
   });
 
+  it('reaches every scenario, even if none is exhausted', () => {
+    const executions = new Map<string, number>();
+    for (const job of planProof(1).filter((each) => each.kind === 'explore')) {
+      const before = executions.get(job.primitive) ?? 0;
+      expect(nextJob([job], 1, () => before)).toBe(job);
+      executions.set(job.primitive, before + job.limit);
+    }
+  });
+
   it('resumes after an interruption, and repeats failed jobs', () => {
     const journal = new Journal(join(folder, 'journal.jsonl'));
     journal.add(entryOf(one));

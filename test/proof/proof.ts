@@ -21,7 +21,7 @@ const USAGE = `npm run proof -- [--part NAME]... [--scale N] [--minutes N] [--pr
 --part       runs only this part, such as "simulate lock" or "explore election"
 --scale      how much of the full size to run (1)
 --executions most executions of each small scenario (${EXECUTIONS_PER_WORLD})
---minutes    begins nothing new after this time (30)
+--minutes    begins nothing new after this time (90)
 --processes  how many to run at once (one a core)
 --resume     goes on with the proof that was run last, and leaves out what it has done
 --no-write   leaves docs/proof/simulations.json as it is`;
@@ -34,7 +34,7 @@ const { values } = parseArgs({
     part: { type: 'string', multiple: true },
     scale: { type: 'string', default: '1' },
     executions: { type: 'string', default: `${EXECUTIONS_PER_WORLD}` },
-    minutes: { type: 'string', default: '30' },
+    minutes: { type: 'string', default: '90' },
     processes: { type: 'string', default: String(availableParallelism()) },
     resume: { type: 'boolean', default: false },
     'no-write': { type: 'boolean', default: false },
