@@ -17,6 +17,7 @@ import { calls } from './scale/calls/section.ts';
 import { coldConfig } from './scale/cold-config.ts';
 import { FLEET_SECTIONS } from './scale/fleet/sections.ts';
 import { onceBurst, schedules } from './scale/jobs.ts';
+import { slotBursts } from './scale/slots.ts';
 import { standbys } from './scale/standbys.ts';
 
 // Every abort creates an error, and its stack trace would take much of the run time.
@@ -27,6 +28,7 @@ await runBenchmark('scale', [
   bursts,
   permits,
   overload,
+  slotBursts,
   standbys,
   onceBurst,
   schedules,

@@ -1,7 +1,6 @@
-import { atMost, exactly, type Section } from '../common/report.ts';
-import { sum } from '../common/statistics.ts';
+import { atMost, type Section } from '../common/report.ts';
 import { published } from './crowds-page.ts';
-import { MODEL, medianFigure, World, withSeeds } from './world.ts';
+import { MODEL, medianFigure, none, World, withSeeds } from './world.ts';
 
 const SETTLE_MS = 300_000;
 const MEASURED_MS = 120_000;
@@ -12,7 +11,7 @@ export const standbys: Section = published({
   async run(scale) {
     const size = scale === 'quick' ? 20 : 1_000;
     const runs = await withSeeds(scale, (seed) => measure(size, seed));
-    const failures = sum(runs.map((run) => run.failures));
+    const failures = runs.map((run) => run.failures);
     const row = `${size.toLocaleString('en-US')} candidates`;
     return {
       title: `${row} in one election`,
@@ -29,7 +28,7 @@ export const standbys: Section = published({
           runs.map((run) => run.failoverMs / 1_000),
           's',
         ),
-        { name: `${row}: failed calls`, value: failures, unit: '', target: exactly(failures, 0) },
+        none(`${row}: failed calls`, failures),
       ],
     };
   },

@@ -6,6 +6,8 @@ import { type Row, rowOf } from '../hold/rows.ts';
 import { stringOf } from '../table/attribute.ts';
 import type { Resource } from '../table/client.ts';
 import { checkFormat } from '../table/format-0.ts';
+import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { outlastThrottling } from '../table/throttling.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { checkKnown, checkWhole } from '../util/option-checks.ts';
 
@@ -51,6 +53,10 @@ const PREFIX = 'slot#';
 const SIZE_MAX = 65_536;
 /** Number of attempts to find a free slot while other processes are faster at each of them. */
 const READS_MAX = 4;
+/** Only one caller at a time can get the smallest number, so a crowd has to spread out. */
+const RACE = { backoff: { firstMs: 10, longestMs: 4_000 }, outageMaxMs: OUTAGE_MAX_MS.wait };
+/** Slots that differ only in this many last digits are queried together after a lost race. */
+const BLOCK_DIGITS = 2;
 
 /**
  * Small numbers, each of which belongs to one process at a time: shards, ports or worker numbers.
@@ -69,6 +75,7 @@ export class Slots {
   /** Number of slots. */
   readonly size: number;
   readonly #holds: Holds;
+  readonly #title: string;
 
   /** @internal */
   constructor(holds: Holds, name: string, options: SlotsOptions) {
@@ -77,22 +84,28 @@ export class Slots {
     this.name = name;
     this.size = options.size;
     this.#holds = holds;
+    this.#title = `slots '${name}'`;
   }
 
   /**
    * Takes the free slot with the smallest number, or the next one if another process is faster.
    * Does not wait for a slot. Costs a query, which reads about 300 bytes for each slot, and one
-   * write unit.
+   * write unit for each try.
    *
    * @throws {@link SlotsFullError} if no slot is free; `invalid-argument`; `store-unavailable`;
    *   `table-missing`; `access-denied`; `closed`
    */
   async acquire(options: LeaseOptions = {}): Promise<Slot> {
     checkLease(options);
+    const { client, closing } = this.#holds;
+    return outlastThrottling(client, this.#title, closing, () => this.#acquire(options));
+  }
+
+  async #acquire(options: LeaseOptions): Promise<Slot> {
     for (let reads = 1; ; reads += 1) {
       const rows = await this.#rows();
       const free = await this.#free(rows);
-      for (const number of free) {
+      for await (const number of this.#candidates(free)) {
         const make = (parts: HoldParts) => new Slot(parts, number);
         const terms = { ...this.#resource(number), ...options, units: 1, limit: 1, make };
         const result = await this.#holds.queue(terms).tryAcquire();
@@ -108,10 +121,34 @@ export class Slots {
     return holdersOf(await this.#rows());
   }
 
-  async #rows(): Promise<ReadonlyMap<number, Row>> {
+  /**
+   * Yields the next number after each lost race. After several, it pauses, and skips those that were
+   * taken meanwhile. A crowd that tried every number would send writes by the square of its size.
+   */
+  async *#candidates(free: readonly number[]): AsyncGenerator<number> {
+    const { client, closing } = this.#holds;
+    const retry = new RetryLoop(client, this.#title, RACE, closing);
+    let hasPaused = false;
+    let block: { readonly prefix: string; readonly rows: ReadonlyMap<number, Row> } | undefined;
+    for (const number of free) {
+      const prefix = sortKeyOf(number).slice(0, -BLOCK_DIGITS);
+      if (hasPaused && block?.prefix !== prefix)
+        block = { prefix, rows: await this.#rows(prefix, retry) };
+      if (!this.#isFree(block?.rows.get(number))) continue;
+      yield number;
+      if (number === free.at(-1)) return;
+      hasPaused = await retry.refused();
+      block = undefined;
+    }
+  }
+
+  async #rows(
+    prefix = PREFIX,
+    retry = this.#holds.retry(this.#title),
+  ): Promise<ReadonlyMap<number, Row>> {
     const { client } = this.#holds;
-    const list = () => client.list(client.addressOf(this.#resource(0)), PREFIX);
-    const { items } = await this.#holds.retry(`slots '${this.name}'`).send(list);
+    const list = () => client.list(client.addressOf(this.#resource(0)), prefix);
+    const { items } = await retry.send(list);
     for (const item of items) checkFormat(item);
     return new Map(
       items.map((item) => [Number(stringOf(item.sk).slice(PREFIX.length)), rowOf(item)]),
@@ -122,15 +159,18 @@ export class Slots {
   async #free(rows: ReadonlyMap<number, Row>): Promise<readonly number[]> {
     const held = this.#holds.row(this.#resource(0));
     const numbers = Array.from({ length: this.size }, (_, number) => number);
-    const isFree = (number: number) => {
-      const row = rows.get(number);
-      return row === undefined || findDead(row, held.known).dead.length === row.holders.length;
-    };
+    const isFree = (number: number) => this.#isFree(rows.get(number));
     const free = numbers.filter(isFree);
     if (free.length > 0) return free;
     // Some holders may have died with their session. Checking that costs a read for each session.
     await Promise.all([...rows.values()].map((row) => held.findDead(row)));
     return numbers.filter(isFree);
+  }
+
+  #isFree(row: Row | undefined): boolean {
+    if (row === undefined) return true;
+    const { known } = this.#holds.row(this.#resource(0));
+    return findDead(row, known).dead.length === row.holders.length;
   }
 
   #resource(number: number): Resource {
@@ -139,8 +179,12 @@ export class Slots {
 }
 
 export function slotResource(name: string, number: number): Resource {
+  return { kind: 'slots', name, part: sortKeyOf(number) };
+}
+
+function sortKeyOf(number: number): string {
   // Padded, so that rows sort by number.
-  return { kind: 'slots', name, part: PREFIX + String(number).padStart(5, '0') };
+  return PREFIX + String(number).padStart(5, '0');
 }
 
 function holdersOf(rows: ReadonlyMap<number, Row>): readonly SlotHolder[] {

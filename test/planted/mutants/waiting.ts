@@ -94,6 +94,21 @@ export const WAITING_MUTANTS = [
     replace: '',
   },
   {
+    name: 'slots-in-lockstep',
+    realBug:
+      'all losers of a slot race for the next one, so writes grow with the square of a crowd',
+    file: 'lib/locks/slots.ts',
+    find: 'await retry.refused()',
+    replace: 'false',
+  },
+  {
+    name: 'throttling-is-an-outage',
+    realBug: 'processes that start together throttle their key, and give up after five seconds',
+    file: 'lib/table/throttling.ts',
+    find: "failure?.reason !== 'throttled'",
+    replace: 'true',
+  },
+  {
     name: 'timeout-before-withdrawal',
     realBug: 'a function that timed out is frozen in the queue, and is handed the lock',
     file: 'lib/hold/local-queue.ts',
