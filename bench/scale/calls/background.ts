@@ -24,10 +24,10 @@ const holdLocks = (count: number, leaseMs?: number): Case =>
     Promise.all(namesOf(count).map((name) => holdfast.lock(name).acquire({ leaseMs }))),
   );
 
-const runSchedule = (cron: string, instances: number): Case =>
+const runSchedule = (cron: string, instances: number, runMs = 100): Case =>
   hourOf((world) => {
     for (let instance = 0; instance < instances; instance += 1) {
-      schedule(world.process().holdfast, 'a', cron, () => world.sleep(100));
+      schedule(world.process().holdfast, 'a', cron, () => world.sleep(runMs));
     }
   });
 
@@ -75,6 +75,10 @@ export const background: Cases = {
   'a holder of 1 lock': holdLocks(1),
   'a holder of 100 locks': holdLocks(100),
   'a holder of 1 lock, with a lease of 10 minutes': holdLocks(1, 600_000),
+  'a holder of 2 locks, with leases of 15 s and 30 s': hourOf(async ({ holdfast }) => {
+    await holdfast.lock('a').acquire();
+    await holdfast.lock('b').acquire({ leaseMs: 30_000 });
+  }),
   'a holder and a waiter': hourOf(async (world) => {
     await world.process().holdfast.lock('a').acquire();
     await world.holdfast.lock('a').acquire();
@@ -87,6 +91,7 @@ export const background: Cases = {
   'a schedule that is not due, 1 instance': runSchedule('@yearly', 1),
   'a schedule that is due every minute, 1 instance': runSchedule('@minutely', 1),
   'a schedule that is due every minute, 10 instances': runSchedule('@minutely', 10),
+  'the same, with runs of 30 s': runSchedule('@minutely', 10, 30_000),
   'an owner of 16 partitions': hourOf(({ holdfast }) =>
     partitions(holdfast, 'a', () => {}, { count: 16 }),
   ),

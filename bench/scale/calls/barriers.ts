@@ -23,6 +23,12 @@ async function costOfLastParty(world: MeteredWorld, call: Call): Promise<Cost> {
 export const barriers: Cases = {
   '`countDown()`': (world) =>
     world.costOf(() => latch(world.holdfast, 'a', { count: 2 }).countDown('part-1')),
+  '`countDown()` after 99 others, with ids of 36 characters': async (world) => {
+    const countDown = (part: number) =>
+      latch(world.holdfast, 'a', { count: 200 }).countDown(`${part}`.padStart(36, '0'));
+    for (let part = 1; part < 100; part += 1) await countDown(part);
+    return world.costOf(() => countDown(100));
+  },
   '`arrive()` of the last party': (world) => costOfLastParty(world, arrive),
   '`enter()` of the last party': (world) => costOfLastParty(world, enter),
   '`leave()` of the last party': async (world) => {

@@ -32,6 +32,11 @@ export const holds: Cases = {
     await world.sleep(60_000);
     return world.costOf(() => world.holdfast.lock('a').acquire());
   },
+  '`acquire()` of a permit beside 60 holders': async (world) => {
+    const acquire = () => semaphore(world.process().holdfast, 'a', { permits: 64 }).acquire();
+    for (let holder = 0; holder < 60; holder += 1) await acquire();
+    return world.costOf(acquire);
+  },
   '`acquire()` of 10 free locks at once': (world) =>
     world.costOf(() => locks(world.holdfast, namesOf(10)).acquire()),
   '`release()` of these 10 locks': async (world) => {
