@@ -9,10 +9,15 @@ const SLOW = 'test/**/*.slow.test.ts';
 /** Compare the built package with earlier releases: `.ci/checks/compatibility`. */
 const COMPATIBILITY = 'test/compatibility/*.test.ts';
 
-function project(name: string, include: string, exclude: readonly string[], isolate = true) {
+function project(name: string, include: string, exclude: readonly string[], options = {}) {
   return {
     extends: true as const,
-    test: { name, include: [include], exclude: [...configDefaults.exclude, ...exclude], isolate },
+    test: {
+      name,
+      include: [include],
+      exclude: [...configDefaults.exclude, ...exclude],
+      ...options,
+    },
   };
 }
 
@@ -21,8 +26,8 @@ export default defineConfig({
     projects: [
       project('alone', 'test/**/*.test.ts', [SHARING, SLOW, COMPATIBILITY]),
       // Half of a small file's time goes into loading what every other one loads as well.
-      project('sharing', SHARING, [SLOW], false),
-      project('slow', SLOW, []),
+      project('sharing', SHARING, [SLOW], { isolate: false }),
+      project('slow', SLOW, [], { testTimeout: 120_000 }),
       project('compatibility', COMPATIBILITY, []),
     ],
     // For two cores: tests wait for processes, leases and brokers a third of their time.
