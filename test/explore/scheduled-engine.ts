@@ -22,19 +22,22 @@ import type { ClientClock } from '../../lib/testing/client-clock.ts';
 export interface Call {
   readonly client: string;
   readonly clock: ClientClock;
+  readonly operation: keyof Engine;
   readonly isWrite: boolean;
   /** True for everything but polls, whose order makes no difference. */
   readonly matters: boolean;
   readonly words: string;
   /** The request itself, if it reads or writes a single item. */
   readonly request?: Get | WriteStatement;
+  /** Its writes and checks. Empty for reads. */
+  readonly statements: readonly Statement[];
   /** Lets it take effect. Can be called repeatedly. */
   execute(): Promise<Answer>;
   /** Ends the call for its sender. */
   respond(response: Answer): void;
 }
 
-type CallKind = Pick<Call, 'isWrite' | 'matters' | 'words' | 'request'>;
+type CallKind = Omit<Call, 'client' | 'clock' | 'execute' | 'respond'>;
 
 /**
  * Engine of one client in an exploration. It hands each request to a scheduler, which injects
@@ -56,22 +59,22 @@ export class ScheduledEngine implements Engine {
   }
 
   get(request: Get, options?: CallOptions): Promise<GetResult> {
-    const about = { isWrite: false, matters: request.consistent, words: 'read', request };
+    const about = { ...reading('get', 'read', request.consistent), request };
     return this.#send<GetResult>(about, () => this.#inner.get(request), options, failed);
   }
 
   batchGet(request: BatchGet, options?: CallOptions): Promise<BatchGetResult> {
-    const about = { isWrite: false, matters: request.consistent, words: 'read of several' };
+    const about = reading('batchGet', 'read of several', request.consistent);
     return this.#send<BatchGetResult>(about, () => this.#inner.batchGet(request), options, failed);
   }
 
   query(request: Query, options?: CallOptions): Promise<QueryResult> {
-    const about = { isWrite: false, matters: request.consistent, words: 'query' };
+    const about = reading('query', 'query', request.consistent);
     return this.#send<QueryResult>(about, () => this.#inner.query(request), options, failed);
   }
 
   write(statement: WriteStatement, options?: CallOptions): Promise<WriteResult> {
-    const about = { isWrite: true, matters: true, words: 'write', request: statement };
+    const about = { ...writing('write', 'write', [statement]), request: statement };
     return this.#send<WriteResult>(about, () => this.#inner.write(statement), options, unknown);
   }
 
@@ -81,13 +84,13 @@ export class ScheduledEngine implements Engine {
   ): Promise<TransactionResult> {
     this.#transactions += 1;
     const { token = `${this.#client}-${this.#transactions}` } = options;
-    const about = { isWrite: true, matters: true, words: 'transaction' };
+    const about = writing('transactWrite', 'transaction', statements);
     const execute = () => this.#inner.transactWrite(statements, { token });
     return this.#send<TransactionResult>(about, execute, options, unknown);
   }
 
   transactGet(items: readonly ItemAddress[], options?: CallOptions): Promise<TransactGetResult> {
-    const about = { isWrite: false, matters: true, words: 'read of several' };
+    const about = reading('transactGet', 'read of several', true);
     return this.#send<TransactGetResult>(
       about,
       () => this.#inner.transactGet(items),
@@ -124,6 +127,14 @@ export class ScheduledEngine implements Engine {
       });
     });
   }
+}
+
+function reading(operation: keyof Engine, words: string, matters: boolean): CallKind {
+  return { operation, words, matters, isWrite: false, statements: [] };
+}
+
+function writing(operation: keyof Engine, words: string, statements: Call['statements']): CallKind {
+  return { operation, words, matters: true, isWrite: true, statements };
 }
 
 function failed(failure: Failure) {

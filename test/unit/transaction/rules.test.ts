@@ -62,6 +62,8 @@ guarantee(
     });
     await client.transact((tx) => tx.insert('items', { id: 'order', value: 1 }));
     stage.remove('order');
+    // DynamoDB itself ignores a copy for ten minutes, by its request token.
+    await stage.clock.advance(14 * 60_000);
     await again();
     return stage.valueOf('order') === undefined;
   },

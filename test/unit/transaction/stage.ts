@@ -1,21 +1,21 @@
 import type { Attributes } from '../../../lib/table/attribute.ts';
-import type { Engine, Failure, Statement } from '../../../lib/table/engine.ts';
+import type {
+  Answer,
+  Engine,
+  Failure,
+  GetResult,
+  TransactionResult,
+} from '../../../lib/table/engine.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import { SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
 import type { Transaction } from '../../../lib/transaction/index.ts';
+import { type Call, ScheduledEngine } from '../../explore/scheduled-engine.ts';
 import * as asItIs from '../../planted/surface.ts';
 
-/** A request on its way to the table. */
-export interface Request {
-  readonly operation: 'get' | 'write' | 'transactWrite' | 'transactGet';
-  /** Writes and checks in the request. Empty for reads. */
-  readonly statements: readonly Statement[];
-}
+type Result = Answer | GetResult | TransactionResult;
 
-type Result = Awaited<ReturnType<Engine['write' | 'get' | 'transactWrite' | 'transactGet']>>;
-
-/** Simulates the network. Each call of `serve` lets the table execute the request. */
-export type Network = (request: Request, serve: () => Promise<Result>) => Promise<Result>;
+/** Scripts the delivery of requests. Each call of `serve` lets the table execute the request. */
+export type Network = (call: Call, serve: Call['execute']) => Promise<Result>;
 
 const LOST: Failure = { reason: 'timeout', retryable: true, message: 'no response' };
 const CONFLICT: Failure = { reason: 'conflict', retryable: true, message: 'TransactionConflict' };
@@ -28,7 +28,7 @@ export const unsupported = {
 export const busy = { kind: 'failed', failure: CONFLICT } as const;
 
 /** DynamoDB's response while other transactions use the items. */
-export function busyWith({ statements }: Request) {
+export function busyWith({ statements }: Call) {
   return { kind: 'cancelled', reasons: statements.map(() => busy) } as const;
 }
 
@@ -42,6 +42,7 @@ export class Stage {
   readonly library: typeof asItIs;
   readonly engine: MemoryEngine;
   readonly spent = { requests: 0, readUnits: 0, writeUnits: 0 };
+  #clients = 0;
 
   constructor(library = asItIs) {
     this.library = library;
@@ -69,21 +70,11 @@ export class Stage {
   }
 
   #through(network: Network = (_, serve) => serve()): Engine {
-    const { engine } = this;
-    const meet = <Some extends Result>(
-      operation: Request['operation'],
-      statements: readonly Statement[],
-      serve: () => Promise<Some>,
-    ) => network({ operation, statements }, serve) as Promise<Some>;
-    return {
-      get: (request) => meet('get', [], () => engine.get(request)),
-      batchGet: (request) => engine.batchGet(request),
-      query: (request) => engine.query(request),
-      write: (statement) => meet('write', [statement], () => engine.write(statement)),
-      transactWrite: (statements) =>
-        meet('transactWrite', statements, () => engine.transactWrite(statements)),
-      transactGet: (items) => meet('transactGet', [], () => engine.transactGet(items)),
-    };
+    this.#clients += 1;
+    const deliver = async (call: Call) =>
+      call.respond((await network(call, call.execute)) as Answer);
+    const name = `client ${this.#clients}`;
+    return new ScheduledEngine(this.engine, name, this.clock.clientClock(), deliver);
   }
 
   /** Writes an item as a program without the library. */
