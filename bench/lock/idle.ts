@@ -7,7 +7,7 @@ const HOLD_S = 60;
 const WAITERS = 10;
 const PLACES = [0, 1, 9];
 
-/** Cost of waiting in a line that does not move. */
+/** Cost of waiting in a queue that does not move. */
 export const idle: Section = {
   name: 'idle',
   async run() {
@@ -30,11 +30,11 @@ export const idle: Section = {
     });
     const units = sum(waiters.map(({ engine }) => engine.reads / 2));
     return {
-      title: `Idle waiting: a line of ${WAITERS} behind a hold of ${HOLD_S} s`,
+      title: `Idle waiting: a queue of ${WAITERS} behind a hold of ${HOLD_S} s`,
       method: 'counted in virtual time, from the moment at which the last waiter has joined',
       figures: [
         ...figures,
-        { name: 'the whole line', value: units / HOLD_S, unit: 'read units/s' },
+        { name: 'the whole queue', value: units / HOLD_S, unit: 'read units/s' },
       ],
     };
   },

@@ -24,9 +24,7 @@ export interface MemberParts {
   readonly id: string;
   /** Names the member in errors. */
   readonly title: string;
-  /**
-   * Called for each incarnation, because in Lambda mode the lease is the rest of the invocation.
-   */
+  /** Called for each incarnation: after `beginInvocation`, it is the rest of the invocation. */
   readonly leaseMs: () => number;
   /** True if heartbeats may run: in a service, and inside `holdfast.handler`. */
   readonly renews: boolean;

@@ -20,7 +20,7 @@ export interface LeaseOptions {
   /**
    * Time until others can take over after this process has died, in whole milliseconds from 3,000
    * to 24 hours. Holds with the same lease share one heartbeat.
-   * @default 15000; in Lambda, the rest of the invocation
+   * @default 15000; after `beginInvocation`, the rest of the invocation
    */
   readonly leaseMs?: number | undefined;
 }

@@ -135,7 +135,7 @@ export const HOLD_WORLDS = {
       { with: 2, startMs: 6_100 },
     ],
   },
-  'a line that moves fast': {
+  'a queue that moves fast': {
     options: { slackMs: 4, latenessMs: [1_003, 1_600, 4_000] },
     jobs: [
       { workMs: 5, rounds: 4, restMs: 0 },
@@ -143,7 +143,7 @@ export const HOLD_WORLDS = {
       { workMs: 5, rounds: 3, restMs: 0, timeoutMs: 700 },
     ],
   },
-  'a late take from the line': {
+  'a late take from the queue': {
     options: {
       kinds: ['late', 'twice'],
       latenessMs: [1_003, 1_300, 2_000],

@@ -1,7 +1,7 @@
 /** A deliberate bug in the library that tests must find. */
 export interface Mutant {
   readonly name: string;
-  /** The mistake that leads to this bug, and where it has occurred. */
+  /** The mistake that leads to this bug. */
   readonly realBug: string;
   /** Path of the source file, relative to the repository. */
   readonly file: string;

@@ -47,7 +47,7 @@ describe('clocks, timers and chance', () => {
     expect(ambient(text)).toEqual([]);
   });
 
-  it('are allowed in core and outside the library', () => {
+  it('are allowed in lib/util and outside the library', () => {
     expect(ambient('Date.now();', 'lib/util/clock.ts')).toEqual([]);
     expect(ambient('Date.now();', 'test/a.ts')).toEqual([]);
     expect(ambient('Date.now();', 'lib/util/backoff.ts')).toHaveLength(1);

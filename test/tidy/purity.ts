@@ -26,7 +26,7 @@ export const PURE_FILES: readonly string[] = [
 ];
 
 /** Files that must be pure because of their name. */
-const PURE_NAME = /^lib\/.*\/(protocol|(\w+-)?rows|decide)\.ts$/;
+const PURE_NAME = /^lib\/.*\/((\w+-)?rows|decide)\.ts$/;
 
 /** Other files that pure files may import. From all others, they may import types only. */
 const HARMLESS = /^lib\/(util\/(errors|hash|invariant)|table\/table-clock)\.ts$/;

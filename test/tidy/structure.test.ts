@@ -35,12 +35,12 @@ describe('pure files', () => {
   it('can import types from anywhere, and import each other', () => {
     expect(findings("import type { Session } from './session.ts';")).toEqual([]);
     expect(findings("import { invariant } from '../util/invariant.ts';")).toEqual([]);
-    expect(findings("import { decide } from '../lock/protocol.ts';")).toEqual([]);
+    expect(findings("import { decide } from '../hold/decide.ts';")).toEqual([]);
   });
 
-  it('include every protocol', () => {
-    const files = sources({ 'lib/locks/protocol.ts': 'await 1;' });
-    expect(checkPurity(files, [])).toEqual(['lib/locks/protocol.ts:1 is pure and waits']);
+  it('include every decide.ts', () => {
+    const files = sources({ 'lib/locks/decide.ts': 'await 1;' });
+    expect(checkPurity(files, [])).toEqual(['lib/locks/decide.ts:1 is pure and waits']);
   });
 
   it('must exist', () => {

@@ -26,7 +26,7 @@ export const CLOCK_MUTANTS = [
     replace: 'export const DRIFT_RATE = 0;',
   },
   {
-    name: 'date-dated-from-answer',
+    name: 'date-dated-from-response',
     realBug: 'the Date of a response is treated as the time when it was received',
     file: TABLE_CLOCK,
     find: 'this.#add(sent.monotonicMs, received.monotonicMs, dateMs);\n    const time =',
@@ -47,7 +47,7 @@ export const CLOCK_MUTANTS = [
     replace: 'return;',
   },
   {
-    name: 'answer-across-gap-kept',
+    name: 'response-across-gap-kept',
     realBug: 'a request that was interrupted by a suspend measures an offset of hours',
     file: TABLE_CLOCK,
     find: 'if (sent.monotonicMs < this.#usableFromMs) return;',

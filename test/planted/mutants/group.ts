@@ -45,7 +45,7 @@ export const GROUP_MUTANTS = [
     replace: "REMOVE #member');",
   },
   {
-    name: 'group-beats-are-news',
+    name: 'group-heartbeats-are-changes',
     realBug: 'each heartbeat triggers all listeners for changes, which costs money',
     file: 'lib/hold/session-rows.ts',
     find: '#ttl = :ttl REMOVE event',

@@ -24,7 +24,7 @@ const CLAUSES = [
     replace: "(revision < :token ' +",
   },
   {
-    name: 'take-before-the-line',
+    name: 'take-before-the-queue',
     realBug: 'a newcomer takes a lock that is free for a moment, and waiters starve',
     file: ROWS,
     find: 'AND waiting = :none AND attribute_not_exists(#held)',

@@ -48,14 +48,14 @@ export const NAMING_MUTANTS = [
     replace: "'attribute_not_exists(#id) OR #id = :seen OR #id <> :seen'",
   },
   {
-    name: 'ids-given-back-by-a-copy',
+    name: 'ids-released-by-a-copy',
     realBug: 'a late copy of a release frees the reservation of the next process',
     file: ROWS,
     find: "updateText('SET #until = :until', '#id = :id')",
     replace: "updateText('SET #until = :until', '#id = :id OR #id <> :id')",
   },
   {
-    name: 'ids-given-back-unused',
+    name: 'ids-released-unused',
     realBug: 'a process that issued nothing frees timestamps that its predecessor used',
     file: 'lib/naming/id-issuer.ts',
     find: 'return Math.max(this.#from, this.#time + 1);',

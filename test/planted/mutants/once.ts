@@ -3,7 +3,7 @@ import type { Mutant } from '../mutant.ts';
 /** Bugs that make a fleet do something twice or never instead of once. */
 export const ONCE_MUTANTS = [
   {
-    name: 'once-no-second-look',
+    name: 'once-no-second-read',
     realBug: 'check for a result, then lock and run: another run may have ended in between',
     file: 'lib/jobs/once.ts',
     find: 'if (this.#applies(before)) return before;',

@@ -61,7 +61,7 @@ export const TRANSACTION_MUTANTS = [
     replace: 'if (read.length <= 1) return true;',
   },
   {
-    name: 'transaction-lost-answer-is-refusal',
+    name: 'transaction-lost-response-is-refusal',
     realBug:
       'a write with a lost response took effect, is refused when repeated, and is then done again',
     file: 'lib/transaction/requests.ts',

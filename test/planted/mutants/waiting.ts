@@ -17,7 +17,7 @@ export const WAITING_MUTANTS = [
     replace: 'options: TimerOptions = { keepsProcessAlive: false },',
   },
   {
-    name: 'refused-caller-stays-in-line',
+    name: 'refused-caller-stays-queued',
     realBug: 'a call fails after it has joined the wait queue, and stays in it forever',
     file: 'lib/hold/local-queue.ts',
     find: 'const { leaseMs } = this.#options.request();',

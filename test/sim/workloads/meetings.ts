@@ -91,12 +91,12 @@ export class MeetingsWorkload implements Workload {
     }
     const current = this.#latch();
     const { at, reads } = current;
-    switch (random.pick(['count', 'count', 'wait', 'look'] as const)) {
+    switch (random.pick(['count', 'count', 'wait', 'read'] as const)) {
       case 'count':
         return this.#count(thread, `part-${random.integer(0, PARTS - 1)}`, current);
       case 'wait':
         return this.#wait(thread, limitMs, current);
-      case 'look': {
+      case 'read': {
         const calledAt = this.#now();
         const remaining = await this.#latchOf(thread, at).remaining();
         reads.push({ calledAt, returnedAt: this.#now(), remaining });

@@ -77,7 +77,7 @@ export class NamingWorkload implements Workload {
     const { random } = thread;
     if (random.chance(0.3)) return this.#take(thread);
     const name = random.pick(NAMES);
-    const use = random.pick(['claim', 'claim', 'release', 'look'] as const);
+    const use = random.pick(['claim', 'claim', 'release', 'read'] as const);
     if (use === 'claim') return this.#claim(thread, name);
     return use === 'release' ? this.#release(thread, name) : this.#observe(thread, name);
   }

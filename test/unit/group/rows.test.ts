@@ -231,7 +231,7 @@ guarantee(
 
 guarantee(
   'a heartbeat does not trigger the function on the stream',
-  { without: 'group-beats-are-news' },
+  { without: 'group-heartbeats-are-changes' },
   ({ groupRows, sessionRows }) => {
     const scene = new Scene();
     scene.write(entry(groupRows), sessionRows.beat(ADDRESS, pulse(2)));

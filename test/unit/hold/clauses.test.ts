@@ -55,7 +55,7 @@ clause('a take is refused if too little is free', 'take-more-than-free', (table,
   return table.row().free === 1;
 });
 
-clause('a newcomer does not overtake the wait queue', 'take-before-the-line', (table, client) => {
+clause('a newcomer does not overtake the wait queue', 'take-before-the-queue', (table, client) => {
   table.send(client.take('a', 1, 100), client.join('b', 3));
   return table.send(client.take('c', 1, 200)) === 'refused';
 });

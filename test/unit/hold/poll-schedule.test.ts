@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { sleep } from '../../../lib/util/clock.ts';
 import { HoldStage, type Process } from './stage.ts';
 
-/** Lets processes compete for the same thing, and returns statistics. */
+/** Lets processes compete for the same resource, and returns statistics. */
 async function crowd(count: number, workMs: number, { limit = 1, slowStartMs = 0 } = {}) {
   const stage = new HoldStage();
   const usualMs = stage.travelMs;

@@ -229,7 +229,7 @@ describe('once', () => {
 
 guarantee(
   'once: a run that ended just before a caller got its turn is not repeated',
-  { without: 'once-no-second-look' },
+  { without: 'once-no-second-read' },
   async (library) => {
     const stage = new HoldStage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];

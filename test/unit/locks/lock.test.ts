@@ -167,7 +167,7 @@ describe('in Lambda', () => {
 
   guarantee(
     'a call that fails for want of a lease leaves nothing behind, and the next one succeeds',
-    { without: 'refused-caller-stays-in-line' },
+    { without: 'refused-caller-stays-queued' },
     async (library) => {
       const stage = new HoldStage(library);
       const { holdfast } = stage.process('a', { renews: false });

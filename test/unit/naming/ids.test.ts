@@ -53,7 +53,7 @@ guarantee(
 
 guarantee(
   'ids: a process that issued none does not free timestamps that were used before it',
-  { without: 'ids-given-back-unused' },
+  { without: 'ids-released-unused' },
   async (library) => {
     const stage = new Stage(library);
     const [a, b, c, d] = await stage.actors('a', 'b', 'c', 'd');
@@ -102,7 +102,7 @@ guarantee(
 
 guarantee(
   'ids: a late copy of a request does not free a later reservation',
-  { without: 'ids-given-back-by-a-copy' },
+  { without: 'ids-released-by-a-copy' },
   async (library) => {
     const stage = new Stage(library);
     const [a, b, c] = await stage.actors('a', 'b', 'c');

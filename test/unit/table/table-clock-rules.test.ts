@@ -25,7 +25,7 @@ guarantee(
 
 guarantee(
   'rule 1: a response that took long to arrive is older than it looks',
-  { without: 'date-dated-from-answer' },
+  { without: 'date-dated-from-response' },
   async ({ TableClock }) => {
     const table = new ObservedTable(TableClock);
     await table.exchange({ responseMs: 4_000 });
@@ -91,7 +91,7 @@ guarantee(
 
 guarantee(
   'rule 2: a response to a request of the previous invocation is ignored',
-  { without: 'answer-across-gap-kept' },
+  { without: 'response-across-gap-kept' },
   async ({ TableClock }) => {
     const table = new ObservedTable(TableClock);
     // A frozen function whose clocks don't show it.

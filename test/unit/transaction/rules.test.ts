@@ -215,7 +215,7 @@ guarantee(
 
 guarantee(
   'on a table without transactions, an update with a lost response does not count twice',
-  { without: 'transaction-lost-answer-is-refusal' },
+  { without: 'transaction-lost-response-is-refusal' },
   async (library) => {
     const stage = new Stage(library);
     await given(stage, 'a');

@@ -88,9 +88,9 @@ export class FootprintWorkload implements Workload {
     const { signal } = meter.controller;
     const options = { leaseMs: this.#habits.leaseMs, signal };
     // Many candidates in one election would spend all requests of the run on polls.
-    const patienceMs =
+    const timeoutMs =
       isElection && concurrency > 3 ? random.between(0, 20) : logUniform(random, 500, 30_000);
-    clock.startTimer(patienceMs, () => meter.controller.abort());
+    clock.startTimer(timeoutMs, () => meter.controller.abort());
     const work = async () => {
       while (left > 0) {
         left -= 1;
