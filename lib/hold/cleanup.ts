@@ -5,7 +5,7 @@ import { RetryLoop } from '../table/retry-loop.ts';
 import type { HeldRow } from './held-row.ts';
 import { type Claim, leave, type Row, release } from './rows.ts';
 import { holderBackoff } from './session.ts';
-import { tombstoneOf } from './tombstone.ts';
+import { originalId } from './tombstone.ts';
 
 /** Longest time that a caller, `close()` or the end of an invocation waits for a removal. */
 const WAIT_MS = 5_000;
@@ -46,9 +46,16 @@ export class Cleanup {
     const remove = (entry: string) =>
       this.#send(() => release(address, entry, client.time.latest()), mayBlock, true);
     const removal = await (statement ? this.#send(statement, mayBlock, true) : remove(id));
-    const tombstone = 'row' in removal ? tombstoneOf(removal.row, id) : undefined;
-    if (tombstone !== undefined) await remove(tombstone.id);
+    // An operator's end renames the entry, or marks it so that `statement` is refused.
+    const holders = 'row' in removal ? removal.row?.holders : undefined;
+    const ended = holders?.find((holder) => originalId(holder.id) === id);
+    if (ended !== undefined) await remove(ended.id);
     return removal;
+  }
+
+  /** Sends a write that makes DynamoDB refuse an earlier one, which may still be under way. */
+  cancel(statement: WriteStatement): Promise<Removal> {
+    return this.#send(() => statement, this.#within(LEAVE_MS), false);
   }
 
   /** Gives up a place in the queue, and any units that were granted or still may be. */

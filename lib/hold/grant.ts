@@ -167,9 +167,12 @@ export class Grant implements SessionListener {
   async convert(units: number): Promise<boolean> {
     // Even if the request fails, it may still arrive and leave us with fewer units.
     if (units < this.entry.units) this.#entry = { ...this.entry, units };
+    const { token } = this.entry;
     await this.amend('converted', (own, row) => {
       const isFree = row.free + own.units >= units && row.queue.length === 0;
-      if (units === own.units || (units > own.units && !isFree)) return undefined;
+      // The right units under the old token need a write too: an earlier conversion may be under way.
+      const isDone = units === own.units && own.token > token;
+      if (isDone || (units > own.units && !isFree)) return undefined;
       return { ...own, units, token: proposeToken(this.row.client.time.latest(), row) };
     });
     return this.entry.units === units;
@@ -198,7 +201,15 @@ export class Grant implements SessionListener {
       const hold = own && plan(own, seen);
       return hold && { event, hold };
     });
-    this.#entry = this.#verify(row) ?? this.#entry;
+    this.#entry = this.verify(row) ?? this.#entry;
+  }
+
+  /** Returns our entry in a row that is up to date. Loses the hold if that is gone or ended. */
+  verify(row: Row | undefined): Holder | undefined {
+    const own = row?.holders.find(({ id }) => id === this.id);
+    if (own === undefined) this.#lose(this.#lossShownBy(row) ?? LOSSES.gone);
+    if (own?.isEnding) this.#lose(LOSSES.revoked);
+    return own;
   }
 
   /** Stops managing the units, which another hold or process has taken over. */
@@ -322,20 +333,13 @@ export class Grant implements SessionListener {
       const statement = session && bind(row.address, this.id, session.id, now);
       const reply = await (statement ? row.write(statement) : row.read(true));
       if ('row' in reply) {
-        this.#verify(reply.row);
+        this.verify(reply.row);
         const deadline = session?.deadline;
         if (deadline !== undefined) this.#dispatch({ kind: 'bound', deadline });
         return;
       }
       await retry.pause(statement && holderBackoff(reply.failure));
     }
-  }
-
-  /** Returns our entry in a row that is up to date. Loses the hold if there is none. */
-  #verify(row: Row | undefined): Holder | undefined {
-    const own = row?.holders.find(({ id }) => id === this.id);
-    if (own === undefined) this.#lose(this.#lossShownBy(row) ?? LOSSES.gone);
-    return own;
   }
 
   /** Returns the loss that a row without our entry proves. Our own release would prove none. */

@@ -338,6 +338,18 @@ export class Hold implements AsyncDisposable {
   }
 
   /**
+   * Corrects the results that {@link spend} has set, because no other hold continues this one.
+   *
+   * @internal
+   */
+  conversionFailed(released: Promise<ReleaseResult>): void {
+    this.#released = released;
+    if (this.grant.loss === undefined) return;
+    this.#end = undefined;
+    this.#error = undefined;
+  }
+
+  /**
    * Asks the work under the hold to finish. The hold itself stays.
    *
    * @internal

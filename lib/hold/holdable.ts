@@ -79,7 +79,7 @@ export interface HolderInfo {
   readonly until: number;
   /** Id of the session that keeps it alive, if any. */
   readonly session: string | undefined;
-  /** True if an operator has ended it before it had a session, and its holder has yet to stop. */
+  /** True if an operator has ended it, and its holder has yet to stop. */
   readonly isEnding?: boolean;
 }
 
@@ -218,8 +218,10 @@ export class Holdable<Made extends Hold = Hold> {
       if (!isTombstone) ended = holder;
       const isBound = holder.session !== undefined;
       const isImmediate = options.immediate === true || (holder.isFinal === true && !isBound);
-      const isLeftToHolder = !isImmediate && (isBound || isTombstone);
-      return isLeftToHolder ? undefined : revocation(row, holder, isImmediate);
+      if (isImmediate || !(isBound || isTombstone)) return revocation(row, holder, isImmediate);
+      if (isTombstone || holder.isEnding) return undefined;
+      // The next heartbeat tells the holder. Until then, the mark keeps it from exporting the hold.
+      return { event: 'ended', hold: { ...holder, isEnding: true } };
     });
     if (ended === undefined) return;
     if (ended.session !== undefined) {
@@ -250,10 +252,10 @@ export function checkLease(options: LeaseOptions): void {
 }
 
 export function statusOf(row: Row | undefined): HoldStatus {
-  const holders = (row?.holders ?? []).map(({ id, units, token, until, session }) => {
+  const holders = (row?.holders ?? []).map(({ id, units, token, until, session, isEnding }) => {
     const since = timeOfToken(token);
     const info = { id: originalId(id), label: labelOf(id), units, token, since, until, session };
-    return info.id === id ? info : { ...info, isEnding: true };
+    return info.id === id && !isEnding ? info : { ...info, isEnding: true };
   });
   const waiting = (row?.queue ?? []).map(({ id }) => labelOf(id));
   return { free: row?.free ?? 0, holders, waiting };

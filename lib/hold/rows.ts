@@ -60,6 +60,8 @@ export interface Entry {
   readonly value?: PlainValue | undefined;
   /** True if its owner sends nothing until the release, and so can't be told that it has ended. */
   readonly isFinal?: true | undefined;
+  /** True if an operator has asked its session for it. Its owner must not hand it on. */
+  readonly isEnding?: true | undefined;
   /**
    * Set if the owner had to guess the table's time, so that `until` may be far too late. It then
    * stops within `leaseMs` of sending the entry. Void once the entry has another `until`.
@@ -503,9 +505,10 @@ function granting(entry: Entry, now: number): PlainItem {
   };
 }
 
-function plainEntry({ units, until, token, session, value, isFinal, guess }: Entry): PlainItem {
-  const validGuess = guess?.until === until ? guess : undefined;
-  return defined({ units, until, token, session, value, isFinal, guess: validGuess });
+function plainEntry(entry: Entry): PlainItem {
+  const { units, until, token, session, value, isFinal, isEnding } = entry;
+  const guess = entry.guess?.until === until ? entry.guess : undefined;
+  return defined({ units, until, token, session, value, isFinal, isEnding, guess });
 }
 
 /** A row that was deleted before the time of its token would restart with smaller tokens. */

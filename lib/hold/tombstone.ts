@@ -16,14 +16,10 @@ export function originalId(id: string): string {
   return id.endsWith(SUFFIX) ? id.slice(0, -SUFFIX.length) : id;
 }
 
-export function tombstoneOf(row: Row | undefined, id: string): Holder | undefined {
-  return row?.holders.find((holder) => holder.id === id + SUFFIX);
-}
-
 /** Returns true if the row shows that an operator has ended this hold. */
 export function isRevoked(row: Row | undefined, hold: Identity): boolean {
-  const hasTombstone = tombstoneOf(row, hold.id)?.token === hold.token;
-  return hasTombstone || row?.revoked?.includes(markOf(hold)) === true;
+  const tombstone = row?.holders.find(({ id }) => id === hold.id + SUFFIX);
+  return tombstone?.token === hold.token || row?.revoked?.includes(markOf(hold)) === true;
 }
 
 /** Returns the change that ends a hold: at once, or by a tombstone. */

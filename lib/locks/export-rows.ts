@@ -26,10 +26,15 @@ export function findAdopter(
   return undefined;
 }
 
-/** Turns an adopter's entry into the export again. A late copy finds no `#held`. */
+/**
+ * Turns an adopter's entry into the export again.
+ *
+ * - `#held`: a late copy must not bring back an export that has been released.
+ * - no `isEnding`: an operator's end must not be undone.
+ */
 const RESTORE = updateText(
   'SET #export = :entry, revision = revision + :one, event = :event REMOVE #held',
-  'attribute_exists(#held)',
+  'attribute_exists(#held) AND attribute_not_exists(#held.isEnding)',
 );
 
 export function restoreExport(
@@ -41,6 +46,13 @@ export function restoreExport(
   const names = { '#held': `held:${id}`, '#export': `held:${exportId}` };
   const entry = { units, until, token, isFinal: true };
   return updateOf(row, RESTORE, names, { ':entry': entry, ':one': 1, ':event': 'exported' });
+}
+
+/** An export or adoption is conditional on the revision that it saw. This write makes that fail. */
+const CANCEL = updateText('SET revision = revision + :one, event = :event', 'revision = :seen');
+
+export function cancelAmendment(row: ItemAddress, seen: number): UpdateStatement {
+  return updateOf(row, CANCEL, {}, { ':seen': seen, ':one': 1, ':event': 'cancelled' });
 }
 
 function withoutLabel(id: string): string {

@@ -1,9 +1,10 @@
-import { awaitBriefly, Cleanup } from '../hold/cleanup.ts';
-import type { Granted } from '../hold/grant.ts';
+import { awaitBriefly, Cleanup, type Removal } from '../hold/cleanup.ts';
+import type { Grant, Granted, ReleaseResult } from '../hold/grant.ts';
 import type { HeldRow, Proposal } from '../hold/held-row.ts';
 import type { Hold, SharedHold } from '../hold/hold.ts';
 import { Holdable, type LeaseOptions } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
+import { LOSSES } from '../hold/lifecycle.ts';
 import type { LocalQueue } from '../hold/local-queue.ts';
 import { labelOf, proposeToken, type Row, release } from '../hold/rows.ts';
 import type { HoldfastInstance } from '../hold/runtime.ts';
@@ -11,7 +12,7 @@ import { runtimeOf } from '../hold/runtime.ts';
 import type { UpdateStatement } from '../table/statement.ts';
 import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
-import { adopterId, findAdopter, restoreExport } from './export-rows.ts';
+import { adopterId, cancelAmendment, findAdopter, restoreExport } from './export-rows.ts';
 import {
   type Exported,
   type ExportedHold,
@@ -83,17 +84,20 @@ export async function exportHold(hold: SharedHold, options: ExportOptions = {}):
 async function replaceByExport(hold: SharedHold, id: string, leaseMs: number): Promise<void> {
   const { grant } = hold;
   const { row } = grant;
-  const { clock, time, invocations } = row.client;
-  let isSpent = false;
+  /** Revision that the last write was conditional on. */
+  let sentAt: number | undefined;
   try {
-    const seen = await row.amend(({ holders }) => {
+    const seen = await row.amend(({ holders, revision }) => {
       const own = holders.find((holder) => holder.id === grant.id);
-      if (own === undefined || (!isSpent && hold.ended !== undefined)) return undefined;
-      // The write may shorten the lease without a response to say so, so the hold ends before it.
-      if (!isSpent) hold.spend();
-      isSpent = true;
+      if (own === undefined || own.isEnding) return undefined;
+      if (sentAt === undefined) {
+        if (hold.ended !== undefined) return undefined;
+        // The write may shorten the lease without a response to say so, so the hold ends before it.
+        hold.spend();
+      }
+      sentAt = revision;
       const { units, token } = own;
-      const until = time.latest() + leaseMs;
+      const until = row.client.time.latest() + leaseMs;
       return {
         event: 'exported',
         gone: [own.id],
@@ -101,17 +105,49 @@ async function replaceByExport(hold: SharedHold, id: string, leaseMs: number): P
       };
     });
     if (seen?.holders.some((holder) => holder.id === id)) return grant.handedOn();
-    if (!isSpent) hold.throwIfEnded();
-    throw new HoldEndedError(hold.name, hold.token, 'taken', 'its entry is gone from the row');
+    grant.verify(seen);
+    if (sentAt === undefined) hold.throwIfEnded();
+    const { reason, detail } = grant.loss ?? LOSSES.gone;
+    throw new HoldEndedError(hold.name, hold.token, reason, detail);
   } catch (error) {
-    if (!isSpent) throw error;
-    // The row has either entry, and the caller can release neither.
-    const endMs = clock.monotonicMs() + leaseMs;
-    const removeExport = () => new Cleanup(row).release(id, () => clock.monotonicMs() < endMs);
-    const cleanup = grant.release().then(removeExport);
-    invocations.current?.track(awaitBriefly(row.client, cleanup));
+    if (sentAt === undefined) throw error;
+    const released = withdrawExport(grant, id, sentAt, leaseMs);
+    row.client.invocations.current?.track(released);
+    hold.conversionFailed(released);
     throw error;
   }
+}
+
+/** After a failed export, the row has either entry or will get it. The caller can release neither. */
+async function withdrawExport(
+  grant: Grant,
+  id: string,
+  sentAt: number,
+  leaseMs: number,
+): Promise<ReleaseResult> {
+  const { row } = grant;
+  const { clock } = row.client;
+  const endMs = clock.monotonicMs() + leaseMs;
+  const removals = Promise.all([
+    grant.release(),
+    undo(row, sentAt, id, () => clock.monotonicMs() < endMs),
+  ]);
+  const [own, exported] = (await awaitBriefly(row.client, removals, true)) ?? [];
+  const isOver = own !== undefined && exported !== undefined && !('failure' in exported);
+  return isOver ? own : { outcome: 'unknown', failure: row.failure };
+}
+
+/** Removes the entry of a write without a response. Cancels that first, or it could come later. */
+async function undo(
+  row: HeldRow,
+  sentAt: number,
+  id: string,
+  mayBlock: () => boolean,
+  statement?: () => UpdateStatement,
+): Promise<Removal> {
+  const cleanup = new Cleanup(row);
+  await cleanup.cancel(cancelAmendment(row.address, sentAt));
+  return cleanup.release(id, mayBlock, statement);
 }
 
 /** The hold that {@link adopt} returns for each kind of export. */
@@ -162,8 +198,9 @@ export async function adopt<From extends Exported = ExportedHold>(
   return (await work) as Adopted<From>;
 }
 
-/** A write that adopts an export, and the statement that undoes it. */
-type Adoption = Granted & Proposal & { readonly restore: () => UpdateStatement };
+/** A write that adopts an export, the revision that it depends on, and the statement that undoes it. */
+type Adoption = Granted &
+  Proposal & { readonly sentAt: number; readonly restore: () => UpdateStatement };
 
 /** Takes an export. If that fails, undoes any write in the background, so that a retry finds it. */
 async function takeOrRestore(
@@ -177,9 +214,9 @@ async function takeOrRestore(
   try {
     return await takeExport(queue, exportId, isRepeatable, sent);
   } catch (error) {
-    for (const { claim, deadline, restore } of sent) {
+    for (const { claim, deadline, sentAt, restore } of sent) {
       const mayBlock = () => row.client.clock.monotonicMs() < deadline.monotonicMs;
-      holds.track(awaitBriefly(row.client, new Cleanup(row).release(claim.id, mayBlock, restore)));
+      holds.track(awaitBriefly(row.client, undo(row, sentAt, claim.id, mayBlock, restore)));
     }
     throw error;
   }
@@ -212,7 +249,8 @@ async function takeExport(
       const restore = () => restoreExport(row.address, id, exportId, restored);
       const releasing = isRepeatable ? restore : undefined;
       const claim = { ...request, id };
-      sent.push({ ...proposal, kind: 'granted', claim, entry, releasing, restore });
+      const sentAt = before.revision;
+      sent.push({ ...proposal, kind: 'granted', claim, entry, releasing, sentAt, restore });
       return { event: 'adopted', gone: [held.id], hold: { ...entry, id, until } };
     });
     const granted = sent.find(({ claim }) => seen?.holders.some(({ id }) => id === claim.id));

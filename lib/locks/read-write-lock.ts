@@ -100,15 +100,21 @@ export class WriteHold extends Hold {
    * the returned hold from then on. Costs one read and one write. If the table does not respond for
    * 5 seconds, others may be kept out until the returned hold is released.
    *
-   * @throws `hold-ended`
+   * @throws `hold-ended` or `access-denied`. The lock is released then.
    */
   async downgrade(): Promise<ReadHold> {
     this.throwIfEnded();
     const reading = this.#toRead(this);
-    await reading.grant.convert(1).catch((error: unknown) => {
-      if (!isHoldfastError(error, 'store-unavailable')) throw error;
-    });
-    reading.throwIfEnded();
-    return reading;
+    try {
+      await reading.grant.convert(1).catch((error: unknown) => {
+        if (!isHoldfastError(error, 'store-unavailable')) throw error;
+      });
+      reading.throwIfEnded();
+      return reading;
+    } catch (error) {
+      // The caller never gets the read hold, and so can't release it.
+      this.conversionFailed(reading.release());
+      throw error;
+    }
   }
 }

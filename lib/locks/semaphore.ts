@@ -125,11 +125,15 @@ export class Semaphore {
   async resize(permits: number): Promise<void> {
     checkWhole('permits', permits, 1, PERMITS_MAX);
     let held = 0;
+    let firstRevision: number | undefined;
     const resize = () =>
       this.#holds.row({ kind: KIND, name: this.name }).amend((row) => {
         held = unitsOf(row.holders);
         const growth = permits - row.free - held;
-        return growth === 0 || held > permits ? undefined : { event: 'resized', growth };
+        // Even the present size needs one write, or an earlier resize that is under way could undo it.
+        firstRevision ??= row.revision;
+        const isDone = growth === 0 && row.revision !== firstRevision;
+        return isDone || held > permits ? undefined : { event: 'resized', growth };
       });
     if ((await resize()) === undefined) {
       // The semaphore was never used, so create its row first.

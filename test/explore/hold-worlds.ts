@@ -178,6 +178,10 @@ export const HOLD_WORLDS = {
     options: { slackMs: 8, limit: 64 },
     jobs: [{ units: 64, changes: 2 }, { startMs: 2 }, { startMs: 120, units: 64 }],
   },
+  'a downgrade that arrives after the next upgrade': {
+    options: { limit: 64, outage: { client: 'P0', fromMs: 6_012, toMs: 14_000, arriveMs: 20_000 } },
+    jobs: [{ units: 64, changes: 2, workMs: 6_000, leaseMs: 120_000 }, { startMs: 21_000 }],
+  },
   'two readers that want to write': {
     options: { slackMs: 8, limit: 64 },
     jobs: [{ changes: 1 }, { changes: 1 }],

@@ -4,6 +4,7 @@ import { type Library, loadChanged, loadLibrary } from '../planted/load.ts';
 import { DrawnChooser, drawHoldWorld } from './drawn-hold-world.ts';
 import { explore } from './explore.ts';
 import { HoldWorld } from './hold-world.ts';
+import { HOLD_WORLDS } from './hold-worlds.ts';
 
 /** Number of random scenarios. `.ci/checks/holds` runs more, and the small ones for each clause. */
 const DRAWN = 60;
@@ -36,6 +37,19 @@ describe('processes that hold resources', () => {
 
     test('control: more do if excess holds are not released', async () => {
       await expect(play('false')).rejects.toThrow('at the same time');
+    });
+  });
+
+  describe('with a downgrade that arrives after the next upgrade', () => {
+    const { options, jobs } = HOLD_WORLDS['a downgrade that arrives after the next upgrade'];
+    const play = (library?: Library) =>
+      explore((chooser) => new HoldWorld(chooser, options, library).play(jobs), { limit: 10 });
+
+    test('no reader gets in', () => play());
+
+    test('control: one does if the upgrade sends no write', async () => {
+      const library = await loadLibrary('upgrade-without-a-write');
+      await expect(play(library)).rejects.toThrow('at the same time');
     });
   });
 

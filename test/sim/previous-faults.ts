@@ -11,6 +11,7 @@ export const PREVIOUS_FAULTS = {
   'orphaned-entry': 'it leaves the entries of lost holds and abandoned waits in the row',
   'guessed-expiry':
     'a wall clock that is ahead makes its entries and sessions last that much longer',
+  'late-downgrade': 'a downgrade without a response can take effect after its next upgrade',
   'abrupt-end': 'its end() frees an unbound hold before the holder knows',
   'blind-release': 'it reports a release after an operator has ended the hold or deleted the row',
   'dead-leader': 'leader() shows a dead leader if it is not allowed to end the session',

@@ -82,7 +82,7 @@ export const SEVERAL_MUTANTS = [
     name: 'exporter-keeps-its-lease',
     realBug: 'a hold outlives its shorter export when the response is lost',
     file: PORTABLE,
-    find: 'if (!isSpent) hold.spend();\n      isSpent = true;',
+    find: 'hold.spend();',
     replace: '',
   },
   {
@@ -106,6 +106,42 @@ export const SEVERAL_MUTANTS = [
     file: PORTABLE,
     find: 'restore } of sent)',
     replace: 'restore } of sent.slice(0, 0))',
+  },
+  {
+    name: 'late-write-not-cancelled',
+    realBug: 'an export or adoption arrives after its cleanup, and holds the lock for no one',
+    file: PORTABLE,
+    find: 'await cleanup.cancel(cancelAmendment(row.address, sentAt));',
+    replace: '',
+  },
+  {
+    name: 'ended-export-restored',
+    realBug: 'an adopter that an operator has ended puts its export back',
+    file: 'lib/locks/export-rows.ts',
+    find: ' AND attribute_not_exists(#held.isEnding)',
+    replace: '',
+  },
+  {
+    name: 'upgrade-without-a-write',
+    realBug: 'an upgrade finds all units still held, and the late downgrade then lets readers in',
+    file: 'lib/hold/grant.ts',
+    find: 'units === own.units && own.token > token',
+    replace: 'units === own.units',
+  },
+  {
+    name: 'resize-without-a-write',
+    realBug:
+      'a resize finds nothing to change, and an earlier one that had failed arrives after it',
+    file: 'lib/locks/semaphore.ts',
+    find: 'growth === 0 && row.revision !== firstRevision',
+    replace: 'growth === 0',
+  },
+  {
+    name: 'failed-conversion-counts-as-release',
+    realBug: 'using() succeeds although a downgrade has found the lock lost',
+    file: 'lib/locks/read-write-lock.ts',
+    find: 'this.conversionFailed(reading.release());',
+    replace: '',
   },
   {
     name: 'spent-adoption-accepted',

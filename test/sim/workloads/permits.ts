@@ -1,3 +1,4 @@
+import type { ReadHold, WriteHold } from '../../../lib/api/recipes.ts';
 import type { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { checkPermits } from '../../check/permits.ts';
@@ -117,20 +118,30 @@ export class PermitsWorkload implements Workload {
   async #write(thread: Thread, timeoutMs: number | undefined): Promise<void> {
     const lease = leaseOf(thread, this.#habits);
     const lock = readWriteLock(thread.holdfast, 'lock');
-    const hold = await lock.write.acquire({ ...lease, timeoutMs });
+    await this.#useWriteHold(thread, await lock.write.acquire({ ...lease, timeoutMs }));
+  }
+
+  async #useWriteHold(thread: Thread, hold: WriteHold): Promise<void> {
     if (thread.random.chance(0.5)) return this.#hold(thread, 'lock', READERS_MAX, hold);
     const claim = this.#begin(thread, 'lock', READERS_MAX, hold);
     await sleep(thread.client.clock, thread.random.between(0, 500), hold.signal);
     claim.observe();
     claim.end();
     this.#traffic.downgrades += 1;
-    await this.#hold(thread, 'lock', 1, await hold.downgrade());
+    const reading = await hold.downgrade();
+    if (thread.world.exempts('late-downgrade', thread.client)) {
+      return this.#hold(thread, 'lock', 1, reading);
+    }
+    await this.#useReadHold(thread, reading);
   }
 
   async #read(thread: Thread, timeoutMs: number | undefined): Promise<void> {
     const lease = leaseOf(thread, this.#habits);
     const lock = readWriteLock(thread.holdfast, 'lock');
-    const hold = await lock.read.acquire({ ...lease, timeoutMs });
+    await this.#useReadHold(thread, await lock.read.acquire({ ...lease, timeoutMs }));
+  }
+
+  async #useReadHold(thread: Thread, hold: ReadHold): Promise<void> {
     if (thread.random.chance(0.7)) return this.#hold(thread, 'lock', 1, hold);
     const claim = this.#begin(thread, 'lock', 1, hold);
     try {
@@ -138,7 +149,7 @@ export class PermitsWorkload implements Workload {
       claim.end();
       if (written === undefined) return await this.#hold(thread, 'lock', 1, hold);
       this.#traffic.upgrades += 1;
-      await this.#hold(thread, 'lock', READERS_MAX, written);
+      await this.#useWriteHold(thread, written);
     } finally {
       claim.end();
       await hold.release();

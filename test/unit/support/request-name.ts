@@ -12,6 +12,7 @@ export type RequestName =
   | 'adopted'
   | 'proclaimed'
   | 'converted'
+  | 'resized'
   | 'beat'
   | 'end'
   | 'revoke'

@@ -1,0 +1,161 @@
+import { describe, expect, test } from 'vitest';
+import * as recipes from '../../../lib/api/recipes.ts';
+import { guarantee } from '../../planted/control.ts';
+import { HoldStage, type Process, RESPONSE_LOST } from '../hold/stage.ts';
+import type { RequestName } from '../support/request-name.ts';
+
+const HOUR = { leaseMs: 3_600_000 };
+const UNAVAILABLE = { code: 'store-unavailable' };
+const LATE_MS = 40_000;
+
+/** The next such write arrives after its caller has given up, and an outage begins with it. */
+function delayPastOutage(stage: HoldStage, process: Process, name: RequestName, outageMs = 10_000) {
+  const endMs = stage.clock.monotonicMs() + outageMs;
+  process.next(name, { arrivesAfterMs: LATE_MS, hasResponse: false });
+  const sent = process.count(name);
+  process.isCutOff = () => process.count(name) > sent && stage.clock.monotonicMs() < endMs;
+}
+
+async function end(stage: HoldStage, held: Pick<recipes.Semaphore, 'end' | 'explain'>) {
+  const [holder] = (await stage.run(held.explain())).holders;
+  await stage.run(held.end(holder?.id ?? ''));
+}
+
+describe('a write that arrives after its call has failed', () => {
+  guarantee(
+    'does not downgrade a later writer',
+    { without: 'upgrade-without-a-write' },
+    async (library) => {
+      const stage = new HoldStage(library);
+      const a = stage.process('a');
+      const first = await stage.run(library.readWriteLock(a.holdfast, 'it').write.acquire(HOUR));
+      delayPastOutage(stage, a, 'converted');
+      const reading = await stage.run(first.downgrade());
+      await stage.clock.advance(10_000);
+      const second = await stage.run(reading.tryUpgrade());
+      await stage.clock.advance(LATE_MS);
+      expect(second?.remainingMs()).toBeGreaterThan(0);
+      const { read } = library.readWriteLock(stage.process('b').holdfast, 'it');
+      return !(await stage.run(read.tryAcquire())).acquired && second?.token !== first.token;
+    },
+  );
+
+  guarantee(
+    "does not undo another process's later resize",
+    { without: 'resize-without-a-write' },
+    async (library) => {
+      const stage = new HoldStage(library);
+      const [a, b] = [stage.process('a'), stage.process('b')];
+      const open = ({ holdfast }: Process) => library.semaphore(holdfast, 'it', { permits: 2 });
+      await stage.run(open(a).resize(3));
+      delayPastOutage(stage, a, 'resized');
+      await expect(stage.run(open(a).resize(20))).rejects.toMatchObject(UNAVAILABLE);
+      await stage.run(open(b).resize(3));
+      await stage.clock.advance(LATE_MS);
+      return (await stage.run(open(b).explain())).free === 3;
+    },
+  );
+
+  describe.each([false, true])('repeatable: %s', (repeatable) => {
+    guarantee(
+      'does not use up an export',
+      { without: 'late-write-not-cancelled' },
+      async (library) => {
+        const stage = new HoldStage(library);
+        const [a, b] = [stage.process('a'), stage.process('b')];
+        const hold = await stage.run(a.holdfast.lock('it').acquire());
+        const exported = await stage.run(library.exportHold(hold, HOUR));
+        const adopt = () =>
+          stage.run(library.adopt(b.holdfast, exported, { repeatable, leaseMs: 60_000 }));
+        delayPastOutage(stage, b, 'adopted');
+        await expect(adopt()).rejects.toMatchObject(UNAVAILABLE);
+        await stage.clock.advance(LATE_MS);
+        return (await adopt().catch(() => undefined)) !== undefined;
+      },
+    );
+  });
+
+  guarantee('leaves no export behind', { without: 'late-write-not-cancelled' }, async (library) => {
+    const stage = new HoldStage(library);
+    const a = stage.process('a');
+    const hold = await stage.run(a.holdfast.lock('it').acquire());
+    // The outage outlasts the lease, and with it the attempts to release.
+    delayPastOutage(stage, a, 'exported', 30_000);
+    await expect(stage.run(library.exportHold(hold, HOUR))).rejects.toMatchObject(UNAVAILABLE);
+    await stage.clock.advance(LATE_MS);
+    return (await stage.run(stage.process('b').holdfast.lock('it').tryAcquire())).acquired;
+  });
+});
+
+describe.each([0, 6_000])("an operator's end of a hold aged %i ms", (ageMs) => {
+  test('is shown until the holder has stopped', async () => {
+    const stage = new HoldStage();
+    const lock = stage.process('b').holdfast.lock('it');
+    await stage.run(stage.process('a').holdfast.lock('it').acquire());
+    await stage.clock.advance(ageMs);
+    await end(stage, lock);
+    expect((await stage.run(lock.explain())).holders).toMatchObject([{ isEnding: true }]);
+  });
+
+  test('makes an export fail, and aborts the signal', async () => {
+    const stage = new HoldStage();
+    const hold = await stage.run(stage.process('a').holdfast.lock('it').acquire());
+    await stage.clock.advance(ageMs);
+    await end(stage, stage.process('b').holdfast.lock('it'));
+    const ended = { code: 'hold-ended', reason: 'ended-by-force' };
+    await expect(stage.run(recipes.exportHold(hold, HOUR))).rejects.toMatchObject(ended);
+    expect(hold.signal.reason).toMatchObject(ended);
+    await stage.clock.advance(100);
+    expect(stage.holders()).toEqual([]);
+  });
+});
+
+guarantee(
+  "the release of a repeatable adopter does not undo an operator's end",
+  { without: 'ended-export-restored' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const { holdfast } = stage.process('a');
+    const first = await stage.run(holdfast.lock('it').acquire());
+    const exported = await stage.run(library.exportHold(first, HOUR));
+    const hold = await stage.run(library.adopt(holdfast, exported, { repeatable: true }));
+    await stage.clock.advance(6_000);
+    await end(stage, stage.process('b').holdfast.lock('it'));
+    expect(hold.ended).toBeUndefined();
+    await stage.run(hold.release());
+    return stage.holders().length === 0;
+  },
+);
+
+describe('after a failed conversion', () => {
+  guarantee(
+    'using() reports the loss that a downgrade has found',
+    { without: 'failed-conversion-counts-as-release' },
+    async (library) => {
+      const stage = new HoldStage(library);
+      const { write } = library.readWriteLock(stage.process('a').holdfast, 'it');
+      const work = write.using(async (hold) => {
+        await write.end((await write.explain()).holders[0]?.id ?? '', { immediate: true });
+        await expect(hold.downgrade()).rejects.toMatchObject({ code: 'hold-ended' });
+        return (await hold.release()).outcome;
+      });
+      return (await stage.run(work).catch(({ reason }) => reason)) === 'ended-by-force';
+    },
+  );
+
+  test.each([
+    [8_000, 'released', []],
+    [60_000, 'unknown', ['a']],
+  ])('an export in an outage of %i ms is reported as %s', async (outageMs, outcome, holders) => {
+    const stage = new HoldStage();
+    const a = stage.process('a');
+    const hold = await stage.run(a.holdfast.lock('it').acquire());
+    a.next('exported', RESPONSE_LOST);
+    a.isCutOff = () => a.count('exported') > 0 && stage.clock.monotonicMs() < outageMs;
+    await expect(stage.run(recipes.exportHold(hold, HOUR))).rejects.toMatchObject(UNAVAILABLE);
+    expect(await stage.run(hold.release())).toMatchObject({ outcome });
+    expect(stage.holders()).toEqual(holders);
+    await stage.clock.advance(outageMs);
+    expect(stage.holders()).toEqual([]);
+  });
+});
