@@ -121,11 +121,13 @@ export class Acquisition {
       }
       const isRacing = reply.kind === 'refused' && !this.#queuesNext(step.kind, reply.row);
       if (isRacing) await this.#backOff(step.kind === 'take');
-      else this.#retry.progressed();
+      // Reads have a capacity of their own, so a read-back says nothing about the next write.
+      else if (step !== READ_BACK) this.#retry.progressed();
       if (step.kind === 'complete' && reply.kind === 'applied') {
         this.#contender = { ...this.#contender, hasExtended: true };
       }
       step = this.#decide(reply.row);
+      if (step.kind === 'wait') this.#retry.responded();
       if (step.kind === 'hold') {
         this.#waiting.end();
         const { entry } = step;

@@ -121,15 +121,15 @@ export class HeldRow {
    */
   async amend(plan: (row: Row) => Amendment | undefined): Promise<Row | undefined> {
     const { time } = this.client;
+    // Reads have retries of their own: their success must not prolong those of a throttled write.
     const retry = this.#retry();
-    const timeless = this.#retry();
-    let row = await this.load(retry);
+    let row = await this.load();
     while (row !== undefined) {
       const dead = await this.findDead(row);
       // Plans write expirations, which must not come from a guess.
       if (!time.isKnown) {
-        await timeless.backOffOrThrow(NO_TIME);
-        row = await this.load(retry);
+        await retry.backOffOrThrow(NO_TIME);
+        row = await this.load();
         continue;
       }
       const amendment = plan(without(row, dead));
@@ -138,7 +138,7 @@ export class HeldRow {
       const reply = await this.replace(row, { ...amendment, gone }, dead);
       if (reply.kind === 'applied') return reply.row;
       if ('failure' in reply) await retry.backOffOrThrow(reply.failure);
-      row = 'failure' in reply || (await retry.refused()) ? await this.load(retry) : reply.row;
+      row = 'failure' in reply || (await retry.refused()) ? await this.load() : reply.row;
     }
     return undefined;
   }

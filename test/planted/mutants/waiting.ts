@@ -17,6 +17,20 @@ export const WAITING_MUTANTS = [
     replace: 'options: TimerOptions = { keepsProcessAlive: false },',
   },
   {
+    name: 'read-back-counts-as-progress',
+    realBug: 'a call never ends while the table serves reads and throttles writes',
+    file: 'lib/hold/acquire.ts',
+    find: 'else if (step !== READ_BACK)',
+    replace: 'else',
+  },
+  {
+    name: 'amendment-retried-forever',
+    realBug: 'each read after a throttled change of a row starts its retries anew',
+    file: 'lib/hold/held-row.ts',
+    find: '? await this.load() :',
+    replace: '? await this.load(retry) :',
+  },
+  {
     name: 'refused-caller-stays-queued',
     realBug: 'a call fails after it has joined the wait queue, and stays in it forever',
     file: 'lib/hold/local-queue.ts',

@@ -1,0 +1,72 @@
+/** Reads and writes have separate capacity, so a table can serve reads while it throttles writes. */
+import { expect, test } from 'vitest';
+import { Holdfast } from '../../../lib/index.ts';
+import type { Engine, Failed } from '../../../lib/table/engine.ts';
+import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
+import { guarantee } from '../../planted/control.ts';
+import { HoldStage, RESPONSE_LOST } from '../hold/stage.ts';
+import { CALLS, type Use } from '../support/every-call.ts';
+import { readOnly } from '../support/read-only.ts';
+
+const THROTTLED: Failed = {
+  kind: 'failed',
+  failure: { reason: 'throttled', retryable: true, message: 'ProvisionedThroughputExceeded' },
+};
+
+/** Throttles all writes after the first `allowed`. Returns how the call has ended within `withinMs`. */
+async function outcomeOf(use: Use, allowed: number, withinMs: number, Class = Holdfast) {
+  const clock = new VirtualClock({ settles: 'microtasks' });
+  const table = new MemoryEngine({ clock });
+  let writes = 0;
+  const engine: Engine = {
+    ...readOnly(table),
+    write: async (...call) => (writes++ < allowed ? table.write(...call) : THROTTLED),
+    transactWrite: async (...call) =>
+      writes++ < allowed ? table.transactWrite(...call) : THROTTLED,
+  };
+  let outcome = 'pending';
+  void Promise.resolve(use(new Class({ engine, clock, random: new SeededRandom(1) }))).then(
+    () => (outcome = 'returned'),
+    ({ code }) => (outcome = code),
+  );
+  await clock.advance(withinMs);
+  return outcome;
+}
+
+test.each(Object.entries(CALLS))('%s ends if its writes are throttled for good', async (_, use) => {
+  for (const allowed of [0, 1, 2, 3]) {
+    expect(await outcomeOf(use, allowed, 120_000), `after ${allowed} writes`).not.toBe('pending');
+  }
+});
+
+guarantee(
+  'a try gives up after five seconds of throttled writes',
+  { without: 'read-back-counts-as-progress' },
+  async (library) => {
+    const use: Use = (holdfast) => holdfast.lock('it').tryAcquire();
+    return (await outcomeOf(use, 0, 7_000, library.Holdfast)) === 'store-unavailable';
+  },
+);
+
+guarantee(
+  'an amendment gives up after five seconds of throttled writes',
+  { without: 'amendment-retried-forever' },
+  async (library) => {
+    const use: Use = async (holdfast) =>
+      (await holdfast.election('it').campaign('a')).proclaim('b');
+    return (await outcomeOf(use, 1, 7_000, library.Holdfast)) === 'store-unavailable';
+  },
+);
+
+test('a wait goes on if every second read is lost', async () => {
+  const stage = new HoldStage();
+  const b = stage.process('b');
+  const hold = await stage.run(stage.process('a').queue({ leaseMs: 600_000 }).acquire());
+  b.isCutOff = (name) => name === 'read' && b.count('read') % 2 === 0;
+  const waiting = b.queue().acquire();
+  // A confirmed check-in would end the run of failures.
+  for (let count = 0; count < 5; count += 1) b.next('checked-in', RESPONSE_LOST);
+  await stage.clock.advance(100_000);
+  await stage.run(hold.release());
+  expect((await stage.run(waiting)).remainingMs()).toBeGreaterThan(0);
+});
