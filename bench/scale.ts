@@ -15,6 +15,7 @@ import { runBenchmark } from './common/run-benchmark.ts';
 import { bursts, overload, permits } from './scale/bursts.ts';
 import { calls } from './scale/calls/section.ts';
 import { coldConfig } from './scale/cold-config.ts';
+import { coldView } from './scale/cold-view.ts';
 import { FLEET_SECTIONS } from './scale/fleet/sections.ts';
 import { onceBurst, schedules } from './scale/jobs.ts';
 import { slotBursts } from './scale/slots.ts';
@@ -33,5 +34,6 @@ await runBenchmark('scale', [
   onceBurst,
   schedules,
   coldConfig,
+  coldView,
   ...FLEET_SECTIONS,
 ]);

@@ -177,8 +177,8 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
    * Leaves without losing work: announces that the member takes no new work, waits, then leaves.
    * Costs five write units. Never throws.
    *
-   * @param forMs time to wait, in milliseconds: longer than the followers' `pollMs`, and longer
-   *   than your longest request
+   * @param forMs time to wait, in milliseconds: your longest request, plus 1.2 times the followers'
+   *   `pollMs`, plus two seconds in a group of 64 or more
    */
   async drain(forMs: number): Promise<LeaveResult> {
     const { clock, closing, invocations } = this.#parts.store.runtime;

@@ -17,7 +17,7 @@ export interface GroupOptions<Meta extends ValueMap = ValueMap> {
    */
   readonly schema?: StandardSchema<unknown, Meta> | undefined;
   /**
-   * Time between two polls of a follower, in milliseconds: 50 to 3,600,000.
+   * Time between two polls of a follower, in milliseconds: 50 to 3,600,000. Varies by 20%.
    *
    * @default 5000
    */

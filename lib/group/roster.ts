@@ -2,6 +2,7 @@ import type { Runtime } from '../hold/runtime.ts';
 import { errorOf } from '../table/failure.ts';
 import type { Instant } from '../table/table-clock.ts';
 import { instantOf } from '../table/table-clock.ts';
+import { outlastThrottling } from '../table/throttling.ts';
 import { onAbort } from '../util/abort.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { HINTED_FACTOR } from '../watch/decide.ts';
@@ -64,12 +65,16 @@ export class Roster {
    *
    * @throws HoldfastError
    */
-  async read(): Promise<GroupView> {
-    const { poller, group, runtime } = this.store;
-    const name = `group '${group}'`;
+  read(): Promise<GroupView> {
+    const { runtime, title } = this.store;
+    return outlastThrottling(runtime.holds.client, title, runtime.closing, () => this.#read());
+  }
+
+  async #read(): Promise<GroupView> {
+    const { poller, title, runtime } = this.store;
     const isUnattended = this.#followers === 0;
     try {
-      await runtime.holds.retry(name).send(() => poller.fresh());
+      await runtime.holds.retry(title).send(() => poller.fresh());
     } catch (error) {
       this.#noteOutage();
       throw error;
@@ -79,7 +84,7 @@ export class Roster {
       runtime,
       this.#catchUp(isUnattended).then(() => this.view),
     );
-    if (view === undefined) throw errorOf(name, OUT_OF_TIME);
+    if (view === undefined) throw errorOf(title, OUT_OF_TIME);
     return view;
   }
 

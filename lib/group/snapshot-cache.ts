@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { failureOf } from '../table/failure.ts';
 import { sleep } from '../util/clock.ts';
 import { CacheRow } from '../watch/cache-row.ts';
 import { deltasUpTo, fromJson, type Log, replay, type Snapshot, type Stamp } from './snapshot.ts';
@@ -52,15 +53,28 @@ export class SnapshotCache {
   async load(revision: number, known: Snapshot | undefined, waitMs: number): Promise<Snapshot> {
     const { clock, random, closing } = this.#store.runtime;
     const untilMs = clock.monotonicMs() + waitMs;
+    const retry = this.#store.retry(closing);
     while (true) {
       const found = await this.#lookUp(revision, known);
       if (typeof found === 'object') return found;
       const pauseMs = REBUILD_MS * (0.7 + 0.4 * random.fraction());
-      if (found === 'query' || clock.monotonicMs() + pauseMs > untilMs) break;
-      await sleep(clock, pauseMs, closing);
+      const mayWait = clock.monotonicMs() + pauseMs <= untilMs;
+      try {
+        if (found === 'query' || !mayWait) return await this.#query(revision);
+      } catch (error) {
+        // A crowd is querying. Those that got through fill the cache, so each retry starts there.
+        const failure = failureOf(error);
+        if (failure?.reason !== 'throttled') throw error;
+        if (!mayWait) await retry.backOffOrThrow(failure);
+      }
+      if (mayWait) await sleep(clock, pauseMs, closing);
       closing.throwIfAborted();
     }
-    const { snapshot } = await this.#store.snapshot(revision);
+  }
+
+  /** Queries the group, and fills the cache if it is large. */
+  async #query(revision: number): Promise<Snapshot> {
+    const { snapshot } = await this.#store.snapshot(revision, { retriesThrottling: false });
     if (!this.#fits(snapshot)) return snapshot;
     const rebuilt = await this.#rebuild().catch(() => undefined);
     return typeof rebuilt === 'object' ? rebuilt : snapshot;

@@ -1,6 +1,7 @@
 import type { Runtime } from '../hold/runtime.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';
+import { errorOf } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { MEMBER, memberSessionId } from '../table/schema.ts';
 import { deepFreeze } from '../util/freeze.ts';
@@ -28,9 +29,16 @@ export interface WriteOutcome {
   readonly isInDoubt: boolean;
 }
 
+interface QueryOptions {
+  /** False to give up at once on a throttled key. @default true */
+  readonly retriesThrottling?: boolean;
+}
+
 /** Reads and writes the rows of one group. */
 export class GroupStore {
   readonly group: string;
+  /** Name for messages. */
+  readonly title: string;
   readonly runtime: Runtime;
   readonly head: ItemAddress;
   /** Polls the head for the whole process. */
@@ -38,6 +46,7 @@ export class GroupStore {
 
   constructor(runtime: Runtime, group: string) {
     this.group = group;
+    this.title = `group '${group}'`;
     this.runtime = runtime;
     this.head = runtime.holds.client.addressOf({ kind: 'group', name: group, part: HEAD });
     this.poller = headPoller(runtime, {
@@ -58,11 +67,19 @@ export class GroupStore {
    *
    * @throws `store-unavailable` if the table does not respond for 5 seconds; `closed`
    */
-  async memberRows(id?: string): Promise<readonly MemberRow[]> {
+  async memberRows(
+    id?: string,
+    { retriesThrottling = true }: QueryOptions = {},
+  ): Promise<readonly MemberRow[]> {
     const { holds, closing } = this.runtime;
     const prefix = id === undefined ? MEMBER : `${MEMBER}${encodeURIComponent(id)}#`;
-    const list = () => holds.client.list(this.head, prefix);
-    const { items } = await this.#retry(closing).send(list);
+    const list = async () => {
+      const reply = await holds.client.list(this.head, prefix);
+      if (retriesThrottling || !('failure' in reply)) return reply;
+      if (reply.failure.reason === 'throttled') throw errorOf(this.title, reply.failure);
+      return reply;
+    };
+    const { items } = await this.retry(closing).send(list);
     return items.map(memberRowOf);
   }
 
@@ -72,10 +89,13 @@ export class GroupStore {
    * @param revision one that the head is known to have had already
    * @throws the same errors as {@link memberRows}
    */
-  async snapshot(revision: number): Promise<{ snapshot: Snapshot; rows: readonly MemberRow[] }> {
+  async snapshot(
+    revision: number,
+    options?: QueryOptions,
+  ): Promise<{ snapshot: Snapshot; rows: readonly MemberRow[] }> {
     const { tableClock, random } = this.runtime;
     const from = Math.floor(tableClock.now()?.earliest ?? 0);
-    const rows = await this.memberRows();
+    const rows = await this.memberRows(undefined, options);
     const to = Math.ceil(tableClock.now()?.latest ?? Number.MAX_SAFE_INTEGER);
     const present = rows.filter((row) => isPresent(row) && !isLapsedJoin(row, from));
     const dead = rows.filter((row) => hasExpired(row) || isLapsedJoin(row, from));
@@ -93,7 +113,7 @@ export class GroupStore {
   /** Reads the head consistently, without waking the followers in this process. */
   async readHead(): Promise<GroupHead> {
     const { holds, closing } = this.runtime;
-    const { row } = await this.#retry(closing).send(() =>
+    const { row } = await this.retry(closing).send(() =>
       holds.client.read(this.head, true, headOf),
     );
     return row ?? headOf(undefined);
@@ -108,7 +128,7 @@ export class GroupStore {
   async write(statement: WriteStatement, signal = this.runtime.closing): Promise<WriteOutcome> {
     const { client } = this.runtime.holds;
     const write = () => client.write(statement, (item) => item);
-    const { kind, row: item, isInDoubt } = await this.#retry(signal).send(write);
+    const { kind, row: item, isInDoubt } = await this.retry(signal).send(write);
     return { isApplied: kind === 'applied', item, isInDoubt };
   }
 
@@ -129,7 +149,7 @@ export class GroupStore {
     this.poller.announce(this.poller.state?.revision ?? 0);
   }
 
-  #retry(signal: AbortSignal): RetryLoop {
-    return new RetryLoop(this.runtime, `group '${this.group}'`, undefined, signal);
+  retry(signal: AbortSignal): RetryLoop {
+    return new RetryLoop(this.runtime, this.title, undefined, signal);
   }
 }

@@ -29,6 +29,13 @@ const JOBS = [
     label: 'cold functions read a 300 KB document: all have it',
   },
   {
+    section: 'cold-view',
+    size: 1_000,
+    key: 'seconds',
+    unit: 's',
+    label: 'cold functions read a group of 1,000 that has no follower: all have the view',
+  },
+  {
     section: 'schedules',
     size: 1_000,
     key: 'dollarsPerMonth',

@@ -216,4 +216,18 @@ export const GROUP_MUTANTS = [
     find: 'known === undefined || from > known.stamp.to',
     replace: 'true',
   },
+  {
+    name: 'group-crowd-queries-on',
+    realBug: 'a crowd that finds the cache empty repeats its queries, and keeps the key throttled',
+    file: 'lib/group/snapshot-cache.ts',
+    find: 'retriesThrottling: false',
+    replace: 'retriesThrottling: true',
+  },
+  {
+    name: 'group-view-gives-up-on-throttling',
+    realBug: 'a crowd of readers fails after five seconds of its own throttling',
+    file: 'lib/group/roster.ts',
+    find: 'outlastThrottling(runtime.holds.client, title, runtime.closing, () => this.#read())',
+    replace: 'this.#read()',
+  },
 ] as const satisfies readonly Mutant[];

@@ -101,6 +101,46 @@ guarantee(
   },
 );
 
+guarantee(
+  'a crowd that finds the cache empty shares its queries',
+  { without: 'group-crowd-queries-on' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const open = (label: string) => library.group(table.process(label).holdfast, 'it');
+    const host = open('host');
+    const meta = { text: 'x'.repeat(400) };
+    await table.clock.run(
+      Promise.all(Array.from({ length: 200 }, () => host.join({ meta, ...LONG }))),
+    );
+    table.capacity.throttles = true;
+    table.capacity.reset();
+    const views = Array.from({ length: 250 }, (_, index) => open(`p${index}`).view());
+    const sizes = (await table.clock.run(Promise.all(views))).map(({ members }) => members.length);
+    expect(new Set(sizes)).toEqual(new Set([200]));
+    // A query costs over 30 units, and the key serves 3,000 before it throttles.
+    return table.capacity.bill().readUnits < 250 * 20;
+  },
+);
+
+guarantee(
+  'a view outlasts throttling',
+  { without: 'group-view-gives-up-on-throttling' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const { clock, holdfast, network } = table.process('reader');
+    for (let count = 0; count < 100; count += 1) {
+      network.onNextRead(
+        { kind: 'reject', reason: 'throttled' },
+        () => clock.monotonicMs() < 20_000,
+      );
+    }
+    const [result] = await table.clock.run(
+      Promise.allSettled([library.group(holdfast, 'it').view()]),
+    );
+    return result.status === 'fulfilled';
+  },
+);
+
 test.each([
   { rows: 4, sharers: 2, partMax: 1.4 },
   { rows: 7, sharers: 2, partMax: 1.2 },
