@@ -44,9 +44,9 @@ export async function runWith<Made extends Held, Result>(
   try {
     const result = await AROUND.run(around, () => body(hold));
     // The body itself may have released a hold, or converted it into another one.
-    const isKept = ({ ended }: Hold) => !['released', 'converted'].includes(ended?.reason ?? '');
-    const kept = parts.filter(isKept);
-    for (const part of kept) part.throwIfEnded();
+    const kept = parts.filter(({ ended }) => ended?.reason !== 'released');
+    for (const part of kept) if (part.ended?.reason !== 'converted') part.throwIfEnded();
+    // For a converted hold, this only shows a loss that the conversion has found.
     await Promise.all(kept.map(releaseOrThrow));
     return result;
   } finally {

@@ -160,20 +160,22 @@ export class Grant implements SessionListener {
 
   /**
    * Changes the number of units held, without a moment in which another process could take all of
-   * them. Never waits: returns false if the units are not free.
+   * them. Never waits: returns false if the units are not free. Calls must not overlap.
    *
    * @throws `store-unavailable` if the table does not respond for 5 seconds
    */
   async convert(units: number): Promise<boolean> {
     // Even if the request fails, it may still arrive and leave us with fewer units.
     if (units < this.entry.units) this.#entry = { ...this.entry, units };
-    const { token } = this.entry;
+    let asked = Number.POSITIVE_INFINITY;
     await this.amend('converted', (own, row) => {
       const isFree = row.free + own.units >= units && row.queue.length === 0;
-      // The right units under the old token need a write too: an earlier conversion may be under way.
-      const isDone = units === own.units && own.token > token;
+      // Even the right units need a write of ours, because an earlier conversion may be under way.
+      const isDone = units === own.units && own.token >= asked;
       if (isDone || (units > own.units && !isFree)) return undefined;
-      return { ...own, units, token: proposeToken(this.row.client.time.latest(), row) };
+      const token = proposeToken(this.row.client.time.latest(), row);
+      asked = Math.min(asked, token);
+      return { ...own, units, token };
     });
     return this.entry.units === units;
   }

@@ -46,9 +46,9 @@ export class HeldRow {
   front: FrontSight | undefined;
   /** Failure of the last request, if it failed. */
   failure: Failure | undefined;
-  readonly #track: (work: Promise<unknown>) => void;
+  /** Makes closing, and the end of an invocation, wait for background work. */
+  readonly track: (work: Promise<unknown>) => void;
 
-  /** @param track makes closing wait for background work */
   constructor(
     client: TableClient,
     others: OtherSessions,
@@ -58,7 +58,7 @@ export class HeldRow {
     const { kind, name, part } = resource;
     this.client = client;
     this.others = others;
-    this.#track = track;
+    this.track = track;
     this.resource = resource;
     this.name = part === undefined ? `${kind} '${name}'` : `${part} of ${kind} '${name}'`;
     this.address = client.addressOf(resource);
@@ -177,7 +177,7 @@ export class HeldRow {
         return this.#retry().send(() => client.write(statement, () => undefined));
       });
     const work = Promise.allSettled(writes);
-    this.#track(work);
+    this.track(work);
     return work;
   }
 

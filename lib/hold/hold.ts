@@ -338,15 +338,12 @@ export class Hold implements AsyncDisposable {
   }
 
   /**
-   * Corrects the results that {@link spend} has set, because no other hold continues this one.
+   * Replaces the result that {@link spend} has set, because no other hold continues this one.
    *
    * @internal
    */
   conversionFailed(released: Promise<ReleaseResult>): void {
     this.#released = released;
-    if (this.grant.loss === undefined) return;
-    this.#end = undefined;
-    this.#error = undefined;
   }
 
   /**

@@ -202,7 +202,10 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   adopt(hold: Hold): Made {
     const grant = hold.spend();
     this.#grants.add(grant);
-    return this.#hold(grant, 0);
+    const converted = this.#hold(grant, 0);
+    const { closing } = this.#options;
+    if (closing.aborted) converted.close(closing.reason);
+    return converted;
   }
 
   /** Publishes an event. `describe` is not called without subscribers. */

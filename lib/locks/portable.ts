@@ -1,14 +1,14 @@
-import { awaitBriefly, Cleanup, type Removal } from '../hold/cleanup.ts';
+import { awaitBriefly, Cleanup } from '../hold/cleanup.ts';
 import type { Grant, Granted, ReleaseResult } from '../hold/grant.ts';
 import type { HeldRow, Proposal } from '../hold/held-row.ts';
 import type { Hold, SharedHold } from '../hold/hold.ts';
 import { Holdable, type LeaseOptions } from '../hold/holdable.ts';
-import type { Holds } from '../hold/holds.ts';
 import { LOSSES } from '../hold/lifecycle.ts';
 import type { LocalQueue } from '../hold/local-queue.ts';
 import { labelOf, proposeToken, type Row, release } from '../hold/rows.ts';
 import type { HoldfastInstance } from '../hold/runtime.ts';
 import { runtimeOf } from '../hold/runtime.ts';
+import { originalId } from '../hold/tombstone.ts';
 import type { UpdateStatement } from '../table/statement.ts';
 import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
@@ -72,11 +72,11 @@ export async function exportHold(hold: SharedHold, options: ExportOptions = {}):
   checkNumber('leaseMs', leaseMs, 3_000, DAY_MS, true);
   if (hold?.grant === undefined) throw new InvalidArgumentError('hold', 'a single hold', hold);
   hold.throwIfEnded();
-  const { client } = hold.grant.row;
+  const { row } = hold.grant;
   // Uses a new id, because a late `bind` must not tie it to this process's session.
-  const exported = exportedOf(hold, client.newId());
+  const exported = exportedOf(hold, row.client.newId());
   const work = replaceByExport(hold, exported.id, leaseMs);
-  client.invocations.current?.track(work);
+  row.track(work);
   await work;
   return exported;
 }
@@ -112,7 +112,7 @@ async function replaceByExport(hold: SharedHold, id: string, leaseMs: number): P
   } catch (error) {
     if (sentAt === undefined) throw error;
     const released = withdrawExport(grant, id, sentAt, leaseMs);
-    row.client.invocations.current?.track(released);
+    row.track(released);
     hold.conversionFailed(released);
     throw error;
   }
@@ -126,28 +126,36 @@ async function withdrawExport(
   leaseMs: number,
 ): Promise<ReleaseResult> {
   const { row } = grant;
-  const { clock } = row.client;
-  const endMs = clock.monotonicMs() + leaseMs;
-  const removals = Promise.all([
-    grant.release(),
-    undo(row, sentAt, id, () => clock.monotonicMs() < endMs),
-  ]);
-  const [own, exported] = (await awaitBriefly(row.client, removals, true)) ?? [];
-  const isOver = own !== undefined && exported !== undefined && !('failure' in exported);
-  return isOver ? own : { outcome: 'unknown', failure: row.failure };
+  const endMs = row.client.clock.monotonicMs() + leaseMs;
+  const removals = Promise.all([grant.release(), undo(row, [{ id, sentAt, endMs }])]);
+  const [own, isUndone] = (await awaitBriefly(row.client, removals, true)) ?? [];
+  return own !== undefined && isUndone ? own : { outcome: 'unknown', failure: row.failure };
 }
 
-/** Removes the entry of a write without a response. Cancels that first, or it could come later. */
-async function undo(
-  row: HeldRow,
-  sentAt: number,
-  id: string,
-  mayBlock: () => boolean,
-  statement?: () => UpdateStatement,
-): Promise<Removal> {
+/** An entry that a failed export or adoption may have written, or may still write. */
+interface Attempt {
+  readonly id: string;
+  /** Revision that the write is conditional on. */
+  readonly sentAt: number;
+  /** Monotonic time at which the entry would expire by itself. */
+  readonly endMs: number;
+  /** Replaces the plain release. */
+  readonly restore?: () => UpdateStatement;
+}
+
+/** Cancels the attempts, and removes the entry if one was applied. Returns true if that is sure. */
+async function undo(row: HeldRow, attempts: readonly Attempt[]): Promise<boolean> {
+  const last = attempts.at(-1);
+  if (last === undefined) return true;
   const cleanup = new Cleanup(row);
-  await cleanup.cancel(cancelAmendment(row.address, sentAt));
-  return cleanup.release(id, mayBlock, statement);
+  // Earlier attempts depend on the same revision, or on one that is gone.
+  const reply = await cleanup.cancel(cancelAmendment(row.address, last.sentAt));
+  const mayExist = ({ id }: Attempt) =>
+    'failure' in reply || reply.row?.holders.some((holder) => originalId(holder.id) === id);
+  const removals = attempts.filter(mayExist).map(({ id, endMs, restore }) => {
+    return cleanup.release(id, () => row.client.clock.monotonicMs() < endMs, restore);
+  });
+  return [reply, ...(await Promise.all(removals))].every((each) => !('failure' in each));
 }
 
 /** The hold that {@link adopt} returns for each kind of export. */
@@ -186,38 +194,32 @@ export async function adopt<From extends Exported = ExportedHold>(
   const { holds, closing } = runtimeOf(holdfast);
   closing.throwIfAborted();
   const queue = new Holdable(holds, terms).queue(lease);
-  const work = takeOrRestore(holds, queue, exported.id, repeatable).then(async (granted) => {
-    const hold = queue.receive(granted);
-    // Marks the grant, so that its release does not pass it on to another caller in this process.
-    if (repeatable) hold.check();
-    if (!closing.aborted) return hold;
-    await hold.release();
-    throw closing.reason;
-  });
+  const work = takeOrRestore(queue, exported.id, repeatable, closing);
   holds.track(work);
   return (await work) as Adopted<From>;
 }
 
-/** A write that adopts an export, the revision that it depends on, and the statement that undoes it. */
-type Adoption = Granted &
-  Proposal & { readonly sentAt: number; readonly restore: () => UpdateStatement };
+/** A write that adopts an export. */
+type Adoption = Granted & Proposal & Attempt;
 
 /** Takes an export. If that fails, undoes any write in the background, so that a retry finds it. */
 async function takeOrRestore(
-  holds: Holds,
   queue: LocalQueue,
   exportId: string,
   isRepeatable: boolean,
-): Promise<Granted> {
+  closing: AbortSignal,
+): Promise<Hold> {
   const { row } = queue;
   const sent: Adoption[] = [];
   try {
-    return await takeExport(queue, exportId, isRepeatable, sent);
+    const granted = await takeExport(queue, exportId, isRepeatable, sent);
+    closing.throwIfAborted();
+    const hold = queue.receive(granted);
+    // Marks the grant, so that its release does not pass it on to another caller in this process.
+    if (isRepeatable) hold.check();
+    return hold;
   } catch (error) {
-    for (const { claim, deadline, sentAt, restore } of sent) {
-      const mayBlock = () => row.client.clock.monotonicMs() < deadline.monotonicMs;
-      holds.track(awaitBriefly(row.client, undo(row, sentAt, claim.id, mayBlock, restore)));
-    }
+    row.track(awaitBriefly(row.client, undo(row, sent)));
     throw error;
   }
 }
@@ -249,8 +251,9 @@ async function takeExport(
       const restore = () => restoreExport(row.address, id, exportId, restored);
       const releasing = isRepeatable ? restore : undefined;
       const claim = { ...request, id };
-      const sentAt = before.revision;
-      sent.push({ ...proposal, kind: 'granted', claim, entry, releasing, sentAt, restore });
+      const endMs = proposal.deadline.monotonicMs;
+      const attempt = { id, sentAt: before.revision, endMs, restore };
+      sent.push({ ...proposal, ...attempt, kind: 'granted', claim, entry, releasing });
       return { event: 'adopted', gone: [held.id], hold: { ...entry, id, until } };
     });
     const granted = sent.find(({ claim }) => seen?.holders.some(({ id }) => id === claim.id));

@@ -3,6 +3,9 @@ import { Hold, type HoldParts } from '../hold/hold.ts';
 import { Holdable } from '../hold/holdable.ts';
 import type { Holds, Terms } from '../hold/holds.ts';
 import { checkName } from '../hold/options.ts';
+import type { Failure } from '../table/engine.ts';
+import { failureOf } from '../table/failure.ts';
+import { RetryLoop } from '../table/retry-loop.ts';
 import { isHoldfastError } from '../util/errors.ts';
 
 /** A reader holds one unit, a writer holds all of them. */
@@ -63,6 +66,8 @@ function sidesOf(holds: Holds, name: string): Sides {
 /** Hold for reading. Others can read at the same time. */
 export class ReadHold extends Hold {
   readonly #toWrite: (hold: Hold) => WriteHold;
+  /** Conversions take turns, or the response to one could pass for the result of a later one. */
+  #lastConversion: Promise<unknown> = Promise.resolve();
 
   /** @internal */
   constructor(parts: HoldParts, toWrite: (hold: Hold) => WriteHold) {
@@ -77,11 +82,41 @@ export class ReadHold extends Hold {
    *
    * @throws `hold-ended`, or `store-unavailable` if the table does not respond for 5 seconds
    */
-  async tryUpgrade(): Promise<WriteHold | undefined> {
-    this.throwIfEnded();
-    const isWriter = await this.grant.convert(UNITS);
-    this.throwIfEnded();
-    return isWriter ? this.#toWrite(this) : undefined;
+  tryUpgrade(): Promise<WriteHold | undefined> {
+    return this.#inTurn(async () => {
+      const isWriter = await this.grant.convert(UNITS).catch((error: unknown) => {
+        void this.repair();
+        throw error;
+      });
+      this.throwIfEnded();
+      return isWriter ? this.#toWrite(this) : undefined;
+    });
+  }
+
+  /**
+   * After a conversion without a response, makes the entry a reader's again, in the background.
+   * Until then it may keep other readers out, or have a token that this hold's guard doesn't know.
+   *
+   * @internal
+   */
+  async repair(): Promise<void> {
+    const { client, name } = this.grant.row;
+    const retry = new RetryLoop(client, name, { isBackground: true });
+    let failure: Failure | undefined;
+    do {
+      await retry.pause();
+      failure = await this.#inTurn(() => this.grant.convert(1)).then(() => undefined, failureOf);
+    } while (failure?.retryable);
+  }
+
+  /** @throws `hold-ended` */
+  #inTurn<Result>(convert: () => Promise<Result>): Promise<Result> {
+    const result = this.#lastConversion.then(() => {
+      this.throwIfEnded();
+      return convert();
+    });
+    this.#lastConversion = result.catch(() => undefined);
+    return result;
   }
 }
 
@@ -98,7 +133,7 @@ export class WriteHold extends Hold {
   /**
    * Converts this hold to reading, without a moment in which another caller could write. Use only
    * the returned hold from then on. Costs one read and one write. If the table does not respond for
-   * 5 seconds, others may be kept out until the returned hold is released.
+   * 5 seconds, it returns all the same, and others are kept out until a retry gets through.
    *
    * @throws `hold-ended` or `access-denied`. The lock is released then.
    */
@@ -108,6 +143,7 @@ export class WriteHold extends Hold {
     try {
       await reading.grant.convert(1).catch((error: unknown) => {
         if (!isHoldfastError(error, 'store-unavailable')) throw error;
+        void reading.repair();
       });
       reading.throwIfEnded();
       return reading;

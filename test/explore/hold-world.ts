@@ -49,6 +49,8 @@ export interface Job {
   readonly leaseMs?: number;
   /** Number of conversions between reading and writing, for a read-write lock with 64 units. */
   readonly changes?: number;
+  /** Work before each conversion. @default {@link workMs} */
+  readonly changeAfterMs?: number;
   /** Only ends the holds of others. */
   readonly isOperator?: boolean;
   /** Only changes the number of units to this, and back after {@link workMs}. */
@@ -176,11 +178,12 @@ export class HoldWorld {
   }
 
   /** Works for a while, converts the hold if asked to, and releases it. */
-  async #use(belief: Belief, { workMs = 50, changes = 0 }: Job): Promise<void> {
+  async #use(belief: Belief, job: Job): Promise<void> {
+    const { workMs = 50, changes = 0, changeAfterMs = workMs } = job;
     const { process } = belief;
     this.#beliefs.add(belief);
     for (let change = 0; change <= changes; change += 1) {
-      await sleep(process.clock, workMs, belief.hold.signal);
+      await sleep(process.clock, change < changes ? changeAfterMs : workMs, belief.hold.signal);
       if (change < changes) await this.#change(belief);
     }
     const isHeld = belief.hold.remainingMs() > 0;

@@ -179,8 +179,11 @@ export const HOLD_WORLDS = {
     jobs: [{ units: 64, changes: 2 }, { startMs: 2 }, { startMs: 120, units: 64 }],
   },
   'a downgrade that arrives after the next upgrade': {
-    options: { limit: 64, outage: { client: 'P0', fromMs: 6_012, toMs: 14_000, arriveMs: 20_000 } },
-    jobs: [{ units: 64, changes: 2, workMs: 6_000, leaseMs: 120_000 }, { startMs: 21_000 }],
+    options: { limit: 64, outage: { client: 'P0', fromMs: 12, toMs: 9_000, arriveMs: 20_000 } },
+    jobs: [
+      { units: 64, changes: 2, changeAfterMs: 1, workMs: 15_000, leaseMs: 120_000 },
+      { startMs: 21_000 },
+    ],
   },
   'two readers that want to write': {
     options: { slackMs: 8, limit: 64 },

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
+import type { Hold } from '../../../lib/index.ts';
 import { guarantee } from '../../planted/control.ts';
 import { HoldStage, type Process, RESPONSE_LOST } from '../hold/stage.ts';
 import type { RequestName } from '../support/request-name.ts';
@@ -7,6 +8,7 @@ import type { RequestName } from '../support/request-name.ts';
 const HOUR = { leaseMs: 3_600_000 };
 const UNAVAILABLE = { code: 'store-unavailable' };
 const LATE_MS = 40_000;
+const never = () => expect.fail('the call has succeeded');
 
 /** The next such write arrives after its caller has given up, and an outage begins with it. */
 function delayPastOutage(stage: HoldStage, process: Process, name: RequestName, outageMs = 10_000) {
@@ -31,7 +33,6 @@ describe('a write that arrives after its call has failed', () => {
       const first = await stage.run(library.readWriteLock(a.holdfast, 'it').write.acquire(HOUR));
       delayPastOutage(stage, a, 'converted');
       const reading = await stage.run(first.downgrade());
-      await stage.clock.advance(10_000);
       const second = await stage.run(reading.tryUpgrade());
       await stage.clock.advance(LATE_MS);
       expect(second?.remainingMs()).toBeGreaterThan(0);
@@ -127,7 +128,86 @@ guarantee(
   },
 );
 
+guarantee('overlapping upgrades take turns', { without: 'upgrades-overlap' }, async (library) => {
+  const table = new library.VirtualTable();
+  const { holdfast, network } = table.process('a');
+  const { read } = library.readWriteLock(holdfast, 'it');
+  const [hold, other] = await table.clock.run(Promise.all([read.acquire(), read.acquire()]));
+  network.onNextRead({ kind: 'delay-answer', byMs: 500 });
+  const first = hold.tryUpgrade().catch(() => undefined);
+  await table.clock.advance(50);
+  await table.clock.run(other.release());
+  const [, writing] = await table.clock.run(Promise.all([first, hold.tryUpgrade()]));
+  return writing?.units === 64;
+});
+
+describe('while the instance closes', () => {
+  test('a converted hold is told to stop', async () => {
+    const stage = new HoldStage();
+    const { holdfast } = stage.process('a');
+    const reading = await stage.run(recipes.readWriteLock(holdfast, 'it').read.acquire());
+    const upgrade = reading.tryUpgrade();
+    void holdfast.close();
+    expect((await stage.run(upgrade))?.signal.reason).toMatchObject({ code: 'closed' });
+  });
+
+  test('an export gets to its end', async () => {
+    const stage = new HoldStage();
+    const a = stage.process('a');
+    const hold = await stage.run(a.holdfast.lock('it').acquire());
+    a.next('exported', RESPONSE_LOST);
+    const work = [a.holdfast.close(), recipes.exportHold(hold)];
+    expect(await stage.run(Promise.race(work))).toMatchObject({ lock: 'it' });
+  });
+
+  test('an adoption puts the export back', async () => {
+    const stage = new HoldStage();
+    const [a, b] = [stage.process('a'), stage.process('b')];
+    const hold = await stage.run(a.holdfast.lock('it').acquire());
+    const exported = await stage.run(recipes.exportHold(hold));
+    const adoption = recipes.adopt(b.holdfast, exported).catch(({ code }) => code);
+    await stage.run(b.holdfast.close());
+    b.die();
+    expect(await adoption).toBe('closed');
+    expect((await stage.run(recipes.adopt(a.holdfast, exported))).ended).toBeUndefined();
+  });
+});
+
 describe('after a failed conversion', () => {
+  describe.each(['downgrade', 'tryUpgrade'])('by %s', (call) => {
+    guarantee(
+      'the reader can guard its writes again, and lets others read',
+      { without: 'conversion-never-repaired' },
+      async (library) => {
+        const stage = new HoldStage(library);
+        const a = stage.process('a');
+        const lock = library.readWriteLock(a.holdfast, 'it');
+        const hold = await stage.run<recipes.ReadHold | recipes.WriteHold>(
+          call === 'downgrade' ? lock.write.acquire(HOUR) : lock.read.acquire(HOUR),
+        );
+        a.next('converted', RESPONSE_LOST);
+        a.isCutOff = () => a.count('converted') > 0 && stage.clock.monotonicMs() < 20_000;
+        const reading = await stage.run<Hold>(
+          'downgrade' in hold ? hold.downgrade() : hold.tryUpgrade().then(never, () => hold),
+        );
+        await stage.clock.advance(20_000);
+        const { kind } = stage.tables.transactWrite([reading.check()]);
+        return kind === 'applied' && (await stage.run(lock.read.explain())).free === 63;
+      },
+    );
+  });
+
+  test('an adoption sends few writes to a table that does not take them', async () => {
+    const stage = new HoldStage();
+    const [a, b] = [stage.process('a'), stage.process('b')];
+    const hold = await stage.run(a.holdfast.lock('it').acquire());
+    const exported = await stage.run(recipes.exportHold(hold));
+    b.isCutOff = (name) => name !== 'read';
+    await expect(stage.run(recipes.adopt(b.holdfast, exported))).rejects.toMatchObject(UNAVAILABLE);
+    await stage.clock.advance(60_000);
+    expect(b.sent.length).toBeLessThan(75);
+  });
+
   guarantee(
     'using() reports the loss that a downgrade has found',
     { without: 'failed-conversion-counts-as-release' },
