@@ -3,7 +3,7 @@ import type { Attributes } from '../table/attribute.ts';
 import type { Reply, TableClient } from '../table/client.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
-import type { RetryLoop } from '../table/retry-loop.ts';
+import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { Queue } from '../util/queue.ts';
 import { beforeDeadline, OUT_OF_TIME } from '../watch/freshness.ts';
@@ -186,7 +186,8 @@ export class Chain {
 
   /** Repeats a request until it gets a response, for up to five seconds. */
   retry(): RetryLoop {
-    return this.runtime.holds.retry(this.title);
+    // Also if throttled: a reader that has a value uses that, and others try again themselves.
+    return new RetryLoop(this.runtime, this.title, OUTAGE_MAX_MS.try, this.runtime.closing);
   }
 
   missing(version: number): HoldfastError {

@@ -1,8 +1,8 @@
 import type { Runtime } from '../hold/runtime.ts';
 import { errorOf } from '../table/failure.ts';
+import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { Instant } from '../table/table-clock.ts';
 import { instantOf } from '../table/table-clock.ts';
-import { outlastThrottling } from '../table/throttling.ts';
 import { onAbort } from '../util/abort.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { HINTED_FACTOR } from '../watch/decide.ts';
@@ -65,12 +65,7 @@ export class Roster {
    *
    * @throws HoldfastError
    */
-  read(): Promise<GroupView> {
-    const { runtime, title } = this.store;
-    return outlastThrottling(runtime.holds.client, title, runtime.closing, () => this.#read());
-  }
-
-  async #read(): Promise<GroupView> {
+  async read(): Promise<GroupView> {
     const { poller, title, runtime } = this.store;
     const isUnattended = this.#followers === 0;
     try {
@@ -88,15 +83,15 @@ export class Roster {
     return view;
   }
 
-  /** A read needs no write: it goes on if the sweep fails, or takes half of the time left. */
+  /** A read needs no write: it goes on if the sweep fails, or takes 5 s or half the time left. */
   async #sweepInPassing(): Promise<void> {
     const { invocations, holds } = this.store.runtime;
     const sweep = this.sweeper.sweepIfDue().catch((error: unknown) => {
       if (isHoldfastError(error, 'store-unavailable')) this.#noteOutage();
     });
     holds.track(sweep);
-    const leftMs = invocations.limitMs(undefined);
-    const stop = invocations.deadline(leftMs && leftMs / 2, () => new Error('the sweep is slow'));
+    const waitMs = invocations.limitMs(2 * OUTAGE_MAX_MS.try) / 2;
+    const stop = invocations.deadline(waitMs, () => new Error('the sweep is slow'));
     await unlessAborted(sweep, [stop.signal]).finally(stop.dispose);
   }
 

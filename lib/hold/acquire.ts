@@ -1,6 +1,6 @@
 import type { Reply } from '../table/client.ts';
 import { errorOf } from '../table/failure.ts';
-import { NO_TIME, OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { NO_TIME, RetryLoop } from '../table/retry-loop.ts';
 import type { Deadline } from '../table/time.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { warn } from '../util/warn.ts';
@@ -43,6 +43,8 @@ export interface Attempt {
   readonly request: HoldRequest;
   /** True to give up instead of waiting in the queue. */
   readonly isTry: boolean;
+  /** Longest time without any response. */
+  readonly outageMaxMs: number;
   readonly stop: AbortSignal;
   /** Makes closing wait for background work. */
   readonly track: (work: Promise<unknown>) => void;
@@ -62,6 +64,8 @@ const TAKE_BACKOFF = { firstMs: 6, longestMs: 1_000 } as const;
 export class Acquisition {
   readonly #attempt: Attempt;
   readonly #retry: RetryLoop;
+  /** Reads have a capacity of their own, so their success must not prolong the retries of a write. */
+  readonly #readBacks: RetryLoop;
   readonly #waiting: Waiting;
   /** Deadlines of the entries proposed so far, by their `until`. Any of them may be granted. */
   readonly #deadlines = new Map<number, Deadline>();
@@ -74,9 +78,10 @@ export class Acquisition {
   #mayComeLate = false;
 
   constructor(attempt: Attempt) {
-    const { row, isTry, request } = attempt;
+    const { row, isTry, outageMaxMs, request } = attempt;
     this.#attempt = attempt;
-    this.#retry = new RetryLoop(row.client, row.name, OUTAGE_MAX_MS[isTry ? 'try' : 'wait']);
+    this.#retry = new RetryLoop(row.client, row.name, isTry ? {} : outageMaxMs);
+    this.#readBacks = new RetryLoop(row.client, row.name, outageMaxMs);
     this.#waiting = new Waiting(row, attempt.stop);
     this.#contender = { ...request, id: row.client.newId() };
   }
@@ -95,7 +100,7 @@ export class Acquisition {
 
   /**
    * @throws `table-missing`, `access-denied`, `row-invalid`, `count-mismatch`, or
-   *   `store-unavailable` if the table does not respond for 30 seconds (5 for a try)
+   *   `store-unavailable` after an outage, or 30 seconds of throttled writes
    */
   async run(): Promise<Acquired> {
     try {
@@ -113,15 +118,17 @@ export class Acquisition {
       const reply = await this.#ask(step);
       if ('failure' in reply) {
         this.#mayComeLate ||= reply.kind === 'unknown';
-        await this.#retry.backOffOrThrow(reply.failure, stop);
+        this.#retry.note(reply.failure);
+        const retry = step === READ_BACK ? this.#readBacks : this.#retry;
+        await retry.backOffOrThrow(reply.failure, stop);
         const isPollThrottled: boolean =
           step.kind === 'wait' && reply.failure.reason === 'throttled';
         step = isPollThrottled ? POLL_AGAIN : READ_BACK;
         continue;
       }
+      this.#readBacks.responded();
       const isRacing = reply.kind === 'refused' && !this.#queuesNext(step.kind, reply.row);
       if (isRacing) await this.#backOff(step.kind === 'take');
-      // Reads have a capacity of their own, so a read-back says nothing about the next write.
       else if (step !== READ_BACK) this.#retry.progressed();
       if (step.kind === 'complete' && reply.kind === 'applied') {
         this.#contender = { ...this.#contender, hasExtended: true };

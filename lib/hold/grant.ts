@@ -87,6 +87,8 @@ export class Grant implements SessionListener {
   readonly #timers: { watch?: Timer; renewal?: Timer } = {};
   #state: GrantState;
   #entry: Entry;
+  /** The first row that has shown the entry. It tells that row from one created later. */
+  #firstRow: Row | undefined;
   /** Final once a bind was sent: a late copy must not bind the entry to another session. */
   #session: Session | undefined;
   #isInDoubt = false;
@@ -107,6 +109,7 @@ export class Grant implements SessionListener {
     this.#granted = granted;
     this.#host = host;
     this.#entry = granted.entry;
+    this.#firstRow = granted.row;
     this.#sinceMs = clock.monotonicMs();
     this.#ownDeadline = time.deadlineOf(granted.entry.until, granted.deadline);
     this.#state = { kind: sessionNow ? 'leased' : 'expiring', deadline: this.#ownDeadline };
@@ -210,6 +213,7 @@ export class Grant implements SessionListener {
   verify(row: Row | undefined): Holder | undefined {
     const own = row?.holders.find(({ id }) => id === this.id);
     if (own === undefined) this.#lose(this.#lossShownBy(row) ?? LOSSES.gone);
+    else this.#firstRow ??= row;
     if (own?.isEnding) this.#lose(LOSSES.revoked);
     return own;
   }
@@ -346,7 +350,8 @@ export class Grant implements SessionListener {
 
   /** Returns the loss that a row without our entry proves. Our own release would prove none. */
   #lossShownBy(row: Row | undefined): Loss | undefined {
-    const { entry, row: first } = this.#granted;
+    const { entry } = this.#granted;
+    const first = this.#firstRow;
     if (isRevoked(row, { ...this.entry, id: this.id })) return LOSSES.revoked;
     if (row === undefined || row.revision < (first?.revision ?? entry.token)) return LOSSES.gone;
     const isSameRow =

@@ -1,3 +1,4 @@
+import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { onAbort } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
@@ -77,16 +78,16 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   }
 
   /** Takes the units if they are free and no one waits for them. */
-  tryAcquire(): Promise<TryResult<Made>> {
-    const result = this.#try();
+  tryAcquire(outageMaxMs: number = OUTAGE_MAX_MS.try): Promise<TryResult<Made>> {
+    const result = this.#try(outageMaxMs);
     this.#options.track(result);
     return result;
   }
 
-  async #try(): Promise<TryResult<Made>> {
+  async #try(outageMaxMs: number): Promise<TryResult<Made>> {
     const { row, request, closing, track } = this.#options;
     closing.throwIfAborted();
-    const attempt = { row, request: request(), isTry: true, stop: closing, track };
+    const attempt = { row, request: request(), isTry: true, outageMaxMs, stop: closing, track };
     const result = await new Acquisition(attempt).run();
     if (result.kind === 'stopped') throw closing.reason;
     if (result.kind === 'refused') return { acquired: false, row: result.row };
@@ -169,7 +170,14 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     const isHeldHere = this.#grants.size > 0 && isWhole(request()) && !canGrow;
     if (isHeldHere && sessionNow !== undefined) return;
     this.#stop = new AbortController();
-    const attempt = { row, request: request(), isTry: false, stop: this.#stop.signal, track };
+    const attempt = {
+      row,
+      request: request(),
+      isTry: false,
+      outageMaxMs: OUTAGE_MAX_MS.wait,
+      stop: this.#stop.signal,
+      track,
+    };
     this.#acquisition = new Acquisition(attempt);
     this.#work = this.#acquisition
       .run()

@@ -8,6 +8,7 @@ import {
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
 import type { Resource } from '../table/client.ts';
+import { failureOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
 import { sleep } from '../util/clock.ts';
 import { isHoldfastError } from '../util/errors.ts';
@@ -18,7 +19,7 @@ const LONGEST_POLL_MS = 5_000;
 /** Shortest pause after a failed poll. A crowd that throttles the key would starve the holder. */
 const THROTTLED_POLL_MS = 500;
 /** Each try gives up after 5 seconds, and a crowd can throttle the key for longer. */
-const TRIES_MAX = OUTAGE_MAX_MS.wait / OUTAGE_MAX_MS.try;
+const RETRIES_MS = OUTAGE_MAX_MS.wait - OUTAGE_MAX_MS.try;
 
 /** Result of {@link Turns.tryRun}. */
 type Turn<Value> =
@@ -96,13 +97,13 @@ export class Turns {
 
   async #tryAcquire(lease: LeaseOptions): Promise<TryAcquireResult<Hold>> {
     const lock = new Holdable(this.#holds, { ...this.#resource, units: 1, limit: 1 });
-    const retry = new RetryLoop(this.#holds.client, lock.name, {}, this.#signal);
-    for (let tries = 1; ; tries += 1) {
+    const retry = new RetryLoop(this.#holds.client, lock.name, RETRIES_MS, this.#signal);
+    while (true) {
       try {
         return await lock.tryAcquire(lease);
       } catch (error) {
-        const canRetry = isHoldfastError(error, 'store-unavailable') && tries < TRIES_MAX;
-        if (!canRetry || !(await retry.pause()) || this.#signal.aborted) throw error;
+        const failure = isHoldfastError(error, 'store-unavailable') && failureOf(error);
+        if (!failure || !(await retry.backOff(failure)) || this.#signal.aborted) throw error;
       }
     }
   }

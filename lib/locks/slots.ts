@@ -7,7 +7,6 @@ import { stringOf } from '../table/attribute.ts';
 import type { Resource } from '../table/client.ts';
 import { checkFormat } from '../table/format-0.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
-import { outlastThrottling } from '../table/throttling.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { checkKnown, checkWhole } from '../util/option-checks.ts';
 
@@ -97,18 +96,13 @@ export class Slots {
    */
   async acquire(options: LeaseOptions = {}): Promise<Slot> {
     checkLease(options);
-    const { client, closing } = this.#holds;
-    return outlastThrottling(client, this.#title, closing, () => this.#acquire(options));
-  }
-
-  async #acquire(options: LeaseOptions): Promise<Slot> {
     for (let reads = 1; ; reads += 1) {
       const rows = await this.#rows();
       const free = await this.#free(rows);
       for await (const number of this.#candidates(free)) {
         const make = (parts: HoldParts) => new Slot(parts, number);
         const terms = { ...this.#resource(number), ...options, units: 1, limit: 1, make };
-        const result = await this.#holds.queue(terms).tryAcquire();
+        const result = await this.#holds.queue(terms).tryAcquire(RACE.outageMaxMs);
         if (result.acquired) return result.hold;
       }
       if (free.length > 0 && reads < READS_MAX) continue;

@@ -1,6 +1,5 @@
 import type { Runtime } from '../hold/runtime.ts';
 import type { RetryLoop } from '../table/retry-loop.ts';
-import { outlastThrottling } from '../table/throttling.ts';
 import { HoldfastError } from '../util/errors.ts';
 import type { IdLayout } from './deprecated.ts';
 import type { IdIssuer } from './id-issuer.ts';
@@ -40,12 +39,7 @@ export class IdReservation {
   }
 
   /** Reserves timestamps in this process's slot, or in a free one if it has none or lost it. */
-  renew(): Promise<void> {
-    const { client, closing } = this.#runtime.holds;
-    return outlastThrottling(client, this.#terms.title, closing, () => this.#reserve());
-  }
-
-  async #reserve(): Promise<void> {
+  async renew(): Promise<void> {
     const { holds, random } = this.#runtime;
     const { client } = holds;
     const retry = holds.retry(this.#terms.title);

@@ -46,7 +46,10 @@ interface RetryParts {
 
 /** Pace and limit of the retries of one operation. */
 export interface RetryPolicy {
-  /** Longest time without a usable response. @default 5000; no limit in the background */
+  /**
+   * Longest time without a usable response.
+   * @default 5000, or 30000 if throttled; no limit in the background
+   */
   readonly outageMaxMs?: number;
   /** @default from 50 ms to 1 s */
   readonly backoff?: Backoff;
@@ -163,8 +166,9 @@ export class RetryLoop {
     const nowMs = this.#parts.clock.monotonicMs();
     this.#failingSinceMs ??= nowMs;
     this.#lastFailure = failure;
-    const { isBackground, outageMaxMs = isBackground ? Infinity : OUTAGE_MAX_MS.try } =
-      this.#policy;
+    // Throttling is no outage: a crowd that starts together is served one after the other.
+    const usualMs = OUTAGE_MAX_MS[failure.reason === 'throttled' ? 'wait' : 'try'];
+    const { isBackground, outageMaxMs = isBackground ? Infinity : usualMs } = this.#policy;
     const isDenied = failure.reason === 'access-denied' && !this.#hasResponse && !isBackground;
     const isOver = nowMs - this.#failingSinceMs > (isDenied ? CREDENTIALS_MAX_MS : outageMaxMs);
     return failure.retryable && !isOver && this.pause(undefined, signal);

@@ -223,11 +223,4 @@ export const GROUP_MUTANTS = [
     find: 'retriesThrottling: false',
     replace: 'retriesThrottling: true',
   },
-  {
-    name: 'group-view-gives-up-on-throttling',
-    realBug: 'a crowd of readers fails after five seconds of its own throttling',
-    file: 'lib/group/roster.ts',
-    find: 'outlastThrottling(runtime.holds.client, title, runtime.closing, () => this.#read())',
-    replace: 'this.#read()',
-  },
 ] as const satisfies readonly Mutant[];

@@ -118,9 +118,9 @@ export const WAITING_MUTANTS = [
   {
     name: 'throttling-is-an-outage',
     realBug: 'processes that start together throttle their key, and give up after five seconds',
-    file: 'lib/table/throttling.ts',
-    find: "failure?.reason !== 'throttled'",
-    replace: 'true',
+    file: 'lib/table/retry-loop.ts',
+    find: "failure.reason === 'throttled'",
+    replace: 'false',
   },
   {
     name: 'timeout-before-withdrawal',

@@ -33,28 +33,45 @@ async function outcomeOf(use: Use, allowed: number, withinMs: number, Class = Ho
   return outcome;
 }
 
-test.each(Object.entries(CALLS))('%s ends if its writes are throttled for good', async (_, use) => {
-  for (const allowed of [0, 1, 2, 3]) {
-    expect(await outcomeOf(use, allowed, 120_000), `after ${allowed} writes`).not.toBe('pending');
+// `lead` campaigns again after each loss.
+test.each(Object.entries(CALLS).filter(([name]) => name !== 'lead'))(
+  '%s ends if its writes are throttled for good',
+  async (_, use) => {
+    for (const allowed of [0, 1, 2, 3]) {
+      expect(await outcomeOf(use, allowed, 180_000), `after ${allowed} writes`).not.toBe('pending');
+    }
+  },
+);
+
+const CROWDED = ['tryAcquire', 'resize', 'adopt', 'slots', 'ids', 'sequence', 'claim', 'join'];
+
+test.each(CROWDED)('%s outlasts the throttling of a crowd', async (name) => {
+  for (const allowed of [0, 2]) {
+    const outcome = await outcomeOf(CALLS[name] as Use, allowed, 25_000);
+    expect(outcome, `after ${allowed} writes`).toMatch(/pending|returned/);
   }
 });
 
+test('a view does not wait long for a sweep whose writes are throttled', async () => {
+  expect(await outcomeOf(CALLS.view as Use, 0, 6_000)).toBe('returned');
+});
+
 guarantee(
-  'a try gives up after five seconds of throttled writes',
+  'a try gives up after 30 seconds of throttled writes',
   { without: 'read-back-counts-as-progress' },
   async (library) => {
     const use: Use = (holdfast) => holdfast.lock('it').tryAcquire();
-    return (await outcomeOf(use, 0, 7_000, library.Holdfast)) === 'store-unavailable';
+    return (await outcomeOf(use, 0, 32_000, library.Holdfast)) === 'store-unavailable';
   },
 );
 
 guarantee(
-  'an amendment gives up after five seconds of throttled writes',
+  'an amendment gives up after 30 seconds of throttled writes',
   { without: 'amendment-retried-forever' },
   async (library) => {
     const use: Use = async (holdfast) =>
-      (await holdfast.election('it').campaign('a')).proclaim('b');
-    return (await outcomeOf(use, 1, 7_000, library.Holdfast)) === 'store-unavailable';
+      (await holdfast.election('it').campaign('a', { leaseMs: 600_000 })).proclaim('b');
+    return (await outcomeOf(use, 1, 32_000, library.Holdfast)) === 'store-unavailable';
   },
 );
 

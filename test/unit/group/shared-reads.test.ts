@@ -122,25 +122,6 @@ guarantee(
   },
 );
 
-guarantee(
-  'a view outlasts throttling',
-  { without: 'group-view-gives-up-on-throttling' },
-  async (library) => {
-    const table = new library.VirtualTable();
-    const { clock, holdfast, network } = table.process('reader');
-    for (let count = 0; count < 100; count += 1) {
-      network.onNextRead(
-        { kind: 'reject', reason: 'throttled' },
-        () => clock.monotonicMs() < 20_000,
-      );
-    }
-    const [result] = await table.clock.run(
-      Promise.allSettled([library.group(holdfast, 'it').view()]),
-    );
-    return result.status === 'fulfilled';
-  },
-);
-
 test.each([
   { rows: 4, sharers: 2, partMax: 1.4 },
   { rows: 7, sharers: 2, partMax: 1.2 },
