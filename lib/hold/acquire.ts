@@ -64,7 +64,7 @@ const TAKE_BACKOFF = { firstMs: 6, longestMs: 1_000 } as const;
 export class Acquisition {
   readonly #attempt: Attempt;
   readonly #retry: RetryLoop;
-  /** Reads have a capacity of their own, so their success must not prolong the retries of a write. */
+  /** Reads have their own capacity, so their success must not prolong the retries of a write. */
   readonly #readBacks: RetryLoop;
   readonly #waiting: Waiting;
   /** Deadlines of the entries proposed so far, by their `until`. Any of them may be granted. */

@@ -122,7 +122,7 @@ export class Holds {
     return this.#find(resource).row;
   }
 
-  /** Creates a {@link RetryLoop} with the default limits, which also ends when the instance closes. */
+  /** Creates a {@link RetryLoop} with the default limits, which ends when the instance closes. */
   retry(name: string): RetryLoop {
     return new RetryLoop(this.client, name, undefined, this.closing);
   }

@@ -143,7 +143,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     });
   }
 
-  /** Without the wrapper, Lambda may freeze us once the caller knows. Our entry would block others. */
+  /** Without the wrapper, Lambda may freeze us once the caller knows, and our entry would stay. */
   #afterWithdrawal(report: () => void): void {
     if (this.#options.sessionNow !== undefined || this.#callers.length > 0) report();
     else void awaitWithdrawal(this.row.client, this.#work).then(report);

@@ -118,7 +118,7 @@ async function replaceByExport(hold: SharedHold, id: string, leaseMs: number): P
   }
 }
 
-/** After a failed export, the row has either entry or will get it. The caller can release neither. */
+/** After a failed export, the row may have either entry. The caller can release neither. */
 async function withdrawExport(
   grant: Grant,
   id: string,

@@ -130,7 +130,7 @@ export class Semaphore {
       this.#holds.row({ kind: KIND, name: this.name }).amend((row) => {
         held = unitsOf(row.holders);
         const growth = permits - row.free - held;
-        // Even the present size needs one write, or an earlier resize that is under way could undo it.
+        // Even the present size needs one write, or an earlier resize that arrives late undoes it.
         firstRevision ??= row.revision;
         const isDone = growth === 0 && row.revision !== firstRevision;
         return isDone || held > permits ? undefined : { event: 'resized', growth };

@@ -116,8 +116,8 @@ export class Slots {
   }
 
   /**
-   * Yields the next number after each lost race. After several, it pauses, and skips those that were
-   * taken meanwhile. A crowd that tried every number would send writes by the square of its size.
+   * Yields the next number after each lost race. After several, it pauses, and skips those taken
+   * meanwhile. A crowd that tried every number would send writes by the square of its size.
    */
   async *#candidates(free: readonly number[]): AsyncGenerator<number> {
     const { client, closing } = this.#holds;

@@ -2,7 +2,7 @@ import type { Interval } from './history.ts';
 import { failed, passed, type Verdict } from './verdict.ts';
 
 /**
- * A version of the watched resource, according to the table. It became current between `calledAt` and
+ * A version of the resource, according to the table. It became current between `calledAt` and
  * `returnedAt`. A simulator, which knows the exact time, sets both to that.
  */
 export interface LoggedVersion extends Interval {

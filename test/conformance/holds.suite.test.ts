@@ -3,6 +3,7 @@ import { Election } from '../../lib/election/election.ts';
 import { Holds } from '../../lib/hold/holds.ts';
 import { checkIn } from '../../lib/hold/rows.ts';
 import { counterOf, draw, ticketOf } from '../../lib/hold/tickets.ts';
+import { cancelAmendment, restoreExport } from '../../lib/locks/export-rows.ts';
 import { Lock } from '../../lib/locks/lock.ts';
 import { Locks } from '../../lib/locks/locks.ts';
 import { ReadWriteLock } from '../../lib/locks/read-write-lock.ts';
@@ -170,6 +171,22 @@ describe.each(ENGINES)('a hold on $name', (engine) => {
     await chosen?.resign();
     await (await next)?.resign();
     expect(await a?.leader()).toBeUndefined();
+  });
+
+  test('turns back into an export, unless an operator has ended it', async () => {
+    const [holds] = open('a') as [Holds];
+    const hold = await new Lock(holds, freshKey().pk).acquire();
+    const { row, id, entry } = hold.grant;
+    const restore = async () => (await row.write(restoreExport(row.address, id, 'it', entry))).kind;
+    const mark = (isEnding?: true) =>
+      row.amend(() => ({ event: 'ended', hold: { ...entry, id, isEnding } }));
+    const { revision = 0 } = (await mark(true)) ?? {};
+    expect(await restore()).toBe('refused');
+    const cancel = async () => (await row.write(cancelAmendment(row.address, revision))).kind;
+    expect([await cancel(), await cancel()]).toEqual(['applied', 'refused']);
+    await mark();
+    expect(await restore()).toBe('applied');
+    await hold.release();
   });
 
   test('can be of a read-write lock, and can be converted', async () => {

@@ -82,7 +82,7 @@ const LIBRARY = { Holdable, Holds, ReadWriteLock, Semaphore, TableClock };
 export type HoldLibrary = typeof LIBRARY;
 
 /**
- * Processes that hold resources in a table. A chooser decides the fate of each request. Every written
+ * Processes that hold resources. A chooser decides the fate of each request. Every written
  * row is checked, and after every event, so are the holds that processes believe they have.
  */
 export class HoldWorld {

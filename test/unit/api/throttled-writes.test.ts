@@ -1,4 +1,4 @@
-/** Reads and writes have separate capacity, so a table can serve reads while it throttles writes. */
+/** Reads and writes have separate capacity, so a table can throttle writes alone. */
 import { expect, test } from 'vitest';
 import { Holdfast } from '../../../lib/index.ts';
 import type { Engine, Failed } from '../../../lib/table/engine.ts';
@@ -13,7 +13,7 @@ const THROTTLED: Failed = {
   failure: { reason: 'throttled', retryable: true, message: 'ProvisionedThroughputExceeded' },
 };
 
-/** Throttles all writes after the first `allowed`. Returns how the call has ended within `withinMs`. */
+/** Throttles all writes after the first `allowed`. Returns the call's state after `withinMs`. */
 async function outcomeOf(use: Use, allowed: number, withinMs: number, Class = Holdfast) {
   const clock = new VirtualClock({ settles: 'microtasks' });
   const table = new MemoryEngine({ clock });
