@@ -246,6 +246,8 @@ export class TableClient {
         this.#roundTripMs = Math.min(
           received.monotonicMs - sent.monotonicMs,
           1 + 1.25 * this.#roundTripMs,
+          // Anything longer was a pause of this process, which must not raise its leases.
+          requestTimeoutMs,
         );
         const { dateMs } = response;
         if (dateMs !== undefined) tableClock.observe({ sent, received, dateMs });

@@ -51,7 +51,8 @@ export function updateOf(
     key,
     update,
     condition,
-    names: sentNames,
+    // DynamoDB refuses an empty map.
+    names: Object.keys(sentNames).length > 0 ? sentNames : undefined,
     values: encodeItem(sentValues),
     showsItem: true,
   };
