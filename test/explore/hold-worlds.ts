@@ -179,9 +179,14 @@ export const HOLD_WORLDS = {
     jobs: [{ units: 64, changes: 2 }, { startMs: 2 }, { startMs: 120, units: 64 }],
   },
   'a downgrade that arrives after the next upgrade': {
-    options: { limit: 64, outage: { client: 'P0', fromMs: 12, toMs: 9_000, arriveMs: 20_000 } },
+    options: {
+      limit: 64,
+      // The writer may crash, and its lease is long so that no bind cancels the downgrade.
+      waitMaxMs: 80_000,
+      outage: { client: 'P0', fromMs: 12, toMs: 9_000, arriveMs: 20_000 },
+    },
     jobs: [
-      { units: 64, changes: 2, changeAfterMs: 1, workMs: 15_000, leaseMs: 120_000 },
+      { units: 64, changes: 2, changeAfterMs: 1, workMs: 15_000, leaseMs: 75_000 },
       { startMs: 21_000 },
     ],
   },
