@@ -33,7 +33,7 @@ export class Fleet extends World {
   readonly running = new Set<Server>();
   /** Servers whose `join()` or `follow()` has thrown. */
   readonly failedStarts = new Set<Server>();
-  #started = 0;
+  readonly #started: Server[] = [];
 
   constructor(seed: number) {
     super(seed);
@@ -45,9 +45,10 @@ export class Fleet extends World {
       const process = this.process({ hints });
       const server = {
         ...process,
-        number: this.#started++,
+        number: this.#started.length,
         servers: group(process.holdfast, 'servers'),
       };
+      this.#started.push(server);
       this.running.add(server);
       return server;
     });
@@ -135,6 +136,12 @@ export class Fleet extends World {
           }
         }),
     };
+  }
+
+  /** Node keeps a follower's signals until they abort, and with them the whole fleet. */
+  async close(): Promise<void> {
+    for (const { holdfast } of this.#started) void holdfast.close();
+    await this.clock.advance(0);
   }
 
   #agrees(): boolean {

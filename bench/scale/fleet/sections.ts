@@ -23,7 +23,10 @@ export const FLEET_SECTIONS = [...STEADY, ...CHURN].map(
 );
 
 async function figuresOf(scenario: Scenario, size: number, scale: Scale): Promise<Figure[]> {
-  const runs = await withSeeds(scale, (seed) => scenario.measure(new Fleet(seed), size));
+  const runs = await withSeeds(scale, (seed) => {
+    const fleet = new Fleet(seed);
+    return scenario.measure(fleet, size).finally(() => fleet.close());
+  });
   publish(scale, scenario.name, size, runs);
   return Object.entries(scenario.metrics).map(([key, { label, unit, atMost: most }]) => {
     const values = runs.map((run) => run[key] ?? Number.NaN);
