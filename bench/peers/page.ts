@@ -13,9 +13,9 @@ type Columns = Readonly<Record<string, string | ((row: Row) => string)>>;
 
 const CONTENTION: Columns = {
   'locks a second': 'grants',
-  'longest wait': 'longest wait',
-  'clients that got it': 'served',
-  'requests a lock': 'requests',
+  'longest wait': (row) => medianOf(row, 'longest wait'),
+  'clients that got it': (row) => medianOf(row, 'served'),
+  'requests a lock': (row) => medianOf(row, 'requests'),
 };
 const LOSSES: Columns = {
   'holder hears of its loss after': (row) => {
@@ -110,6 +110,11 @@ function markdownOf(rows: ReadonlyMap<string, Row>, columns: Columns): string {
 
 function cellOf(row: Row, measure: string): string {
   return textOf(row.get(measure)) ?? '–';
+}
+
+function medianOf(row: Row, measure: string): string {
+  const figure = row.get(measure);
+  return textOf(figure && { ...figure, spread: '' }) ?? '–';
 }
 
 function textOf(figure: Figure | undefined): string | undefined {
