@@ -58,7 +58,7 @@ describe.each([
   }
 
   guarantee('outlast a throttled key', { without: 'throttling-is-an-outage' }, async (library) => {
-    return (await startWhile(library, 'throttled', 29_000)) === 'started';
+    return (await startWhile(library, 'throttled', 30_000)) === 'started';
   });
 
   test.each([
