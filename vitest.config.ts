@@ -1,13 +1,14 @@
 import { configDefaults, defineConfig } from 'vitest/config';
 
-const skipReporter = './scripts/skip-reporter.mjs';
+const skipReporter = './test/support/skip-reporter.mjs';
 
 /** Files that leave nothing behind, in memory or outside. */
-const SHARING = 'test/{unit,check,conformance,explore,planted,quick,sim,tidy}/**/*.test.ts';
+const SHARING =
+  'test/{unit,simulation,mutation,integration/conformance,release/source-rules}/**/*.test.ts';
 /** Files that take long, or need more than Node: `npm run test:slow`. */
 const SLOW = 'test/**/*.slow.test.ts';
 /** Compare the built package with earlier releases: `.ci/checks/compatibility`. */
-const COMPATIBILITY = 'test/compatibility/*.test.ts';
+const COMPATIBILITY = 'test/release/compatibility/*.test.ts';
 
 function project(name: string, include: string, exclude: readonly string[], options = {}) {
   return {
@@ -33,7 +34,7 @@ export default defineConfig({
     // For two cores: tests wait for processes, leases and brokers a third of their time.
     maxWorkers: 3,
     env: { AWS_EC2_METADATA_DISABLED: 'true' },
-    setupFiles: ['test/planted/setup.ts'],
+    setupFiles: ['test/mutation/setup.ts'],
     testTimeout: 30_000,
     hookTimeout: 60_000,
     // The counts of a build are read from the report, not guessed from the screen.

@@ -1,7 +1,7 @@
 import { config } from '../../lib/config/index.ts';
 import { Holdfast } from '../../lib/index.ts';
 import { MqttHints } from '../../lib/integrations/mqtt/index.ts';
-import { CREDENTIALS, REGION } from '../../test/functions/mqtt-broker.ts';
+import { CREDENTIALS, REGION } from '../../test/integration/functions/mqtt-broker.ts';
 
 /** Parameters of a watcher process. */
 export interface Work {

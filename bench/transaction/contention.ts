@@ -3,8 +3,13 @@ import { SeededRandom } from '../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../lib/testing/virtual-clock.ts';
 import { backoffMs } from '../../lib/util/backoff.ts';
 import { sleep } from '../../lib/util/clock.ts';
-import { ConcurrentEngine } from '../../test/sim/transactions/concurrent-engine.ts';
-import { type Client, ITEMS, TABLES, World } from '../../test/sim/transactions/world.ts';
+import { ConcurrentEngine } from '../../test/simulation/simulator/transactions/concurrent-engine.ts';
+import {
+  type Client,
+  ITEMS,
+  TABLES,
+  World,
+} from '../../test/simulation/simulator/transactions/world.ts';
 import { atLeast, atMost, type Figure, type Section } from '../common/report.ts';
 import { median, range } from '../common/statistics.ts';
 import { accountOf, transferByHand, transferByLibrary } from './ways.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { CloseReport, Holdfast } from '../../../lib/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
-import { type Library, loadLibrary } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { HoldStage } from '../hold/stage.ts';
 
 /** The common part of all kinds of holds. */

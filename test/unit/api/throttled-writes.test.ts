@@ -3,10 +3,10 @@ import { expect, test } from 'vitest';
 import { Holdfast } from '../../../lib/index.ts';
 import type { Engine, Failed } from '../../../lib/table/engine.ts';
 import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { CALLS, type Use } from '../../support/every-call.ts';
+import { readOnly } from '../../support/read-only.ts';
 import { HoldStage, RESPONSE_LOST } from '../hold/stage.ts';
-import { CALLS, type Use } from '../support/every-call.ts';
-import { readOnly } from '../support/read-only.ts';
 
 const THROTTLED: Failed = {
   kind: 'failed',

@@ -15,7 +15,7 @@ import * as naming from '../../../lib/naming/index.ts';
 import * as testing from '../../../lib/testing/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
 import { checkKnown, warnUnknown } from '../../../lib/util/option-checks.ts';
-import { captureWarnings } from '../support/warnings.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 
 const NO_JOBS = { getCronJobs: () => new Map() };
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { guarantee } from '../../planted/control.ts';
-import { Call } from '../support/call.ts';
-import { coming, Meetings } from '../support/meetings.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { Call } from '../../support/call.ts';
+import { coming, Meetings } from '../../support/meetings.ts';
 
 guarantee(
   'a barrier: a repeated arrival does not count a party that has left',

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Actor } from '../support/actor.ts';
-import { Call } from '../support/call.ts';
-import { coming, meetingOf } from '../support/meetings.ts';
-import { Stage } from '../support/stage.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Actor } from '../../support/actor.ts';
+import { Call } from '../../support/call.ts';
+import { coming, meetingOf } from '../../support/meetings.ts';
+import { Stage } from '../../support/stage.ts';
 
 const ONE_WRITE = { requests: 1, readUnits: 0, writeUnits: 1 };
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import { Configs } from '../support/configs.ts';
-import { captureWarnings } from '../support/warnings.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { Configs } from '../../support/configs.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 
 const schema = z.object({ uploads: z.number().max(100) });
 const rollout = { steps: [{ percent: 5, forMs: 600_000 }] };

@@ -5,8 +5,8 @@ import {
   HoldfastProvider,
 } from '../../../lib/integrations/openfeature/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import { captureWarnings } from '../support/warnings.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 
 type Read = (flags: Config<HoldfastFlags>) => Promise<unknown>;
 

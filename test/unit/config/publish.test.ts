@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { guarantee } from '../../planted/control.ts';
-import { Call } from '../support/call.ts';
-import { Configs, isMove } from '../support/configs.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { Call } from '../../support/call.ts';
+import { Configs, isMove } from '../../support/configs.ts';
 
 /** All published values, oldest first. */
 async function valuesOf(configs: Configs): Promise<string> {

@@ -3,9 +3,9 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { type Config, config } from '../../../lib/config/index.ts';
 import { failureOfRead } from '../../../lib/table/dynamo/errors.ts';
-import { guarantee } from '../../planted/control.ts';
-import { Configs, type Limits } from '../support/configs.ts';
-import { captureWarnings } from '../support/warnings.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { Configs, type Limits } from '../../support/configs.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 
 const AWAY = { reason: 'unavailable', retryable: true, message: 'away' } as const;
 

@@ -9,9 +9,9 @@ import { FaultEngine } from '../../../lib/testing/fault-engine.ts';
 import { ItemHistory } from '../../../lib/testing/item-history.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Actor } from '../support/actor.ts';
-import { Configs, type Limits, Listener } from '../support/configs.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Actor } from '../../support/actor.ts';
+import { Configs, type Limits, Listener } from '../../support/configs.ts';
 
 function every(configs: Configs, actor: Actor, cursor?: string): Listener<Limits> {
   const limits = configs.of(actor, { pollMs: 1_000 });

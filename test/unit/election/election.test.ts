@@ -3,7 +3,7 @@ import type { Leadership } from '../../../lib/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
 import { aborted } from '../../../lib/util/abort.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, LOST, type Process, RESPONSE_LOST } from '../hold/stage.ts';
 
 /** Campaigns with the label of the process as its value. */

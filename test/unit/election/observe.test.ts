@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Leader, ObserveOptions } from '../../../lib/index.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, type Process } from '../hold/stage.ts';
 
 /** Collects the events of an observer. */

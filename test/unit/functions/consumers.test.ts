@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type BusEvent, onChanges, type PatternOptions } from '../../../functions/index.ts';
-import { matchesRule, ruleFor } from '../../functions/rule-matcher.ts';
+import { matchesRule, ruleFor } from '../../integration/functions/rule-matcher.ts';
 
 const resource = { v: 1, namespace: 'photos', name: 'it' };
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import type { Actor } from '../support/actor.ts';
-import { GroupStage, LEASE_MS, SWEEP_MS } from '../support/groups.ts';
+import type { Actor } from '../../support/actor.ts';
+import { GroupStage, LEASE_MS, SWEEP_MS } from '../../support/groups.ts';
 
 const WATCHERS = 50;
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { group } from '../../../lib/group/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import { GroupStage, LEASE_MS, SWEEP_MS } from '../support/groups.ts';
-import { readOnly } from '../support/read-only.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { GroupStage, LEASE_MS, SWEEP_MS } from '../../support/groups.ts';
+import { readOnly } from '../../support/read-only.ts';
 
 const readerOn = (stage: GroupStage, label: string) =>
   stage.actor(label, { engine: readOnly(stage.engine) });

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
 import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import type { Session } from '../../../lib/hold/session.ts';
-import { GroupStage, LEASE_MS } from '../support/groups.ts';
+import { GroupStage, LEASE_MS } from '../../support/groups.ts';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;

@@ -6,7 +6,7 @@ import { encodeItem } from '../../../lib/table/codec.ts';
 import type { WriteStatement } from '../../../lib/table/engine.ts';
 import { MemoryTables } from '../../../lib/table/memory/tables.ts';
 import { MEMBER } from '../../../lib/table/schema.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { member } from './member.ts';
 
 const ADDRESS = { table: 'memory', key: encodeItem({ pk: 'group', sk: `${MEMBER}a#a-1` }) };

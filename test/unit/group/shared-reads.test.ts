@@ -3,10 +3,10 @@ import { LARGE_GROUP } from '../../../lib/group/snapshot-cache.ts';
 import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import { VirtualTable } from '../../../lib/testing/virtual-table.ts';
 import { SharedPoll } from '../../../lib/watch/shared-poll.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
-import { GroupStage } from '../support/groups.ts';
-import { readOnly } from '../support/read-only.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
+import { GroupStage } from '../../support/groups.ts';
+import { readOnly } from '../../support/read-only.ts';
 
 const LONG = { leaseMs: 3_600_000 };
 

@@ -3,8 +3,8 @@ import { Balancer, type PickedMember } from '../../../lib/group/balancer.ts';
 import type { GroupMember } from '../../../lib/group/index.ts';
 import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
-import { guarantee } from '../../planted/control.ts';
-import { GroupStage } from '../support/groups.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { GroupStage } from '../../support/groups.ts';
 import { member } from './member.ts';
 
 const PICKS = 4_000;

@@ -1,6 +1,6 @@
 import type { Claim, Entry } from '../../../lib/hold/rows.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
 import { ROW, RowTable, SESSION_ROW } from './row-table.ts';
 
 /**

@@ -7,7 +7,7 @@ import {
   type SessionSight,
 } from '../../../lib/hold/decide.ts';
 import type { Holder, Row, Waiter } from '../../../lib/hold/rows.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 
 const NOW = 1_000_000;
 const LEASE_MS = 6_000;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { endings, locks } from '../../../lib/api/recipes.ts';
 import { slots } from '../../../lib/naming/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
 import { HoldStage, LEASE_MS, LOST, RESPONSE_LOST } from './stage.ts';
 
 const DAY_MS = 86_400_000;

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fenceInput } from '../../../lib/hold/fence.ts';
 import { type Hold, Holdfast, InvalidArgumentError } from '../../../lib/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import { type Library, loadLibrary } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { FenceTable } from './fence-table.ts';
 import { HoldStage } from './stage.ts';
 

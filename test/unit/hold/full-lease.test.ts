@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { handOver, proposeToken } from '../../../lib/hold/rows.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, type Process } from './stage.ts';
 
 /** Holds the lock for a while, and returns the part of the lease that the hold began with. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { locks } from '../../../lib/api/recipes.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { impatient } from './impatient.ts';
 import { HoldStage } from './stage.ts';
 

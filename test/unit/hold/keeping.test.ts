@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, LEASE_MS, LOST, RESPONSE_LOST } from './stage.ts';
 
 describe('a hold', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { locks } from '../../../lib/api/recipes.ts';
-import { guarantee } from '../../planted/control.ts';
-import { Call } from '../support/call.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { Call } from '../../support/call.ts';
 import { HoldStage, LOST, type Process, RESPONSE_LOST } from './stage.ts';
 
 const lockOf = ({ holdfast }: Process) => holdfast.lock('it');

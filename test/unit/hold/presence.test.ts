@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { decodePresence, encodePresence } from '../../../lib/hold/presence.ts';
 import { canonicalNumber } from '../../../lib/table/memory/decimal.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage } from './stage.ts';
 
 test('a presence survives storage, and leaves the order as the previous release reads it', () => {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { semaphore } from '../../../lib/api/recipes.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage } from './stage.ts';
 
 describe('a write that keeps losing races', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, LOST } from './stage.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;

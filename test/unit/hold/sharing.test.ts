@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { runWith } from '../../../lib/hold/body.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, LEASE_MS } from './stage.ts';
 
 describe('callers of one process', () => {

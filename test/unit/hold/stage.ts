@@ -17,9 +17,9 @@ import { TableClock } from '../../../lib/table/table-clock.ts';
 import type { ClientClock, ClientClockOptions } from '../../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
-import { type Call, ScheduledEngine } from '../../explore/scheduled-engine.ts';
-import type { Library } from '../../planted/load.ts';
-import { nameOfWrite, type RequestName } from '../support/request-name.ts';
+import type { Library } from '../../mutation/load.ts';
+import { type Call, ScheduledEngine } from '../../simulation/explorer/scheduled-engine.ts';
+import { nameOfWrite, type RequestName } from '../../support/request-name.ts';
 
 export const LEASE_MS = 6_000;
 

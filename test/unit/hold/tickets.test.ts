@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Attributes } from '../../../lib/table/attribute.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage } from './stage.ts';
 
 const COUNTER = {

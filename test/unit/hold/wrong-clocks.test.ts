@@ -1,4 +1,4 @@
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, LEASE_MS } from './stage.ts';
 
 const WRONG_MS = 14 * 60_000;

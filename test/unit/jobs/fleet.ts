@@ -1,7 +1,7 @@
 import { type Job, type ScheduleOptions, schedule } from '../../../lib/api/once.ts';
 import type { ClientClockOptions } from '../../../lib/testing/client-clock.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import type { Library } from '../../planted/load.ts';
+import type { Library } from '../../mutation/load.ts';
 import { HoldStage } from '../hold/stage.ts';
 
 export const MINUTE_MS = 60_000;

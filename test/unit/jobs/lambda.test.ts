@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { once, onSchedule, partitions, quota, schedule } from '../../../lib/api/once.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage } from '../hold/stage.ts';
 
 test('what works in the background tells a Lambda function what to use instead', async () => {

@@ -1,9 +1,9 @@
 import { describe, expect, test, vi } from 'vitest';
 import { type OnceOptions, once } from '../../../lib/api/once.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 import { HoldStage, type Process } from '../hold/stage.ts';
-import { captureWarnings } from '../support/warnings.ts';
 
 const MINUTE_MS = 60_000;
 

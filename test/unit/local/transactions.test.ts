@@ -8,7 +8,7 @@ import {
 import { expect, test } from 'vitest';
 import { LocalEngine } from '../../../lib/local/local-engine.ts';
 import { VirtualClock } from '../../../lib/testing/index.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 
 const TableName = 'coordination';
 

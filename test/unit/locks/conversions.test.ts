@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
 import type { Hold } from '../../../lib/index.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { RequestName } from '../../support/request-name.ts';
 import { HoldStage, type Process, RESPONSE_LOST } from '../hold/stage.ts';
-import type { RequestName } from '../support/request-name.ts';
 
 const HOUR = { leaseMs: 3_600_000 };
 const UNAVAILABLE = { code: 'store-unavailable' };

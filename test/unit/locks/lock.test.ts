@@ -4,7 +4,7 @@ import { Holdfast, InvalidArgumentError } from '../../../lib/index.ts';
 import type { Failure } from '../../../lib/table/engine.ts';
 import { MemoryEngine, VirtualClock } from '../../../lib/testing/index.ts';
 import { aborted } from '../../../lib/util/abort.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage } from '../hold/stage.ts';
 
 describe('a lock', () => {

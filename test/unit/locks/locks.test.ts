@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
 import type { AcquireOptions } from '../../../lib/hold/holdable.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
+import { Call } from '../../support/call.ts';
 import { HoldStage, type Process, RESPONSE_LOST } from '../hold/stage.ts';
-import { Call } from '../support/call.ts';
 
 const NAMES = ['x', 'y', 'z'];
 

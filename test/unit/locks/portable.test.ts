@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
 import type { Hold } from '../../../lib/hold/hold.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, type Process, RESPONSE_LOST } from '../hold/stage.ts';
 
 type Portable = Pick<typeof recipes, 'adopt' | 'exportHold'>;

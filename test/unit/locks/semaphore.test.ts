@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { semaphore } from '../../../lib/api/recipes.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 import { HoldStage, type Process } from '../hold/stage.ts';
-import { captureWarnings } from '../support/warnings.ts';
 
 function permitsOf({ holdfast }: Process, permits = 2) {
   return semaphore(holdfast, 'it', { permits });

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
 import { slots } from '../../../lib/naming/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
 import { HoldStage, RESPONSE_LOST } from '../hold/stage.ts';
 
 const REPEATABLE = { repeatable: true };

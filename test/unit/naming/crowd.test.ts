@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Holdfast } from '../../../lib/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import { type Library, loadLibrary } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { HoldStage } from '../hold/stage.ts';
 
 /** Lets processes ask for a slot at the same moment. Returns their numbers, or codes of errors. */

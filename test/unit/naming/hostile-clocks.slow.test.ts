@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { loadLibrary } from '../../planted/load.ts';
-import type { MutantName } from '../../planted/mutants.ts';
-import { issueUnderHostileClocks } from '../support/hostile-clocks.ts';
+import { loadLibrary } from '../../mutation/load.ts';
+import type { MutantName } from '../../mutation/mutants.ts';
+import { issueUnderHostileClocks } from '../../support/hostile-clocks.ts';
 
 const SEEDS = { first: 16, last: 25 };
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { decodeId, layoutOf, textOfId } from '../../../lib/naming/id-layout.ts';
 import * as naming from '../../../lib/naming/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Actor } from '../support/actor.ts';
-import { Stage } from '../support/stage.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Actor } from '../../support/actor.ts';
+import { Stage } from '../../support/stage.ts';
 
 type Naming = Pick<typeof naming, 'ids'>;
 const AWAY = { reason: 'unavailable', retryable: true, message: 'away' } as const;

@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import type { Hold } from '../../../lib/hold/hold.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import * as naming from '../../../lib/naming/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
+import { Call } from '../../support/call.ts';
 import { HoldStage, type Process } from '../hold/stage.ts';
-import { Call } from '../support/call.ts';
 
 const TAKEN = { code: 'name-taken' };
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import * as naming from '../../../lib/naming/index.ts';
 import { formOf } from '../../../lib/naming/names.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Actor } from '../support/actor.ts';
-import { Stage } from '../support/stage.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Actor } from '../../support/actor.ts';
+import { Stage } from '../../support/stage.ts';
 
 type Naming = Pick<typeof naming, 'names'>;
 

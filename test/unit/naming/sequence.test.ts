@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import * as naming from '../../../lib/naming/index.ts';
 import { nextBlockSize } from '../../../lib/naming/sequence.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Actor } from '../support/actor.ts';
-import { Stage } from '../support/stage.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Actor } from '../../support/actor.ts';
+import { Stage } from '../../support/stage.ts';
 
 function sequenceOf(actor: Actor, library: Pick<typeof naming, 'sequence'> = naming) {
   return library.sequence(actor.holdfast, 'it');

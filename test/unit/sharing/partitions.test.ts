@@ -4,8 +4,8 @@ import { ownersOf, rotationOf } from '../../../lib/sharing/assignment.ts';
 import type { ClientClockOptions } from '../../../lib/testing/client-clock.ts';
 import { aborted } from '../../../lib/util/abort.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
 import { HoldStage } from '../hold/stage.ts';
 
 const MINUTE_MS = 60_000;

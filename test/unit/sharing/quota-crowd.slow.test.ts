@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
-import { type Library, loadLibrary } from '../../planted/load.ts';
-import { captureWarnings } from '../support/warnings.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { QuotaOptions } from '../../../lib/api/once.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { checkBudget, type Use } from '../../check/budget.ts';
-import { guarantee } from '../../planted/control.ts';
-import { type Library, loadLibrary } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { checkBudget, type Use } from '../../simulation/checkers/budget.ts';
 import { HoldStage } from '../hold/stage.ts';
 
 const TOKENS = { limit: 100_000, perMs: 10_000 };

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { type QuotaOptions, quota } from '../../../lib/api/once.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
 import { HoldStage } from '../hold/stage.ts';
 
 const SECOND_MS = 1_000;

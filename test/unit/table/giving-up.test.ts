@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { absent, set, type WriteRequest } from '../support/language.ts';
-import { startWireServer } from '../support/wire-server.ts';
-import { WireTable } from '../support/wire-table.ts';
+import { absent, set, type WriteRequest } from '../../support/language.ts';
+import { startWireServer } from '../../support/wire-server.ts';
+import { WireTable } from '../../support/wire-table.ts';
 
 const table = 'locks';
 const key = { pk: 'a', sk: 'b' };

@@ -1,4 +1,4 @@
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { ObservedTable } from './observed-table.ts';
 
 guarantee(

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
 import { names, sequence } from '../../../lib/naming/index.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { endingOf, lost, Stage } from './stage.ts';
 
 const place = { id: 'order', value: 1 };

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import type { Hold } from '../../../lib/index.ts';
 import { decodeItem, encodeItem } from '../../../lib/table/codec.ts';
 import type { PlainItem, Transaction } from '../../../lib/transaction/index.ts';
-import { guarantee } from '../../planted/control.ts';
-import { captureWarnings } from '../support/warnings.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 import { endingOf, interrupted, keyOf, type Network, Stage } from './stage.ts';
 
 const key = { id: 'a' };

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { Transaction } from '../../../lib/transaction/index.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { busy, endingOf, interrupted, lost, type Network, Stage, unsupported } from './stage.ts';
 
 /** Delays the first commits of a client, which sees conflicts instead. */

@@ -9,8 +9,8 @@ import type {
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import { SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
 import type { Transaction } from '../../../lib/transaction/index.ts';
-import { type Call, ScheduledEngine } from '../../explore/scheduled-engine.ts';
-import * as asItIs from '../../planted/surface.ts';
+import * as asItIs from '../../mutation/surface.ts';
+import { type Call, ScheduledEngine } from '../../simulation/explorer/scheduled-engine.ts';
 
 type Result = Answer | GetResult | TransactionResult;
 

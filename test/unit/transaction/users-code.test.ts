@@ -4,7 +4,7 @@ import { names, sequence } from '../../../lib/naming/index.ts';
 import { ExactNumber, type Transaction } from '../../../lib/transaction/index.ts';
 import { decodeResult, encodeResult } from '../../../lib/transaction/result.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { captureWarnings } from '../support/warnings.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 import { busyWith, endingOf, interrupted, keyOf, Stage } from './stage.ts';
 
 const key = { id: 'a' };

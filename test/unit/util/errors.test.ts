@@ -9,7 +9,7 @@ import {
 } from '../../../lib/index.ts';
 import type { FailureReason } from '../../../lib/table/engine.ts';
 import { errorOf } from '../../../lib/table/failure.ts';
-import { loadLibrary } from '../../planted/load.ts';
+import { loadLibrary } from '../../mutation/load.ts';
 
 describe('an error of the library', () => {
   const ended = new HoldEndedError("lock 'a'", 7, 'not-renewed', 'the table did not respond');

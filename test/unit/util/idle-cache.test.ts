@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { IdleCache } from '../../../lib/util/idle-cache.ts';
-import { guarantee } from '../../planted/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 
 guarantee(
   'a cache keeps all busy values, and checks each only a few times',

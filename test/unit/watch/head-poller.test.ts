@@ -9,9 +9,9 @@ import { ItemHistory } from '../../../lib/testing/item-history.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import { type HeadPoller, headPoller } from '../../../lib/watch/head-poller.ts';
-import { guarantee } from '../../planted/control.ts';
-import type { Library } from '../../planted/load.ts';
-import { Rows } from '../support/rows.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
+import { Rows } from '../../support/rows.ts';
 
 const KEY = { pk: 'default#resource#it', sk: 'head' };
 const POLL_MS = 1_000;

@@ -5,7 +5,7 @@ import * as recipes from '../../../../lib/api/recipes.ts';
 import { group } from '../../../../lib/group/index.ts';
 import { type Holdfast, isHoldfastError } from '../../../../lib/index.ts';
 import { type VirtualHandler, VirtualTable } from '../../../../lib/testing/index.ts';
-import { CALLS, flags, limiter, permits, type Use } from '../../support/every-call.ts';
+import { CALLS, flags, limiter, permits, type Use } from '../../../support/every-call.ts';
 
 async function drain(changes: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of changes);

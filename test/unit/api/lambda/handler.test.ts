@@ -4,7 +4,7 @@ import type { Hold } from '../../../../lib/index.ts';
 import { ids } from '../../../../lib/naming/index.ts';
 import { type VirtualInit, VirtualTable } from '../../../../lib/testing/index.ts';
 import { systemRandom } from '../../../../lib/util/random.ts';
-import { guarantee } from '../../../planted/control.ts';
+import { guarantee } from '../../../mutation/control.ts';
 
 const LONG = { timeoutMs: 900_000 };
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { entryOf, errorsOfEntries, requestsOf } from '../../../../functions/fanout/entries.ts';
 import { fanOutSettings } from '../../../../functions/settings.ts';
-import { guarantee } from '../../../planted/control.ts';
+import { guarantee } from '../../../mutation/control.ts';
 
 const member = {
   v: 1 as const,

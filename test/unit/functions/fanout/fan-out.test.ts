@@ -3,7 +3,7 @@ import * as present from '../../../../functions/fanout/fan-out.ts';
 import type { StreamRecord } from '../../../../functions/fanout/stream-record.ts';
 import type { WatchedGroup } from '../../../../functions/sentinel/queue.ts';
 import type { HintMessage } from '../../../../lib/integrations/mqtt/message.ts';
-import { guarantee } from '../../../planted/control.ts';
+import { guarantee } from '../../../mutation/control.ts';
 import {
   change,
   groupHead,

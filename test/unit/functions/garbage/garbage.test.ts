@@ -7,9 +7,9 @@ import { MemoryEngine } from '../../../../lib/table/memory/engine.ts';
 import { MemoryTables } from '../../../../lib/table/memory/tables.ts';
 import type { Value } from '../../../../lib/table/value.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
-import { guarantee } from '../../../planted/control.ts';
-import { type Item, type Key, set, statementOf } from '../../support/language.ts';
-import { Rows } from '../../support/rows.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { type Item, type Key, set, statementOf } from '../../../support/language.ts';
+import { Rows } from '../../../support/rows.ts';
 
 const HOUR_SECONDS = 3_600;
 const ROWS_PER_PAGE = 3;

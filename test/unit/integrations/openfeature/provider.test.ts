@@ -7,9 +7,9 @@ import {
   HoldfastProvider,
   type HoldfastProviderOptions,
 } from '../../../../lib/integrations/openfeature/index.ts';
-import type { Actor } from '../../support/actor.ts';
-import { Stage } from '../../support/stage.ts';
-import { captureWarnings } from '../../support/warnings.ts';
+import type { Actor } from '../../../support/actor.ts';
+import { Stage } from '../../../support/stage.ts';
+import { captureWarnings } from '../../../support/warnings.ts';
 
 afterEach(() => OpenFeature.clearProviders());
 

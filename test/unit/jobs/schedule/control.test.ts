@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { scheduleControl } from '../../../../lib/api/once.ts';
-import { guarantee } from '../../../planted/control.ts';
-import type { Library } from '../../../planted/load.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
 import { RESPONSE_LOST } from '../../hold/stage.ts';
 import { Fleet, HOUR_MS, MINUTE_MS, pass } from '../fleet.ts';
 

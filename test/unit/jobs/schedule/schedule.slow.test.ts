@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { type ScheduleOptions, schedule } from '../../../../lib/api/once.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
-import { guarantee } from '../../../planted/control.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { captureWarnings } from '../../../support/warnings.ts';
 import { HoldStage } from '../../hold/stage.ts';
-import { captureWarnings } from '../../support/warnings.ts';
 import { Fleet, HOUR_MS, MINUTE_MS, pass } from '../fleet.ts';
 
 /** Polls for commands in ten minutes. */

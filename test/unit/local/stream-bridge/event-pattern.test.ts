@@ -3,7 +3,7 @@ import {
   type EventPattern,
   matchesPattern,
 } from '../../../../lib/local/stream-bridge/event-pattern.ts';
-import { matchesRule } from '../../../functions/rule-matcher.ts';
+import { matchesRule } from '../../../integration/functions/rule-matcher.ts';
 
 const EVENT = {
   eventName: 'MODIFY',

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { FailureRecord } from '../../../../lib/local/index.ts';
-import { guarantee } from '../../../planted/control.ts';
+import { guarantee } from '../../../mutation/control.ts';
 import { items, Scene, withReads } from './scene.ts';
 
 describe('a bridge', () => {

@@ -9,9 +9,9 @@ import {
   VirtualTable,
 } from '../../../../lib/testing/index.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
-import { type AllowedCall, checkRate } from '../../../check/rate.ts';
-import { demand } from '../../../check/verdict.ts';
-import { guarantee } from '../../../planted/control.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { type AllowedCall, checkRate } from '../../../simulation/checkers/rate.ts';
+import { demand } from '../../../simulation/checkers/verdict.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { createTable } from '../../../../lib/table/dynamo/create-table.ts';
-import { serviceError, startWireServer, type WireResponse } from '../../support/wire-server.ts';
+import { serviceError, startWireServer, type WireResponse } from '../../../support/wire-server.ts';
 
-// Tests in test/conformance create tables on real engines.
+// Tests in test/integration/conformance create tables on real engines.
 
 const KEY_SCHEMA = [
   { AttributeName: 'pk', KeyType: 'HASH' },

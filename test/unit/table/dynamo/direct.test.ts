@@ -10,14 +10,14 @@ import type { HttpRequest } from '../../../../lib/table/dynamo/attempt.ts';
 import { DynamoEngine } from '../../../../lib/table/dynamo/engine.ts';
 import { scopeOf, signatureOf } from '../../../../lib/util/signature.ts';
 import { nextTurn } from '../../../../lib/util/turn.ts';
-import { Sha256 } from '../../support/sha256.ts';
+import { Sha256 } from '../../../support/sha256.ts';
 import {
   clientFor,
   serviceError,
   startWireServer,
   type WireRequest,
   type WireResponse,
-} from '../../support/wire-server.ts';
+} from '../../../support/wire-server.ts';
 
 /** Requests sent without the SDK's client. Only the first request of a process goes through it. */
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { DynamoEngine } from '../../../../lib/table/dynamo/engine.ts';
 import type { ObservedRequest } from '../../../../lib/table/request-observer.ts';
-import { startWireServer, type WireResponse } from '../../support/wire-server.ts';
+import { startWireServer, type WireResponse } from '../../../support/wire-server.ts';
 
 const item = { id: { S: 'a' }, owner: { S: 'other' } };
 const insert = {

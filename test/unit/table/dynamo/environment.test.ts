@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { Attempt } from '../../../../lib/table/dynamo/attempt.ts';
 import { EnvironmentSender } from '../../../../lib/table/dynamo/environment.ts';
-import { startWireServer } from '../../support/wire-server.ts';
+import { startWireServer } from '../../../support/wire-server.ts';
 
 /** Environment variables that Lambda sets. */
 const FUNCTION = {

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { failureOfRead, outcomeOfError } from '../../../../lib/table/dynamo/errors.ts';
 import type { FailureReason } from '../../../../lib/table/engine.ts';
-import { set } from '../../support/language.ts';
+import { set } from '../../../support/language.ts';
 import {
   clientFor,
   serviceError,
   startWireServer,
   type WireResponse,
-} from '../../support/wire-server.ts';
-import { WireTable } from '../../support/wire-table.ts';
+} from '../../../support/wire-server.ts';
+import { WireTable } from '../../../support/wire-table.ts';
 
 const key = { pk: 'a', sk: 'b' };
 const update = { kind: 'update', key, actions: [set('owner', 'a')] } as const;

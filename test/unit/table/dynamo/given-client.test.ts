@@ -3,9 +3,9 @@ import { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import { describe, expect, it } from 'vitest';
 import { Holdfast } from '../../../../lib/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
-import { increment } from '../../support/language.ts';
-import { serviceError, startWireServer } from '../../support/wire-server.ts';
-import { WireTable } from '../../support/wire-table.ts';
+import { increment } from '../../../support/language.ts';
+import { serviceError, startWireServer } from '../../../support/wire-server.ts';
+import { WireTable } from '../../../support/wire-table.ts';
 
 const table = 'locks';
 const step = { kind: 'update', key: { pk: 'a', sk: 'b' }, actions: [increment('n', 1)] } as const;

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { DynamoDBClient, PutItemCommand, UpdateItemCommand } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { createTable } from '../../../../lib/table/dynamo/create-table.ts';
-import { absent, increment, type Key, set, type WriteRequest } from '../../support/language.ts';
+import { absent, increment, type Key, set, type WriteRequest } from '../../../support/language.ts';
 import {
   clientFor,
   passOn,
@@ -14,8 +14,8 @@ import {
   startWireServer,
   type WireRequest,
   type WireResponse,
-} from '../../support/wire-server.ts';
-import { WireTable } from '../../support/wire-table.ts';
+} from '../../../support/wire-server.ts';
+import { WireTable } from '../../../support/wire-table.ts';
 
 const table = 'locks';
 let rows = 0;

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { runtimeOf } from '../../../../lib/hold/runtime.ts';
 import { Holdfast, type HoldfastOptions } from '../../../../lib/index.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
-import { clientFor } from '../../support/wire-server.ts';
+import { clientFor } from '../../../support/wire-server.ts';
 
 const SOCKETS = 25;
 

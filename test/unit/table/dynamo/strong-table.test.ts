@@ -6,13 +6,13 @@ import { Holdfast } from '../../../../lib/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
 import { names, sequence } from '../../../../lib/naming/index.ts';
 import { doctor } from '../../../../tools/cli/doctor.ts';
-import { guarantee } from '../../../planted/control.ts';
+import { guarantee } from '../../../mutation/control.ts';
 import {
   passOn,
   serviceError,
   startWireServer,
   type WireServer,
-} from '../../support/wire-server.ts';
+} from '../../../support/wire-server.ts';
 
 const TABLE = 'strong';
 /** Operations that strongly consistent global tables don't support. */

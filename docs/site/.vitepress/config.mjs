@@ -1,0 +1,108 @@
+import { cpSync, readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { defineConfig } from 'vitepress';
+
+const root = fileURLToPath(new URL('../../..', import.meta.url));
+const read = (path) => readFileSync(join(root, path), 'utf8');
+const { description, exports, repository } = JSON.parse(read('package.json'));
+const source = repository.url.replace(/^git\+|\.git$/g, '');
+
+const HOME = {
+  layout: 'home',
+  hero: {
+    name: 'Holdfast',
+    text: 'Coordination without servers',
+    tagline:
+      'Locks, leaders, configuration, groups, names, and transactions, in one DynamoDB table.',
+    actions: [
+      { text: 'Your first hour', link: '/first-hour' },
+      { text: 'Why not Redis?', link: '/comparison', theme: 'alt' },
+      { text: 'Guarantees', link: '/guarantees', theme: 'alt' },
+    ],
+  },
+};
+
+export default defineConfig({
+  title: 'Holdfast',
+  description,
+  // Lines of code fit without scrolling, and names in tables stay whole.
+  head: [
+    [
+      'style',
+      {},
+      ':root { --vp-code-font-size: 0.8em } .vp-doc td:first-child code { white-space: nowrap }',
+    ],
+  ],
+  srcDir: '..',
+  srcExclude: ['site/**'],
+  // On GitHub, README.md is what a folder shows.
+  rewrites: { 'README.md': 'index.md', ':folder/README.md': ':folder/index.md' },
+  outDir: '../../.build/site',
+  cacheDir: '../../.build/vitepress',
+  markdown: { config: linkOutside },
+  transformPageData(page) {
+    if (page.relativePath === 'index.md') Object.assign(page.frontmatter, HOME);
+  },
+  themeConfig: {
+    sidebar: [...manual(), reference()],
+    outline: [2, 3],
+    search: { provider: 'local', options: { _render: searchable } },
+    nav: [
+      { text: 'First hour', link: '/first-hour' },
+      { text: 'Lambda', link: '/lambda' },
+      { text: 'Options', link: '/options' },
+      { text: 'Errors', link: '/errors' },
+      { text: 'Reference', link: '/reference/holdfast' },
+    ],
+    socialLinks: [{ icon: 'github', link: source }],
+    editLink: { pattern: `${source}/edit/main/docs/:path` },
+  },
+  buildEnd({ outDir }) {
+    // For programs that read: the index, and the pages as they were written.
+    cpSync(join(root, 'llms.txt'), join(outDir, 'llms.txt'));
+    const filter = (path) => path !== join(root, 'docs/site');
+    cpSync(join(root, 'docs'), join(outDir, 'docs'), { recursive: true, filter });
+  },
+});
+
+/** The table of contents, as the manual itself has it. */
+function manual() {
+  const [, ...parts] = read('docs/README.md').split(/^## /m);
+  return parts.map((part) => ({
+    text: part.slice(0, part.indexOf('\n')),
+    items: Array.from(part.matchAll(/^(?:- |\|.*\| )\[([^\]]+)\]\(([^)]+)\.md\)/gm), (match) => ({
+      text: match[1],
+      link: `/${match[2].replace(/README$/, '')}`,
+    })),
+  }));
+}
+
+/** A page for each import. */
+function reference() {
+  const names = Object.keys(exports).filter((path) => exports[path].types !== undefined);
+  const items = names.map((path) => path.replace('.', 'holdfast'));
+  return {
+    text: 'Reference',
+    collapsed: true,
+    items: items.map((name) => ({ text: name, link: `/reference/${name}` })),
+  };
+}
+
+/** Leaves decisions and planted bugs out of the search, because users look for instructions. */
+function searchable(text, env, md) {
+  return /^(decisions\/|proof\/)/.test(env.relativePath) ? '' : md.render(text, env);
+}
+
+/** What is not part of the site is in the repository. */
+function linkOutside(md) {
+  md.core.ruler.push('link-outside', ({ tokens, env }) => {
+    for (const token of tokens.flatMap(({ children }) => children ?? [])) {
+      const href = token.type === 'link_open' ? token.attrGet('href') : null;
+      if (href === null || /^([a-z]+:|#)/.test(href)) continue;
+      const target = posix.join('docs', posix.dirname(env.relativePath), href);
+      const isPage = target.startsWith('docs/') && /\.md(#|$)/.test(target);
+      if (!isPage) token.attrSet('href', `${source}/blob/main/${target}`);
+    }
+  });
+}

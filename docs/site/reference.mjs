@@ -1,0 +1,53 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { Application } from 'typedoc';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** Writes `docs/reference/` from the doc comments of everything that programs can import. */
+export async function writeReference() {
+  const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const modules = Object.entries(exports).flatMap(([path, { types }]) =>
+    types === undefined ? [] : [[sourceOf(types), path.replace('.', 'holdfast')]],
+  );
+  const app = await Application.bootstrapWithPlugins({
+    entryPoints: modules.map(([file]) => join(root, file)),
+    tsconfig: join(root, 'docs/site/tsconfig.json'),
+    out: join(root, 'docs/reference'),
+    plugin: ['typedoc-plugin-markdown'],
+    readme: 'none',
+    excludeInternal: true,
+    excludePrivate: true,
+    excludeExternals: true,
+    disableSources: true,
+    // The manual's own links and the compiler's checks have tests of their own.
+    validation: false,
+    skipErrorChecking: true,
+    logLevel: 'Warn',
+    entryFileName: 'index',
+    hidePageHeader: true,
+    hideBreadcrumbs: true,
+    // A page for each import reads better than one for each symbol.
+    router: 'module',
+    groupOrder: ['Functions', 'Classes', '*'],
+    useCodeBlocks: true,
+    parametersFormat: 'table',
+    interfacePropertiesFormat: 'table',
+    propertiesFormat: 'table',
+  });
+  const project = await app.convert();
+  if (project === undefined) throw new Error('The sources can not be read.');
+  // Users know a module by what they import, and not by its file.
+  const names = new Map(modules);
+  for (const module of project.children ?? []) {
+    const file = project.getSymbolIdFromReflection(module)?.packagePath ?? '';
+    module.name = names.get(file) ?? module.name;
+  }
+  await app.generateOutputs(project);
+}
+
+/** `./dist/lib/config/index.d.ts` is built from `lib/config/index.ts`. */
+function sourceOf(types) {
+  return types.replace('./dist/', '').replace('.d.ts', '.ts');
+}

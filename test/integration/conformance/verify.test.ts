@@ -1,0 +1,143 @@
+import { DynamoDBClient, ScanCommand } from '@aws-sdk/client-dynamodb';
+import { describe, expect, test } from 'vitest';
+import { Holdfast } from '../../../lib/index.ts';
+import { startLocalTable } from '../../../lib/local/index.ts';
+import type { Engine, FailureReason } from '../../../lib/table/engine.ts';
+import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
+import { systemClock } from '../../../lib/util/clock.ts';
+import { systemRandom } from '../../../lib/util/random.ts';
+import { checkAgreement } from '../../../tools/admin/verify/agreement.ts';
+import { Fixture } from '../../../tools/admin/verify/fixture.ts';
+import * as guarantees from '../../../tools/admin/verify/guarantees.ts';
+import { checkPermissions } from '../../../tools/admin/verify/permissions.ts';
+import { lineOf, reportOf } from '../../../tools/admin/verify/report.ts';
+import { type Result, verify } from '../../../tools/admin/verify/verify.ts';
+
+const { checkExclusion, checkFences, checkLateCopies, checkTransactions } = guarantees;
+const SLOW = { timeout: 60_000 };
+
+test('a correct table passes every check, and is left unchanged', SLOW, async () => {
+  const { clientConfig, stop } = await startLocalTable();
+  await using holdfast = new Holdfast({ table: 'sound', clientConfig });
+  await holdfast.createTable();
+  const results: Result[] = [];
+  const cost = await verify({ table: 'sound', clientConfig }, (result) => results.push(result));
+  const others = results.filter(({ finding }) => finding.kind !== 'holds').map(lineOf);
+  expect(others).toEqual([
+    expect.stringMatching(/^skipped .* Announcements: give the name of the event bus/),
+  ]);
+  expect(reportOf('now', results, cost)).toMatch(/^\| Exclusion \| holds \| 20 turns of 4 /m);
+  const client = new DynamoDBClient(clientConfig);
+  expect(await client.send(new ScanCommand({ TableName: 'sound' }))).toMatchObject({ Count: 0 });
+  client.destroy();
+  await stop();
+});
+
+test('a missing table ends the run', async () => {
+  const { clientConfig, stop } = await startLocalTable();
+  await expect(verify({ table: 'nowhere', clientConfig })).rejects.toThrow(
+    "'nowhere' does not exist",
+  );
+  await stop();
+});
+
+function fixtureOf(engine: Engine): Fixture {
+  const parts = { clock: systemClock, random: systemRandom, engine };
+  return new Fixture({
+    ...parts,
+    table: 'memory',
+    namespace: 'default',
+    replication: { kind: 'none' },
+  });
+}
+
+test('a table without transactions passes', SLOW, async () => {
+  const failure = { reason: 'unsupported', retryable: false, message: 'no transactions' } as const;
+  class Regional extends MemoryEngine {
+    override transactGet = async () => ({ kind: 'failed', failure }) as const;
+    override transactWrite = async () => ({ kind: 'failed', failure }) as const;
+  }
+  const fixture = fixtureOf(new Regional());
+  expect((await checkAgreement(fixture)).kind).toBe('holds');
+  expect((await guarantees.checkTransactions(fixture)).kind).toBe('skipped');
+});
+
+test('an interrupted run leaves only rows with a time to live', SLOW, async () => {
+  const memory = new MemoryEngine();
+  const fixture = fixtureOf(memory);
+  for (const check of [checkAgreement, ...Object.values(guarantees)]) await check(fixture);
+  const left = memory.tables.itemsOf('memory');
+  expect(left.length).toBeGreaterThan(5);
+  expect(left.filter(({ ttl }) => ttl === undefined)).toEqual([]);
+});
+
+/** An engine on which the chosen requests fail. Error responses have a `Date` header too. */
+function failing(reason: FailureReason, fails: (request: string) => boolean): Engine {
+  const failure = { reason, retryable: false, message: reason };
+  return new Proxy<Engine>(new MemoryEngine(), {
+    get: (memory, operation: keyof Engine) => async (request: never, options: never) =>
+      fails(JSON.stringify([request, options]))
+        ? { kind: 'failed', failure, dateMs: Date.now() }
+        : memory[operation](request, options),
+  });
+}
+
+describe.each(Object.entries({ checkPermissions, checkAgreement, ...guarantees }))(
+  '%s',
+  (_, check) => {
+    test.each(['access-denied', 'throttled', 'unsupported'] as const)(
+      'does not pass on %s',
+      async (reason) => {
+        const finding = await check(fixtureOf(failing(reason, () => true))).catch(() => undefined);
+        expect(finding?.kind).not.toBe('holds');
+      },
+    );
+
+    test('passes with a policy for one namespace', SLOW, async () => {
+      const confined = failing('access-denied', (request) => !request.includes('"default#'));
+      expect(await check(fixtureOf(confined))).toMatchObject({ kind: 'holds' });
+    });
+  },
+);
+
+test.each(Object.entries({ checkLateCopies, checkTransactions }))(
+  '%s does not pass if its copies fail',
+  async (_, check) => {
+    const seen = new Set<string>();
+    const engine = failing('throttled', (request) => {
+      const [statement, options] = JSON.parse(request);
+      const id = options?.token ?? JSON.stringify(statement);
+      const isCopy = request.includes('"update"') && seen.has(id);
+      seen.add(id);
+      return isCopy;
+    });
+    await expect(check(fixtureOf(engine))).rejects.toThrow('a request failed');
+  },
+);
+
+describe('a table that ignores conditions', SLOW, () => {
+  const checks = { checkExclusion, checkFences, checkLateCopies, checkTransactions };
+
+  test.each(Object.entries(checks))('is detected by %s', async (_, check) => {
+    const memory = new MemoryEngine({ tables: { unsound: ['pk', 'sk'] } });
+    const forgetful: Engine = {
+      get: (request) => memory.get(request),
+      batchGet: (request) => memory.batchGet(request),
+      query: (request) => memory.query(request),
+      transactGet: (items) => memory.transactGet(items),
+      write: (statement) => memory.write({ ...statement, condition: undefined }),
+      transactWrite: (statements) =>
+        memory.transactWrite(
+          statements.map((each) =>
+            each.kind === 'check' ? each : { ...each, condition: undefined },
+          ),
+        ),
+    };
+    const fixture = new Fixture({
+      ...{ table: 'unsound', namespace: 'default', engine: forgetful },
+      ...{ clock: systemClock, random: systemRandom, replication: { kind: 'none' } },
+    });
+    const finding = await check(fixture).catch((error) => ({ kind: 'broken', detail: `${error}` }));
+    expect(finding.kind).toBe('broken');
+  });
+});

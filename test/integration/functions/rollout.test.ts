@@ -1,0 +1,113 @@
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { handler as rolloutHandler } from '../../../functions/rollout/handler.ts';
+import { config } from '../../../lib/config/index.ts';
+import { HEAD, headOf } from '../../../lib/config/rows.ts';
+import { runtimeOf } from '../../../lib/hold/runtime.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
+import { loadHandler } from './load-handler.ts';
+
+const TABLE = 'rollouts';
+const STEPS = [{ percent: 10, forMs: 3_600_000 }];
+
+let local: LocalTable;
+let handler: typeof rolloutHandler;
+let holdfast: Holdfast;
+beforeAll(async () => {
+  local = await startLocalTable();
+  holdfast = new Holdfast({
+    table: TABLE,
+    clientConfig: local.clientConfig,
+    namespace: 'photos',
+  });
+  await holdfast.createTable();
+  const names = ['limits', 'colours', 'gone', 'ended-14', 'ended-16', 'ended-43200', 'paused'];
+  const guarded = names.map((name) => ({ alarm: `${name}-alarm`, namespace: 'photos', name }));
+  handler = await loadHandler<typeof rolloutHandler>('rollout', {
+    AWS_ENDPOINT_URL_DYNAMODB: local.endpoint,
+    HOLDFAST_TABLE: TABLE,
+    HOLDFAST_GUARDED_ROLLOUTS: JSON.stringify(guarded),
+  });
+});
+afterAll(async () => {
+  await holdfast.close();
+  await local.stop();
+});
+
+/** Starts a rollout of the document's second version. */
+async function roll(name: string): Promise<void> {
+  const document = config<{ readonly n: number }>(holdfast, name);
+  await document.publish({ n: 1 });
+  await document.publish({ n: 2 }, { rollout: { steps: STEPS } });
+}
+
+async function stateOf(name: string): Promise<string | undefined> {
+  const { client } = runtimeOf(holdfast).holds;
+  const address = client.addressOf({ kind: 'config', name, part: HEAD });
+  const reply = await client.read(address, true, headOf);
+  if (!('row' in reply)) throw new Error(reply.failure.message);
+  return reply.row?.rollout?.state;
+}
+
+/** Moves a rollout into the past, so that its last step was due to end some minutes ago. */
+async function age(name: string, minutes: number): Promise<void> {
+  const client = new DynamoDB(local.clientConfig);
+  const Key = { pk: { S: `photos#config#${name}` }, sk: { S: HEAD } };
+  const { Item } = await client.getItem({ TableName: TABLE, Key });
+  const rollout = JSON.parse(Item?.rollout?.S ?? '');
+  rollout.startedAt -= 3_600_000 + minutes * 60_000;
+  const aged = { ...Item, rollout: { S: JSON.stringify(rollout) } };
+  await client.putItem({ TableName: TABLE, Item: aged });
+  client.destroy();
+}
+
+const alarm = (alarmName: string, value = 'ALARM') => ({
+  source: 'aws.cloudwatch',
+  'detail-type': 'CloudWatch Alarm State Change',
+  detail: { alarmName, state: { value } },
+});
+
+describe('an alarm', () => {
+  test('aborts only the rollout that it guards, even if it is repeated', async () => {
+    await Promise.all(['limits', 'colours'].map(roll));
+    await handler(alarm('limits-alarm'));
+    await handler(alarm('limits-alarm'));
+    expect(await stateOf('limits')).toBe('aborted');
+    expect(await stateOf('colours')).toBe('running');
+    const reading = await config<{ readonly n: number }>(holdfast, 'limits').get({ maxAgeMs: 0 });
+    expect(reading.value).toEqual({ n: 1 });
+  });
+
+  test('through a topic also aborts a rollout', async () => {
+    const message = { AlarmName: 'colours-alarm', NewStateValue: 'ALARM' };
+    await handler({ Records: [{ Sns: { Message: JSON.stringify(message) } }] });
+    expect(await stateOf('colours')).toBe('aborted');
+  });
+
+  test.each([
+    [14, 'aborted'],
+    [16, 'running'],
+    [43_200, 'running'],
+  ])('%i minutes after the last step leaves the rollout %s', async (minutes, state) => {
+    const name = `ended-${minutes}`;
+    await roll(name);
+    await age(name, minutes);
+    await handler(alarm(`${name}-alarm`));
+    expect(await stateOf(name)).toBe(state);
+  });
+
+  test('aborts a paused rollout of any age', async () => {
+    await roll('paused');
+    await config(holdfast, 'paused').rollout.pause();
+    await age('paused', 43_200);
+    await handler(alarm('paused-alarm'));
+    expect(await stateOf('paused')).toBe('aborted');
+  });
+
+  test('without a current rollout is not an error', async () => {
+    await config(holdfast, 'gone').publish({ n: 1 });
+    await handler(alarm('gone-alarm'));
+    expect(await stateOf('gone')).toBeUndefined();
+  });
+});

@@ -1,0 +1,63 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { systemClock } from '../../../lib/util/clock.ts';
+import { bodyOf } from './event-bridge-stub.ts';
+import { LocalQueue, type LocalQueueOptions } from './local-queue.ts';
+
+export interface SqsStub extends AsyncDisposable {
+  readonly queueUrl: string;
+  readonly queue: LocalQueue;
+  /** Message group of each message, which SQS uses for fairness. */
+  readonly groups: (string | undefined)[];
+}
+
+interface SendMessage {
+  readonly MessageBody: string;
+  readonly DelaySeconds?: number;
+  readonly MessageGroupId?: string;
+}
+
+/**
+ * Starts a server with the operations of SQS that the functions use. Calls `consume` with each
+ * message, as Lambda does.
+ *
+ * @param secondMs real duration of a second of delay
+ */
+export async function startSqs(
+  options: Omit<LocalQueueOptions, 'clock'>,
+  secondMs: number,
+): Promise<SqsStub> {
+  const queue = new LocalQueue({ clock: systemClock, ...options });
+  const groups: (string | undefined)[] = [];
+  const server = createServer(async (request, response) => {
+    const respond = (status: number, body: object) => {
+      response.writeHead(status, { 'content-type': 'application/x-amz-json-1.0' });
+      response.end(JSON.stringify(body));
+    };
+    if (request.headers['x-amz-target'] !== 'AmazonSQS.SendMessage') {
+      return respond(400, { __type: 'InvalidAction' });
+    }
+    const message = JSON.parse(await bodyOf(request)) as SendMessage;
+    const { MessageBody, DelaySeconds = 0, MessageGroupId } = message;
+    groups.push(MessageGroupId);
+    queue.send(MessageBody, DelaySeconds * secondMs);
+    const MD5OfMessageBody = createHash('md5').update(MessageBody).digest('hex');
+    respond(200, { MessageId: `message-${queue.sent}`, MD5OfMessageBody });
+  });
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  return {
+    queueUrl: `http://127.0.0.1:${port}/000000000000/sentinel`,
+    queue,
+    groups,
+    async [Symbol.asyncDispose]() {
+      queue.stop();
+      server.closeAllConnections();
+      server.close();
+      await once(server, 'close');
+    },
+  };
+}

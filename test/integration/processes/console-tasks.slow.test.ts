@@ -1,0 +1,215 @@
+import { EventEmitter, once } from 'node:events';
+import { DynamoDBClient, type ScanInput } from '@aws-sdk/client-dynamodb';
+import type { Browser, Page } from 'playwright-core';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { schedule } from '../../../lib/api/once.ts';
+import { config } from '../../../lib/config/index.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
+import { startConsole } from '../../../tools/console/console.ts';
+import { abandonSchedule } from '../../support/abandoned-schedule.ts';
+import { barriersOf, openConsole, startBrowser } from './support/browser.ts';
+
+const TIME_LIMIT_MS = 120_000;
+const PHONE = { width: 360, height: 740 };
+const PLACE = { table: 'coordination-production', namespace: 'photo-pipeline' };
+
+let browser: Browser;
+let local: LocalTable;
+let operator: Holdfast;
+let url: string;
+
+beforeAll(async () => {
+  browser = await startBrowser();
+  local = await startLocalTable();
+  operator = new Holdfast({ ...PLACE, label: 'ada@laptop/1', clientConfig: local.clientConfig });
+  await operator.createTable();
+  const server = await startConsole(operator, { write: true });
+  url = server.url;
+  return async () => {
+    for (const each of [browser, server, operator]) await each.close();
+    await local.stop();
+  };
+});
+
+/** Creates an instance that looks like a separate process, for the rest of the test. */
+function join(label: string): Holdfast {
+  const holdfast = new Holdfast({
+    ...PLACE,
+    label,
+    clientConfig: local.clientConfig,
+    closeTimeoutMs: 0,
+  });
+  onTestFinished(async () => void (await holdfast.close()));
+  return holdfast;
+}
+
+async function follow(page: Page, ...links: readonly string[]): Promise<void> {
+  for (const name of links) await page.getByRole('link', { name }).first().click();
+}
+
+/** Clicks a button, and the one that confirms it. */
+async function confirm(page: Page, name: string): Promise<void> {
+  await page.getByRole('button', { name }).click();
+  await page.getByRole('dialog').getByRole('button', { name }).click();
+}
+
+describe('editing in the console', { timeout: TIME_LIMIT_MS }, () => {
+  async function edit(name: string): Promise<Page> {
+    const page = await openConsole(browser, url);
+    await follow(page, 'Documents', name);
+    await page.getByRole('button', { name: 'Edit' }).click();
+    return page;
+  }
+
+  it('keeps a draft across links, and asks before the page is closed', async () => {
+    await config(operator, 'drafted').publish({ a: 1 });
+    const page = await edit('drafted');
+    await page.getByLabel('The document as').fill('{ "a": 2 }');
+    await follow(page, 'Leaders', 'Documents');
+    await page.getByText('draft', { exact: true }).waitFor();
+    await follow(page, 'drafted');
+    expect(await page.getByLabel('The document as').inputValue()).toBe('{ "a": 2 }');
+    const mayClose = "dispatchEvent(new Event('beforeunload', { cancelable: true }))";
+    expect(await page.evaluate(mayClose)).toBe(false);
+    await confirm(page, 'Publish');
+    await page.getByText('Published version 2').waitFor();
+    expect(await page.evaluate(mayClose)).toBe(true);
+  });
+
+  it.each([0, 1])(
+    'publishes after aborted rollouts that leave version %i in effect',
+    async (kept) => {
+      const document = config(operator, `aborted-${kept}`);
+      if (kept === 1) await document.publish('kept');
+      // With a version in effect, more of them than the page usually lists.
+      const aborts = kept === 1 ? 21 : 1;
+      for (let count = 0; count < aborts; count += 1) {
+        await document.publish('bad', { rollout: { steps: [{ percent: 1, forMs: 600_000 }] } });
+        await document.rollout.abort();
+      }
+      const page = await edit(document.name);
+      await page.getByLabel('The document as').fill('"good"');
+      await confirm(page, 'Publish');
+      await page.getByText('Published version').waitFor();
+      expect(await document.get({ maxAgeMs: 0 })).toMatchObject({ value: 'good' });
+    },
+  );
+
+  it('reads a file as the command line does', async () => {
+    const document = config(operator, 'loaded');
+    await document.publish({});
+    const page = await edit('loaded');
+    const load = async (name: string, buffer: Buffer, shown: string) => {
+      const chooser = page.waitForEvent('filechooser');
+      await page.getByRole('button', { name: 'Load file' }).click();
+      await (await chooser).setFiles({ name, buffer, mimeType: 'text/plain' });
+      await page.getByText(shown).waitFor();
+    };
+    await load('a.json', Buffer.from('"ü"', 'latin1'), 'a.json, line 1: the text is not valid');
+    await load('a.json', Buffer.from('[1234567890123456789]'), 'would become');
+    expect(await page.getByRole('button', { name: 'Publish' }).isDisabled()).toBe(true);
+    await load('a.yml', Buffer.from('\uFEFFa: 1\r\na: ü', 'utf16le'), 'line 2, key a: duplicate');
+    expect(await barriersOf(page)).toEqual([]);
+    await confirm(page, 'Publish');
+    await page.getByText('Published version 2').waitFor();
+    expect((await document.history())[0]).toMatchObject({ value: { a: 'ü' }, by: 'ada@laptop/1' });
+  });
+});
+
+describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
+  it('explains an overdue job, and pauses, runs and resumes it', async () => {
+    await abandonSchedule(operator, 'report');
+    const page = await openConsole(browser, url);
+    await follow(page, 'Schedules');
+    await page.getByRole('row', { name: /report.*Europe.Berlin.*overdue/ }).waitFor();
+    // The narrowest window that shows the run bars.
+    await page.setViewportSize({ width: 840, height: 600 });
+    const overflowing = `[...document.querySelectorAll('td')]
+      .filter((cell) => cell.scrollWidth > cell.clientWidth).length`;
+    expect(await page.evaluate(overflowing)).toBe(0);
+    await follow(page, 'report');
+    await page.getByText('No process has this schedule').waitFor();
+
+    await page.getByRole('button', { name: 'Pause' }).click();
+    await page.getByLabel('Note').fill('new disk');
+    await page.getByRole('dialog').getByRole('button', { name: 'Pause' }).click();
+    await page
+      .getByRole('definition')
+      .filter({ hasText: /new disk.*ada@laptop/ })
+      .waitFor();
+    await confirm(page, 'Run now');
+    await page.getByText('Run requested').waitFor();
+    let runs = 0;
+    schedule(join('web-2/9'), 'report', '0 0 29 2 *', () => {
+      runs += 1;
+      throw new Error('disk full');
+    });
+    await page.getByRole('row', { name: /requested by ada@laptop.*disk full/ }).waitFor();
+    await confirm(page, 'Resume');
+    await page.getByText('failing', { exact: true }).waitFor();
+    expect(runs).toBe(1);
+    expect(await barriersOf(page)).toEqual([]);
+  });
+
+  it('ends a hold gently or at once, and shows who lost it', async () => {
+    const { token } = await join('ci-7/4711').lock('stuck').acquire({ leaseMs: 600_000 });
+    const page = await openConsole(browser, url);
+    await follow(page, 'stuck');
+    await confirm(page, 'Release');
+    await page.getByText('ending', { exact: true }).waitFor();
+    await page.getByRole('button', { name: 'Release…' }).click();
+    await page.getByLabel('End it immediately').check();
+    await page.getByRole('dialog').getByRole('button', { name: 'Release' }).click();
+    await page.getByText('No process holds it').waitFor();
+    const name = `ci-7/4711 token ${token} ended by an operator by ada@laptop/1`;
+    await page.getByRole('row', { name }).waitFor();
+    await follow(page, 'Lost holds');
+    await page.getByRole('row', { name: `stuck lock ${name}` }).waitFor();
+    expect(await barriersOf(page)).toEqual([]);
+  });
+});
+
+describe('orientation in the console', { timeout: TIME_LIMIT_MS }, () => {
+  it('names table, namespace and region on a phone', async () => {
+    const page = await openConsole(browser, url);
+    await page.setViewportSize(PHONE);
+    const button = await page.getByRole('banner').getByRole('button').boundingBox();
+    for (const text of [...Object.values(PLACE), 'local', 'writable']) {
+      const box = await page.getByRole('banner').getByText(text).boundingBox();
+      expect(box && box.x + box.width, text).toBeLessThan(button?.x ?? 0);
+    }
+  });
+
+  it('offers commands for its own namespace when it is read-only', async () => {
+    await join('ci/1').lock('by hand').acquire();
+    await using server = await startConsole(operator);
+    const page = await openConsole(browser, server.url);
+    await follow(page, 'by hand');
+    expect(await page.locator('.command code').textContent()).toContain(
+      `end --table ${PLACE.table} --namespace ${PLACE.namespace} --region local lock 'by hand'`,
+    );
+  });
+
+  it('shows the progress of a long scan', async () => {
+    const { clientConfig } = local;
+    const client = new DynamoDBClient(clientConfig);
+    onTestFinished(() => client.destroy());
+    const gate = new EventEmitter();
+    const opened = once(gate, 'open');
+    client.middlewareStack.add((next) => async (call) => {
+      if ((call.input as ScanInput).ExclusiveStartKey !== undefined) await opened;
+      return next(call);
+    });
+    await using slow = new Holdfast({ table: 'large', client });
+    await slow.createTable();
+    for (const name of 'abcde') await config(slow, name).publish('x'.repeat(300_000));
+    await using server = await startConsole(slow);
+    await using page = await browser.newPage();
+    await page.goto(server.url);
+    await page.getByRole('progressbar', { name: '1 MB read' }).waitFor();
+    gate.emit('open');
+    await page.getByRole('progressbar').waitFor({ state: 'hidden' });
+    expect(await page.getByRole('link', { name: 'Documents' }).textContent()).toBe('Documents 5');
+  });
+});

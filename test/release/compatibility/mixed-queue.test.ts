@@ -1,0 +1,29 @@
+import { describe, expect, test } from 'vitest';
+import { loadLibrary } from '../../mutation/load.ts';
+import { impatient } from '../../unit/hold/impatient.ts';
+import { HoldStage, Process } from '../../unit/hold/stage.ts';
+import { load, RC1 } from './releases.ts';
+
+const today = await loadLibrary();
+const previous = { ...today, Holdfast: load(RC1, '').Holdfast };
+
+describe.each([1, 5, 9])('among callers that time out, %i in ten of them rc.1', (share) => {
+  test.each([
+    [10, 20, 60],
+    [100, 20, 1_000],
+    [100, 100, 3_000],
+    [60, 100, 500],
+  ])('patient ones are served: %i callers, %i ms holds', async (count, holdMs, timeoutMs) => {
+    const stage = new HoldStage(today);
+    const start = (index: number) =>
+      new Process(index % 10 < share ? previous : today, stage, `p${index}`);
+    impatient(stage, count, holdMs, timeoutMs, start);
+    await stage.advance(4 * timeoutMs);
+    const calls = [today, today, today, previous].map((library, index) =>
+      new Process(library, stage, `patient${index}`).holdfast
+        .lock('it')
+        .using(() => index, { timeoutMs: 10_000 }),
+    );
+    expect(await stage.run(Promise.all(calls))).toEqual([0, 1, 2, 3]);
+  });
+});

@@ -1,0 +1,36 @@
+import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join, resolve } from 'node:path';
+import type { LocalTable } from '../../../lib/local/index.ts';
+import { buildRelease, RELEASES } from '../../../scripts/build-release.mjs';
+import { type ProcessResult, runProcess } from '../../support/processes.ts';
+
+/** Folders of built packages. */
+export const TODAY = resolve('.');
+export const RC1 = buildRelease(RELEASES['1.0.0-rc.1']);
+
+/** Loads entry points of a built package, such as `/config`, into one object without types. */
+export function load(folder: string, ...entries: readonly string[]) {
+  const require = createRequire(join(folder, 'package.json'));
+  return Object.assign({}, ...entries.map((entry) => require(`holdfast${entry}`)));
+}
+
+/** Runs the command line of a built package on a local table. */
+export function command(
+  folder: string,
+  { endpoint }: LocalTable,
+  words: readonly string[],
+  input = '',
+): Promise<ProcessResult> {
+  const { bin } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  const env = {
+    PATH: process.env.PATH,
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_ENDPOINT_URL: endpoint,
+    AWS_ENDPOINT_URL_DYNAMODB: endpoint,
+    AWS_REGION: 'local',
+    AWS_ACCESS_KEY_ID: 'local',
+    AWS_SECRET_ACCESS_KEY: 'local',
+  };
+  return runProcess(process.execPath, [join(folder, bin), ...words], { env, input });
+}

@@ -1,0 +1,221 @@
+/**
+ * Installs the package as users do, and takes a lock in each kind of project:
+ *
+ *   node scripts/run.mjs test/release/install/install.ts
+ *
+ * Covers each version, package manager, runtime and format, but not every combination.
+ */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { build } from 'esbuild';
+import { startLocalTable } from '../../../lib/local/index.ts';
+import { runOrThrow } from '../../support/processes.ts';
+import { programs } from '../package/markdown.ts';
+
+const SDK = '@aws-sdk/client-dynamodb';
+const SDK_VERSIONS = ['3.568.0', '3.893.0', '3.1000.0', '3.1164.0', '3.1189.0'];
+const NEWEST_SDK = `${SDK}@${SDK_VERSIONS.at(-1)}`;
+const NODE_VERSIONS = ['20.19.0', '22.24.0', '24.24.0'];
+const PLATFORM = `${process.platform}-${process.arch}`;
+/** Entries that need an optional peer for their types. */
+const WITH_PEERS = /infra|mqtt|openfeature|opentelemetry/;
+
+const esm = readFileSync('test/release/install/program.mjs', 'utf8');
+const cjs = esm.replace(/^import (.+) from (.+);$/gm, 'const $1 = require($2);');
+
+const root = mkdtempSync(join(tmpdir(), 'holdfast-install-'));
+const { stdout: packed } = await runOrThrow('npm', [
+  'pack',
+  '--silent',
+  '--pack-destination',
+  root,
+]);
+const tarball = join(root, packed.trim());
+const local = await startLocalTable();
+let tables = 0;
+
+/** Runs a command with the environment for the program. Rejects with its output. */
+async function execute(folder: string, file: string, ...args: readonly string[]): Promise<void> {
+  tables += 1;
+  const CLIENT_CONFIG = JSON.stringify(local.clientConfig);
+  const env = { ...process.env, CLIENT_CONFIG, TABLE: `table-${tables}` };
+  await runOrThrow(file, args, { cwd: folder, env });
+}
+
+/** Creates a project with the program in both formats. */
+function makeProject(): string {
+  const folder = mkdtempSync(join(root, 'project-'));
+  writeFileSync(join(folder, 'package.json'), '{ "private": true }');
+  writeFileSync(join(folder, 'lock.mjs'), esm);
+  writeFileSync(join(folder, 'lock.cjs'), cjs);
+  return folder;
+}
+
+async function installByNpm(...packages: readonly string[]): Promise<string> {
+  const folder = makeProject();
+  // Without the first option, npm may only warn about conflicting peers.
+  const options = ['--strict-peer-deps', '--prefer-offline', '--ignore-scripts'];
+  await execute(folder, 'npm', 'install', ...options, ...packages);
+  return folder;
+}
+
+/** Installs a program from npm and returns its path. */
+async function fetchProgram(spec: string, path: string): Promise<string> {
+  return join(await installByNpm(`program@npm:${spec}`), 'node_modules/program', path);
+}
+
+/** Installs a platform-specific program. Returns `undefined` if npm does not have it. */
+async function fetchRuntime(spec: string, path: string): Promise<string | undefined> {
+  try {
+    return await fetchProgram(spec, path);
+  } catch (error) {
+    if (!/E404|ETARGET|EBADPLATFORM/.test(`${error}`)) throw error;
+    console.log(`SKIPPED: npm does not have ${spec}`);
+    return undefined;
+  }
+}
+
+async function fetchNode(version: string): Promise<string | undefined> {
+  const isThisOne = process.versions.node.startsWith(version.replace(/\..*/, '.'));
+  return isThisOne ? process.execPath : fetchRuntime(`node-${PLATFORM}@${version}`, 'bin/node');
+}
+
+/** Runs both formats, the second one without `require()` of ES modules, as in Lambda and Jest. */
+async function lockByNode(node: string, folder: string): Promise<void> {
+  await execute(folder, node, 'lock.mjs');
+  await execute(folder, node, '--no-experimental-require-module', 'lock.cjs');
+}
+
+async function withSdk(version: string, node: string): Promise<void> {
+  await lockByNode(node, await installByNpm(tarball, `${SDK}@${version}`));
+}
+
+/** Follows the README, with the last commit of this repository in place of GitHub's. */
+async function withGit(): Promise<void> {
+  const readme = readFileSync('README.md', 'utf8');
+  const peers = /^npm install git\+\S+ (.+)$/m.exec(readme)?.[1];
+  const [first] = programs(readme);
+  if (peers === undefined || first === undefined) throw new Error('The README has no first steps.');
+  const folder = makeProject();
+  const source = `git+${pathToFileURL('.')}`;
+  await execute(folder, 'npm', 'install', '--prefer-offline', source, ...peers.split(' '));
+  writeFileSync(join(folder, 'first.mjs'), first.text);
+  await execute(folder, process.execPath, 'first.mjs');
+  await withCommandLine(folder);
+}
+
+async function withPnpm(): Promise<void> {
+  const pnpm = await fetchProgram('pnpm@10.34.10', 'bin/pnpm.cjs');
+  const folder = makeProject();
+  await execute(folder, process.execPath, pnpm, 'add', tarball, NEWEST_SDK);
+  await lockByNode(process.execPath, folder);
+}
+
+/** With Yarn, packages can only import their declared dependencies. */
+async function withYarn(): Promise<void> {
+  const yarn = await fetchProgram('@yarnpkg/cli-dist@4.18.1', 'bin/yarn.js');
+  const folder = makeProject();
+  writeFileSync(join(folder, 'yarn.lock'), '');
+  await execute(folder, process.execPath, yarn, 'add', `holdfast@file:${tarball}`, NEWEST_SDK);
+  await execute(folder, process.execPath, yarn, 'node', 'lock.mjs');
+  await execute(folder, process.execPath, yarn, 'node', 'lock.cjs');
+}
+
+async function withJest(): Promise<void> {
+  const folder = await installByNpm(tarball, NEWEST_SDK, 'jest@30.5.2');
+  writeFileSync(join(folder, 'lock.test.js'), cjs.replace(/main\(\);\n$/, "test('it', main);\n"));
+  await execute(folder, process.execPath, 'node_modules/jest/bin/jest.js');
+}
+
+async function withRuntime(runtime: string, ...args: readonly string[]): Promise<void> {
+  await execute(newest, runtime, ...args, 'lock.mjs');
+  await execute(newest, runtime, ...args, 'lock.cjs');
+}
+
+async function withBundler(): Promise<void> {
+  const outfile = join(root, 'bundle.cjs');
+  await build({
+    entryPoints: [join(newest, 'lock.mjs')],
+    outfile,
+    bundle: true,
+    minify: true,
+    platform: 'node',
+    format: 'cjs',
+    logLevel: 'error',
+  });
+  await execute(root, process.execPath, outfile);
+}
+
+async function withCommandLine(folder: string): Promise<void> {
+  const variables = [
+    `AWS_ENDPOINT_URL_DYNAMODB=${local.endpoint}`,
+    ...['AWS_REGION=local', 'AWS_ACCESS_KEY_ID=local', 'AWS_SECRET_ACCESS_KEY=local'],
+  ];
+  await execute(folder, 'env', ...variables, 'npx', 'holdfast', 'table', 'create');
+  await execute(folder, 'env', ...variables, 'npx', 'holdfast', 'lock', 'a', '--', 'true');
+}
+
+async function withTypeScript(): Promise<void> {
+  const { exports } = JSON.parse(readFileSync('package.json', 'utf8')) as { exports: object };
+  const text = Object.keys(exports)
+    .filter((path) => !WITH_PEERS.test(path) && !path.endsWith('.json'))
+    .map((path, index) => `export * as module${index} from '${path.replace('.', 'holdfast')}';\n`)
+    .join('');
+  for (const file of ['all.ts', 'all.mts', 'all.cts']) writeFileSync(join(newest, file), text);
+  const strictly = ['--strict', '--noEmit', '--target', 'es2022', '--types', 'node'];
+  const compile = (tsc: string, ...args: readonly string[]) =>
+    execute(newest, process.execPath, tsc, ...strictly, ...args);
+  const newestTsc = resolve('node_modules/typescript/bin/tsc');
+  await compile(newestTsc, '--module', 'nodenext', 'all.mts', 'all.cts');
+  await compile(newestTsc, '--module', 'esnext', '--moduleResolution', 'bundler', 'all.ts');
+  const oldTsc = 'node_modules/typescript/bin/tsc';
+  await compile(oldTsc, '--module', 'commonjs', '--moduleResolution', 'node10', 'all.ts');
+}
+
+async function lint(spec: string, path: string, ...args: readonly string[]): Promise<void> {
+  await execute(root, process.execPath, await fetchProgram(spec, path), tarball, ...args);
+}
+
+async function check(title: string, work: Promise<void>): Promise<void> {
+  try {
+    await work;
+    console.log(`ok: ${title}`);
+  } catch (error) {
+    console.log(`FAILED: ${title}\n`, error);
+    process.exitCode = 1;
+  }
+}
+
+const [newest, bun, deno, ...nodes] = await Promise.all([
+  installByNpm(tarball, NEWEST_SDK, 'typescript@5.9.3', '@types/node@20.19.25'),
+  fetchRuntime(`@oven/bun-${PLATFORM.replace('arm', 'aarch')}@1.4.5`, 'bin/bun'),
+  fetchRuntime(`@deno/${PLATFORM}${process.platform === 'linux' ? '-glibc' : ''}@2.9.6`, 'deno'),
+  ...NODE_VERSIONS.map(fetchNode),
+]);
+// Two or three at a time, because they often wait for the registry.
+await Promise.all([
+  check("from git, with the README's first program", withGit()),
+  check('pnpm', withPnpm()),
+  check('Yarn', withYarn()),
+  check('Jest', withJest()),
+]);
+for (const [index, version] of SDK_VERSIONS.entries()) {
+  const turn = index % nodes.length;
+  const node = nodes[turn];
+  if (node) await check(`SDK ${version}, Node ${NODE_VERSIONS[turn]}`, withSdk(version, node));
+}
+await Promise.all([
+  check('a bundle in CommonJS', withBundler()),
+  check('npx holdfast', withCommandLine(newest)),
+  check('TypeScript: nodenext, bundler and node10', withTypeScript()),
+  bun && check('Bun', withRuntime(bun)),
+  deno && check('Deno', withRuntime(deno, 'run', '--allow-all')),
+]);
+await Promise.all([
+  check('publint', lint('publint@0.3.25', 'src/cli.js', '--strict')),
+  check('are the types wrong', lint('@arethetypeswrong/cli@0.18.5', 'dist/index.js')),
+]);
+await local.stop();
+rmSync(root, { recursive: true });

@@ -1,0 +1,13 @@
+import { test } from 'vitest';
+import { HOUR_TABLE } from '../../../bench/scale/calls/section.ts';
+import { STEADY } from '../../../bench/scale/fleet/results.ts';
+import { expectPublishedCost, expectPublishedTable } from './remeasure.ts';
+
+// Shared reads and standbys begin at 64 processes.
+test.each(STEADY)(
+  '100 processes cost what the manual says: $name',
+  (scenario) => expectPublishedCost(scenario, 100),
+  120_000,
+);
+
+test('background work costs what the manual says', () => expectPublishedTable(HOUR_TABLE), 120_000);

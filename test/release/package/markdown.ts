@@ -1,0 +1,91 @@
+import { readdirSync } from 'node:fs';
+import { posix } from 'node:path';
+
+/** The documents that users and contributors read. */
+export function readDocuments(root = '.'): string[] {
+  const docs = readdirSync(`${root}/docs`, { recursive: true, encoding: 'utf8' })
+    .map((file) => posix.join('docs', file.replaceAll('\\', '/')))
+    // The reference is made from the doc comments, and the site has packages of its own.
+    .filter((path) => path.endsWith('.md') && !/^docs\/(reference|site)\//.test(path));
+  return ['README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md', ...docs.sort()];
+}
+
+/** A fenced block of code, and the line it starts on. */
+export interface CodeBlock {
+  readonly language: string;
+  readonly code: string;
+  readonly line: number;
+}
+
+const FENCE = /^```(\w*)[^\n]*\n(.*?)^```/gms;
+
+export function codeBlocks(markdown: string): CodeBlock[] {
+  return Array.from(markdown.matchAll(FENCE), (match) => ({
+    language: match[1] ?? '',
+    code: match[2] ?? '',
+    line: markdown.slice(0, match.index).split('\n').length + 1,
+  }));
+}
+
+/** A program that a document shows, with every line where the document has it. */
+export interface Program {
+  /** The line it begins on. */
+  readonly line: number;
+  readonly language: string;
+  readonly text: string;
+}
+
+/** A block that imports something begins a program; the blocks below it without imports go on. */
+export function programs(markdown: string): Program[] {
+  const found: (Program & { text: string })[] = [];
+  for (const { language, code, line } of codeBlocks(markdown)) {
+    if (language !== 'ts' && language !== 'js') continue;
+    let program = found.at(-1);
+    if (program === undefined || /^import /m.test(code)) {
+      program = { line, language, text: '' };
+      found.push(program);
+    }
+    const linesSoFar = program.text.split('\n').length;
+    program.text += '\n'.repeat(line - linesSoFar) + code;
+  }
+  return found;
+}
+
+const LINK = /\[[^\]]*\]\(([^)\s]+)(?:\s+"[^"]*")?\)/g;
+const HEADING = /^#{1,6}\s+(.+?)\s*$/gm;
+
+/**
+ * Relative links in `markdown` that lead nowhere. `read` gives the text of a file, `''` for a
+ * folder, and `undefined` for what does not exist.
+ */
+export function brokenLinks(
+  path: string,
+  markdown: string,
+  read: (path: string) => string | undefined,
+): string[] {
+  const prose = withoutCode(markdown);
+  return Array.from(prose.matchAll(LINK), ([, target = '']) => target)
+    .filter((target) => !/^[a-z]+:/.test(target))
+    .filter((target) => {
+      const [file = '', anchor] = target.split('#');
+      const text = file === '' ? markdown : read(posix.join(posix.dirname(path), file));
+      if (text === undefined) return true;
+      return anchor !== undefined && !anchorsOf(text).includes(anchor);
+    })
+    .map((target) => `${path} links to ${target}`);
+}
+
+/** The anchors that GitHub makes of headings. */
+function anchorsOf(markdown: string): string[] {
+  return Array.from(withoutCode(markdown).matchAll(HEADING), ([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replace(/[^\p{Letter}\p{Number}\s_-]/gu, '')
+      .replace(/\s/g, '-'),
+  );
+}
+
+function withoutCode(markdown: string): string {
+  // Brackets in code make no links, but code in a heading does make its anchor.
+  return markdown.replace(FENCE, '').replace(/`[^`\n]*`/g, (code) => code.replace(/[[\]()]/g, ''));
+}

@@ -1,0 +1,169 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { build } from 'esbuild';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { BUNDLED } from '../../../scripts/build-library.mjs';
+import { runOrThrow } from '../../support/processes.ts';
+import { type Consumer, installPackage } from './consumer.ts';
+import { describeExamples } from './examples-cases.ts';
+import { brokenLinks } from './markdown.ts';
+
+/**
+ * A Lambda pays for every kilobyte at each cold start. For comparison: the parts of the AWS SDK
+ * that a program on DynamoDB needs are 158 KB by the same measure. See docs/decisions/core-size.md.
+ */
+const CORE_GZIP_BYTES_MAX = 30 * 1024;
+
+const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
+  readonly bin: string;
+  readonly exports: Readonly<Record<string, unknown>>;
+};
+const modules = Object.keys(manifest.exports)
+  .filter((path) => path !== './package.json')
+  .map((path) => path.replace('.', 'holdfast'));
+
+const PACKED = [
+  /^dist\/(package\.json|chunks\/[\w-]+\.m?js)$/,
+  /^dist\/(lib|functions|infra)\/(.+\.d\.ts|(([\w-]+\/)*index|api\/\w+)\.m?js)$/,
+  /^dist\/lib\/cli\/[\w-]+\.mjs$/,
+  /^dist\/console\/(index\.html|icon\.svg|page\.(css|js))$/,
+  /^dist\/handlers\/\w+\/handler\.mjs$/,
+  /^templates\/(\w+\.json|terraform\/main\.tf)$/,
+  /^(package\.json|llms\.txt|[A-Z]+(\.md)?)$/,
+  /^docs\/(?!reference\/).*\.md$/,
+];
+
+/** Loads a library of 160 MB, which `test/stack/synthesis` does once, and once is enough for a test run. */
+const HEAVY = 'holdfast/infra';
+const light = modules.filter((name) => name !== HEAVY);
+
+describe('the package', () => {
+  let consumer: Consumer;
+
+  beforeAll(async () => {
+    consumer = await installPackage();
+  });
+
+  afterAll(() => consumer?.remove());
+
+  it('holds the library and its papers, nothing else', () => {
+    const others = consumer.packedFiles.filter(
+      (path) => !PACKED.some((pattern) => pattern.test(path)),
+    );
+    expect(others).toEqual([]);
+    expect(consumer.packedFiles).toContain('LICENSE');
+  });
+
+  it('has a manual whose links work where it is installed', () => {
+    const inside = (path: string) => join(consumer.packageFolder, path);
+    const read = (path: string) => {
+      // Pictures and sources stay in the repository.
+      if (!path.endsWith('.md')) return '';
+      return existsSync(inside(path)) ? readFileSync(inside(path), 'utf8') : undefined;
+    };
+    const pages = consumer.packedFiles.filter((path) => /\.(md|txt)$/.test(path));
+    expect(pages).toContain('docs/locks.md');
+    expect(pages.flatMap((path) => brokenLinks(path, read(path) ?? '', read))).toEqual([]);
+  });
+
+  it('carries the licenses of the packages that it contains', () => {
+    for (const name of BUNDLED) {
+      const file = readdirSync(`node_modules/${name}`).find((each) => each.startsWith('LICENSE'));
+      const license = readFileSync(`node_modules/${name}/${file}`, 'utf8').replaceAll('\r', '');
+      expect(readFileSync(join(consumer.packageFolder, 'NOTICE'), 'utf8')).toContain(license);
+    }
+  });
+
+  it('has types and both formats under each of its names', () => {
+    const { './package.json': _, ...entries } = manifest.exports;
+    for (const target of Object.values(entries)) {
+      const { default: path } = target as { readonly default: string };
+      const [types, module] = ['.d.ts', '.mjs'].map((end) => path.replace(/\.js$/, end));
+      // Without `module`, a bundle gets a second copy of what its other entries share.
+      expect(target).toEqual({ types, module, default: path });
+    }
+  });
+
+  it('is the same library for `import` and `require`, by each of its names', async () => {
+    const program = `
+      import { createRequire } from 'node:module';
+      const require = createRequire(import.meta.url);
+      for (const name of ${JSON.stringify(light)}) {
+        const [imported, required] = [await import(name), require(name)];
+        const shared = Object.keys(required).filter((key) => imported[key] === required[key]);
+        console.log(name, shared.length > 0 && shared.length === Object.keys(required).length);
+      }`;
+    const expected = light.map((name) => `${name} true\n`).join('');
+    expect(await consumer.run(program)).toBe(expected);
+  });
+
+  it('has a command line that needs nothing else', async () => {
+    const program = join(consumer.packageFolder, manifest.bin);
+    const { stdout } = await runOrThrow(process.execPath, [program, 'table', '--help']);
+    expect(stdout).toContain('create the table');
+  });
+
+  it('keeps its inner files to itself', async () => {
+    await expect(consumer.run("await import('holdfast/dist/lib/index.js')")).rejects.toThrow(
+      'ERR_PACKAGE_PATH_NOT_EXPORTED',
+    );
+  });
+
+  it('has types for each of its names, also where libraries are checked', async () => {
+    const imports = light.map((name, index) => `import * as module${index} from '${name}';`);
+    const uses = light.map((_, index) => `void module${index};`);
+    expect(await consumer.compile({ 'all.mts': [...imports, ...uses].join('\n') })).toEqual([]);
+  });
+
+  it('has types that object to misuse', async () => {
+    const misuse = "import { Holdfast } from 'holdfast';\nnew Holdfast({ table: 7 });";
+    const errors = await consumer.compile({ 'misuse.mts': misuse });
+    expect(errors).toEqual([expect.stringMatching(/^misuse\.mts\(2,\d+\): error TS2322/)]);
+  });
+
+  it('costs a cold start little, and loads nothing but the AWS SDK, on demand', async () => {
+    const { outputFiles, metafile } = await build({
+      entryPoints: [join(consumer.packageFolder, 'dist/lib/index.mjs')],
+      bundle: true,
+      minify: true,
+      platform: 'node',
+      format: 'esm',
+      packages: 'external',
+      // What is imported on demand goes into files of its own, which a cold start does not load.
+      splitting: true,
+      outdir: join(consumer.packageFolder, 'bundle'),
+      metafile: true,
+      write: false,
+    });
+    const outputs = new Map(
+      Object.entries(metafile.outputs).map(([path, output]) => [resolve(path), output]),
+    );
+    const imports = [...outputs.values()].flatMap((output) => output.imports);
+    const foreign = imports
+      .filter(({ path, external }) => external && !path.startsWith('node:'))
+      .map(({ path, kind }) => `${kind} of ${path}`);
+    expect(new Set(foreign)).toEqual(new Set(['dynamic-import of @aws-sdk/client-dynamodb']));
+
+    const loaded = new Set<string>();
+    const load = (path: string) => {
+      if (loaded.has(path)) return;
+      loaded.add(path);
+      for (const { path: next, kind, external } of outputs.get(path)?.imports ?? []) {
+        if (kind === 'import-statement' && !external) load(resolve(next));
+      }
+    };
+    for (const [path, { entryPoint }] of outputs) {
+      if (entryPoint?.endsWith('dist/lib/index.mjs')) load(path);
+    }
+    const files = outputFiles.filter(({ path }) => loaded.has(resolve(path)));
+    const bytes = gzipSync(Buffer.concat(files.map(({ contents }) => contents)), {
+      level: 9,
+    }).length;
+    console.log(`The core is ${bytes} bytes, minified and gzipped, without the AWS SDK.`);
+    expect(bytes).toBeGreaterThan(1_000);
+    expect(bytes).toBeLessThanOrEqual(CORE_GZIP_BYTES_MAX);
+  });
+
+  describeExamples(() => consumer);
+});

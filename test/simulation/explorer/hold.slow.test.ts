@@ -1,0 +1,59 @@
+import { readFile } from 'node:fs/promises';
+import { describe, expect, test } from 'vitest';
+import { type Library, loadChanged, loadLibrary } from '../../mutation/load.ts';
+import { DrawnChooser, drawHoldWorld } from './drawn-hold-world.ts';
+import { explore } from './explore.ts';
+import { HoldWorld } from './hold-world.ts';
+import { HOLD_WORLDS } from './hold-worlds.ts';
+
+/** Number of random scenarios. `.ci/checks/holds` runs more, and the small ones for each clause. */
+const DRAWN = 60;
+
+async function playDrawn(library?: Library): Promise<void> {
+  for (let seed = 1; seed <= DRAWN; seed += 1) {
+    const { options, jobs } = drawHoldWorld(seed);
+    await new HoldWorld(new DrawnChooser(seed), options, library).play(jobs);
+  }
+}
+
+describe('processes that hold resources', () => {
+  test('keep every guarantee in random scenarios', () => playDrawn());
+
+  describe('with a maximum of two holders', () => {
+    const jobs = [{}, { startMs: 1 }, { startMs: 1 }, { startMs: 2 }];
+    const decisions = 'lib/hold/decide.ts';
+    const play = async (rule: string) => {
+      const source = (await readFile(decisions, 'utf8'))
+        .replace('HOLDERS_MAX = 64', 'HOLDERS_MAX = 2')
+        .replace('row.holders.length > HOLDERS_MAX', rule);
+      const library = await loadChanged(decisions, source);
+      const options = { slackMs: 4, limit: 5, room: 2, faults: 1 };
+      return explore((chooser) => new HoldWorld(chooser, options, library).play(jobs), {
+        limit: 100,
+      });
+    };
+
+    test('no more than two hold', () => play('row.holders.length > HOLDERS_MAX'));
+
+    test('control: more do if excess holds are not released', async () => {
+      await expect(play('false')).rejects.toThrow('at the same time');
+    });
+  });
+
+  describe('with a downgrade that arrives after the next upgrade', () => {
+    const { options, jobs } = HOLD_WORLDS['a downgrade that arrives after the next upgrade'];
+    const play = (library?: Library) =>
+      explore((chooser) => new HoldWorld(chooser, options, library).play(jobs), { limit: 10 });
+
+    test('no reader gets in', () => play());
+
+    test('control: one does if the upgrade sends no write', async () => {
+      const library = await loadLibrary('upgrade-without-a-write');
+      await expect(play(library)).rejects.toThrow('at the same time');
+    });
+  });
+
+  test('fail in the same scenarios if the library has a bug', async () => {
+    await expect(playDrawn(await loadLibrary('take-again'))).rejects.toThrow('token');
+  });
+});

@@ -1,0 +1,58 @@
+import { EXPLORED, SINGLE_FAULTS, type SmallWorld } from '../explorer/catalogue.ts';
+import { type ExecutionError, explore } from '../explorer/explore.ts';
+import { EVERY_WORKLOAD } from '../simulator/catalogue.ts';
+import { runSeed } from '../simulator/run.ts';
+import { runTransactions } from '../simulator/transactions/run.ts';
+import type { Detection, Search } from './planted.ts';
+import { TRANSACTIONS } from './territory.ts';
+
+/**
+ * Searches for a failure in the library that it is bundled with, which has a planted bug, and
+ * prints the first one. Its argument is a {@link Search}.
+ */
+const OPERATIONS = 800;
+/** Number of steps per run. */
+const STEPS = 300;
+
+Error.stackTraceLimit = 0;
+const search = JSON.parse(process.argv[2] ?? '{}') as Search;
+console.log(JSON.stringify((await firstSeed()) ?? (await firstWorld()) ?? null));
+process.exit(0);
+
+async function firstSeed(): Promise<Detection | undefined> {
+  for (let seed = 1; seed <= search.seeds; seed += 1) {
+    for (const workload of search.workloads) {
+      const check = await failureOfSeed(workload, seed);
+      if (check !== undefined) return { kind: 'seed', workload, seed, check };
+    }
+  }
+  return undefined;
+}
+
+async function failureOfSeed(name: string, seed: number): Promise<string | undefined> {
+  if (name === TRANSACTIONS) {
+    const { failures } = await runTransactions({ seed, steps: STEPS });
+    return failures[0]?.replace(/:.*/s, '');
+  }
+  const workload = EVERY_WORKLOAD[name];
+  if (workload === undefined) throw new RangeError(`no workload is called ${name}`);
+  const { failure } = await runSeed({ seed, operations: OPERATIONS, workload });
+  // Drop the name of the lock or name.
+  return failure?.name.replace(/ (of|at) .*/, '');
+}
+
+/** Runs a few executions of each scenario with two clients and one fault. */
+async function firstWorld(): Promise<Detection | undefined> {
+  for (const primitive of search.worlds) {
+    const worlds: readonly SmallWorld[] = EXPLORED[primitive]('two', SINGLE_FAULTS);
+    for (const { title, run } of worlds) {
+      try {
+        await explore(run, { limit: search.executions });
+      } catch (error) {
+        const { execution } = error as ExecutionError;
+        return { kind: 'world', primitive, title, execution };
+      }
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,38 @@
+import { writeFileSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { runChaos } from '../../integration/processes/chaos/rounds.ts';
+import { currentCommit } from '../../support/commit.ts';
+
+/**
+ * Long version of the process tests: `npm run proof:processes`, which takes about five minutes on
+ * two idle cores. Writes the results to `docs/proof/processes.json`. Fails unless every history is
+ * correct and every late write was refused.
+ */
+const PATH = 'docs/proof/processes.json';
+
+const { values } = parseArgs({
+  options: {
+    kills: { type: 'string', default: '300' },
+    stops: { type: 'string', default: '150' },
+    arenas: { type: 'string', default: '8' },
+  },
+});
+const plan = {
+  kills: Number(values.kills),
+  stops: Number(values.stops),
+  arenas: Number(values.arenas),
+};
+const beganMs = performance.now();
+const { verdicts, ...figures } = await runChaos(plan);
+const violations = verdicts.flatMap((verdict) => (verdict.ok ? [] : [verdict.explanation]));
+const result = {
+  date: new Date().toISOString().slice(0, 10),
+  commit: currentCommit(),
+  node: process.version,
+  seconds: Math.round((performance.now() - beganMs) / 1_000),
+  ...figures,
+  violations,
+};
+console.log(result);
+writeFileSync(PATH, `${JSON.stringify(result, null, 2)}\n`);
+process.exit(violations.length === 0 && figures.lateWritesKeptOut === plan.stops ? 0 : 1);

@@ -1,0 +1,79 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { emptyTally } from '../simulator/tally.ts';
+import type { SimulateJob } from './jobs.ts';
+import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
+import { nextJob, partOfJob, planProof } from './plan.ts';
+import { addResult, type PartReport, totalsOf } from './report.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'proof-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+const [one, other] = planProof(1).filter((job) => partOfJob(job) === 'simulate lock') as [
+  SimulateJob,
+  SimulateJob,
+];
+
+function entryOf(job: SimulateJob, failures: readonly string[] = [], commit = 'aaaaaaa'): Entry {
+  const tally = { ...emptyTally(), seeds: 25, operations: 70_000, operationsUnderFaults: 50_000 };
+  const result = { kind: 'simulate', job, tally, repeated: 2, failures } as const;
+  return { result, cpuSeconds: 60, peakMegabytes: 100, commit, date: '2026-11-22' };
+}
+
+describe('the long proof', () => {
+  it('has ten thousand seeds', () => {
+    const seeds = planProof(1).flatMap((job) =>
+      job.kind === 'simulate' ? [job.toSeed - job.fromSeed + 1] : [],
+    );
+    expect(seeds.reduce((sum, each) => sum + each)).toBeGreaterThanOrEqual(10_000);
+  });
+
+  it('chooses the primitive with the fewest executions, until all have enough', () => {
+    const worlds = planProof(1).filter((job) => job.kind === 'explore');
+    const waiting = worlds.filter(
+      ({ primitive }) => primitive === 'barrier' || primitive === 'latch',
+    );
+    const next = (barrier: number, latch: number) =>
+      nextJob(waiting, 1, (primitive) => (primitive === 'barrier' ? barrier : latch));
+    expect(next(70_000, 60_000)).toMatchObject({ primitive: 'latch', world: 0 });
+    expect(next(60_000, 500_000)).toMatchObject({ primitive: 'barrier', world: 0 });
+    expect(next(500_000, 500_000)).toBeUndefined();
+    const withSeeds = [...waiting, one];
+    expect(nextJob(withSeeds, 1, () => 0)).toBe(one);
+  });
+
+  it('reaches every scenario, even if none is exhausted', () => {
+    const executions = new Map<string, number>();
+    for (const job of planProof(1).filter((each) => each.kind === 'explore')) {
+      const before = executions.get(job.primitive) ?? 0;
+      expect(nextJob([job], 1, () => before)).toBe(job);
+      executions.set(job.primitive, before + job.limit);
+    }
+  });
+
+  it('resumes after an interruption, and repeats failed jobs', () => {
+    const journal = new Journal(join(folder, 'journal.jsonl'));
+    journal.add(entryOf(one));
+    journal.add(entryOf(other, ['a failure']));
+    const entries = withoutFailures(new Journal(join(folder, 'journal.jsonl')).entries());
+    expect(entries).toEqual([entryOf(one)]);
+    expect(jobsLeft([one, other], entries)).toEqual([other]);
+    journal.clear();
+    expect(journal.entries()).toEqual([]);
+  });
+
+  it('reports the commits of each part, and the total cost', () => {
+    const parts = new Map<string, PartReport>();
+    for (const entry of [entryOf(one), entryOf(other, [], 'bbbbbbb')]) {
+      addResult(parts, partOfJob(entry.result.job), entry);
+    }
+    const [part] = parts.values();
+    expect(part?.commits).toEqual(['aaaaaaa', 'bbbbbbb']);
+    const totals = totalsOf({ parts: Object.fromEntries(parts) });
+    expect(totals).toMatchObject({ seeds: 50, operations: 140_000, minutesOnTwoCores: 1 });
+    expect(totals.operationsUnderFaults).toBe(100_000);
+    expect(totals.faultsNotHit).not.toEqual([]);
+  });
+});

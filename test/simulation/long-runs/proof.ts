@@ -1,0 +1,108 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { parseArgs } from 'node:util';
+import { currentCommit } from '../../support/commit.ts';
+import { quickBundle } from '../fast-platform/quick-bundle.ts';
+import type { ResultOf } from './jobs.ts';
+import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
+import { EXECUTIONS_PER_WORLD, nextJob, type ProofJob, partOfJob, planProof } from './plan.ts';
+import { runJobs } from './pool.ts';
+import { addResult, type PartReport, type Proof, tableOf, totalsOf } from './report.ts';
+import type { Delivery } from './worker.ts';
+
+/**
+ * Runs many seeds of the simulator and all executions of small scenarios. Prints a table and writes
+ * it to `docs/proof/simulations.json`. Parts can be run separately, which keeps the results of the
+ * others.
+ */
+const USAGE = `npm run proof -- [--part NAME]... [--scale N] [--minutes N] [--processes N]
+                 [--executions N] [--resume] [--no-write]
+
+--part       runs only this part, such as "simulate lock" or "explore election"
+--scale      how much of the full size to run (1)
+--executions most executions of each small scenario (${EXECUTIONS_PER_WORLD})
+--minutes    begins nothing new after this time (90)
+--processes  how many to run at once (one a core)
+--resume     goes on with the proof that was run last, and leaves out what it has done
+--no-write   leaves docs/proof/simulations.json as it is`;
+
+const PROOF_PATH = 'docs/proof/simulations.json';
+const JOURNAL_PATH = '.build/proof/journal.jsonl';
+
+const { values } = parseArgs({
+  options: {
+    part: { type: 'string', multiple: true },
+    scale: { type: 'string', default: '1' },
+    executions: { type: 'string', default: `${EXECUTIONS_PER_WORLD}` },
+    minutes: { type: 'string', default: '90' },
+    processes: { type: 'string', default: String(availableParallelism()) },
+    resume: { type: 'boolean', default: false },
+    'no-write': { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+const scale = Number(values.scale);
+const executions = Number(values.executions);
+const jobs = planProof(scale, executions).filter(
+  (job) => values.part?.includes(partOfJob(job)) ?? true,
+);
+if (values.help || !(scale > 0 && executions > 0) || jobs.length === 0) {
+  console.log(USAGE);
+  process.exitCode = values.help ? 0 : 2;
+} else {
+  process.exitCode = report(await prove()) ? 0 : 1;
+}
+
+async function prove(): Promise<ReadonlyMap<string, PartReport>> {
+  const circumstances = { commit: currentCommit(), date: new Date().toISOString().slice(0, 10) };
+  const parts = new Map<string, PartReport>();
+  const add = (entry: Entry) => addResult(parts, partOfJob(entry.result.job), entry);
+  const journal = new Journal(JOURNAL_PATH);
+  if (!values.resume) journal.clear();
+  const known = withoutFailures(journal.entries());
+  for (const entry of known) add(entry);
+  const onDelivery = (delivery: Delivery<ResultOf<ProofJob>>) => {
+    const entry = { ...delivery, ...circumstances };
+    journal.add(entry);
+    add(entry);
+    for (const failure of delivery.result.failures) console.error(`\n${failure}`);
+    process.stdout.write('.');
+  };
+  const choose = (waiting: readonly ProofJob[]) =>
+    nextJob(waiting, scale, (primitive) => {
+      const part = parts.get(`explore ${primitive}`);
+      return part?.kind === 'exploration' ? part.executions : 0;
+    });
+  const processes = Number(values.processes);
+  const minutesMax = Number(values.minutes);
+  const program = await quickBundle('test/simulation/long-runs/serve.ts');
+  const options = { program, processes, minutesMax, choose, onDelivery };
+  const left = await runJobs(jobsLeft(jobs, known), options);
+  // Don't count jobs that are no longer needed.
+  const wanted = left.filter((job) => choose([job]) !== undefined);
+  for (const job of wanted) {
+    const part = parts.get(partOfJob(job));
+    if (part !== undefined) part.jobsLeft += 1;
+  }
+  return parts;
+}
+
+/** Prints and saves the proof. False if anything failed or a kind of fault never happened. */
+function report(parts: ReadonlyMap<string, PartReport>): boolean {
+  // Without saving, only report this run.
+  const isKept = !values['no-write'] && existsSync(PROOF_PATH);
+  const known: Proof = isKept
+    ? (JSON.parse(readFileSync(PROOF_PATH, 'utf8')) as Proof)
+    : { parts: {} };
+  const proof: Proof = { parts: { ...known.parts, ...Object.fromEntries(parts) } };
+  const totals = totalsOf(proof);
+  console.log('');
+  console.table(tableOf(proof));
+  console.log(totals);
+  const minutes = (performance.now() / 60_000).toFixed(1);
+  console.log(`${minutes} minutes in ${values.processes} processes, Node ${process.version}`);
+  if (!values['no-write']) {
+    writeFileSync(PROOF_PATH, `${JSON.stringify({ totals, ...proof }, undefined, 2)}\n`);
+  }
+  return totals.failures === 0 && totals.faultsNotHit.length === 0;
+}

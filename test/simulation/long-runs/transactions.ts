@@ -1,0 +1,117 @@
+import { writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { parseArgs } from 'node:util';
+import { currentCommit } from '../../support/commit.ts';
+import { quickBundle } from '../fast-platform/quick-bundle.ts';
+import { FAULTS } from '../simulator/transactions/faults.ts';
+import { runTransactions, sumOf, type TransactionReport } from '../simulator/transactions/run.ts';
+import type { TransactionJob, TransactionJobResult } from './jobs.ts';
+import { runJobs } from './pool.ts';
+import { REAL_ENGINES, type RealEngine, runOnEndpoint } from './real-engines.ts';
+
+/**
+ * Runs transactions with random faults, in virtual time and on real engines over HTTP. Writes the
+ * results to `docs/proof/transactions.json`. Fails if it finds a failure, or if a kind of fault
+ * never happened.
+ */
+const USAGE = `npm run proof:transactions -- [--runs N] [--steps N] [--processes N] [--no-write]
+                              [--seed N | --endpoint URL [--serial]]
+
+--runs       how many in virtual time, of 300 steps each (1,500); --storms is an alias
+--steps      how many in each run on a real engine (2,000)
+--processes  how many to run at once (one a core)
+--seed       runs one run in virtual time again, and nothing else
+--endpoint   runs one run on the DynamoDB or emulator at this address, and nothing else
+--serial     sends it one request at a time
+--no-write   leaves docs/proof/transactions.json as it is`;
+
+const PATH = 'docs/proof/transactions.json';
+const STEPS = 300;
+const RUNS_PER_JOB = 25;
+
+const { values } = parseArgs({
+  options: {
+    runs: { type: 'string' },
+    storms: { type: 'string' },
+    steps: { type: 'string', default: '2000' },
+    processes: { type: 'string', default: String(availableParallelism()) },
+    seed: { type: 'string' },
+    endpoint: { type: 'string' },
+    serial: { type: 'boolean', default: false },
+    'no-write': { type: 'boolean', default: false },
+    help: { type: 'boolean', default: false },
+  },
+});
+const steps = Number(values.steps);
+if (values.help) console.log(USAGE);
+else process.exitCode = (await prove()) ? 0 : 1;
+
+async function prove(): Promise<boolean> {
+  if (values.seed !== undefined) {
+    const seed = Number(values.seed);
+    return isGood(`seed ${seed}`, await runTransactions({ seed, steps: STEPS }));
+  }
+  if (values.endpoint !== undefined) {
+    const { endpoint, serial: isSerial } = values;
+    return isGood(endpoint, await runOnEndpoint(endpoint, { seed: 1, steps, isSerial }));
+  }
+  const commit = currentCommit();
+  const virtual = await timed('virtual time', runInVirtualTime);
+  for (const { name, unavailable } of REAL_ENGINES) {
+    if (unavailable !== undefined) console.log(`Not run: ${name}: ${unavailable}`);
+  }
+  const engines = REAL_ENGINES.filter(({ unavailable }) => unavailable === undefined);
+  const real = engines.map((engine) => timed(engine.name, () => runOnEngine(engine)));
+  const found = [virtual, ...(await Promise.all(real))];
+  const date = new Date().toISOString().slice(0, 10);
+  const proof = { date, commit, node: process.version, found };
+  if (!values['no-write']) writeFileSync(PATH, `${JSON.stringify(proof, null, 2)}\n`);
+  const goods = found.map(({ place, ...report }) => isGood(place, report));
+  const missing = FAULTS.filter((fault) => virtual.faults[fault] === undefined);
+  if (missing.length > 0) console.error(`never came: ${missing.join(', ')}`);
+  return goods.every((each) => each) && missing.length === 0;
+}
+
+async function timed(place: string, run: () => Promise<TransactionReport>) {
+  const beganMs = performance.now();
+  const report = await run();
+  return { place, seconds: Math.round((performance.now() - beganMs) / 1_000), ...report };
+}
+
+/** Runs several runs at once, because clients mostly wait for each other. */
+async function runOnEngine({ start, isSerial = false }: RealEngine): Promise<TransactionReport> {
+  const seeds = [1, 2, 3];
+  const reports = seeds.map(async (seed) => {
+    const { endpoint, stop } = await start();
+    try {
+      return await runOnEndpoint(endpoint, { seed, steps, isSerial });
+    } finally {
+      await stop();
+    }
+  });
+  return sumOf(await Promise.all(reports));
+}
+
+async function runInVirtualTime(): Promise<TransactionReport> {
+  const runs = Number(values.runs ?? values.storms ?? 1_500);
+  const jobs: TransactionJob[] = [];
+  for (let fromSeed = 1; fromSeed <= runs; fromSeed += RUNS_PER_JOB) {
+    const toSeed = Math.min(runs, fromSeed + RUNS_PER_JOB - 1);
+    jobs.push({ kind: 'transactions', fromSeed, toSeed, steps: STEPS });
+  }
+  const results: TransactionJobResult[] = [];
+  await runJobs(jobs, {
+    program: await quickBundle('test/simulation/long-runs/serve.ts'),
+    processes: Number(values.processes),
+    minutesMax: Number.POSITIVE_INFINITY,
+    choose: ([first]) => first,
+    onDelivery: ({ result }) => results.push(result),
+  });
+  return sumOf(results);
+}
+
+/** Prints a report. Returns true if there is no failure. */
+function isGood(place: string, report: TransactionReport): boolean {
+  console.log(place, report);
+  return report.failures.length === 0 && report.ended.committed > 0;
+}

@@ -1,0 +1,61 @@
+import type { WorkloadFactory } from './workload.ts';
+import { longHolds, quickTurns, variedCalls } from './workloads/careless-callers/styles.ts';
+import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
+import { ConfigWorkload } from './workloads/config.ts';
+import { CrowdWorkload } from './workloads/crowd.ts';
+import { ElectionWorkload } from './workloads/election.ts';
+import { FootprintWorkload } from './workloads/footprint/workload.ts';
+import { GroupWorkload } from './workloads/group.ts';
+import { HoldingsWorkload } from './workloads/holdings.ts';
+import { LambdaWorkload } from './workloads/lambda/workload.ts';
+import { LockWorkload } from './workloads/lock.ts';
+import { MeetingsWorkload } from './workloads/meetings.ts';
+import { NamingWorkload } from './workloads/naming.ts';
+import { OnceWorkload } from './workloads/once.ts';
+import { PartitionsWorkload } from './workloads/partitions.ts';
+import { PermitsWorkload } from './workloads/permits.ts';
+import { QuotaWorkload } from './workloads/quota.ts';
+import { RateLimitWorkload } from './workloads/rate-limit.ts';
+import { ResizingWorkload } from './workloads/resizing.ts';
+import { RolloutWorkload } from './workloads/rollout.ts';
+import { ScheduleWorkload } from './workloads/schedule.ts';
+
+/** Workloads by their names on the command line. */
+export const WORKLOADS = {
+  lock: (random) => new LockWorkload(random),
+  untidy: (random) => new UntidyWorkload(random, variedCalls),
+  election: (random) => new ElectionWorkload(random),
+  permits: (random) => new PermitsWorkload(random),
+  meetings: (random) => new MeetingsWorkload(random),
+  lambda: (random) => new LambdaWorkload(random),
+  naming: (random) => new NamingWorkload(random),
+  group: (random) => new GroupWorkload(random),
+  'large-group': (random) => new GroupWorkload(random, { isLarge: true }),
+  config: (random) => new ConfigWorkload(random),
+  partitions: (random) => new PartitionsWorkload(random),
+  quota: (random) => new QuotaWorkload(random),
+  'rate-limit': (random) => new RateLimitWorkload(random),
+  rollout: (random) => new RolloutWorkload(random),
+  holdings: (random) => new HoldingsWorkload(random),
+  once: (random) => new OnceWorkload(random),
+  'hand-over': (random) => new UntidyWorkload(random, quickTurns),
+  'long-holds': (random) => new UntidyWorkload(random, longHolds),
+  resizing: (random) => new ResizingWorkload(random),
+  footprint: (random) => new FootprintWorkload(random),
+  crowd: (random) => new CrowdWorkload(random),
+  schedule: (random) => new ScheduleWorkload(random),
+} satisfies Readonly<Record<string, WorkloadFactory>>;
+
+export type WorkloadName = keyof typeof WORKLOADS;
+
+export const WORKLOAD_NAMES = Object.keys(WORKLOADS) as readonly WorkloadName[];
+
+/** Deliberately wrong workloads. The simulator must find a failure in each. */
+export const CONTROLS = {
+  'unfenced-lock': (random) => new LockWorkload(random, { isFenced: false }),
+} satisfies Readonly<Record<string, WorkloadFactory>>;
+
+export const EVERY_WORKLOAD: Readonly<Record<string, WorkloadFactory>> = {
+  ...WORKLOADS,
+  ...CONTROLS,
+};

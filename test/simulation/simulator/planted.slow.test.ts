@@ -1,0 +1,121 @@
+import { expect, test } from 'vitest';
+import { loadLibrary } from '../../mutation/load.ts';
+import type { MutantName } from '../../mutation/mutants.ts';
+import { WORKLOADS } from './catalogue.ts';
+import type { FaultProfile } from './faults.ts';
+import { withBuild } from './releases.ts';
+import { type RunOptions, runSeed } from './run.ts';
+import {
+  longHolds,
+  quickTurns,
+  type Style,
+  variedCalls,
+} from './workloads/careless-callers/styles.ts';
+import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
+import { GroupWorkload } from './workloads/group.ts';
+
+const SEEDS_MAX = 60;
+
+type Search = Pick<RunOptions, 'workload' | 'fleet' | 'adjustFaultProfile'>;
+
+/** Fixes some of what a seed would draw, so that a few seeds are enough for a rare bug. */
+function untidy(focus: Partial<Style> = {}, draw = variedCalls): Search {
+  return {
+    workload: (random) => new UntidyWorkload(random, (own) => ({ ...draw(own), ...focus })),
+  };
+}
+
+/** Replaces the drawn faults, which would often mask or excuse the bug. */
+function only(faults: Partial<FaultProfile>, search: Search): Search {
+  return {
+    ...search,
+    adjustFaultProfile: (drawn) => ({ ...drawn, rates: {}, nemeses: new Map(), ...faults }),
+  };
+}
+
+const TRIES = { calls: ['try'], kinds: ['lock'], leasesMs: [15_000] } as const;
+const LONG = only({}, untidy({}, longHolds));
+const IDLE = only(
+  {},
+  untidy({ calls: ['acquire'], leasesMs: [3_000], idleMs: (random) => random.between(0, 150_000) }),
+);
+const TURNS = untidy({ leasesMs: [30_000] }, quickTurns);
+const FOOTPRINT = { workload: WORKLOADS.footprint };
+const RESIZING = { workload: WORKLOADS.resizing };
+const UNSWEPT: Search = { workload: (random) => new GroupWorkload(random, { isUnswept: true }) };
+const LATE_JOINS = only(
+  { rates: { duplicated: 0.8 }, lateness: { fromMs: 0, toMs: 15_000 } },
+  { workload: WORKLOADS.group },
+);
+const CLOCK_STEPS = { nemeses: new Map([['wall-step', 60_000] as const]) };
+
+/** Each planted bug, the check and the anomaly that must expose it, and where to search. */
+const CONTROLS: readonly [MutantName, string, string, Search][] = [
+  ['lost-hold-left-behind', 'cleanup', 'orphan', only({}, untidy({ ...TRIES, memberships: 1 }))],
+  ['removal-sent-once', 'cleanup', 'orphan', untidy()],
+  // Only the previous release hands a lock over for three seconds.
+  ['short-grant-accepted', 'leases', 'short-lease', { ...TURNS, fleet: 'mixed' }],
+  ['used-lease-passed-on', 'leases', 'short-lease', only({}, TURNS)],
+  ['guess-believed', 'progress', 'starved', IDLE],
+  ['guess-believed', 'progress', 'starved', { ...IDLE, fleet: 'mixed' }],
+  [
+    'deadline-from-stepped-clock',
+    'terms',
+    'overlong-hold',
+    only(CLOCK_STEPS, untidy({ calls: ['export'] })),
+  ],
+  ['end-before-the-signal', 'signals', 'two-holders', untidy(TRIES)],
+  ['refused-release-believed', 'releases', 'wrong-outcome', LONG],
+  [
+    'loss-of-one-lock-unreported',
+    'releases',
+    'wrong-outcome',
+    untidy({ calls: ['several'], kinds: ['lock'], threads: 1 }),
+  ],
+  ['row-never-verified', 'notices', 'never-told', LONG],
+  ['idle-session-trusted', 'leases', 'needless-loss', LONG],
+  ['bind-starved', 'leases', 'needless-loss', only({}, untidy(TRIES))],
+  ['guess-outlived', 'terms', 'overlong-hold', untidy()],
+  ['release-retried-slowly', 'removals', 'slow', LONG],
+  ['lapsed-waiters-respected', 'grants', 'slow', LONG],
+  ['end-not-awaitable', 'exits', 'early-exit', FOOTPRINT],
+  ['forgotten-hold-keeps-process-alive', 'exits', 'no-exit', FOOTPRINT],
+  [
+    'reader-sees-the-dead',
+    'reports',
+    'dead-shown',
+    only(
+      { nemeses: new Map([['crash', 30_000]]) },
+      untidy({ calls: ['campaign'], threads: 1, clients: 1 }),
+    ),
+  ],
+  ['group-reader-waits-for-a-sweep', 'convergence', 'views-differ', UNSWEPT],
+  ['group-left-row-deleted', 'freshness', 'view-older-than-revision', LATE_JOINS],
+  ['resized-count-refused', 'declarations', 'size-refused', RESIZING],
+  [
+    'stale-poll-believed',
+    'declarations',
+    'size-refused',
+    only({ rates: { 'stale-read': 0.3 }, staleness: { fromMs: 0, toMs: 5_000 } }, RESIZING),
+  ],
+  ['holders-limit-silent', 'warnings', 'silent-limit', RESIZING],
+  ['sweep-for-every-key', 'footprints', 'superlinear', FOOTPRINT],
+  ['idle-queues-kept', 'footprints', 'memory-grows', FOOTPRINT],
+  ['listener-for-every-call', 'footprints', 'many-listeners', FOOTPRINT],
+];
+
+test.each(CONTROLS)(
+  'with the bug %s, the check of %s finds %s',
+  { timeout: 240_000 },
+  async (bug, check, anomaly, search) => {
+    const build = await loadLibrary(bug);
+    for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
+      const run = () => runSeed({ ...search, seed, operations: 600 });
+      const { failure } = await withBuild(build, run);
+      if (!failure?.name.startsWith(check) || !failure.explanation.startsWith(anomaly)) continue;
+      expect((await run()).failure, `seed ${seed} without the bug`).toBeUndefined();
+      return;
+    }
+    expect.fail(`none of ${SEEDS_MAX} seeds found it`);
+  },
+);

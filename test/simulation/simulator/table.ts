@@ -1,0 +1,85 @@
+import type { Attribute, Attributes } from '../../../lib/table/attribute.ts';
+import { decodeItem } from '../../../lib/table/codec.ts';
+import type { Engine, WriteStatement } from '../../../lib/table/engine.ts';
+import type { Capacity } from '../../../lib/table/memory/capacity.ts';
+import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
+import type { ItemChange } from '../../../lib/table/memory/tables.ts';
+import { ItemHistory } from '../../../lib/testing/item-history.ts';
+import type { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
+import type { Item } from '../../support/language.ts';
+
+/** A change of a row. */
+export class RowChange {
+  /** Condition of the write. */
+  readonly condition: string;
+  readonly #change: ItemChange;
+
+  constructor(change: ItemChange, condition = '') {
+    this.#change = change;
+    this.condition = condition;
+  }
+
+  get pk(): string {
+    return textOf(this.#change.key.pk);
+  }
+
+  get sk(): string {
+    return textOf(this.#change.key.sk);
+  }
+
+  get before(): Item | undefined {
+    return rowOf(this.#change.before);
+  }
+
+  /** The row after the change in DynamoDB's notation, `undefined` if it was deleted. */
+  get attributes(): Attributes | undefined {
+    return this.#change.after;
+  }
+
+  /** The row after the change as plain values. */
+  get after(): Item | undefined {
+    return rowOf(this.#change.after);
+  }
+}
+
+/** The table of a simulation, which reports its changes in order. */
+export class SimulatedTable {
+  readonly history: ItemHistory;
+  readonly engine: Engine;
+
+  constructor(clock: VirtualClock, onChange: (change: RowChange) => void, capacity?: Capacity) {
+    this.history = new ItemHistory(clock);
+    // Writes take effect synchronously, so this is the statement that caused the change.
+    let statement: WriteStatement | undefined;
+    const memory = new MemoryEngine({
+      clock,
+      capacity,
+      onChange: (change) => {
+        this.history.record(change);
+        onChange(new RowChange(change, statement?.condition));
+      },
+    });
+    this.engine = {
+      get: (request) => memory.get(request),
+      batchGet: (request) => memory.batchGet(request),
+      query: (request) => memory.query(request),
+      write: (request) => {
+        statement = request;
+        return memory.write(request);
+      },
+      transactWrite: (statements, options) => {
+        statement = undefined;
+        return memory.transactWrite(statements, options);
+      },
+      transactGet: (items) => memory.transactGet(items),
+    };
+  }
+}
+
+function textOf(value: Attribute | undefined): string {
+  return value !== undefined && 'S' in value ? value.S : '';
+}
+
+function rowOf(item: Attributes | undefined): Item | undefined {
+  return item && (decodeItem(item, Number) as Item);
+}

@@ -1,0 +1,57 @@
+import { describe, expect, test } from 'vitest';
+import { createTable } from '../../../lib/table/dynamo/create-table.ts';
+import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
+import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
+import { ENGINES, useEngine } from '../../integration/conformance/engines.ts';
+import { WORKLOAD_NAMES, WORKLOADS } from '../simulator/catalogue.ts';
+import { runSeed } from '../simulator/run.ts';
+import { twinEngine } from './twin-engine.ts';
+
+const OPERATIONS = 50;
+const TIME_LIMIT_MS = 120_000;
+
+/** One engine is enough, because the conformance suite compares all of them. */
+const SEAM_ENGINES = ENGINES.filter(({ name }) => name === 'dynoxide');
+
+/**
+ * Runs seeds through the SDK on a real engine, with the same faults. All checks must pass, and the
+ * engine must respond to each request as the memory engine does.
+ */
+describe.each(SEAM_ENGINES)('simulation through the SDK on $name', (server) => {
+  const running = useEngine(server);
+
+  test.for(WORKLOAD_NAMES)(
+    'runs workload %s with the same responses as in memory',
+    { timeout: TIME_LIMIT_MS },
+    async (name, context) => {
+      if (server.unavailable !== undefined) context.skip(server.unavailable);
+      const { client = {}, open } = running();
+      const engine = open();
+      const differences: string[] = [];
+      const onDifference = (words: string) => differences.push(words);
+      await createTable(client, name);
+      const { failure, operations } = await runSeed({
+        seed: 1,
+        operations: OPERATIONS,
+        workload: WORKLOADS[name],
+        besides: (memory, clock) =>
+          twinEngine(memory, engine, { clock, table: name, onDifference }),
+      });
+      expect(failure).toBeUndefined();
+      expect(differences).toEqual([]);
+      expect(operations).toBeGreaterThan(OPERATIONS);
+    },
+  );
+});
+
+test('control: a different response of the second engine is detected', async () => {
+  const clock = new VirtualClock();
+  const [memory, other] = [new MemoryEngine({ clock }), new MemoryEngine({ clock })];
+  const key = { pk: { S: 'a' }, sk: { S: 'b' } };
+  other.tables.write({ kind: 'put', table: 'memory', item: key });
+  const differences: string[] = [];
+  const onDifference = (words: string) => differences.push(words);
+  const twin = twinEngine(memory, other, { clock, table: 'memory', onDifference });
+  await twin.get({ table: 'memory', key, consistent: true });
+  expect(differences).toEqual([expect.stringContaining('instead of {"kind":"missing"}')]);
+});

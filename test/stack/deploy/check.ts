@@ -1,0 +1,129 @@
+/**
+ * Installs the packed package into `examples/serverless`, deploys to moto with the CDK's command,
+ * and runs what was deployed:
+ *
+ *   npm run deploy:check                 everything
+ *   npm run deploy:check -- shop fleet   some parts
+ *
+ * This does not show that AWS accepts the stacks: moto ignores alarms, queue policies, time to
+ * live, recovery and replicas. AWS's own rules for templates are checked at each `cdk synth`.
+ */
+import assert from 'node:assert/strict';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { build } from 'esbuild';
+import manifest from '../../../package.json' with { type: 'json' };
+import { startMoto } from '../moto/moto.ts';
+import { DeployedStack, describeStack } from './deployed-stack.ts';
+import { runFleet } from './fleet-scenario.ts';
+import { Gateway } from './gateway.ts';
+import { EVALUATOR, loadEvaluator } from './permissions.ts';
+import { ACCOUNT, Project, REGION } from './project.ts';
+import { runShop } from './shop-scenario.ts';
+import { deployTemplateTwice } from './templates.ts';
+
+const PARTS: Readonly<Record<string, () => Promise<unknown>>> = {
+  tests: () => example.run('npm', 'test'),
+  shop: () => exercise('Shop', runShop),
+  fleet: async () =>
+    exercise('Fleet', runFleet, '--app', `node ${await compile('fleet', example)}`),
+  repository: deployRepository,
+  templates: () => deployTemplateTwice(moto.endpoint),
+  versions: () => Promise.all([synthesizeWith(oldest), synthesizeWith(() => 'latest')]),
+};
+
+const root = mkdtempSync(join(tmpdir(), 'holdfast-deploy-'));
+process.once('exit', () => rmSync(root, { recursive: true }));
+const moto = await startMoto();
+const repository = new Project(process.cwd(), moto.endpoint);
+const example = new Project(join(root, 'example'), moto.endpoint);
+const tarball = join(root, `holdfast-${manifest.version}.tgz`);
+await Promise.all([step('install', installExample), step('bootstrap', bootstrap)]);
+const gateway = new Gateway(moto.endpoint, loadEvaluator(example.folder));
+await gateway.listen();
+const chosen = process.argv.slice(2);
+for (const name of chosen.length > 0 ? chosen : Object.keys(PARTS)) {
+  await step(name, PARTS[name] ?? assert.fail(`the parts are ${Object.keys(PARTS).join(', ')}`));
+}
+const evaluated = [...gateway.allowed.values()].reduce((sum, count) => sum + count, 0);
+console.log(`OK: ${evaluated} uses of a permission by ${gateway.allowed.size} roles were allowed.`);
+await gateway.close();
+await moto.stop();
+
+async function step(title: string, run: () => Promise<unknown>): Promise<void> {
+  const startMs = performance.now();
+  await run();
+  console.log(`-- ${title}: ${Math.round((performance.now() - startMs) / 1_000)} s`);
+}
+
+async function installExample(): Promise<void> {
+  await repository.run('npm', 'pack', '--pack-destination', root);
+  const filter = (path: string) => !/node_modules|cdk\.out|package-lock/.test(path);
+  cpSync('examples/serverless', example.folder, { recursive: true, filter });
+  cpSync('test/stack/deploy/app', join(example.folder, 'app'), { recursive: true });
+  // Part of Lambda's runtime, like the example's other clients.
+  const events = '@aws-sdk/client-eventbridge';
+  await example.install(tarball, EVALUATOR, `${events}@${manifest.devDependencies[events]}`);
+}
+
+/** In a folder without `cdk.json`, or it would synthesize an app first. */
+function bootstrap(): Promise<string> {
+  return new Project(root, moto.endpoint).cdk('bootstrap', `aws://${ACCOUNT}/${REGION}`);
+}
+
+/** Compiles a CDK app into a project, whose packages it then uses. Returns its path there. */
+async function compile(app: string, { folder }: Project): Promise<string> {
+  await build({
+    entryPoints: [`test/stack/deploy/app/${app}.ts`],
+    outfile: join(folder, `${app}.mjs`),
+  });
+  return `${app}.mjs`;
+}
+
+async function exercise(
+  name: string,
+  scenario: (stack: DeployedStack) => Promise<void>,
+  ...options: readonly string[]
+): Promise<void> {
+  await example.deploy(...options);
+  {
+    await using stack = await DeployedStack.open(name, gateway, example.folder);
+    await scenario(stack);
+  }
+  await destroy(name, example, 'cdk.out');
+}
+
+/** Runs `npx cdk deploy` as in a clone. */
+async function deployRepository(): Promise<void> {
+  await repository.deploy('-c', 'temporary=true');
+  const resources = await describeStack(moto.endpoint, 'Holdfast', root);
+  const types = ['DynamoDB::GlobalTable', 'Events::EventBus', 'Lambda::Function', 'SQS::Queue'];
+  const count = (type: string) =>
+    resources.filter(({ Type, name }) => name && Type === `AWS::${type}`).length;
+  assert.deepEqual(types.map(count), [1, 1, 2, 3]);
+  await destroy('Holdfast', repository, '.build/cdk.out');
+}
+
+async function destroy(stack: string, project: Project, assembly: string): Promise<void> {
+  await project.cdk('destroy', '--force', '--app', assembly);
+  const { TableNames = [] } = await new DynamoDB(gateway.clientConfig()).listTables();
+  assert(!TableNames.some((name) => name.startsWith(stack)), `tables are left: ${TableNames}`);
+}
+
+function oldest(peer: 'aws-cdk-lib' | 'constructs'): string {
+  return manifest.peerDependencies[peer].replace('^', '');
+}
+
+async function synthesizeWith(versionOf: typeof oldest): Promise<void> {
+  const project = new Project(mkdtempSync(join(root, 'cdk-')), moto.endpoint);
+  writeFileSync(join(project.folder, 'package.json'), '{}');
+  const peers = (['aws-cdk-lib', 'constructs'] as const).map(
+    (peer) => `${peer}@${versionOf(peer)}`,
+  );
+  await project.install('--save-exact', tarball, ...peers);
+  await project.run('node', await compile('every-option', project));
+  const { dependencies } = JSON.parse(readFileSync(join(project.folder, 'package.json'), 'utf8'));
+  console.log(`every option synthesizes on aws-cdk-lib ${dependencies['aws-cdk-lib']}`);
+}

@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { SQS } from '@aws-sdk/client-sqs';
+import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
+import { config } from '../../../lib/config/index.ts';
+import { group } from '../../../lib/group/index.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import type { DeployedStack } from './deployed-stack.ts';
+
+/** Uses the deployed `examples/serverless` as a customer and as an operator. */
+export async function runShop(stack: DeployedStack): Promise<void> {
+  const clientConfig = stack.gateway.clientConfig();
+  const table = stack.nameOf('DynamoDB::GlobalTable', 'Coordination');
+  const TableName = stack.nameOf('DynamoDB::GlobalTable', 'Data');
+  await using operator = new Holdfast({ table, clientConfig });
+  const documents = DynamoDBDocument.from(new DynamoDBClient(clientConfig));
+  const untilItem = (id: string, attribute: string, expected: unknown) =>
+    stack.until(async () => {
+      const { Item } = await documents.get({ TableName, Key: { id } });
+      assert.deepEqual(Item?.[attribute], expected);
+    });
+  const orders = stack.function('orders');
+  const order = async (key: string, seats: number, userId = 'ada') => {
+    const { statusCode } = await orders.invoke<{ statusCode: number }>({
+      headers: { 'idempotency-key': key },
+      body: JSON.stringify({ seats }),
+      requestContext: { authorizer: { iam: { userId } } },
+    });
+    return statusCode;
+  };
+
+  await config(operator, 'settings').publish({ ordersPerHour: 5, seats: 10 });
+  await untilItem('status', 'seats', 10);
+  const printer = await group(operator, 'printers').join({ id: 'lobby' });
+  await untilItem('status', 'printers', ['lobby']);
+  await printer.leave();
+  await untilItem('status', 'printers', []);
+
+  const sqs = new SQS(clientConfig);
+  const QueueUrl = stack.nameOf('SQS::Queue', 'Placed');
+  await sqs.sendMessage({ QueueUrl, MessageBody: 'not an order' });
+  assert.equal(await order('a', 0), 400);
+  assert.equal(await order('a', 2), 201);
+  assert.equal(await order('a', 2), 201);
+  assert.equal(await order('a', 3), 422);
+  assert.equal(await order('b', 9), 409);
+  assert.equal(await order('c', 3), 201);
+  assert.equal(await order('d', 1), 429);
+  await untilItem('invoice/ada', 'entries', { 1: 2, 2: 3 });
+  const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] });
+  assert.equal(Attributes?.ApproximateNumberOfMessagesNotVisible, '1', 'only the bad one stays');
+
+  // Negative control: without one action of the grant, an order fails.
+  const { policies, denied } = stack.gateway;
+  const granted = JSON.stringify(policies.get(orders.role));
+  policies.set(orders.role, JSON.parse(granted.replaceAll(':UpdateItem', ':GetItem')));
+  await assert.rejects(order('e', 1, 'bob'), /access-denied/);
+  assert.match(denied.splice(0).join(), /dynamodb:UpdateItem/);
+}

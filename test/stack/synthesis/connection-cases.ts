@@ -1,0 +1,110 @@
+import { Stack } from 'aws-cdk-lib';
+import {
+  Code,
+  type FunctionOptions,
+  Function as LambdaFunction,
+  Runtime,
+} from 'aws-cdk-lib/aws-lambda';
+import { SqsDestination } from 'aws-cdk-lib/aws-lambda-destinations';
+import { Queue } from 'aws-cdk-lib/aws-sqs';
+import { beforeAll, describe, expect, test } from 'vitest';
+import type { Holdfast } from '../../../infra/index.ts';
+import { isAllowed, statementsOf, textOf } from './policy.ts';
+import { only, type StackTemplate } from './stack-runner.ts';
+import { synthesize } from './synthesize.ts';
+
+function functionIn(stack: Stack, id: string, options: FunctionOptions = {}): LambdaFunction {
+  const code = Code.fromInline('exports.handler = () => {};');
+  return new LambdaFunction(stack, id, {
+    code,
+    handler: 'index.handler',
+    runtime: Runtime.NODEJS_24_X,
+    ...options,
+  });
+}
+
+function addFunctions(holdfast: Holdfast, stack: Stack): void {
+  const plain = functionIn(stack, 'Plain');
+  holdfast.connect(plain);
+  holdfast.subscribe(plain, { types: ['config.changed'], names: ['limits'] });
+  holdfast.subscribe(plain, { types: ['lock.released'] });
+  holdfast.connect(functionIn(stack, 'Reader'), { namespace: 'photos', readOnly: true });
+  holdfast.grantClient(functionIn(stack, 'Granted'));
+  holdfast.subscribe(functionIn(stack, 'NoRetries', { retryAttempts: 0 }));
+  const onFailure = new SqsDestination(new Queue(stack, 'Failures'));
+  holdfast.subscribe(functionIn(stack, 'Own', { onFailure }));
+  // Synthesis throws if the two stacks refer to each other.
+  const elsewhere = functionIn(new Stack(stack.node.scope, 'Other'), 'Elsewhere');
+  holdfast.connect(elsewhere);
+  holdfast.subscribe(elsewhere);
+}
+
+const MISTAKES: Record<string, (holdfast: Holdfast, handler: LambdaFunction) => unknown> = {
+  "already connected to namespace 'a'": (holdfast, handler) =>
+    ['a', 'b'].map((namespace) => holdfast.connect(handler, { namespace })),
+  'use grantClient': (holdfast, handler) => holdfast.connect(handler.role as never),
+  "got 'namespace'": (holdfast, handler) =>
+    holdfast.grantClient(handler, { namespace: 'a' } as never),
+  'got config.change': (holdfast, handler) =>
+    holdfast.subscribe(handler, { types: ['config.change' as never] }),
+  'names: give a list': (holdfast, handler) => holdfast.subscribe(handler, { names: [] }),
+};
+
+/** Checks `connect` and `subscribe`. */
+export function describeConnections(): void {
+  describe('a function of the user', { timeout: 120_000 }, () => {
+    let template: StackTemplate;
+    beforeAll(async () => {
+      const props = { fanOut: true, alarms: true };
+      ({ template } = await synthesize({ props, extend: addFunctions }));
+    });
+    const partsOf = (name: string, type: string) =>
+      Object.entries(template.Resources)
+        .filter(([id, { Type }]) => id.startsWith(name) && Type === `AWS::${type}`)
+        .map(([, { Properties }]) => Properties);
+
+    test('gets the table, its namespace, and access to no other', () => {
+      const { id } = only(template, 'AWS::DynamoDB::GlobalTable');
+      const may = (role: string, action: string) =>
+        ['default', 'photos'].filter((namespace) => {
+          const context = { 'dynamodb:LeadingKeys': [`${namespace}#lock#a`] };
+          const request = { action: `dynamodb:${action}`, resource: `<${id}.Arn>`, context };
+          return isAllowed(statementsOf(template, role), request);
+        });
+      expect(partsOf('Reader', 'Lambda::Function')[0].Environment.Variables).toEqual({
+        HOLDFAST_TABLE: { Ref: id },
+        HOLDFAST_NAMESPACE: 'photos',
+      });
+      expect(may('Plain', 'UpdateItem')).toEqual(['default']);
+      expect(may('Granted', 'UpdateItem')).toEqual(['default']);
+      expect(may('Reader', 'GetItem')).toEqual(['photos']);
+      expect(may('Reader', 'UpdateItem')).toEqual([]);
+    });
+
+    test('gets a rule for each subscription, and one dead-letter queue with an alarm', () => {
+      const rules = partsOf('Plain', 'Events::Rule');
+      const types = rules.flatMap(({ EventPattern }) => EventPattern['detail-type']);
+      expect(types).toEqual(['config.changed', 'lock.released']);
+      expect(textOf(rules[1].Targets[0].DeadLetterConfig.Arn)).toContain('PlainHoldfastDead');
+      expect(partsOf('Plain', 'SQS::Queue')).toHaveLength(1);
+      expect(partsOf('Plain', 'CloudWatch::Alarm')).toHaveLength(1);
+    });
+
+    test.each([
+      ['Plain', '<PlainHoldfastDeadLetters'],
+      ['NoRetries', '<NoRetriesHoldfastDeadLetters'],
+      ['Own', '<Failures'],
+    ])('keeps the events on which it fails: %s', (name, queue) => {
+      const [{ DestinationConfig }] = partsOf(name, 'Lambda::EventInvokeConfig');
+      const resource = textOf(DestinationConfig.OnFailure.Destination);
+      expect(resource).toContain(queue);
+      const request = { action: 'sqs:SendMessage', resource };
+      expect(isAllowed(statementsOf(template, name), request)).toBe(true);
+    });
+
+    test.each(Object.entries(MISTAKES))('is refused with "%s"', async (message, call) => {
+      const extend = (holdfast: Holdfast, stack: Stack) => call(holdfast, functionIn(stack, 'F'));
+      await expect(synthesize({ props: { fanOut: true }, extend })).rejects.toThrow(message);
+    });
+  });
+}

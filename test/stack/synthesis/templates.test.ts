@@ -1,0 +1,75 @@
+import {
+  App,
+  CfnOutput,
+  CfnParameter,
+  type CfnResource,
+  DefaultStackSynthesizer,
+  type IStackSynthesizer,
+  Stack,
+} from 'aws-cdk-lib';
+import type { CfnEventBus } from 'aws-cdk-lib/aws-events';
+import { ManagedPolicy } from 'aws-cdk-lib/aws-iam';
+import { CfnFunction } from 'aws-cdk-lib/aws-lambda';
+import { expect, test } from 'vitest';
+import { HANDLERS_CONTEXT } from '../../../infra/handlers.ts';
+import { COMPLETE, Holdfast, type PartsProps } from '../../../infra/index.ts';
+import { DEFAULT_NAMESPACE } from '../../../lib/hold/options.ts';
+import { bundleOf } from '../../integration/functions/load-handler.ts';
+
+/**
+ * `templates/` has the stacks for users without the CDK. This command updates them:
+ *
+ *     npx vitest run test/stack/synthesis/templates.test.ts --update
+ */
+test.each<readonly [string, PartsProps, string]>([
+  ['table', {}, 'The table of Holdfast, and a policy for programs that use it'],
+  ['complete', COMPLETE, 'The table of Holdfast with all its functions, alarms and a dashboard'],
+])('templates/%s.json is what the construct makes', { timeout: 120_000 }, async (...about) => {
+  const [name, parts, description] = about;
+  const text = `${JSON.stringify(await templateOf(parts, description), undefined, 2)}\n`;
+  await expect(text).toMatchFileSnapshot(`../../templates/${name}.json`);
+  // CloudFormation's limit for a template without a bucket.
+  expect(text.length).toBeLessThan(51_200);
+});
+
+async function templateOf(parts: PartsProps, description: string): Promise<object> {
+  const handlers = (await bundleOf('fanout')).replace('/fanout/handler.mjs', '');
+  // The rules take seconds, and `infra.test.ts` applies them to the same construct.
+  process.env.CDK_VALIDATION = 'false';
+  const app = new App({ analyticsReporting: false, context: { [HANDLERS_CONTEXT]: handlers } });
+  const options = { generateBootstrapVersionRule: false };
+  const synthesizer = new DefaultStackSynthesizer(options) as IStackSynthesizer;
+  const stack = new Stack(app, 'Template', { description, synthesizer });
+  const holdfast = new Holdfast(stack, 'Holdfast', parts);
+
+  const { valueAsString: namespace } = new CfnParameter(stack, 'Namespace', {
+    default: DEFAULT_NAMESPACE,
+    description: 'Namespace that programs with the policy can use',
+  });
+  const policy = new ManagedPolicy(stack, 'ClientPolicy');
+  // Users' templates refer to these two by name.
+  for (const [name, { node }] of Object.entries({ Table: holdfast.table, ClientPolicy: policy })) {
+    (node.defaultChild as CfnResource).overrideLogicalId(name);
+  }
+  holdfast.grantClient(policy, { namespaces: [namespace] });
+  new CfnOutput(stack, 'TableName', { value: holdfast.table.tableName });
+  new CfnOutput(stack, 'ClientPolicyArn', { value: policy.managedPolicyArn });
+  if (holdfast.eventBus !== undefined) {
+    // CloudFormation generates no names for buses, and a changed name replaces the bus. So the
+    // default must stay the name that existing stacks have.
+    const bus = holdfast.eventBus.node.defaultChild as CfnEventBus;
+    bus.name = new CfnParameter(stack, 'BusName', {
+      default: 'TemplateHoldfastBusD88FFC40',
+      allowedPattern: '[A-Za-z0-9._-]{1,256}',
+      description: 'Name of the event bus. Each stack in an account and region needs its own',
+    }).valueAsString;
+    new CfnOutput(stack, 'EventBusName', { value: holdfast.eventBus.eventBusName });
+  }
+  for (const each of stack.node.findAll()) {
+    if (!(each instanceof CfnFunction)) continue;
+    // `aws cloudformation package` and `sam package` upload the folder and insert its address.
+    const folder = each.node.path.includes('/FanOut/') ? 'fanout' : 'sentinel';
+    each.addPropertyOverride('Code', `../dist/handlers/${folder}`);
+  }
+  return app.synth().getStackByName('Template').template;
+}
