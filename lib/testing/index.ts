@@ -45,6 +45,7 @@ export { MemoryStore, type MemoryStoreOptions } from './deprecated.ts';
 export { FaultEngine, type FaultEngineOptions } from './fault-engine.ts';
 export { FAULT_NAMES, type FaultName, type FaultRates, type Range } from './fault-plan.ts';
 export type { ScriptedFault, ScriptLine } from './fault-script.ts';
+export { type EngineCall, type EngineResult, type Interceptor, intercept } from './intercept.ts';
 export { ItemHistory } from './item-history.ts';
 export { SeededRandom } from './seeded-random.ts';
 export { VirtualClock, type VirtualClockOptions } from './virtual-clock.ts';

@@ -2,6 +2,7 @@ import type { Engine } from '../table/engine.ts';
 import type { Clock } from '../util/clock.ts';
 import type { Random } from '../util/random.ts';
 import { ClientClock } from './client-clock.ts';
+import { intercept } from './intercept.ts';
 import { SeededRandom } from './seeded-random.ts';
 
 /** A response during initialization, and the time that it took. */
@@ -54,14 +55,9 @@ export class Sandbox {
       wallMs: () => clock.wallMs() - this.#wallBehindMs,
       startTimer: (...call) => this.process.startTimer(...call),
     };
-    this.engine = {
-      get: (...call) => this.#send(`get ${JSON.stringify(call[0].key)}`, () => engine.get(...call)),
-      batchGet: (...call) => this.#send('batchGet', () => engine.batchGet(...call)),
-      query: (...call) => this.#send('query', () => engine.query(...call)),
-      write: (...call) => this.#send('write', () => engine.write(...call)),
-      transactWrite: (...call) => this.#send('transactWrite', () => engine.transactWrite(...call)),
-      transactGet: (...call) => this.#send('transactGet', () => engine.transactGet(...call)),
-    };
+    this.engine = intercept(engine, ({ operation, request }, next) =>
+      this.#send(operation === 'get' ? `get ${JSON.stringify(request.key)}` : operation, next),
+    );
   }
 
   /** Ends the initialization. A restored copy gets the true time and randomness of its own. */
