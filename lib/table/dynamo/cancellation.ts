@@ -3,7 +3,7 @@ import type {
   TransactionCanceledException,
 } from '@aws-sdk/client-dynamodb';
 import type { CancellationReason, Failure } from '../engine.ts';
-import { isCancelled } from './classify.ts';
+import { isCancelled } from './errors.ts';
 import { shownItem } from './items.ts';
 
 /** Returns the reasons of a cancelled transaction, in order, or `undefined` for any other error. */

@@ -4,9 +4,9 @@ import { type Clock, systemClock } from '../../util/clock.ts';
 import { nextTurn } from '../../util/turn.ts';
 import type { RequestObserver } from '../request-observer.ts';
 import { Attempt, type Exchange } from './attempt.ts';
-import { classifyWrite, isCancelled } from './classify.ts';
 import type { DynamoClient } from './client.ts';
 import { EnvironmentSender } from './environment.ts';
+import { isCancelled, outcomeOfError } from './errors.ts';
 import type { Request, RequestMessage, Sender } from './request.ts';
 import type { SdkSender } from './sdk.ts';
 
@@ -113,7 +113,7 @@ export class DynamoConnection {
     if (result.kind === 'answered' || result.sent) this.#onRequest?.({ operation, capacityUnits });
     if (REQUESTS.hasSubscribers) {
       const durationMs = systemClock.monotonicMs() - startMs;
-      const outcome = await outcomeOf(result, table);
+      const outcome = outcomeOf(result, table);
       const message: RequestMessage = { operation, table, durationMs, outcome, capacityUnits };
       REQUESTS.publish(message);
     }
@@ -144,9 +144,9 @@ export class DynamoConnection {
   }
 }
 
-async function outcomeOf(result: Exchange<unknown>, table: string) {
+function outcomeOf(result: Exchange<unknown>, table: string) {
   if (result.kind === 'answered') return 'answered';
-  return isCancelled(result.error) ? 'refused' : (await classifyWrite({ ...result, table })).kind;
+  return isCancelled(result.error) ? 'refused' : outcomeOfError({ ...result, table }).kind;
 }
 
 function unitsOf(output: object): number | undefined {

@@ -27,9 +27,10 @@ import type {
   WriteStatement,
 } from '../engine.ts';
 import { abortedBeforeSending } from '../failure.ts';
-import { classifyRead, classifyWrite, unavailable } from './classify.ts';
 import { type ConnectionOptions, DynamoConnection } from './connection.ts';
+import { failureOfRead, outcomeOfError } from './errors.ts';
 import { rawOf, shownItem } from './items.ts';
+import { batchGet, query, transactGet, transactWrite } from './multi-item.ts';
 
 /**
  * Engine for DynamoDB, for all tables that the credentials allow. Sets no time limit except for
@@ -45,7 +46,7 @@ export class DynamoEngine implements Engine {
   }
 
   async get(request: Get, { signal }: CallOptions = {}): Promise<GetResult> {
-    if (signal?.aborted === true) return { kind: 'failed', failure: abortedBeforeSending(signal) };
+    if (signal?.aborted === true) return notSent(signal);
     const { table, key, consistent } = request;
     const input: GetItemInput = {
       ...this.#connection.common(table),
@@ -56,23 +57,25 @@ export class DynamoEngine implements Engine {
     const result = await this.#connection.exchange<GetItemOutput>(exchange, signal);
     const { dateMs } = result;
     if (result.kind === 'error') {
-      return { kind: 'failed', failure: await classifyRead({ ...result, table }), dateMs };
+      return { kind: 'failed', failure: failureOfRead({ ...result, table }), dateMs };
     }
     const { Item } = result.output;
     if (Item === undefined) return { kind: 'missing', dateMs };
     return { kind: 'found', item: Item as Attributes, dateMs };
   }
 
-  batchGet(request: BatchGet, { signal }: CallOptions = {}): Promise<BatchGetResult> {
-    return withMultiItem(signal, ({ batchGet }) => batchGet(this.#connection, request, signal));
+  async batchGet(request: BatchGet, { signal }: CallOptions = {}): Promise<BatchGetResult> {
+    if (signal?.aborted === true) return notSent(signal);
+    return batchGet(this.#connection, request, signal);
   }
 
-  query(request: Query, { signal }: CallOptions = {}): Promise<QueryResult> {
-    return withMultiItem(signal, ({ query }) => query(this.#connection, request, signal));
+  async query(request: Query, { signal }: CallOptions = {}): Promise<QueryResult> {
+    if (signal?.aborted === true) return notSent(signal);
+    return query(this.#connection, request, signal);
   }
 
   async write(statement: WriteStatement, { signal }: CallOptions = {}): Promise<WriteResult> {
-    if (signal?.aborted === true) return { kind: 'failed', failure: abortedBeforeSending(signal) };
+    if (signal?.aborted === true) return notSent(signal);
     const { kind: operation, table } = statement;
     const exchange = { operation, table, input: this.#input(statement) };
     const result = await this.#connection.exchange<UpdateItemOutput>(exchange, signal);
@@ -83,7 +86,7 @@ export class DynamoEngine implements Engine {
         ? { kind: 'applied', dateMs }
         : { kind: 'applied', item: item as Attributes, dateMs };
     }
-    const outcome = await classifyWrite({ ...result, table });
+    const outcome = outcomeOfError({ ...result, table });
     if (outcome.kind !== 'refused') return { ...outcome, dateMs };
     const { Item } = result.error as ConditionalCheckFailedException;
     return { ...(await this.#refusal(statement, shownItem(Item), signal)), dateMs };
@@ -93,18 +96,18 @@ export class DynamoEngine implements Engine {
     statements: readonly Statement[],
     { token, signal }: CallOptions & { readonly token?: string | undefined } = {},
   ): Promise<TransactionResult> {
-    const result = await withMultiItem(signal, ({ transactWrite }) =>
-      transactWrite(this.#connection, statements, token, signal),
-    );
+    if (signal?.aborted === true) return notSent(signal);
+    const result = await transactWrite(this.#connection, statements, token, signal);
     if (result.kind !== 'cancelled') return result;
     return { ...result, reasons: await this.#withItems(statements, result.reasons, signal) };
   }
 
-  transactGet(
+  async transactGet(
     items: readonly ItemAddress[],
     { signal }: CallOptions = {},
   ): Promise<TransactGetResult> {
-    return withMultiItem(signal, ({ transactGet }) => transactGet(this.#connection, items, signal));
+    if (signal?.aborted === true) return notSent(signal);
+    return transactGet(this.#connection, items, signal);
   }
 
   /** Closes the connections. Calls in progress may still finish, and later ones reconnect. */
@@ -182,7 +185,7 @@ export class DynamoEngine implements Engine {
     const exchange = { operation: 'describe', table, input: { TableName: table } } as const;
     const result = await this.#connection.exchange<DescribeTableOutput>(exchange, signal);
     if (result.kind === 'error') {
-      return { kind: 'failed', failure: await classifyRead({ ...result, table }) };
+      return { kind: 'failed', failure: failureOfRead({ ...result, table }) };
     }
     const names = result.output.Table?.KeySchema?.map(({ AttributeName }) => AttributeName) ?? [];
     const attributes = Object.entries(item).filter(([name]) => names.includes(name));
@@ -193,20 +196,6 @@ export class DynamoEngine implements Engine {
 type Failed = Extract<CancellationReason, { readonly kind: 'failed' }>;
 type Refusal = Exclude<CancellationReason, { readonly kind: 'none' }>;
 
-type MultiItem = typeof import('./multi-item.ts');
-
-let multiItem: MultiItem | undefined;
-
-/** Loads the requests for several items on demand, because locks and elections send none. */
-async function withMultiItem<Result>(
-  signal: AbortSignal | undefined,
-  send: (requests: MultiItem) => Promise<Result>,
-): Promise<Result | Failed> {
-  try {
-    multiItem ??= await import('./multi-item.ts');
-  } catch (cause) {
-    return { kind: 'failed', failure: unavailable(cause) };
-  }
-  if (signal?.aborted === true) return { kind: 'failed', failure: abortedBeforeSending(signal) };
-  return send(multiItem);
+function notSent(signal: AbortSignal): Failed {
+  return { kind: 'failed', failure: abortedBeforeSending(signal) };
 }

@@ -74,6 +74,11 @@ export function isExpired(error: unknown): boolean {
   return name === 'ExpiredTokenException' || name === 'ExpiredToken';
 }
 
+/** Compares the name, because another copy of the SDK has other classes. */
+export function isCancelled(error: unknown): boolean {
+  return error instanceof Error && error.name === 'TransactionCanceledException';
+}
+
 /** Messages of DynamoDB for a signature with a wrong date. */
 const CLOCK_WORDS = /signature (expired|not yet current)|too skewed/i;
 

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -13,7 +13,7 @@ import { brokenLinks } from './markdown.ts';
  * A Lambda pays for every kilobyte at each cold start. For comparison: the parts of the AWS SDK
  * that a program on DynamoDB needs are 158 KB by the same measure. See docs/decisions/core-size.md.
  */
-const CORE_GZIP_BYTES_MAX = 30 * 1024;
+const CORE_GZIP_BYTES_MAX = 42 * 1024;
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
   readonly bin: string;
@@ -31,7 +31,7 @@ const PACKED = [
   /^dist\/handlers\/\w+\/handler\.mjs$/,
   /^templates\/(\w+\.json|terraform\/main\.tf)$/,
   /^(package\.json|llms\.txt|[A-Z]+(\.md)?)$/,
-  /^docs\/(?!reference\/).*\.md$/,
+  /^docs\/(?!reference\/|site\/).*\.md$/,
 ];
 
 /** Loads a library of 160 MB, which `test/stack/synthesis` does once, and once is enough for a test run. */
@@ -130,36 +130,18 @@ describe('the package', () => {
       platform: 'node',
       format: 'esm',
       packages: 'external',
-      // What is imported on demand goes into files of its own, which a cold start does not load.
-      splitting: true,
-      outdir: join(consumer.packageFolder, 'bundle'),
       metafile: true,
       write: false,
     });
-    const outputs = new Map(
-      Object.entries(metafile.outputs).map(([path, output]) => [resolve(path), output]),
-    );
-    const imports = [...outputs.values()].flatMap((output) => output.imports);
+    const imports = Object.values(metafile.outputs).flatMap((output) => output.imports);
     const foreign = imports
       .filter(({ path, external }) => external && !path.startsWith('node:'))
       .map(({ path, kind }) => `${kind} of ${path}`);
     expect(new Set(foreign)).toEqual(new Set(['dynamic-import of @aws-sdk/client-dynamodb']));
 
-    const loaded = new Set<string>();
-    const load = (path: string) => {
-      if (loaded.has(path)) return;
-      loaded.add(path);
-      for (const { path: next, kind, external } of outputs.get(path)?.imports ?? []) {
-        if (kind === 'import-statement' && !external) load(resolve(next));
-      }
-    };
-    for (const [path, { entryPoint }] of outputs) {
-      if (entryPoint?.endsWith('dist/lib/index.mjs')) load(path);
-    }
-    const files = outputFiles.filter(({ path }) => loaded.has(resolve(path)));
-    const bytes = gzipSync(Buffer.concat(files.map(({ contents }) => contents)), {
-      level: 9,
-    }).length;
+    // One file, as the README builds it, so what is imported on demand counts too.
+    const bundle = Buffer.concat(outputFiles.map(({ contents }) => contents));
+    const bytes = gzipSync(bundle, { level: 9 }).length;
     console.log(`The core is ${bytes} bytes, minified and gzipped, without the AWS SDK.`);
     expect(bytes).toBeGreaterThan(1_000);
     expect(bytes).toBeLessThanOrEqual(CORE_GZIP_BYTES_MAX);
