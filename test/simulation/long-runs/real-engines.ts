@@ -9,6 +9,7 @@ import { DYNOXIDE } from '../../../bench/common/engines.ts';
 import { startLocalTable } from '../../../lib/local/index.ts';
 import { DynamoEngine } from '../../../lib/table/dynamo/engine.ts';
 import type { Engine } from '../../../lib/table/engine.ts';
+import { intercept } from '../../../lib/testing/intercept.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { startMoto } from '../../stack/moto/moto.ts';
@@ -91,19 +92,9 @@ async function createTables(config: DynamoDBClientConfig): Promise<void> {
 /** Wraps an engine so that it gets one request at a time. */
 function oneByOne(engine: Engine): Engine {
   let last: Promise<unknown> = Promise.resolve();
-  const inTurn = <Result>(send: () => Promise<Result>): Promise<Result> => {
-    const result = last.then(send);
+  return intercept(engine, (_, next) => {
+    const result = last.then(() => next());
     last = result;
     return result;
-  };
-  return {
-    get: (request) => inTurn(() => engine.get(request)),
-    batchGet: (request) => inTurn(() => engine.batchGet(request)),
-    query: (request) => inTurn(() => engine.query(request)),
-    write: (statement) => inTurn(() => engine.write(statement)),
-    transactGet: (items) => inTurn(() => engine.transactGet(items)),
-    transactWrite: (statements, options) => {
-      return inTurn(() => engine.transactWrite(statements, options));
-    },
-  };
+  });
 }

@@ -1,6 +1,7 @@
 import type { Engine } from '../../../lib/table/engine.ts';
 import type { ClientClock } from '../../../lib/testing/client-clock.ts';
 import type { FaultEngine } from '../../../lib/testing/fault-engine.ts';
+import { intercept } from '../../../lib/testing/intercept.ts';
 import type { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { PlainTable } from '../../support/plain-table.ts';
 
@@ -48,20 +49,11 @@ export class SimulatedClient {
     this.rate = parts.rate;
     this.network = parts.network;
     this.random = parts.random;
-    const gate = <Result>(send: () => Promise<Result>): Promise<Result> => {
+    this.engine = intercept(parts.network, (_, send) => {
       if (this.clock.state === 'running' && parts.fateOfSend(this) === 'sends') return send();
       // We can't stop the client's code in the middle, so delay the request instead.
       return new Promise((resolve) => this.#unsent.push(() => resolve(send())));
-    };
-    const { network } = parts;
-    this.engine = {
-      get: (...call) => gate(() => network.get(...call)),
-      batchGet: (...call) => gate(() => network.batchGet(...call)),
-      query: (...call) => gate(() => network.query(...call)),
-      write: (...call) => gate(() => network.write(...call)),
-      transactWrite: (...call) => gate(() => network.transactWrite(...call)),
-      transactGet: (...call) => gate(() => network.transactGet(...call)),
-    };
+    });
     this.store = new PlainTable(this.engine, 'memory');
   }
 

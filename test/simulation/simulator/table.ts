@@ -4,6 +4,7 @@ import type { Engine, WriteStatement } from '../../../lib/table/engine.ts';
 import type { Capacity } from '../../../lib/table/memory/capacity.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import type { ItemChange } from '../../../lib/table/memory/tables.ts';
+import { intercept } from '../../../lib/testing/intercept.ts';
 import { ItemHistory } from '../../../lib/testing/item-history.ts';
 import type { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import type { Item } from '../../support/language.ts';
@@ -59,20 +60,10 @@ export class SimulatedTable {
         onChange(new RowChange(change, statement?.condition));
       },
     });
-    this.engine = {
-      get: (request) => memory.get(request),
-      batchGet: (request) => memory.batchGet(request),
-      query: (request) => memory.query(request),
-      write: (request) => {
-        statement = request;
-        return memory.write(request);
-      },
-      transactWrite: (statements, options) => {
-        statement = undefined;
-        return memory.transactWrite(statements, options);
-      },
-      transactGet: (items) => memory.transactGet(items),
-    };
+    this.engine = intercept(memory, (call, next) => {
+      statement = call.operation === 'write' ? call.request : undefined;
+      return next();
+    });
   }
 }
 

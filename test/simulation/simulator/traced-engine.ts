@@ -1,5 +1,6 @@
 import type { Attributes } from '../../../lib/table/attribute.ts';
-import type { Engine } from '../../../lib/table/engine.ts';
+import type { Engine, Statement } from '../../../lib/table/engine.ts';
+import { type EngineCall, intercept } from '../../../lib/testing/intercept.ts';
 
 /** A request that has taken effect. */
 export interface Arrival {
@@ -13,31 +14,31 @@ export interface Arrival {
 
 /** Reports every request at the moment when it takes effect, so in their true order. */
 export function traced(inner: Engine, onArrival: (arrival: Arrival) => void): Engine {
-  const trace = async <Result extends { readonly kind: string }>(
-    operation: keyof Engine,
-    key: Attributes | undefined,
-    response: Promise<Result>,
-  ): Promise<Result> => {
-    const result = await response;
-    const item = 'item' in result ? (result.item as Attributes | undefined) : undefined;
-    onArrival({ operation, key, outcome: result.kind, item });
+  return intercept(inner, async (call, next) => {
+    const result = await next();
+    const item = 'item' in result ? result.item : undefined;
+    onArrival({ operation: call.operation, key: firstKey(call), outcome: result.kind, item });
     return result;
-  };
-  return {
-    get: (request) => trace('get', request.key, inner.get(request)),
-    batchGet: (request) => trace('batchGet', request.keys[0], inner.batchGet(request)),
-    query: (request) => trace('query', undefined, inner.query(request)),
-    write: (statement) => trace('write', keyOf(statement), inner.write(statement)),
-    transactWrite: (statements, options) =>
-      trace(
-        'transactWrite',
-        statements[0] && keyOf(statements[0]),
-        inner.transactWrite(statements, options),
-      ),
-    transactGet: (items) => trace('transactGet', items[0]?.key, inner.transactGet(items)),
-  };
+  });
 }
 
-function keyOf(statement: Parameters<Engine['transactWrite']>[0][number]): Attributes {
+function firstKey({ operation, request }: EngineCall): Attributes | undefined {
+  switch (operation) {
+    case 'get':
+      return request.key;
+    case 'batchGet':
+      return request.keys[0];
+    case 'query':
+      return undefined;
+    case 'write':
+      return keyOf(request);
+    case 'transactWrite':
+      return request[0] && keyOf(request[0]);
+    case 'transactGet':
+      return request[0]?.key;
+  }
+}
+
+function keyOf(statement: Statement): Attributes {
   return statement.kind === 'put' ? statement.item : statement.key;
 }

@@ -1,8 +1,7 @@
-import type { Engine, ItemAddress } from '../../../lib/table/engine.ts';
+import type { Engine } from '../../../lib/table/engine.ts';
+import { intercept } from '../../../lib/testing/intercept.ts';
 import type { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import { comparable } from '../../../tools/admin/verify/agreement.ts';
-
-type Addressed = Pick<ItemAddress, 'table'>;
 
 interface Twin {
   readonly clock: VirtualClock;
@@ -21,25 +20,20 @@ export function twinEngine(
   real: Engine,
   { clock, table, onDifference }: Twin,
 ): Engine {
-  type Moved = <Request extends Addressed>(request: Request) => Request;
-  const compare = async <Result extends object>(
-    ask: (engine: Engine, there: Moved) => Promise<Result>,
-  ): Promise<Result> => {
-    const expected = ask(memory, (request) => request);
-    const actual = await clock.standStill(() => ask(real, (request) => ({ ...request, table })));
+  return intercept(memory, async ({ operation, request, options }, next) => {
+    const expected = next();
+    const actual = await clock.standStill<object>(() =>
+      real[operation](moveTo(table, request) as never, options),
+    );
     const [one, other] = [textOf(await expected), textOf(actual)];
     if (one !== other) onDifference(`${other} instead of ${one}`);
     return expected;
-  };
-  return {
-    get: (request) => compare((engine, there) => engine.get(there(request))),
-    batchGet: (request) => compare((engine, there) => engine.batchGet(there(request))),
-    query: (request) => compare((engine, there) => engine.query(there(request))),
-    write: (statement) => compare((engine, there) => engine.write(there(statement))),
-    transactWrite: (statements, options) =>
-      compare((engine, there) => engine.transactWrite(statements.map(there), options)),
-    transactGet: (items) => compare((engine, there) => engine.transactGet(items.map(there))),
-  };
+  });
+}
+
+function moveTo(table: string, request: object): object {
+  if (Array.isArray(request)) return request.map((part) => moveTo(table, part));
+  return { ...request, table };
 }
 
 function textOf(result: object): string {

@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 import type { Holds, Terms } from '../../../../../lib/hold/holds.ts';
 import type { Engine } from '../../../../../lib/table/engine.ts';
+import { intercept } from '../../../../../lib/testing/intercept.ts';
 import type { Clock } from '../../../../../lib/util/clock.ts';
 import type { LoopSample } from '../../../checkers/footprint.ts';
 import type { SimulatedClient } from '../../client.ts';
@@ -33,18 +34,12 @@ export class LoopMeter {
         };
       },
     };
-    const count = <Result>(request: Promise<Result>) => {
+    this.engine = intercept(engine, (_, next) => {
       this.#requests += 1;
-      return request.finally(() => {
+      return next().finally(() => {
         this.#requests -= 1;
       });
-    };
-    this.engine = {
-      ...engine,
-      get: (...call) => count(engine.get(...call)),
-      write: (...call) => count(engine.write(...call)),
-      transactWrite: (...call) => count(engine.transactWrite(...call)),
-    };
+    });
   }
 
   /** Notes that the program awaits a call of the library. */
