@@ -1,3 +1,4 @@
+import type { Client } from './client.ts';
 import type { ServerName } from './servers.ts';
 import { openRecipe } from './zookeeper-recipe.ts';
 
@@ -8,16 +9,6 @@ const DYNAMODB = {
   region: 'us-east-1',
   credentials: { accessKeyId: 'bench', secretAccessKey: 'bench' },
 };
-
-/** A client of a server, as if in a process of its own. */
-export interface Client {
-  /**
-   * Waits for a lock and returns a function that releases it. Calls `onLost` if the library reports
-   * that the lock was lost.
-   */
-  take(name: string, onLost: () => void): Promise<() => Promise<unknown>>;
-  close(): unknown;
-}
 
 export interface Library {
   readonly name: string;

@@ -4,7 +4,8 @@
  *   worker.mjs <library> <port>
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Client, LIBRARIES } from './libraries.ts';
+import type { Client } from './client.ts';
+import { LIBRARIES } from './libraries.ts';
 import type { CommandResult, Commands, LockEvent } from './team.ts';
 
 /** A run ends by killing its process, and the next must not wait for the locks that it left. */

@@ -1,4 +1,4 @@
-import type { Client } from './libraries.ts';
+import type { Client } from './client.ts';
 
 const FOLDER = '/locks';
 

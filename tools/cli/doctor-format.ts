@@ -2,7 +2,7 @@ import type { Runtime } from '../../lib/hold/runtime.ts';
 import { isFormat0 } from '../../lib/table/format-0.ts';
 import { isHoldfastError } from '../../lib/util/errors.ts';
 import { scanTable } from '../admin/scan-table.ts';
-import type { Finding } from './doctor.ts';
+import type { Finding } from './finding.ts';
 
 /** A page has up to 1 MB, so this keeps the check under 2,600 read units. */
 const PAGES_MAX = 10;

@@ -11,15 +11,8 @@ import {
   type Replication,
 } from '../admin/verify/replication.ts';
 import { checkRowFormat } from './doctor-format.ts';
+import type { Finding } from './finding.ts';
 import { type CommandResult, EXIT } from './result.ts';
-
-/** Result of a check, with the next step if there is something to do. */
-export interface Finding {
-  readonly about: string;
-  /** `advice`: it works, but could be better. `problem`: programs can't use the table. */
-  readonly kind: 'fine' | 'advice' | 'problem';
-  readonly detail: string;
-}
 
 const KINDS = { holds: 'fine', skipped: 'advice', broken: 'problem' } as const;
 /** Account in the ARN of a local table, whatever region its clients name. */
