@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -8,21 +8,20 @@ let folder: string;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'holdfast-scripts-'));
-  mkdirSync(join(folder, 'scripts'));
 });
 
 afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Runs one of our scripts in a repository of its own. */
-function runScript(name: string, files: Record<string, string>, event = '', argument = '') {
-  cpSync(`scripts/${name}`, join(folder, 'scripts', name));
+function runScript(script: string, files: Record<string, string>, event = '', argument = '') {
+  cpSync(script, join(folder, script));
   for (const [path, text] of Object.entries(files)) writeFileSync(join(folder, path), text);
   const env = { ...process.env, npm_lifecycle_event: event };
-  const { status, stdout, stderr } = spawnSync(
-    process.execPath,
-    [join('scripts', name), argument],
-    { cwd: folder, env, encoding: 'utf8' },
-  );
+  const { status, stdout, stderr } = spawnSync(process.execPath, [script, argument], {
+    cwd: folder,
+    env,
+    encoding: 'utf8',
+  });
   return { status, output: stdout + stderr };
 }
 
@@ -32,7 +31,7 @@ describe('the release guard', () => {
   function releasing(changelog: string, event: string, owner = 'somebody') {
     const manifest = { version: '1.2.0', repository: `https://github.com/${owner}/holdfast` };
     const files = { 'CHANGELOG.md': changelog, 'package.json': JSON.stringify(manifest) };
-    return runScript('check-release.mjs', files, event);
+    return runScript('scripts/check-release.mjs', files, event);
   }
 
   it.each(['preversion', 'prepublishOnly'])('refuses pending notes before %s', (event) => {
@@ -67,7 +66,7 @@ describe('the release guard', () => {
 describe('the counts of a build', () => {
   function counting(report: object) {
     const files = { 'report.json': JSON.stringify({ testResults: [], ...report }) };
-    return runScript('report-counts.mjs', files, '', 'report.json');
+    return runScript('.ci/report-counts.mjs', files, '', 'report.json');
   }
 
   it('end with passed and failed tests', () => {
@@ -84,7 +83,7 @@ describe('the counts of a build', () => {
   });
 
   it('fail the build when there is no report', () => {
-    expect(runScript('report-counts.mjs', {}, '', 'report.json')).toEqual({
+    expect(runScript('.ci/report-counts.mjs', {}, '', 'report.json')).toEqual({
       status: 1,
       output: expect.stringMatching(/no tests ran\.\n0 passed, 0 failed\n$/),
     });
