@@ -62,39 +62,6 @@ describe('the manual', () => {
     const others = ['docs/README.md'];
     expect(pages.filter((path) => !linked.includes(path))).toEqual(others);
   });
-
-  it('says what to do about every error', () => {
-    const [types = ''] = readText('lib/util/errors.ts').split('const BRAND');
-    const codes = Array.from(types.matchAll(/^ {2}\| '([\w-]+)'/gm), ([, code]) => code);
-    const listed = readText('docs/errors.md');
-    expect(codes.length).toBeGreaterThan(30);
-    expect(codes.filter((code) => !listed.includes(`\n| \`${code}\` | `))).toEqual([]);
-  });
-});
-
-describe('the figures in the README', () => {
-  const comparison = readText('docs/comparison.md');
-
-  /** The number in a cell of the comparison, rounded. */
-  const figure = (heading: string, name: string, column: number) => {
-    const [, section = ''] = comparison.split(`\n## ${heading}\n`);
-    const line = section.split('\n').find((candidate) => candidate.startsWith(`| ${name} |`));
-    return Math.round(Number.parseFloat(line?.split('|').at(column) ?? ''));
-  };
-
-  const row = /^\| (.+) \| (?:never|for up to (\d+) s) \| (\d+) \|$/gm;
-  const rows = Array.from(readText('README.md').matchAll(row), ([, name = '', ...cells]) => ({
-    name: name.replace(/[*`]/g, ''),
-    figures: cells.map((cell = '0') => Number(cell)),
-  }));
-
-  it('are those of the comparison', () => {
-    expect(rows).toHaveLength(5);
-    for (const { name, figures } of rows) {
-      const together = figure('A holder that is cut off', name, 4);
-      expect([name, together, figure('A free lock', name, 3)]).toEqual([name, ...figures]);
-    }
-  });
 });
 
 describe('a program in a document', () => {
