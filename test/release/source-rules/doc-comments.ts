@@ -5,15 +5,15 @@ import { isNode, type Node, nameOf } from './walk.ts';
 export function checkDocComments(files: readonly SourceFile[], entry: string): Finding[] {
   const byPath = new Map(files.map((file) => [file.path, file]));
   const origins = byPath.get(entry)?.imports ?? [];
-  return (byPath.get(entry)?.exports ?? []).flatMap(({ entries, start }) =>
+  return (byPath.get(entry)?.exports ?? []).flatMap(({ entries }) =>
     entries.flatMap(({ exportName, importName, moduleRequest }) => {
       const from = origins.find(({ specifier }) => specifier === moduleRequest?.value)?.target;
       const name = importName.name ?? exportName.name;
       const file = byPath.get(from ?? entry);
-      if (file === undefined || name === null) {
-        return `${entry}:${start} re-exports what these checks cannot follow: name each symbol`;
-      }
-      return undocumented(byPath, file, name);
+      if (file === undefined) return `${entry}:1 re-exports ${from}, which does not exist`;
+      const isWholeFile = from !== undefined && importName.name === null;
+      if (isWholeFile) return checkDocComments(files, from);
+      return undocumented(byPath, file, name ?? 'default');
     }),
   );
 }

@@ -5,10 +5,10 @@ const SDK_USERS = /^(lib\/(table\/dynamo\/|hold\/options\.ts|local\/)|tools\/adm
 
 /** Packages that the library may import, and the folders that may do so. */
 const PACKAGES: readonly { readonly name: RegExp; readonly from: RegExp }[] = [
-  { name: /^@openfeature\//, from: /^lib\/integrations\/openfeature\// },
+  { name: /^@openfeature\/server-sdk$/, from: /^lib\/integrations\/openfeature\// },
   { name: /^@opentelemetry\/api$/, from: /^lib\/integrations\/opentelemetry\// },
   { name: /^@aws-sdk\/client-dynamodb-streams$/, from: /^lib\/local\// },
-  { name: /^@(aws-sdk|smithy)\//, from: SDK_USERS },
+  { name: /^@aws-sdk\/client-(dynamodb|eventbridge|sqs)$/, from: SDK_USERS },
   { name: /^dynalite(\/|$)/, from: /^lib\/local\// },
   { name: /^(aedes|commander)$/, from: /^tools\/cli\// },
   { name: /^(jsonc-parser|yaml)$/, from: /^tools\/admin\/document\// },
@@ -17,7 +17,10 @@ const PACKAGES: readonly { readonly name: RegExp; readonly from: RegExp }[] = [
   { name: /^mqtt$/, from: /^lib\/integrations\/mqtt\// },
 ];
 
-/** Checks where packages are imported. Biome checks the direction of our own imports. */
+/**
+ * Checks where packages are imported. Biome can't: a file gets one list of restricted imports, and
+ * the layers use it.
+ */
 export function checkImports(files: readonly SourceFile[]): Finding[] {
   return files
     .filter((file) => isProduct(file.path))

@@ -4,6 +4,7 @@ type Versions = Readonly<Record<string, string>>;
 
 /** The checked parts of package.json. */
 export interface Manifest {
+  readonly exports?: Readonly<Record<string, string | { readonly default: string }>>;
   readonly dependencies?: Versions;
   readonly devDependencies?: Versions;
   readonly optionalDependencies?: Versions;
@@ -30,6 +31,13 @@ const EXACT = /^\d+\.\d+\.\d+(-[\w.]+)?$/;
 
 /** The only peer that every user must install. */
 const REQUIRED_PEER = '@aws-sdk/client-dynamodb';
+
+/** Source files of the package's entries: `./dist/lib/index.js` is built from `lib/index.ts`. */
+export function listEntrySources({ exports = {} }: Manifest): string[] {
+  return Object.values(exports)
+    .flatMap((target) => (typeof target === 'string' ? [] : target.default))
+    .map((path) => path.replace('./dist/', '').replace(/\.js$/, '.ts'));
+}
 
 /** Checks that there are no run-time dependencies, versions are exact, and peers are optional. */
 export function checkManifest(manifest: Manifest): Finding[] {

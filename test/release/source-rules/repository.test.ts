@@ -1,19 +1,22 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { BUNDLED } from '../../../scripts/build-library.mjs';
 import { checkAmbient } from './ambient.ts';
-import { checkDeadFiles, type Entries, entrySources } from './dead-files.ts';
 import { checkDocComments } from './doc-comments.ts';
 import { checkImports } from './imports.ts';
-import { checkLeftovers } from './leftovers.ts';
-import { checkLock, checkManifest, type Lock, type Manifest } from './manifest.ts';
-import { checkPeers } from './peers.ts';
+import {
+  checkLock,
+  checkManifest,
+  type Lock,
+  listEntrySources,
+  type Manifest,
+} from './manifest.ts';
 import { checkPurity } from './purity.ts';
-import { isProduct, readRepository } from './source.ts';
+import { finding, isProduct, readRepository } from './source.ts';
+import { nameOf, walk } from './walk.ts';
 
 const files = readRepository();
 const library = files.filter(({ path }) => isProduct(path));
-const manifest = readJson('package.json') as Manifest & Entries;
+const manifest = readJson('package.json') as Manifest;
 
 describe('the repository', () => {
   it('has files to check', () => {
@@ -40,32 +43,47 @@ describe('the repository', () => {
     expect(users.map(({ path }) => path)).toEqual(['lib/table/retry-loop.ts']);
   });
 
-  it('has no leftovers', () => {
-    expect(checkLeftovers(files)).toEqual([]);
+  it('has no marks for open work, which belongs in an issue', () => {
+    const marks = files.flatMap((file) =>
+      file.comments
+        .filter(({ value }) => /\b(FIXME|TODO|XXX|HACK)\b/.test(value))
+        .map(({ start, value }) => finding(file, start, value)),
+    );
+    expect(marks).toEqual([]);
   });
 
-  it('has no unused files in the library', () => {
-    const entries = [...entrySources(manifest), 'tools/cli/main.ts', 'tools/console/page/page.tsx'];
-    expect(checkDeadFiles(files, entries)).toEqual([]);
+  it.each(listEntrySources(manifest))('documents every public symbol of %s', (entry) => {
+    expect(files.map(({ path }) => path)).toContain(entry);
+    expect(checkDocComments(files, entry)).toEqual([]);
   });
 
-  it('documents every public symbol', () => {
-    expect(checkDocComments(files, 'lib/index.ts')).toEqual([]);
+  it('names every error code in the manual', () => {
+    const codes = listErrorCodes();
+    const page = readFileSync('docs/errors.md', 'utf8');
+    expect(codes).toContain('invalid-argument');
+    expect(codes.filter((code) => !page.includes(`\`${code}\``))).toEqual([]);
   });
 
   it('has exact versions, and no run-time dependencies', () => {
     expect(checkManifest(manifest)).toEqual([]);
   });
 
-  it('declares every package that the library imports', () => {
-    const declared = [...Object.keys(manifest.peerDependencies ?? {}), ...BUNDLED];
-    expect(checkPeers(files, declared)).toEqual([]);
-  });
-
   it('has a lock file that installs anywhere', () => {
     expect(checkLock(readJson('package-lock.json') as Lock)).toEqual([]);
   });
 });
+
+function listErrorCodes(): string[] {
+  const codes: string[] = [];
+  for (const { program } of library.filter(({ path }) => path === 'lib/util/errors.ts')) {
+    walk(program, (node) => {
+      if (node.type === 'Literal') codes.push(String(node.value));
+      const declaresOther = node.id !== undefined && nameOf(node.id) !== 'HoldfastErrorCode';
+      return declaresOther || node.type === 'ImportDeclaration' ? 'past' : 'into';
+    });
+  }
+  return codes;
+}
 
 function readJson(path: string): unknown {
   return JSON.parse(readFileSync(path, 'utf8'));

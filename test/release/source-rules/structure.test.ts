@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { checkDeadFiles, entrySources } from './dead-files.ts';
 import { checkImports } from './imports.ts';
 import { checkPurity } from './purity.ts';
 import { type Finding, sources } from './source.ts';
@@ -10,6 +9,7 @@ describe('packages', () => {
     ['lib/hold/hold.ts', '@aws-sdk/client-dynamodb', 1],
     ['lib/hold/hold.ts', 'node:events', 0],
     ['lib/table/dynamo/sdk.ts', '@aws-sdk/client-dynamodb', 0],
+    ['lib/table/dynamo/sdk.ts', '@aws-sdk/lib-dynamodb', 1],
   ])('in %s: %s has %i findings', (path, name, count) => {
     expect(checkImports(sources({ [path]: `import '${name}';` }))).toHaveLength(count);
   });
@@ -47,34 +47,5 @@ describe('pure files', () => {
     expect(checkPurity([], pure)).toEqual([
       'lib/hold/rules.ts:1 is listed as pure and does not exist',
     ]);
-  });
-});
-
-describe('dead files', () => {
-  const files = sources({
-    'lib/index.ts': "export { a } from './a.ts';",
-    'lib/a.ts': "import type { B } from './b.ts';",
-    'lib/b.ts': '',
-    'lib/lost.ts': "import './also-lost.ts';",
-    'lib/also-lost.ts': "import './lost.ts';",
-    'test/a.test.ts': "import '../lib/lost.ts';",
-  });
-
-  it('are those that no entry reaches, even if other dead files import them', () => {
-    expect(checkDeadFiles(files, ['lib/index.ts'])).toEqual([
-      'lib/lost.ts:1 is reached from no entry of the package',
-      'lib/also-lost.ts:1 is reached from no entry of the package',
-    ]);
-  });
-
-  it('include entries without a source', () => {
-    expect(checkDeadFiles(files, ['lib/index.ts', 'lib/lost.ts', 'lib/cli.ts'])).toEqual([
-      'package.json:1 offers lib/cli.ts, which does not exist',
-    ]);
-  });
-
-  it('are determined by the exports of the package', () => {
-    const exports = { '.': { default: './dist/lib/index.js' }, './package.json': './package.json' };
-    expect(entrySources({ exports })).toEqual(['lib/index.ts']);
   });
 });

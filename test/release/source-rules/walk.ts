@@ -39,10 +39,6 @@ export function nameOf(node: unknown): string | undefined {
   return isNode(node) && node.type === 'Identifier' ? String(node.name) : undefined;
 }
 
-export function isFunction(node: unknown): node is Node {
-  return isNode(node) && /^(FunctionDeclaration|FunctionExpression|ArrowFunction)/.test(node.type);
-}
-
 /** TypeScript nodes that are expressions. All others are types, which don't exist at run time. */
 const TYPED_EXPRESSIONS = new Set([
   'TSAsExpression',

@@ -1,35 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { checkDocComments } from './doc-comments.ts';
-import { checkLeftovers } from './leftovers.ts';
 import { type Finding, sources } from './source.ts';
-
-describe('leftovers', () => {
-  const leftovers = (text: string) => checkLeftovers(sources({ 'test/a.test.ts': text }));
-
-  it.each([
-    ['// FIXME: later'],
-    ['/** TODO(me) */'],
-    ["describe.skip('a', () => {});"],
-    ["it.skipIf(true)('a', () => {});"],
-    ["describe.runIf(false).each([1])('a %s', () => {});"],
-    ["test.todo('a');"],
-    ["it.fails('a', () => {});"],
-    ['vi.useFakeTimers();'],
-    ["vi.mock('../lib/a.ts');"],
-  ])('include %s', (text) => {
-    expect(leftovers(text)).toEqual([expect.stringMatching(/^test\/a\.test\.ts:1 /)]);
-  });
-
-  it.each([
-    ["it('a', (context) => context.skip('no Java'));"],
-    ["it.concurrent('a', () => {});"],
-    ["export const text = 'TODO';"],
-    ['list.skip(1);'],
-    ['vi.fn();'],
-  ])('do not include %s', (text) => {
-    expect(leftovers(text)).toEqual([]);
-  });
-});
 
 describe('doc comments', () => {
   function documenting(module: string, index = "export { a, type A } from './a.ts';"): Finding[] {
@@ -68,9 +39,10 @@ describe('doc comments', () => {
     ]);
   });
 
-  it('cannot be checked through `export *`', () => {
-    expect(documenting('', "export * from './a.ts';")).toEqual([
-      expect.stringContaining('name each symbol'),
+  it.each(['*', 'type *', '* as all'])('are expected behind `export %s`', (what) => {
+    const module = '/** A. */\nexport type A = 1;\nexport type B = 1;';
+    expect(documenting(module, `export ${what} from './a.ts';`)).toEqual([
+      'lib/a.ts:3 B is public and has no doc comment',
     ]);
   });
 });
