@@ -58,7 +58,12 @@ export async function installPackage(): Promise<Consumer> {
   // The site's own packages take 150 MB.
   const filter = (path: string) => !path.endsWith('node_modules');
   for (const file of PAPERS) cpSync(file, join(stage, file), { recursive: true, filter });
-  const errors = await runCompiler('.', ['-p', 'tsconfig.build.json', '--outDir', `${stage}/dist`]);
+  const errors = await runCompiler('.', [
+    '-p',
+    'scripts/tsconfig.build.json',
+    '--outDir',
+    `${stage}/dist`,
+  ]);
   if (errors.length > 0) throw new Error(`The library does not build:\n${errors.join('\n')}`);
   await buildLibrary(join(stage, 'dist'));
   await buildFunctions(join(stage, 'dist/handlers'));

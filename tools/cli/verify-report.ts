@@ -1,8 +1,9 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
-import { lineOf, priceOf, reportOf } from '../tools/admin/verify/report.ts';
-import { type Result, verify } from '../tools/admin/verify/verify.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import { lineOf, priceOf, reportOf } from '../admin/verify/report.ts';
+import { type Result, verify } from '../admin/verify/verify.ts';
 
 const USAGE = `Checks that a DynamoDB table does what Holdfast relies on.
 
@@ -17,8 +18,11 @@ const USAGE = `Checks that a DynamoDB table does what Holdfast relies on.
 
 const { values } = parseArgs({
   options: {
-    ...{ table: { type: 'string' }, region: { type: 'string' }, endpoint: { type: 'string' } },
-    ...{ namespace: { type: 'string' }, bus: { type: 'string' } },
+    table: { type: 'string' },
+    region: { type: 'string' },
+    endpoint: { type: 'string' },
+    namespace: { type: 'string' },
+    bus: { type: 'string' },
     report: { type: 'string', default: '.build/verify.md' },
   },
 });
@@ -38,7 +42,7 @@ const cost = await verify({ table, namespace, bus, clientConfig }, (result) => {
   process.exit(1);
 });
 const where = endpoint === undefined ? `DynamoDB, ${region ?? process.env.AWS_REGION}` : endpoint;
-const about = `${new Date().toISOString()}, ${where}, Node ${process.version}`;
+const about = `${new Date(systemClock.wallMs()).toISOString()}, ${where}, Node ${process.version}`;
 await mkdir(dirname(report), { recursive: true });
 await writeFile(report, reportOf(about, results, cost));
 console.log(`${priceOf(cost)}. The report is in ${report}.`);
