@@ -52,7 +52,9 @@ function ofTable(table: ITableV2): IWidget[] {
   const latency = (statistic: string) =>
     table.metricSuccessfulRequestLatency({
       dimensionsMap: { TableName: table.tableName, Operation: 'UpdateItem' },
-      ...{ statistic, period: MINUTE, label: `update, ${statistic}` },
+      statistic,
+      period: MINUTE,
+      label: `update, ${statistic}`,
     });
   return graphs({
     'Capacity units a minute': [

@@ -224,7 +224,10 @@ export class Holdfast extends Construct {
     const { tableArn, tableName } = this.table;
     const ofReplica = (region: string) =>
       Stack.of(this).formatArn({
-        ...{ service: 'dynamodb', resource: 'table', resourceName: tableName, region },
+        service: 'dynamodb',
+        resource: 'table',
+        resourceName: tableName,
+        region,
       });
     return [tableArn, ...this.#replicas.map(ofReplica)];
   }

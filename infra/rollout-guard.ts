@@ -33,7 +33,9 @@ export class RolloutGuard extends Construct {
     super(scope, id);
     const { table, guarded, logRetention, tracing } = props;
     const documents = guarded.map(({ alarm, namespace, name }) => ({
-      ...{ alarm: alarm.alarmName, namespace, name },
+      alarm: alarm.alarmName,
+      namespace,
+      name,
     }));
     const { handler, role } = createFunction(this, {
       name: 'rollout',

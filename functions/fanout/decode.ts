@@ -105,7 +105,10 @@ function ofMember(row: Row): Change | Skip {
       kind: 'member',
       change: after === undefined ? 'left' : before === undefined ? 'joined' : 'changed',
       member: id,
-      ...{ incarnation, generation, version, metadata: metadata as MemberMetadata },
+      incarnation,
+      generation,
+      version,
+      metadata: metadata as MemberMetadata,
     };
   } catch {
     return 'malformed';

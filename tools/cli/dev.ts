@@ -44,7 +44,9 @@ export async function dev({ table, namespace, port, data, handler }: DevOptions)
   await holdfast.createTable();
   await using broker = await startBroker(hintsPort);
   await using _functions = await LocalFunctions.start({
-    ...{ local, table, sendHint: broker?.publish },
+    local,
+    table,
+    sendHint: broker?.publish,
     handler: handler === undefined ? undefined : await loadHandler(handler),
   });
   await using page = await startConsole(holdfast, { port: hintsPort + 1, write: true });

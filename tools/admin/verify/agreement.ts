@@ -63,7 +63,11 @@ class Partition {
 
   update(sk: string, update: string, values: Attributes = {}, condition?: string): WriteStatement {
     return {
-      ...{ kind: 'update', ...this.address(sk), update, condition, showsItem: true },
+      kind: 'update',
+      ...this.address(sk),
+      update,
+      condition,
+      showsItem: true,
       ...(update.includes('#m') && { names: { '#m': 'map' } }),
       ...(Object.keys(values).length > 0 && { values }),
     };

@@ -47,7 +47,9 @@ export async function checkFences(fixture: Fixture): Promise<Finding> {
     };
     const fenced = fenceInput(input, token, DEFAULT_FENCE_ATTRIBUTE);
     const result = await fixture.engine.write({
-      ...{ kind: 'update', table: fixture.table, key: fixture.key('fenced') },
+      kind: 'update',
+      table: fixture.table,
+      key: fixture.key('fenced'),
       update: fenced.UpdateExpression,
       condition: fenced.ConditionExpression,
       names: fenced.ExpressionAttributeNames,
@@ -92,7 +94,10 @@ export async function checkTransactions(fixture: Fixture): Promise<Finding> {
     return skipped('this table has no transactions, like every table in several regions');
   }
   const set = (key: Attributes, seen: number, change: number): WriteStatement => ({
-    ...{ kind: 'update', table, key, update: 'SET n = :next, #ttl = :ttl' },
+    kind: 'update',
+    table,
+    key,
+    update: 'SET n = :next, #ttl = :ttl',
     condition: seen === 0 ? 'attribute_not_exists(n) OR n = :seen' : 'n = :seen',
     names: { '#ttl': 'ttl' },
     values: { ':seen': { N: `${seen}` }, ':next': { N: `${seen + change}` }, ':ttl': ttl },
