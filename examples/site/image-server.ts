@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Leadership } from 'holdfast';
-import { schedule } from 'holdfast/once';
+import { schedule } from 'holdfast/schedule';
 import { ALBUMS, loadPicture, log, openSite } from './site.ts';
 
 const { holdfast, site, imageServers } = openSite();

@@ -1,7 +1,8 @@
 import type { LambdaFunctionURLEventWithIAMAuthorizer as Request } from 'aws-lambda';
 import { isHoldfastError } from 'holdfast';
 import { sequence } from 'holdfast/naming';
-import { once, rateLimit } from 'holdfast/once';
+import { once } from 'holdfast/once';
+import { rateLimit } from 'holdfast/rate-limit';
 import { type Transaction, transactions } from 'holdfast/transaction';
 import * as v from 'valibot';
 import { type Order, sendToWorker } from './queue.ts';

@@ -25,7 +25,7 @@ const modules = Object.keys(manifest.exports)
 
 const PACKED = [
   /^dist\/(package\.json|chunks\/[\w-]+\.m?js)$/,
-  /^dist\/(lib|functions|infra)\/(.+\.d\.ts|(([\w-]+\/)*index|api\/\w+)\.m?js)$/,
+  /^dist\/(lib|functions|infra)\/(.+\.d\.ts|(([\w-]+\/)*index|api\/[\w-]+)\.m?js)$/,
   /^dist\/lib\/cli\/[\w-]+\.mjs$/,
   /^dist\/console\/(index\.html|icon\.svg|page\.(css|js))$/,
   /^dist\/handlers\/\w+\/handler\.mjs$/,
@@ -96,6 +96,16 @@ describe('the package', () => {
       }`;
     const expected = light.map((name) => `${name} true\n`).join('');
     expect(await consumer.run(program)).toBe(expected);
+  });
+
+  it('still exports rate limits, schedules and sharing from holdfast/once', async () => {
+    const program = `
+      import * as once from 'holdfast/once';
+      const homes = { rateLimit: 'rate-limit', schedule: 'schedule', quota: 'sharing' };
+      for (const [name, home] of Object.entries(homes)) {
+        console.log(typeof once[name], once[name] === (await import('holdfast/' + home))[name]);
+      }`;
+    expect(await consumer.run(program)).toBe('function true\n'.repeat(3));
   });
 
   it('has a command line that needs nothing else', async () => {

@@ -3,7 +3,8 @@ import { config } from 'holdfast/config';
 import type { BusEvent } from 'holdfast/functions';
 import { group } from 'holdfast/group';
 import { ids, names, sequence, slots } from 'holdfast/naming';
-import { once, rateLimit } from 'holdfast/once';
+import { once } from 'holdfast/once';
+import { rateLimit } from 'holdfast/rate-limit';
 import { latch, locks, readWriteLock, semaphore } from 'holdfast/recipes';
 
 /** moto is slow, and serves one request at a time. */

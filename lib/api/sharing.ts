@@ -1,0 +1,10 @@
+/**
+ * Partitions and quotas, which the processes of a fleet divide among themselves.
+ *
+ * Guide: `docs/share-work.md`.
+ *
+ * @module
+ */
+
+export { type PartitionsOptions, type PartitionWork, partitions } from '../sharing/partitions.ts';
+export { type Quota, type QuotaOptions, quota } from '../sharing/quota.ts';
