@@ -27,7 +27,7 @@ test.each<readonly [string, PartsProps, string]>([
 ])('templates/%s.json is what the construct makes', { timeout: 120_000 }, async (...about) => {
   const [name, parts, description] = about;
   const text = `${JSON.stringify(await templateOf(parts, description), undefined, 2)}\n`;
-  await expect(text).toMatchFileSnapshot(`../../templates/${name}.json`);
+  await expect(text).toMatchFileSnapshot(`../../../templates/${name}.json`);
   // CloudFormation's limit for a template without a bucket.
   expect(text.length).toBeLessThan(51_200);
 });
