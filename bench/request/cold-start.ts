@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { buildRelease, RELEASES } from '../../scripts/build-release.mjs';
 import { runOrThrow } from '../../test/support/processes.ts';
+import { buildRelease, LATEST_RELEASE } from '../../test/support/releases.ts';
 import { WIRE_ENGINES, withEngine } from '../common/engines.ts';
 import { atMost, type Section } from '../common/report.ts';
 import { median, middleHalf } from '../common/statistics.ts';
@@ -38,9 +38,9 @@ export const start: Section = {
 export const previous: Section = {
   name: 'previous',
   async run(scale) {
-    const release = join(buildRelease(RELEASES['1.0.0-rc.1']), 'dist/lib/index.mjs');
+    const release = join(buildRelease(LATEST_RELEASE), 'dist/lib/index.mjs');
     const current = await bundle('first-lock', './lib/index.ts');
-    const base = variant('1.0.0-rc.1', await bundle('first-lock-previous', release));
+    const base = variant(LATEST_RELEASE, await bundle('first-lock-previous', release));
     const ours = [
       variant('beginInvocation', current),
       variant('handler', current, { WRAPPED: '1' }),
@@ -68,7 +68,7 @@ export const previous: Section = {
       };
     });
     return {
-      title: 'The first lock of a cold function, beside 1.0.0-rc.1',
+      title: `The first lock of a cold function, beside ${LATEST_RELEASE}`,
       method:
         'processor time from the start of the process, of the same program bundled with each ' +
         'release, without TLS; median of the ratios within each round, in rotating order',

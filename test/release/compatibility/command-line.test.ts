@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { startLocalTable } from '../../../lib/local/index.ts';
-import { command, load, RC1, TODAY } from './releases.ts';
+import { command, EARLIER, load, TODAY } from './releases.ts';
 
 const local = await startLocalTable();
 afterAll(() => local.stop());
@@ -26,9 +26,9 @@ lock free -- true; lock free -- false; lock held --try -- true; lock held --time
 lock free -- no-such-program; elect vacant -- true; end lock held --yes; no-such-command
 ls --table missing`.split(/; |\n/);
 
-/** Runs the script on a table that 1.0.0-rc.1 uses. Lists exit codes, and fields with their types. */
-async function behaviorOf(folder: string, table: string): Promise<string[]> {
-  const release = load(RC1, '', '/config', '/group', '/naming', '/once');
+/** Runs the script on a table that `released` uses. Lists exit codes, and fields with their types. */
+async function behaviorOf(folder: string, released: string, table: string): Promise<string[]> {
+  const release = load(released, '', '/config', '/group', '/naming', '/once');
   const { clientConfig } = local;
   await using holdfast = new release.Holdfast({ table, clientConfig, closeTimeoutMs: 1 });
   await holdfast.createTable();
@@ -66,16 +66,21 @@ function fieldsOf(path: string, value: unknown): string[] {
 const lost = (before: readonly string[], after: readonly string[]) =>
   before.filter((each) => !after.includes(each));
 
-describe('the command line of 1.0.0-rc.1', { timeout: 300_000 }, () => {
+const grammar = await grammarOf(TODAY);
+
+describe.each(EARLIER)('the command line of %s', { timeout: 300_000 }, (name, released) => {
   it('keeps its commands and flags', async () => {
-    const [before, after] = await Promise.all([grammarOf(RC1), grammarOf(TODAY)]);
-    expect(lost(before, after)).toEqual([]);
-    // The negative control: a downgrade loses some.
-    expect(lost(after, before)).toContain('table migrate --dry-run');
+    const before = await grammarOf(released);
+    expect(lost(before, grammar)).toEqual([]);
+    const renamed = grammar.map((each) => each.replace('--note', '--remark'));
+    expect(lost(before, renamed)).toContain('config set --note');
   });
 
   it('keeps its exit codes and the fields of --json', async () => {
-    const [before, after] = await Promise.all([behaviorOf(RC1, 'old'), behaviorOf(TODAY, 'new')]);
+    const [before, after] = await Promise.all([
+      behaviorOf(released, released, `old-${name}`),
+      behaviorOf(TODAY, released, `new-${name}`),
+    ]);
     expect(lost(before, after)).toEqual([]);
     const changed = after.map((each) => each.replace('.term:', '.epoch:').replace('124', '1'));
     expect(lost(before, changed)).toContain('leader led prints .term: number');

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Consumer, installPackage } from '../package/consumer.ts';
 import { describeExamples } from '../package/examples-cases.ts';
 import { programs } from '../package/markdown.ts';
-import { RC1 } from './releases.ts';
+import { EARLIER } from './releases.ts';
 
-describe("the manual of 1.0.0-rc.1, with today's package", () => {
+describe.each(EARLIER)("the manual of %s, with today's package", (_, released) => {
   let consumer: Consumer;
 
   beforeAll(async () => {
@@ -15,12 +15,12 @@ describe("the manual of 1.0.0-rc.1, with today's package", () => {
 
   afterAll(() => consumer?.remove());
 
-  describeExamples(() => consumer, RC1);
+  describeExamples(() => consumer, released);
 
   it('neither compiles nor runs once the package loses an entry point', async () => {
     const path = join(consumer.packageFolder, 'package.json');
     writeFileSync(path, readFileSync(path, 'utf8').replace('"./local"', '"./other"'));
-    const first = programs(readFileSync(join(RC1, 'README.md'), 'utf8'))[0]?.text ?? '';
+    const first = programs(readFileSync(join(released, 'README.md'), 'utf8'))[0]?.text ?? '';
     expect(await consumer.compile({ 'first.mts': first })).not.toEqual([]);
     await expect(consumer.run(first)).rejects.toThrow('ERR_PACKAGE_PATH_NOT_EXPORTED');
   });

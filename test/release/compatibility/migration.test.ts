@@ -7,12 +7,12 @@ import { Holdfast } from '../../../lib/index.ts';
 import { startLocalTable } from '../../../lib/local/index.ts';
 import { ids, names, sequence, slots } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
-import { buildRelease, RELEASES } from '../../../scripts/build-release.mjs';
 import { migrate } from '../../../tools/admin/migrate/migrate.ts';
-import { command, load, RC1, TODAY } from './releases.ts';
+import { buildRelease, LATEST_RELEASE } from '../../support/releases.ts';
+import { command, load, TODAY } from './releases.ts';
 
 const old = load(
-  buildRelease(RELEASES['0.1.0']),
+  buildRelease('0.1.0'),
   '',
   '/config',
   '/group',
@@ -205,11 +205,11 @@ describe('a table of version 0.1.0', { timeout: 120_000 }, () => {
 
   it('keeps both claims of a name, and what an old process still holds', async () => {
     await copy('conflicts');
-    const rc1 = load(RC1, '', '/naming');
-    await using newer = new rc1.Holdfast({ table: 'conflicts', clientConfig });
+    const latest = load(buildRelease(LATEST_RELEASE), '', '/naming');
+    await using newer = new latest.Holdfast({ table: 'conflicts', clientConfig });
     await using older = new old.Holdfast({ table: 'conflicts', clientConfig });
-    await rc1.names(newer, 'users').claim(HEART, { owner: 'second' });
-    await rc1.names(newer, 'users').claim('both', { owner: 'new' });
+    await latest.names(newer, 'users').claim(HEART, { owner: 'second' });
+    await latest.names(newer, 'users').claim('both', { owner: 'new' });
     await old.names(older, 'users').claim('both', { owner: 'old' });
     await using _ = await older.lock('busy').acquire({ leaseMs: 120_000 });
     const { code, stdout } = await run('conflicts', 'table migrate');
@@ -218,8 +218,8 @@ describe('a table of version 0.1.0', { timeout: 120_000 }, () => {
       expect(stdout).toContain(text);
     }
     expect(await old.names(older, 'users').resolve(HEART)).toMatchObject({ owner: 'h' });
-    expect(await rc1.names(newer, 'users').resolve(HEART)).toMatchObject({ owner: 'second' });
-    expect(await rc1.names(newer, 'users').resolve('Zoë')).toMatchObject({ owner: 'z' });
+    expect(await latest.names(newer, 'users').resolve(HEART)).toMatchObject({ owner: 'second' });
+    expect(await latest.names(newer, 'users').resolve('Zoë')).toMatchObject({ owner: 'z' });
   });
 });
 

@@ -1,19 +1,19 @@
 import { describe, expect, it } from 'vitest';
 import { WORKLOAD_NAMES } from '../../simulation/simulator/catalogue.ts';
 import { runOptions } from '../../simulation/simulator/failure.ts';
-import type { Fleet } from '../../simulation/simulator/previous-faults.ts';
-import { previousRelease } from '../../simulation/simulator/releases.ts';
+import { loadRelease } from '../../simulation/simulator/releases.ts';
 import { runSeed } from '../../simulation/simulator/run.ts';
 import { runTransactions } from '../../simulation/simulator/transactions/run.ts';
+import { LATEST_RELEASE } from '../../support/releases.ts';
 
-/** `npm run proof` runs more. */
+/** `npm run proof` runs more, and also beside the older releases. */
 const SEEDS = Array.from({ length: 3 }, (_, index) => index + 1);
 
-const release = previousRelease();
+const release = loadRelease(LATEST_RELEASE);
 const { Holdfast } = release;
 
 /** Runs all seeds. `namespace` moves the old processes to rows of their own. */
-async function simulate(workload: string, fleet: Fleet, namespace?: string) {
+async function simulate(workload: string, namespace?: string) {
   let oldInstances = 0;
   release.Holdfast = class extends Holdfast {
     constructor(options: ConstructorParameters<typeof Holdfast>[0]) {
@@ -23,7 +23,9 @@ async function simulate(workload: string, fleet: Fleet, namespace?: string) {
   };
   const failures = [];
   for (const seed of SEEDS) {
-    const { failure } = await runSeed(runOptions({ workload, seed, fleet, operations: 800 }));
+    const { failure } = await runSeed(
+      runOptions({ workload, seed, fleet: LATEST_RELEASE, operations: 800 }),
+    );
     if (failure !== undefined) failures.push({ seed, ...failure });
   }
   release.Holdfast = Holdfast;
@@ -31,9 +33,9 @@ async function simulate(workload: string, fleet: Fleet, namespace?: string) {
   return failures;
 }
 
-describe('a fleet that is half 1.0.0-rc.1', { timeout: 200_000 }, () => {
+describe(`a fleet that is half ${LATEST_RELEASE}`, { timeout: 200_000 }, () => {
   it.each(WORKLOAD_NAMES)('passes the workload %s', async (workload) => {
-    expect(await simulate(workload, 'mixed')).toEqual([]);
+    expect(await simulate(workload)).toEqual([]);
   });
 
   it.each(SEEDS)('passes seed %i of the transactions', async (seed) => {
@@ -41,7 +43,7 @@ describe('a fleet that is half 1.0.0-rc.1', { timeout: 200_000 }, () => {
   });
 
   it('fails if the releases keep a lock in different rows', async () => {
-    const failures = await simulate('holdings', 'mixed', 'elsewhere');
+    const failures = await simulate('holdings', 'elsewhere');
     expect(failures.map(({ name }) => name).join()).toContain('exclusion');
   });
 });

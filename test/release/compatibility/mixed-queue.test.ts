@@ -2,12 +2,16 @@ import { describe, expect, test } from 'vitest';
 import { loadLibrary } from '../../mutation/load.ts';
 import { impatient } from '../../unit/hold/impatient.ts';
 import { HoldStage, Process } from '../../unit/hold/stage.ts';
-import { load, RC1 } from './releases.ts';
+import { EARLIER, load } from './releases.ts';
 
 const today = await loadLibrary();
-const previous = { ...today, Holdfast: load(RC1, '').Holdfast };
+const FLEETS = EARLIER.flatMap(([name, folder]) =>
+  [1, 5, 9].map((share) => [share, name, folder] as const),
+);
 
-describe.each([1, 5, 9])('among callers that time out, %i in ten of them rc.1', (share) => {
+describe.each(FLEETS)('among callers that time out, %i in ten of them %s', (share, _, folder) => {
+  const previous = { ...today, Holdfast: load(folder, '').Holdfast };
+
   test.each([
     [10, 20, 60],
     [100, 20, 1_000],

@@ -2,12 +2,13 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { LocalTable } from '../../../lib/local/index.ts';
-import { buildRelease, RELEASES } from '../../../scripts/build-release.mjs';
 import { type ProcessResult, runProcess } from '../../support/processes.ts';
+import { buildRelease, RELEASES } from '../../support/releases.ts';
 
-/** Folders of built packages. */
+/** Folder of today's built package. */
 export const TODAY = resolve('.');
-export const RC1 = buildRelease(RELEASES['1.0.0-rc.1']);
+/** Name and folder of each earlier release. */
+export const EARLIER = RELEASES.map((release) => [release, buildRelease(release)] as const);
 
 /** Loads entry points of a built package, such as `/config`, into one object without types. */
 export function load(folder: string, ...entries: readonly string[]) {

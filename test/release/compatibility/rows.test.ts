@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
-import { load, RC1, TODAY } from './releases.ts';
+import { lacksFeature } from '../../simulation/simulator/previous-faults.ts';
+import { EARLIER, load, TODAY } from './releases.ts';
 
 const ENTRIES = ['', '/config', '/group', '/naming', '/once', '/recipes', '/transaction'];
 const HOUR_MS = 3_600_000;
@@ -137,6 +138,13 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
     }
     expect(Math.max(...times) - Math.min(...times)).toBeGreaterThanOrEqual(60_000);
   },
+  async 'rate limits'(...both) {
+    const options = { limit: 2, perMs: HOUR_MS };
+    const [first, second] = both.map((it) => it.rateLimit(it.holdfast, 'a', options));
+    expect((await first.tryTake('key')).allowed).toBe(true);
+    expect((await second.tryTake('key')).allowed).toBe(true);
+    expect((await second.tryTake('key')).allowed).toBe(false);
+  },
   async 'transactions and their keys'(...both) {
     const [first, second] = both.map((it) => it.transactions(it.holdfast, { tables: TABLES }));
     const count = async (tx: Process) => {
@@ -164,12 +172,18 @@ function play(kind: string, writer: string, reader: string, readerNamespace = 'd
   return clock.run(Promise.resolve(playing), HOUR_MS);
 }
 
-describe.each(Object.keys(KINDS))('the rows of %s', (kind) => {
-  it('are read today as 1.0.0-rc.1 wrote them', () => play(kind, RC1, TODAY));
+describe.each(EARLIER)('beside %s', (name, released) => {
+  const kinds = Object.keys(KINDS).filter(
+    (kind) => kind !== 'rate limits' || !lacksFeature(name, 'rate-limits'),
+  );
 
-  it('are read by 1.0.0-rc.1 as they are written today', () => play(kind, TODAY, RC1));
+  describe.each(kinds)('the rows of %s', (kind) => {
+    it('are read today as that release wrote them', () => play(kind, released, TODAY));
 
-  it('are missed by a release that uses other keys', async () => {
-    await expect(play(kind, RC1, TODAY, 'other')).rejects.toThrow();
+    it('are read by that release as they are written today', () => play(kind, TODAY, released));
+
+    it('are missed by a release that uses other keys', async () => {
+      await expect(play(kind, released, TODAY, 'other')).rejects.toThrow();
+    });
   });
 });

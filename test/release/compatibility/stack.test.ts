@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { App, Stack } from 'aws-cdk-lib';
 import { describe, expect, it } from 'vitest';
-import { load, RC1, TODAY } from './releases.ts';
+import { EARLIER, load, TODAY } from './releases.ts';
 
 interface Template {
   readonly Parameters?: Record<string, { readonly Default?: unknown }>;
@@ -45,24 +45,24 @@ function synthesize(folder: string, props: object, id = 'Holdfast'): Template {
   return app.synth().getStackByName('Stack').template;
 }
 
-const { COMPLETE } = load(RC1, '/infra');
-const PROPS = {
-  'the defaults': {},
-  'all parts': { ...COMPLETE, tableName: 'coordination' },
-  'hints and a guarded rollout': {
-    fanOut: { push: { endpoint: 'example-ats.iot.us-east-1.amazonaws.com' } },
-    guardedRollouts: [{ alarm: { alarmName: 'errors' }, namespace: 'photos', name: 'limits' }],
-  },
-  'several regions': { ...COMPLETE, multiRegion: { replicas: ['us-east-2', 'us-west-2'] } },
-};
+describe.each(EARLIER)('an update from %s', { timeout: 120_000 }, (_, released) => {
+  const { COMPLETE } = load(released, '/infra');
+  const PROPS = {
+    'the defaults': {},
+    'all parts': { ...COMPLETE, tableName: 'coordination' },
+    'hints and a guarded rollout': {
+      fanOut: { push: { endpoint: 'example-ats.iot.us-east-1.amazonaws.com' } },
+      guardedRollouts: [{ alarm: { alarmName: 'errors' }, namespace: 'photos', name: 'limits' }],
+    },
+    'several regions': { ...COMPLETE, multiRegion: { replicas: ['us-east-2', 'us-west-2'] } },
+  };
 
-describe('an update from 1.0.0-rc.1', { timeout: 120_000 }, () => {
   it.each(Object.entries(PROPS))('keeps table, bus and queues of a stack with %s', (_, props) => {
-    expect(replaced(synthesize(RC1, props), synthesize(TODAY, props))).toEqual([]);
+    expect(replaced(synthesize(released, props), synthesize(TODAY, props))).toEqual([]);
   });
 
   it.each(['table.json', 'complete.json'])('keeps the resources and outputs of %s', (file) => {
-    const [before, after] = [RC1, TODAY].map((folder) =>
+    const [before, after] = [released, TODAY].map((folder) =>
       JSON.parse(readFileSync(join(folder, 'templates', file), 'utf8')),
     );
     expect(replaced(before, after)).toEqual([]);
@@ -72,7 +72,7 @@ describe('an update from 1.0.0-rc.1', { timeout: 120_000 }, () => {
   });
 
   it('would replace them after a change of name or id', () => {
-    const before = synthesize(RC1, COMPLETE);
+    const before = synthesize(released, COMPLETE);
     expect(replaced(before, synthesize(TODAY, PROPS['all parts']))).toHaveLength(1);
     expect(new Set(replaced(before, synthesize(TODAY, COMPLETE, 'Other'))).size).toBe(3);
   });

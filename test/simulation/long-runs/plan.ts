@@ -1,10 +1,12 @@
+import { RELEASES } from '../../support/releases.ts';
 import { EXPLORED_NAMES, type ExploredName } from '../explorer/catalogue.ts';
 import { WORKLOAD_NAMES } from '../simulator/catalogue.ts';
+import type { Fleet } from '../simulator/previous-faults.ts';
 import { type ExploreJob, type SimulateJob, worldsOf } from './jobs.ts';
 
 export type ProofJob = SimulateJob | ExploreJob;
 
-/** Seeds of each workload: on today's release alone, and beside the previous one. */
+/** Seeds of each workload: on today's release alone, and beside each earlier one. */
 const SEEDS = { current: 275, mixed: 50 } as const;
 /** These draw the most options from the seed, so they need more seeds to cover the combinations. */
 const VARIED = ['untidy', 'lambda', 'once', 'schedule', 'quota', 'partitions'];
@@ -28,7 +30,7 @@ export function planProof(
   const limit = Math.ceil(executionsPerWorld * Math.sqrt(scale));
   const simulations = WORKLOAD_NAMES.flatMap((workload) => [
     ...simulateJobs(workload, 'current', scale),
-    ...simulateJobs(workload, 'mixed', scale),
+    ...RELEASES.flatMap((release) => simulateJobs(workload, release, scale)),
   ]);
   return [
     // If time runs out, every workload has had its share.
@@ -60,16 +62,17 @@ export function nextJob(
 
 export function partOfJob(job: ProofJob): string {
   if (job.kind === 'explore') return `explore ${job.primitive}`;
-  return `simulate ${job.workload}${job.fleet === 'mixed' ? ', mixed' : ''}`;
+  const { workload, fleet = 'current' } = job;
+  return `simulate ${workload}${fleet === 'current' ? '' : `, beside ${fleet}`}`;
 }
 
 function exploreJobs(primitive: ExploredName, limit: number): ExploreJob[] {
   return worldsOf(primitive).map((_, world) => ({ kind: 'explore', primitive, world, limit }));
 }
 
-function simulateJobs(workload: string, fleet: keyof typeof SEEDS, scale: number): SimulateJob[] {
-  const isVaried = fleet === 'current' && VARIED.includes(workload);
-  const seeds = Math.ceil((isVaried ? VARIED_SEEDS : SEEDS[fleet]) * scale);
+function simulateJobs(workload: string, fleet: Fleet, scale: number): SimulateJob[] {
+  const alone = VARIED.includes(workload) ? VARIED_SEEDS : SEEDS.current;
+  const seeds = Math.ceil((fleet === 'current' ? alone : SEEDS.mixed) * scale);
   const jobs: SimulateJob[] = [];
   for (let fromSeed = 1; fromSeed <= seeds; fromSeed += SEEDS_PER_JOB) {
     const toSeed = Math.min(seeds, fromSeed + SEEDS_PER_JOB - 1);

@@ -2,6 +2,6 @@ import { serveJobs } from './worker.ts';
 
 /** A process of the pool. Runs without stack traces, which are slow. A replay shows them. */
 Error.stackTraceLimit = 0;
-// The previous release is not part of this bundle, and must get the same fast classes.
+// Earlier releases are not part of this bundle, and must get the same fast classes.
 Object.assign(globalThis, { AbortController, AbortSignal });
 serveJobs();

@@ -4,6 +4,7 @@ import type { FaultEngine } from '../../../lib/testing/fault-engine.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
 import type { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { PlainTable } from '../../support/plain-table.ts';
+import { type Feature, type Fleet, lacksFeature } from './previous-faults.ts';
 
 /** Fate of a client at the moment when it sends a request. */
 export type SendFate = 'sends' | 'pauses' | 'crashes';
@@ -12,8 +13,7 @@ export interface ClientParts {
   readonly name: string;
   /** Number of this process among those of the client, from 1. */
   readonly incarnation: number;
-  /** True if it runs the previous release. */
-  readonly isPrevious: boolean;
+  readonly release: Fleet;
   readonly clock: ClientClock;
   /** Speed of the client's clock relative to true time. */
   readonly rate: number;
@@ -29,6 +29,8 @@ export interface ClientParts {
 export class SimulatedClient {
   readonly name: string;
   readonly incarnation: number;
+  readonly release: Fleet;
+  /** True if it runs an earlier release. */
   readonly isPrevious: boolean;
   readonly clock: ClientClock;
   readonly rate: number;
@@ -44,7 +46,8 @@ export class SimulatedClient {
   constructor(parts: ClientParts) {
     this.name = parts.name;
     this.incarnation = parts.incarnation;
-    this.isPrevious = parts.isPrevious;
+    this.release = parts.release;
+    this.isPrevious = parts.release !== 'current';
     this.clock = parts.clock;
     this.rate = parts.rate;
     this.network = parts.network;
@@ -71,5 +74,10 @@ export class SimulatedClient {
   crash(): void {
     this.#unsent = [];
     this.clock.stop();
+  }
+
+  /** True if the release that it runs does not have the feature yet. */
+  lacks(feature: Feature): boolean {
+    return lacksFeature(this.release, feature);
   }
 }

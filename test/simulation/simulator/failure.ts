@@ -5,13 +5,13 @@ import { type RunOptions, type RunReport, runSeed } from './run.ts';
 
 /** Number of trace lines at the end of a failure report. */
 const TAIL_LINES = 40;
-const FLEET_FLAGS = { current: '', mixed: ' --mixed', 'mixed-strict': ' --mixed --strict' };
 
 export interface SeedOptions {
   readonly workload: string;
   readonly seed: number;
   readonly operations: number;
   readonly fleet?: Fleet | undefined;
+  readonly isStrict?: boolean | undefined;
 }
 
 /**
@@ -31,7 +31,7 @@ export async function runTwice(options: SeedOptions): Promise<RunReport> {
 export async function describeFailure(options: SeedOptions, report: RunReport): Promise<string> {
   const { failure } = report;
   if (failure === undefined) return 'no failure';
-  const { workload, seed, operations, fleet = 'current' } = options;
+  const { workload, seed, operations, fleet = 'current', isStrict = false } = options;
   const events = await shortestFailingPrefix(runOptions(options), report.events);
   const lines: string[] = [];
   const onLine = (line: string) => {
@@ -39,7 +39,8 @@ export async function describeFailure(options: SeedOptions, report: RunReport): 
     if (lines.length > TAIL_LINES) lines.shift();
   };
   await runSeed({ ...runOptions(options), eventsMax: events, onLine });
-  const flags = `--seed ${seed} --operations ${operations}${FLEET_FLAGS[fleet]}`;
+  const beside = fleet === 'current' ? '' : ` --beside ${fleet}${isStrict ? ' --strict' : ''}`;
+  const flags = `--seed ${seed} --operations ${operations}${beside}`;
   const command = `npm run sim -- --workload ${workload} ${flags}`;
   return [
     `workload ${workload}, seed ${seed}, commit ${currentCommit()}: ${failure.name}`,
@@ -75,8 +76,14 @@ async function shortestFailingPrefix(
   return bad;
 }
 
-export function runOptions({ workload, seed, operations, fleet }: SeedOptions): RunOptions {
+export function runOptions({
+  workload,
+  seed,
+  operations,
+  fleet,
+  isStrict,
+}: SeedOptions): RunOptions {
   const factory = EVERY_WORKLOAD[workload];
   if (factory === undefined) throw new Error(`no workload is called ${workload}`);
-  return { seed, operations, fleet, workload: factory };
+  return { seed, operations, fleet, isStrict, workload: factory };
 }

@@ -53,11 +53,11 @@ const CLOCK_STEPS = { nemeses: new Map([['wall-step', 60_000] as const]) };
 const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['lost-hold-left-behind', 'cleanup', 'orphan', only({}, untidy({ ...TRIES, memberships: 1 }))],
   ['removal-sent-once', 'cleanup', 'orphan', untidy()],
-  // Only the previous release hands a lock over for three seconds.
-  ['short-grant-accepted', 'leases', 'short-lease', { ...TURNS, fleet: 'mixed' }],
+  // Only 1.0.0-rc.1 hands a lock over for three seconds.
+  ['short-grant-accepted', 'leases', 'short-lease', { ...TURNS, fleet: '1.0.0-rc.1' }],
   ['used-lease-passed-on', 'leases', 'short-lease', only({}, TURNS)],
   ['guess-believed', 'progress', 'starved', IDLE],
-  ['guess-believed', 'progress', 'starved', { ...IDLE, fleet: 'mixed' }],
+  ['guess-believed', 'progress', 'starved', { ...IDLE, fleet: '1.0.0-rc.1' }],
   [
     'deadline-from-stepped-clock',
     'terms',

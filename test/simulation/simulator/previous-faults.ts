@@ -1,8 +1,6 @@
-/**
- * Known faults of the previous release, by name. In a mixed fleet, checkers overlook these and
- * nothing else. `npm run sim -- --mixed --strict` overlooks none, and shows them.
- */
-export const PREVIOUS_FAULTS = {
+import type { Release } from '../../support/releases.ts';
+
+const FAULTS_OF_RC_1 = {
   'short-hand-over': 'a hold that it is handed gets a lease of 3 s, whatever it asked for',
   'late-join': 'a late copy of a join brings back a member that has left',
   'quota-released-early': 'after a jump of its clocks, it releases units that it has just used',
@@ -30,7 +28,40 @@ export const PREVIOUS_FAULTS = {
   'stale-after-freeze': 'its caches do not age while the monotonic clock is stopped',
 } as const;
 
-export type PreviousFault = keyof typeof PREVIOUS_FAULTS;
+const GAPS_OF_RC_1 = {
+  'handler-wrapper': 'it has no handler()',
+  'flags-in-lambda': 'its OpenFeature provider needs a document that is being followed',
+  'permit-exports': 'it exports locks only',
+  'repeatable-adoption': 'it has neither repeatable adoptions nor releaseExport()',
+  'rate-limits': 'it has no rateLimit()',
+  'when-ended': 'its holds have no whenEnded()',
+  payloads: 'its once() takes no payload',
+  'partition-errors': 'its partitions() has no onError',
+  'even-sets': 'it spreads each set of partitions by itself',
+  'schedule-commands': 'its schedules ignore scheduleControl()',
+} as const;
 
-/** The releases in a run: today's alone, or half and half, with or without the exemptions. */
-export type Fleet = 'current' | 'mixed' | 'mixed-strict';
+export type PreviousFault = keyof typeof FAULTS_OF_RC_1;
+export type Feature = keyof typeof GAPS_OF_RC_1;
+
+type ByRelease<Name extends string> = Partial<Record<Release, Partial<Record<Name, string>>>>;
+
+/**
+ * Known faults of earlier releases, by name. Beside a release, checkers overlook its faults and
+ * nothing else. `npm run sim -- --mixed --strict` overlooks none, and shows them.
+ */
+const FAULTS: ByRelease<PreviousFault> = { '1.0.0-rc.1': FAULTS_OF_RC_1 };
+
+/** Features that workloads leave out in the processes of a release. */
+const GAPS: ByRelease<Feature> = { '1.0.0-rc.1': GAPS_OF_RC_1 };
+
+/** What every second client of a run uses: today's code like the others, or an earlier release. */
+export type Fleet = 'current' | Release;
+
+export function hasFault(release: Fleet, fault: PreviousFault): boolean {
+  return release !== 'current' && FAULTS[release]?.[fault] !== undefined;
+}
+
+export function lacksFeature(release: Fleet, feature: Feature): boolean {
+  return release !== 'current' && GAPS[release]?.[feature] !== undefined;
+}

@@ -1,5 +1,5 @@
 /**
- * The public API for workloads. In a mixed fleet, every second client runs the previous release,
+ * The public API for workloads. In a mixed fleet, every second client runs an earlier release,
  * and each function here calls the release that its first argument comes from.
  */
 import { createRequire } from 'node:module';
@@ -10,9 +10,11 @@ import * as configApi from '../../../lib/config/index.ts';
 import * as groupApi from '../../../lib/group/index.ts';
 import * as runtimeApi from '../../../lib/hold/runtime.ts';
 import * as coreApi from '../../../lib/index.ts';
+import { HoldfastProvider } from '../../../lib/integrations/openfeature/index.ts';
 import * as namingApi from '../../../lib/naming/index.ts';
 import * as transactionApi from '../../../lib/transaction/index.ts';
-import { buildRelease, RELEASES } from '../../../scripts/build-release.mjs';
+import { buildRelease, type Release } from '../../support/releases.ts';
+import type { Fleet } from './previous-faults.ts';
 
 const CURRENT = {
   ...coreApi,
@@ -22,18 +24,28 @@ const CURRENT = {
   ...onceApi,
   ...recipesApi,
   ...transactionApi,
+  HoldfastProvider,
   runtimeOf: runtimeApi.runtimeOf,
 };
-const ENTRY_POINTS = ['', '/config', '/group', '/naming', '/once', '/recipes', '/transaction'];
+const ENTRY_POINTS = [
+  '',
+  '/config',
+  '/group',
+  '/naming',
+  '/once',
+  '/openfeature',
+  '/recipes',
+  '/transaction',
+];
 
-type Release = typeof CURRENT;
+type Library = typeof CURRENT;
 
-let current: Release = CURRENT;
-let previous: Release | undefined;
+let current: Library = CURRENT;
+const loaded = new Map<Release, Library>();
 
 /** Runs simulations in which a build with a planted bug stands in for today's release. */
 export async function withBuild<Result>(
-  build: Partial<Release>,
+  build: Partial<Library>,
   simulate: () => Promise<Result>,
 ): Promise<Result> {
   current = { ...CURRENT, ...build };
@@ -49,30 +61,36 @@ export function currentBuild(): object {
   return current.Holdfast;
 }
 
-/** Loads 1.0.0-rc.1, built from git history. It has today's types, but lacks what is newer. */
-export function previousRelease(): Release {
-  if (previous !== undefined) return previous;
-  const require = createRequire(join(buildRelease(RELEASES['1.0.0-rc.1']), 'package.json'));
-  const modules = ENTRY_POINTS.map((path) => require(`holdfast${path}`));
-  previous = Object.assign({}, ...modules) as Release;
-  return previous;
+/**
+ * Returns the exports of a release. An earlier one is built from git history. It has today's types,
+ * but lacks what is newer, and its internals are out of reach.
+ */
+export function loadRelease(release: Fleet): Library {
+  if (release === 'current') return current;
+  const known = loaded.get(release);
+  if (known !== undefined) return known;
+  const require = createRequire(join(buildRelease(release), 'package.json'));
+  const library = Object.assign({}, ...ENTRY_POINTS.map((path) => require(`holdfast${path}`)));
+  loaded.set(release, library);
+  return library;
 }
 
 /** Creates an instance of the release that the client runs. */
 export function createHoldfast(
-  client: { readonly isPrevious: boolean },
+  client: { readonly release: Fleet },
   options: coreApi.HoldfastOptions,
 ): coreApi.Holdfast {
-  return new (client.isPrevious ? previousRelease() : current).Holdfast(options);
+  return new (loadRelease(client.release).Holdfast)(options);
 }
 
-function dispatch<Name extends keyof Release>(name: Name): Release[Name] {
+function dispatch<Name extends keyof Library>(name: Name): Library[Name] {
   const call = (first: object, ...rest: unknown[]) => {
-    const isCurrent = first instanceof current.Holdfast || first instanceof current.Hold;
-    const release = isCurrent ? current : (previous ?? current);
-    return (release[name] as (...all: unknown[]) => unknown)(first, ...rest);
+    const isOwner = ({ Holdfast, Hold }: Library) =>
+      first instanceof Holdfast || first instanceof Hold;
+    const library = [...loaded.values()].find(isOwner) ?? current;
+    return (library[name] as (...all: unknown[]) => unknown)(first, ...rest);
   };
-  return call as Release[Name];
+  return call as Library[Name];
 }
 
 export const adopt = dispatch('adopt');
@@ -87,7 +105,9 @@ export const names = dispatch('names');
 export const once = dispatch('once');
 export const partitions = dispatch('partitions');
 export const quota = dispatch('quota');
+export const rateLimit = dispatch('rateLimit');
 export const readWriteLock = dispatch('readWriteLock');
+export const releaseExport = dispatch('releaseExport');
 export const runtimeOf = dispatch('runtimeOf');
 export const schedule = dispatch('schedule');
 export const semaphore = dispatch('semaphore');

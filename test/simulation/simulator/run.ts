@@ -18,6 +18,8 @@ export interface RunOptions {
   readonly operations: number;
   /** @default 'current' */
   readonly fleet?: Fleet | undefined;
+  /** Overlooks no known fault of an earlier release. @default false */
+  readonly isStrict?: boolean | undefined;
   /** Stops the run after this number of events. @default never */
   readonly eventsMax?: number | undefined;
   /** Changes the faults of the run, for tests that deliberately break an assumption. */
@@ -81,6 +83,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     history: table.history,
     clientNames: workload.clientNames,
     fleet: options.fleet ?? 'current',
+    isStrict: options.isStrict,
     program: (client, world) => workload.program(client, world),
   });
   const problem = await collectWarnings(() => play(world, options, capacity));

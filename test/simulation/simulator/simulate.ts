@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { LATEST_RELEASE, RELEASES } from '../../support/releases.ts';
 import { EVERY_WORKLOAD } from './catalogue.ts';
 import { describeFailure, runTwice } from './failure.ts';
 import type { Fleet } from './previous-faults.ts';
@@ -7,13 +8,14 @@ import { count, emptyTally, idleAdversities } from './tally.ts';
 import type { WorkloadFactory } from './workload.ts';
 
 const USAGE = `npm run sim -- [--workload NAME] [--seed N | --seeds FROM..TO] [--operations N]
-               [--mixed [--strict]] [--trace] [--events N]
+               [--mixed | --beside RELEASE] [--strict] [--trace] [--events N]
 
 --workload    ${Object.keys(EVERY_WORKLOAD).join(', ')} (lock)
 --seed        replays one seed; without it and without --seeds, a new one is chosen
 --seeds       runs all seeds of a range, both ends included, each twice
 --operations  requests before the fault phase ends (3000)
---mixed       every second client runs the previous release
+--mixed       every second client runs the latest release
+--beside      the same with one of ${RELEASES.join(', ')}
 --strict      does not overlook the known faults of that release
 --trace       prints every event of the one seed
 --events      stops after so many events`;
@@ -25,6 +27,7 @@ const { values } = parseArgs({
     seeds: { type: 'string' },
     operations: { type: 'string', default: '3000' },
     mixed: { type: 'boolean', default: false },
+    beside: { type: 'string' },
     strict: { type: 'boolean', default: false },
     trace: { type: 'boolean', default: false },
     events: { type: 'string' },
@@ -34,10 +37,11 @@ const { values } = parseArgs({
 
 const { workload } = values;
 const operations = Number(values.operations);
-const mixed = values.strict ? 'mixed-strict' : 'mixed';
-const fleet: Fleet = values.mixed ? mixed : 'current';
+const beside = RELEASES.find((release) => release === values.beside);
+const fleet: Fleet = beside ?? (values.mixed ? LATEST_RELEASE : 'current');
+const isStrict = values.strict;
 const factory = EVERY_WORKLOAD[workload];
-if (values.help || factory === undefined || !(operations > 0)) {
+if (values.help || factory === undefined || !(operations > 0) || beside !== values.beside) {
   console.log(USAGE);
   process.exit(values.help ? 0 : 2);
 }
@@ -47,7 +51,7 @@ async function traceOne(workload: WorkloadFactory): Promise<boolean> {
   const seed = Number(values.seed ?? 1);
   const eventsMax = values.events === undefined ? undefined : Number(values.events);
   const onLine = (line: string) => console.log(line);
-  const report = await runSeed({ seed, operations, workload, fleet, eventsMax, onLine });
+  const report = await runSeed({ seed, operations, workload, fleet, isStrict, eventsMax, onLine });
   console.log(report);
   return report.failure === undefined;
 }
@@ -57,7 +61,7 @@ async function runAll(): Promise<boolean> {
   const tally = emptyTally();
   let failures = 0;
   for (let seed = from; seed <= to; seed += 1) {
-    const options = { workload, seed, operations, fleet };
+    const options = { workload, seed, operations, fleet, isStrict };
     const report = await runTwice(options);
     count(tally, report);
     if (report.failure === undefined) continue;

@@ -8,7 +8,7 @@ import type { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import { SimulatedClient } from './client.ts';
 import type { FaultProfile } from './faults.ts';
 import { Nemesis } from './nemesis.ts';
-import { type Fleet, PREVIOUS_FAULTS, type PreviousFault } from './previous-faults.ts';
+import { type Fleet, hasFault, type PreviousFault } from './previous-faults.ts';
 import type { Trace } from './trace.ts';
 import { type Arrival, traced } from './traced-engine.ts';
 
@@ -32,6 +32,8 @@ export interface WorldOptions {
   readonly history: ItemHistory;
   readonly clientNames: readonly string[];
   readonly fleet: Fleet;
+  /** Overlooks no known fault of an earlier release. */
+  readonly isStrict?: boolean | undefined;
   readonly program: Program;
 }
 
@@ -85,18 +87,13 @@ export class World {
     return faults;
   }
 
-  /** True if every second client runs the previous release. */
-  get isMixed(): boolean {
-    return this.#options.fleet !== 'current';
-  }
-
   /**
-   * True if a checker must overlook a fault of the previous release: in this client, or, for a
+   * True if a checker must overlook a fault of an earlier release: in this client, or, for a
    * fault that harms others too, in the whole fleet.
    */
   exempts(fault: PreviousFault, client?: SimulatedClient): boolean {
-    if (this.#options.fleet !== 'mixed' || client?.isPrevious === false) return false;
-    return fault in PREVIOUS_FAULTS;
+    const { fleet, isStrict = false } = this.#options;
+    return !isStrict && hasFault(client?.release ?? fleet, fault);
   }
 
   note(words: string): void {
@@ -168,7 +165,7 @@ export class World {
     return new SimulatedClient({
       name,
       incarnation,
-      isPrevious: this.isMixed && this.#options.clientNames.indexOf(name) % 2 === 1,
+      release: this.#options.clientNames.indexOf(name) % 2 === 1 ? this.#options.fleet : 'current',
       clock: clientClock,
       rate: 1 + driftPpm / 1_000_000,
       network,

@@ -106,7 +106,7 @@ export class OnceWorkload implements Workload {
   async #call({ holdfast, client, world, random }: Thread): Promise<void> {
     const calledMs = world.clock.monotonicMs();
     const key = `${Math.floor(calledMs / KEY_MS)}`;
-    const payload = client.isPrevious ? undefined : random.pick([undefined, 1, 1, 1, 2]);
+    const payload = client.lacks('payloads') ? undefined : random.pick([undefined, 1, 1, 1, 2]);
     const work = async ({ token }: { readonly token: number }) => {
       // A success that is recorded during the last read can't be known yet.
       const isKnown =

@@ -1,7 +1,7 @@
-import { rateLimit } from '../../../../lib/api/once.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { type AllowedCall, checkRate } from '../../checkers/rate.ts';
 import type { SimulatedClient } from '../client.ts';
+import { rateLimit } from '../releases.ts';
 import type { CheckResult, Workload } from '../workload.ts';
 import type { World } from '../world.ts';
 import { drawHabits, Endings, type Habits, repeat, runSession, type Thread } from './session.ts';
@@ -37,7 +37,7 @@ export class RateLimitWorkload implements Workload {
         repeat(thread, this.#habits, this.#endings, () => this.#use(thread)),
       );
     }
-    if (client.isPrevious) return;
+    if (client.lacks('rate-limits')) return;
     // No wrong clock has blocked a key for longer than reservations can.
     await runSession(client, world, this.#habits, ({ holdfast, random }) =>
       rateLimit(holdfast, NAME, this.#options).take(random.pick(KEYS), { timeoutMs: 60_000 }),
@@ -60,8 +60,9 @@ export class RateLimitWorkload implements Workload {
   }
 
   async #use({ holdfast, client, world, random }: Thread): Promise<void> {
-    // The previous release has no rate limits. It uses a lock of the same name beside them.
-    if (client.isPrevious) return holdfast.lock(NAME).using(async () => {}, { timeoutMs: 5_000 });
+    // A release without rate limits uses a lock of the same name beside them.
+    if (client.lacks('rate-limits'))
+      return holdfast.lock(NAME).using(async () => {}, { timeoutMs: 5_000 });
     // As in Lambda, where each invocation starts without the table's time.
     if (random.chance(0.3)) holdfast.beginInvocation({ getRemainingTimeInMillis: () => 30_000 });
     const limiter = rateLimit(holdfast, this.#isSplit ? client.name : NAME, this.#options);

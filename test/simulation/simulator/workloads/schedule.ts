@@ -145,7 +145,12 @@ export class ScheduleWorkload implements Workload {
     const { clock, random } = client;
     return async (hold, dueAt) => {
       const { token, signal } = hold;
-      const execution: Execution = { ...timing, dueAt, token, obeysCommands: !client.isPrevious };
+      const execution: Execution = {
+        ...timing,
+        dueAt,
+        token,
+        obeysCommands: !client.lacks('schedule-commands'),
+      };
       this.#checker.onExecution(execution, world.clock.wallMs());
       const who = { holder: `${client.name}.${client.incarnation}`, token };
       const claim = overlap ? undefined : this.#claims.begin(world.clock, client, who, hold);
@@ -202,7 +207,7 @@ export class ScheduleWorkload implements Workload {
     const { requested } = await control.runNow();
     await control.resume();
     const canServe = world.clients.some(
-      ({ name, isPrevious }) => name !== 'operator' && !isPrevious,
+      (client) => client.name !== 'operator' && !client.lacks('schedule-commands'),
     );
     const now = world.clock.wallMs();
     const isServed = () =>

@@ -21,7 +21,7 @@ interface Process {
   readonly client: SimulatedClient;
   readonly holdfast: Holdfast;
   readonly loop: LoopMeter;
-  /** `undefined` for the previous release, which has other internals. */
+  /** `undefined` for an earlier release, which has other internals. */
   readonly queues: QueueMeter | undefined;
 }
 
@@ -138,8 +138,7 @@ export class FootprintWorkload implements Workload {
     const hold = await loop.awaiting(acquire());
     this.#traffic.grants += 1;
     try {
-      // The previous release has no `whenEnded()`.
-      if (client.isPrevious || random.chance(0.5)) {
+      if (client.lacks('when-ended') || random.chance(0.5)) {
         this.#traffic.forgotten += 1;
         await sleep(clock, random.between(0, 30_000));
       } else {

@@ -1,16 +1,8 @@
 /** One use of each public feature, as the handler of a function would make it. */
 
-import { rateLimit } from '../../../../../lib/api/once.ts';
-import {
-  type ExportedHold,
-  type ExportedPermits,
-  releaseExport,
-} from '../../../../../lib/api/recipes.ts';
+import type { ExportedHold, ExportedPermits } from '../../../../../lib/api/recipes.ts';
 import type { Hold, Holdfast } from '../../../../../lib/index.ts';
-import {
-  type HoldfastFlags,
-  HoldfastProvider,
-} from '../../../../../lib/integrations/openfeature/index.ts';
+import type { HoldfastFlags } from '../../../../../lib/integrations/openfeature/index.ts';
 import type { VirtualContext, VirtualEnvironment } from '../../../../../lib/testing/index.ts';
 import { onAbort } from '../../../../../lib/util/abort.ts';
 import type { SimulatedClient } from '../../client.ts';
@@ -129,7 +121,7 @@ async function meet(
 
 async function passOn(call: Call): Promise<void> {
   const { holdfast, client, exports } = call;
-  const isLock = client.isPrevious || client.random.chance(0.5);
+  const isLock = client.lacks('permit-exports') || client.random.chance(0.5);
   const source = isLock
     ? holdfast.lock('lock')
     : api.semaphore(holdfast, 'api', { permits: PERMITS });
@@ -143,8 +135,8 @@ async function passOn(call: Call): Promise<void> {
   }
   const exported = exports.find((each) => 'lock' in each === isLock);
   if (exported === undefined) return;
-  const isNew = !client.isPrevious;
-  if (isNew && client.random.chance(0.2)) return releaseExport(holdfast, exported);
+  const isNew = !client.lacks('repeatable-adoption');
+  if (isNew && client.random.chance(0.2)) return api.releaseExport(holdfast, exported);
   const options = isNew ? { repeatable: client.random.chance(0.8) } : {};
   const hold = await api.adopt(holdfast, exported, options);
   await workAndMaybeRelease(call, isLock ? 'lock' : 'semaphore', hold);
@@ -217,8 +209,9 @@ export const FEATURES: Readonly<Record<string, (call: Call) => Promise<unknown>>
     if (!stale) expectFresh(call, version, askedMs);
   }),
   flag: besidePublishers(async (call) => {
+    if (call.client.lacks('flags-in-lambda')) return;
     // The provider reads only documents of its own release.
-    if (call.client.isPrevious) return;
+    const { HoldfastProvider } = api.loadRelease(call.client.release);
     const askedMs = visibleUntil(call, MAX_AGE_MS + SHARED_READ_MS);
     const context = call.client.random.chance(0.5) ? { targetingKey: call.name } : {};
     const flag = await new HoldfastProvider(call.limits).resolveStringEvaluation('by', '', context);
@@ -260,9 +253,9 @@ export const FEATURES: Readonly<Record<string, (call: Call) => Promise<unknown>>
       await latch.wait();
     }),
   async rateLimit({ holdfast, client, world, record }) {
-    if (client.isPrevious) return;
+    if (client.lacks('rate-limits')) return;
     const calledMs = world.clock.monotonicMs();
-    await rateLimit(holdfast, 'api', RATE).take('key');
+    await api.rateLimit(holdfast, 'api', RATE).take('key');
     record.allowed.push({ calledMs, returnedMs: world.clock.monotonicMs(), units: 1 });
   },
 };

@@ -63,9 +63,10 @@ export class LambdaWorkload implements Workload {
 
   async program(client: SimulatedClient, world: World): Promise<void> {
     const { random } = client;
+    // The other kinds need access to the internals of the instance.
     const kind = client.isPrevious ? 'plain' : random.pick(['plain', 'overlapping', 'snapshot']);
     const deployment: Deployment = {
-      isWrapped: !client.isPrevious && random.chance(0.7),
+      isWrapped: !client.lacks('handler-wrapper') && random.chance(0.7),
       timeoutMs: random.pick([3_000, 10_000, 40_000]),
       frozenClock: random.pick(['runs', 'stops'] as const),
       concurrency: kind === 'overlapping' ? 8 : 1,
@@ -79,7 +80,7 @@ export class LambdaWorkload implements Workload {
       await sleep(client.clock, logUniform(random, 10, this.#gapMsMax));
     }
     fn.kill();
-    if (!client.isPrevious) await this.#checkInCalm(client, world, deployment);
+    if (!client.lacks('handler-wrapper')) await this.#checkInCalm(client, world, deployment);
   }
 
   onChange({ pk, sk, attributes }: RowChange): void {
