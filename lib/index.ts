@@ -26,11 +26,11 @@ export type {
   TryAcquireResult,
   UsingOptions,
 } from './hold/holdable.ts';
-export type { CloseReport } from './hold/holds.ts';
-export type { HoldfastOptions, ObserveOptions } from './hold/options.ts';
-export type { HoldfastInstance } from './hold/runtime.ts';
 export type { Holder, TryLockResult } from './locks/deprecated.ts';
 export { Lock } from './locks/lock.ts';
+export type { Hint, HintSubscriber, HintTopic, HintTransport } from './runtime/hints.ts';
+export type { HoldfastOptions, ObserveOptions } from './runtime/options.ts';
+export type { CloseReport, HoldfastInstance } from './runtime/runtime.ts';
 export type { DynamoClient } from './table/dynamo/client.ts';
 export type { Engine, Failure, FailureReason } from './table/engine.ts';
 export type { InvocationContext } from './table/invocation.ts';
@@ -48,4 +48,3 @@ export {
 } from './util/errors.ts';
 export type { WaitOptions } from './util/option-checks.ts';
 export type { Random } from './util/random.ts';
-export type { Hint, HintSubscriber, HintTopic, HintTransport } from './watch/hints.ts';

@@ -1,6 +1,6 @@
 import { Balancer, type BalancerOptions } from '../../lib/group/balancer.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
 import { Holdfast } from '../../lib/index.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { MemoryEngine } from '../../lib/table/memory/engine.ts';
 import { atLeast, type Figure, type Section } from '../common/report.ts';
 

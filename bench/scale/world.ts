@@ -1,5 +1,5 @@
 import { Holdfast } from '../../lib/api/holdfast.ts';
-import type { HoldfastOptions } from '../../lib/hold/options.ts';
+import type { HoldfastOptions } from '../../lib/runtime/options.ts';
 import type { Engine, Failed } from '../../lib/table/engine.ts';
 import { type ItemChange, MemoryTables } from '../../lib/table/memory/tables.ts';
 import { CapacityMeter } from '../../lib/testing/capacity-meter.ts';

@@ -1,3 +1,4 @@
+import { DynamoConnection } from '../../lib/table/dynamo/connection.ts';
 import { DynamoEngine } from '../../lib/table/dynamo/engine.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { garbageSettings } from '../settings.ts';
@@ -9,7 +10,9 @@ import { scanOf } from './table-scan.ts';
 const RESERVE_MS = 10_000;
 
 const { table, unitsPerSecond } = garbageSettings(process.env);
-const world = { table, engine: new DynamoEngine(), scan: scanOf(table), clock: systemClock };
+const connection = new DynamoConnection({});
+const engine = new DynamoEngine({ connection });
+const world = { table, engine, scan: scanOf(table, connection), clock: systemClock };
 const measure = measureOf(table);
 
 /** Lambda function that deletes expired rows from tables in several regions, which have no TTL. */

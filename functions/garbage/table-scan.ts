@@ -1,48 +1,35 @@
-import type {
-  AttributeValue,
-  DynamoDBClient,
-  DynamoDBClientConfig,
-} from '@aws-sdk/client-dynamodb';
 import type { Attributes } from '../../lib/table/attribute.ts';
 import { decodeItem, encodeItem } from '../../lib/table/codec.ts';
+import type { DynamoConnection } from '../../lib/table/dynamo/connection.ts';
+import { scanPage } from '../../lib/table/dynamo/scan.ts';
+import { RetryLoop } from '../../lib/table/retry-loop.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import { systemRandom } from '../../lib/util/random.ts';
 import { type ExpiredRow, isGarbage, type Key } from './rows.ts';
 import type { World } from './sweep.ts';
 
 /** Few enough that even a slow run finishes a page. */
 const ROWS_PER_PAGE = 500;
 
-/** Returns a function that scans a table page by page. */
+/** Returns a function that reads the expired rows of a table, page by page. */
 export function scanOf(
   table: string,
-  client: DynamoDBClientConfig = {},
-  rowsPerPage = ROWS_PER_PAGE,
+  connection: DynamoConnection,
+  limit = ROWS_PER_PAGE,
 ): World['scan'] {
-  let dynamo: DynamoDBClient | undefined;
+  const decode = (item: Attributes): unknown => decodeItem(item, Number);
   return async (nowMs: number, after: Key | undefined) => {
-    // On demand: every command of `npx holdfast` would load it otherwise.
-    const sdk = await import('@aws-sdk/client-dynamodb');
-    // Reads can be repeated safely, so the SDK may do its own retries here.
-    dynamo ??= new sdk.DynamoDBClient(client);
-    const { condition, names, values } = isGarbage(nowMs);
-    const { Items, LastEvaluatedKey, ConsumedCapacity } = await dynamo.send(
-      new sdk.ScanCommand({
-        TableName: table,
-        Limit: rowsPerPage,
-        ProjectionExpression: 'pk, sk, #ttl',
-        FilterExpression: condition,
-        ExpressionAttributeNames: names,
-        ExpressionAttributeValues: values as Record<string, AttributeValue>,
-        ReturnConsumedCapacity: 'TOTAL',
-        ...(after !== undefined && {
-          ExclusiveStartKey: encodeItem(after) as Record<string, AttributeValue>,
-        }),
+    const retry = new RetryLoop({ clock: systemClock, random: systemRandom }, `table '${table}'`);
+    const { items, next, units } = await retry.send(() =>
+      scanPage(connection, {
+        table,
+        consistent: false,
+        filter: isGarbage(nowMs),
+        projection: 'pk, sk, #ttl',
+        limit,
+        after: after && encodeItem(after),
       }),
     );
-    const plain = (item: object) => decodeItem(item as Attributes, Number) as unknown;
-    return {
-      rows: (Items ?? []).map((item) => plain(item) as ExpiredRow),
-      next: LastEvaluatedKey && (plain(LastEvaluatedKey) as Key),
-      units: ConsumedCapacity?.CapacityUnits ?? 0,
-    };
+    return { rows: items.map(decode) as ExpiredRow[], next: next && (decode(next) as Key), units };
   };
 }

@@ -1,8 +1,8 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import { MetricUnit } from '@aws-lambda-powertools/metrics';
-import { DEFAULT_NAMESPACE } from '../../lib/hold/options.ts';
-import { type Runtime, runtimeOf } from '../../lib/hold/runtime.ts';
 import { Holdfast } from '../../lib/index.ts';
+import { DEFAULT_NAMESPACE } from '../../lib/runtime/options.ts';
+import { type Runtime, runtimeOf } from '../../lib/runtime/runtime.ts';
 import type { InvocationContext } from '../../lib/table/invocation.ts';
 import type { BatchResponse } from '../fanout/stream-record.ts';
 import { openMetrics } from '../metrics.ts';

@@ -1,7 +1,7 @@
 import { DEFAULT_POLL_MS, DEFAULT_SWEEP_MS } from '../../lib/group/options.ts';
 import { rosterOf } from '../../lib/group/roster.ts';
 import { isPresent } from '../../lib/group/rows.ts';
-import type { Runtime } from '../../lib/hold/runtime.ts';
+import type { Runtime } from '../../lib/runtime/runtime.ts';
 import type { TableClient } from '../../lib/table/client.ts';
 import { encodeItem } from '../../lib/table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../../lib/table/engine.ts';
@@ -38,7 +38,7 @@ export function partsOf(
 ): SentinelParts {
   return {
     ...options,
-    client: runtime.holds.client,
+    client: runtime.client,
     // If the group has followers, they sweep more often, so there is nothing to do here.
     sweep: ({ group }) => sweep(runtime, group, options.intervalMs / 2),
   };
@@ -172,7 +172,7 @@ export async function restartOverdue(
   table: string,
   send: (message: SentinelMessage, delayMs: number) => Promise<void>,
 ): Promise<RestartReport> {
-  const { client } = runtime.holds;
+  const { client } = runtime;
   let running = 0;
   let restarted = 0;
   for (let partition = 0; partition < CHAIN_PARTITIONS; partition += 1) {

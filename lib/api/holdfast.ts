@@ -1,5 +1,6 @@
 import { Election } from '../election/election.ts';
-import { type CloseReport, Holds } from '../hold/holds.ts';
+import { type Holds, holdsOf } from '../hold/holds.ts';
+import { Lock } from '../locks/lock.ts';
 import {
   DEFAULT_CLOSE_TIMEOUT_MS,
   DEFAULT_NAMESPACE,
@@ -7,18 +8,18 @@ import {
   defaultLeaseMs,
   type HoldfastOptions,
   resolveHoldfastOptions,
-} from '../hold/options.ts';
-import { type Runtime, shareRuntime } from '../hold/runtime.ts';
-import { Lock } from '../locks/lock.ts';
+} from '../runtime/options.ts';
+import { type CloseReport, createRuntime, type Runtime, shareRuntime } from '../runtime/runtime.ts';
+import { TableClient } from '../table/client.ts';
 import { DynamoConnection } from '../table/dynamo/connection.ts';
 import { DynamoEngine } from '../table/dynamo/engine.ts';
+import type { Engine } from '../table/engine.ts';
 import {
   type Invocation,
   type InvocationContext,
   Invocations,
   isContext,
 } from '../table/invocation.ts';
-import { TableClock } from '../table/table-clock.ts';
 import { leaseLasting } from '../table/time.ts';
 import { systemClock } from '../util/clock.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
@@ -48,7 +49,7 @@ export class Holdfast implements AsyncDisposable {
   readonly namespace: string;
   readonly #options: HoldfastOptions;
   readonly #runtime: Runtime;
-  readonly #overdue = new AbortController();
+  readonly #holds: Holds;
   #closed: Promise<CloseReport> | undefined;
 
   /**
@@ -59,53 +60,33 @@ export class Holdfast implements AsyncDisposable {
   constructor(given: HoldfastOptions = {}) {
     const options = resolveHoldfastOptions(given);
     const clock = options.clock ?? systemClock;
-    const tableClock = new TableClock(clock);
     const requestTimeoutMs = options.requestTimeoutMs ?? DEFAULT_REQUEST_TIMEOUT_MS;
     const isLambda = (options.mode ?? (host.isLambda() ? 'lambda' : 'service')) === 'lambda';
     const { engine, table, connection } = connect(options);
     const invocations = new Invocations(clock, isLambda, host.platform());
-    invocations.thawListeners.add(() => tableClock.reset());
     this.namespace = options.namespace ?? DEFAULT_NAMESPACE;
     this.#options = options;
-    const random = options.random ?? systemRandom;
-    const label = options.label ?? host.label();
-    const leaseNowMs = (invocation = invocations.current) =>
-      isLambda && !invocation?.isWrapped
-        ? leaseUntilDeadline(invocation)
-        : defaultLeaseMs(requestTimeoutMs);
-    const holds = new Holds({
+    const client = new TableClient({
       engine,
       table,
       namespace: this.namespace,
-      label,
+      label: options.label ?? host.label(),
       clock,
-      random,
-      tableClock,
+      random: options.random ?? systemRandom,
       requestTimeoutMs,
       invocations,
-      defaultLeaseMs: leaseNowMs,
-      renews: !isLambda,
     });
-    this.#runtime = {
-      engine,
-      holds,
-      table,
-      clock,
-      random,
-      tableClock,
-      namespace: this.namespace,
-      label,
-      invocations,
-      renews: !isLambda,
-      requestTimeoutMs,
-      hints: options.hints,
-      headPollers: new Map(),
-      defaultLeaseMs: leaseNowMs,
+    this.#runtime = createRuntime({
+      client,
       connection,
-      closing: holds.closing,
-      overdue: this.#overdue.signal,
-      closers: new Set(),
-    };
+      hints: options.hints,
+      renews: !isLambda,
+      defaultLeaseMs: (invocation = invocations.current) =>
+        isLambda && !invocation?.isWrapped
+          ? leaseUntilDeadline(invocation)
+          : defaultLeaseMs(requestTimeoutMs),
+    });
+    this.#holds = holdsOf(this.#runtime);
     shareRuntime(this, this.#runtime);
   }
 
@@ -121,7 +102,7 @@ export class Holdfast implements AsyncDisposable {
    * ```
    */
   lock(name: string): Lock {
-    return new Lock(this.#runtime.holds, name);
+    return new Lock(this.#holds, name);
   }
 
   /**
@@ -138,7 +119,7 @@ export class Holdfast implements AsyncDisposable {
    * ```
    */
   election(name: string): Election {
-    return new Election(this.#runtime.holds, name);
+    return new Election(this.#holds, name);
   }
 
   /**
@@ -170,7 +151,7 @@ export class Holdfast implements AsyncDisposable {
       const call = () => handler(event, context, ...rest);
       // A handler that streams its response gets the stream second, and the context third.
       const lambdaContext = [context, ...rest].find(isContext) ?? context;
-      return this.#runtime.invocations.run(
+      return this.#runtime.client.invocations.run(
         lambdaContext as InvocationContext,
         call,
         closeTimeoutMs,
@@ -198,7 +179,7 @@ export class Holdfast implements AsyncDisposable {
    * ```
    */
   beginInvocation(context: InvocationContext): void {
-    this.#runtime.invocations.begin(context);
+    this.#runtime.client.invocations.begin(context);
   }
 
   /**
@@ -241,10 +222,10 @@ export class Holdfast implements AsyncDisposable {
 
   async #close(): Promise<CloseReport> {
     const { closeTimeoutMs = DEFAULT_CLOSE_TIMEOUT_MS } = this.#options;
-    const stopWaiting = () => this.#overdue.abort(new ClosedError());
-    const { clock, holds, closers, connection } = this.#runtime;
-    const timer = clock.startTimer(closeTimeoutMs, stopWaiting, { keepsProcessAlive: true });
-    const held = holds.close(closeTimeoutMs);
+    const stopWaiting = () => this.#runtime.abort('overdue', new ClosedError());
+    const { client, closers, connection } = this.#runtime;
+    const timer = client.clock.startTimer(closeTimeoutMs, stopWaiting, { keepsProcessAlive: true });
+    const held = this.#holds.close(closeTimeoutMs);
     const reports = await Promise.all([held, ...[...closers].map((close) => close())]);
     timer.cancel();
     stopWaiting();
@@ -262,7 +243,13 @@ function leaseUntilDeadline(invocation: Invocation | undefined): number {
   throw new InvalidArgumentError('leaseMs', expected, undefined);
 }
 
-function connect(options: HoldfastOptions): Pick<Runtime, 'engine' | 'table' | 'connection'> {
+interface Backend {
+  readonly engine: Engine;
+  readonly table: string;
+  readonly connection: DynamoConnection | undefined;
+}
+
+function connect(options: HoldfastOptions): Backend {
   const { engine, table = 'memory', client, clientConfig, sdkOnly, clock } = options;
   if (engine !== undefined) return { engine, table, connection: undefined };
   const connection = new DynamoConnection({ client: client ?? clientConfig, sdkOnly, clock });

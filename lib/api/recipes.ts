@@ -1,13 +1,14 @@
 /** Recipes beyond locks and elections, kept apart from the core for short cold starts. */
 
-import { runtimeOf } from '../hold/runtime.ts';
+import { holdsOf } from '../hold/holds.ts';
 import { Locks } from '../locks/locks.ts';
 import { ReadWriteLock } from '../locks/read-write-lock.ts';
 import { Semaphore, type SemaphoreOptions } from '../locks/semaphore.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
 import type { Holdfast } from './holdfast.ts';
 
 export * from '../barrier/index.ts';
-export type { Ending } from '../hold/ending-rows.ts';
+export type { Ending } from '../hold/eviction-rows.ts';
 export type { HeldKind } from '../hold/kinds.ts';
 export { type EndingsOptions, endings } from '../locks/endings.ts';
 export type { Exported, ExportedHold, ExportedPermits, ExportedSlot } from '../locks/exported.ts';
@@ -38,7 +39,7 @@ export * from './deprecated/recipes.ts';
  * ```
  */
 export function locks(holdfast: Holdfast, names: readonly string[]): Locks {
-  return new Locks(runtimeOf(holdfast).holds, names);
+  return new Locks(holdsOf(runtimeOf(holdfast)), names);
 }
 
 /**
@@ -55,7 +56,7 @@ export function locks(holdfast: Holdfast, names: readonly string[]): Locks {
  * ```
  */
 export function readWriteLock(holdfast: Holdfast, name: string): ReadWriteLock {
-  return new ReadWriteLock(runtimeOf(holdfast).holds, name);
+  return new ReadWriteLock(holdsOf(runtimeOf(holdfast)), name);
 }
 
 /**
@@ -71,5 +72,5 @@ export function readWriteLock(holdfast: Holdfast, name: string): ReadWriteLock {
  * ```
  */
 export function semaphore(holdfast: Holdfast, name: string, options: SemaphoreOptions): Semaphore {
-  return new Semaphore(runtimeOf(holdfast).holds, name, options);
+  return new Semaphore(holdsOf(runtimeOf(holdfast)), name, options);
 }

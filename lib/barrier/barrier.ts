@@ -1,4 +1,4 @@
-import type { Holds } from '../hold/holds.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { checkWhole, type WaitOptions } from '../util/option-checks.ts';
 import { Meeting } from './meeting.ts';
 import type { Row } from './rows.ts';
@@ -37,11 +37,11 @@ export class Barrier {
   readonly #meeting: Meeting;
 
   /** @internal */
-  constructor(holds: Holds, name: string, { parties }: BarrierOptions) {
+  constructor(runtime: Runtime, name: string, { parties }: BarrierOptions) {
     checkWhole('parties', parties, 2, 256);
     this.name = name;
     this.parties = parties;
-    this.#meeting = new Meeting(holds, 'barrier', name, parties);
+    this.#meeting = new Meeting(runtime, 'barrier', name, parties);
   }
 
   /**
@@ -81,11 +81,11 @@ export class DoubleBarrier {
   readonly #meeting: Meeting;
 
   /** @internal */
-  constructor(holds: Holds, name: string, { parties }: BarrierOptions) {
+  constructor(runtime: Runtime, name: string, { parties }: BarrierOptions) {
     checkWhole('parties', parties, 2, 256);
     this.name = name;
     this.parties = parties;
-    this.#meeting = new Meeting(holds, 'double-barrier', name, parties);
+    this.#meeting = new Meeting(runtime, 'double-barrier', name, parties);
   }
 
   /**

@@ -1,5 +1,5 @@
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { runtimeOf } from '../hold/runtime.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
 import { warnUnknown } from '../util/option-checks.ts';
 import { Barrier, type BarrierOptions, DoubleBarrier } from './barrier.ts';
 import { Latch, type LatchOptions } from './latch.ts';
@@ -24,7 +24,7 @@ export type { CountDownResult } from './meeting.ts';
  */
 export function latch(holdfast: HoldfastInstance, name: string, options: LatchOptions): Latch {
   warnUnknown('latch()', options, ['count']);
-  return new Latch(runtimeOf(holdfast).holds, name, options);
+  return new Latch(runtimeOf(holdfast), name, options);
 }
 
 /**
@@ -45,7 +45,7 @@ export function barrier(
   options: BarrierOptions,
 ): Barrier {
   warnUnknown('barrier()', options, ['parties']);
-  return new Barrier(runtimeOf(holdfast).holds, name, options);
+  return new Barrier(runtimeOf(holdfast), name, options);
 }
 
 /**
@@ -68,5 +68,5 @@ export function doubleBarrier(
   options: BarrierOptions,
 ): DoubleBarrier {
   warnUnknown('doubleBarrier()', options, ['parties']);
-  return new DoubleBarrier(runtimeOf(holdfast).holds, name, options);
+  return new DoubleBarrier(runtimeOf(holdfast), name, options);
 }

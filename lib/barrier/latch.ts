@@ -1,4 +1,4 @@
-import type { Holds } from '../hold/holds.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { checkWait, checkWhole, type WaitOptions } from '../util/option-checks.ts';
 import { type CountDownResult, Meeting } from './meeting.ts';
 
@@ -23,11 +23,11 @@ export class Latch {
   readonly #meeting: Meeting;
 
   /** @internal */
-  constructor(holds: Holds, name: string, { count }: LatchOptions) {
+  constructor(runtime: Runtime, name: string, { count }: LatchOptions) {
     checkWhole('count', count, 1, 256);
     this.name = name;
     this.count = count;
-    this.#meeting = new Meeting(holds, 'latch', name, count);
+    this.#meeting = new Meeting(runtime, 'latch', name, count);
   }
 
   /**

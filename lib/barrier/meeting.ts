@@ -1,5 +1,5 @@
-import type { Holds } from '../hold/holds.ts';
-import { checkName } from '../hold/options.ts';
+import { checkName } from '../runtime/options.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
 import { sleep } from '../util/clock.ts';
@@ -37,17 +37,17 @@ const BACK = { change: 0, least: 0 } as const;
 /** Changes and watches the row of a latch or a barrier. */
 export class Meeting {
   readonly #name: string;
-  readonly #holds: Holds;
+  readonly #runtime: Runtime;
   readonly #address: ItemAddress;
   /** The row before the first arrival. */
   readonly #empty: Row;
 
   /** @throws `invalid-argument` */
-  constructor(holds: Holds, kind: string, name: string, declared: number) {
+  constructor(runtime: Runtime, kind: string, name: string, declared: number) {
     checkName(name);
     this.#name = `${kind} '${name}'`;
-    this.#holds = holds;
-    this.#address = holds.client.addressOf({ kind, name, part: kind });
+    this.#runtime = runtime;
+    this.#address = runtime.client.addressOf({ kind, name, part: kind });
     const numbers = { declared, left: declared, generation: 0, revision: 0 };
     this.#empty = { ...numbers, parties: new Map() };
   }
@@ -78,13 +78,13 @@ export class Meeting {
     wait.signal?.throwIfAborted();
     const work = this.#attend(id, wait, mayCome);
     // Closing the instance waits until the party is counted out.
-    this.#holds.track(work);
+    this.#runtime.track(work);
     return work;
   }
 
   /** Reads the row consistently. */
   async read(retry = this.#retry()): Promise<Row> {
-    const { client } = this.#holds;
+    const { client } = this.#runtime;
     const { row } = await retry.send(() => client.read(this.#address, true, rowOf));
     return this.#checked(row);
   }
@@ -96,7 +96,7 @@ export class Meeting {
    * @throws `acquire-timeout`, the reason of the signal, `closed`, `count-mismatch`
    */
   async wait(isOver: (row: Row) => boolean, { timeoutMs, signal }: WaitOptions): Promise<void> {
-    const { closing, client } = this.#holds;
+    const { closing, client } = this.#runtime;
     const { clock, random } = client;
     const timeout = (afterMs: number) =>
       new AcquireTimeoutError(this.#name, afterMs, undefined, retry.outage);
@@ -156,7 +156,7 @@ export class Meeting {
   /** Counts a party out. Returns true if all had already met. */
   async #withdraw(id: string, { generation, change: known }: Party): Promise<boolean> {
     // Not stopped by closing the instance: a party that stayed behind would count.
-    const retry = new RetryLoop(this.#holds.client, this.#name);
+    const retry = new RetryLoop(this.#runtime.client, this.#name);
     const party = this.#newParty(GONE);
     let row = await this.read(retry);
     while (row.generation <= generation) {
@@ -174,7 +174,7 @@ export class Meeting {
 
   /** Counts a party in or out, if nothing about it has changed since `seen`. */
   async #move(seen: Row, step: Move, retry: RetryLoop): Promise<Row> {
-    const { client } = this.#holds;
+    const { client } = this.#runtime;
     const isLast = seen.left === step.least && step.change < 0;
     const request = (isLast ? open : move)(this.#address, seen, step, client.time.latest());
     const { kind, row } = await retry.send(() => client.write(request, rowOf));
@@ -189,11 +189,11 @@ export class Meeting {
   }
 
   #newParty(generation: number): Party {
-    return { generation, change: this.#holds.client.random.id().slice(0, 10) };
+    return { generation, change: this.#runtime.client.random.id().slice(0, 10) };
   }
 
   #retry(): RetryLoop {
-    return this.#holds.retry(this.#name);
+    return this.#runtime.retrying(this.#name).loop();
   }
 
   #error(code: HoldfastErrorCode, message: string): HoldfastError {

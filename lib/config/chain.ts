@@ -1,9 +1,10 @@
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type { Reply, TableClient } from '../table/client.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
-import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
+import type { RetryingClient } from '../table/retrying-client.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { Queue } from '../util/queue.ts';
 import { beforeDeadline, OUT_OF_TIME } from '../watch/freshness.ts';
@@ -34,7 +35,7 @@ const CHAINS = new WeakMap<object, Chain>();
 
 /** Returns the chain of a document. One instance is shared within a `Holdfast` instance. */
 export function chainOf(runtime: Runtime, name: string): Chain {
-  const { client } = runtime.holds;
+  const { client } = runtime;
   const address = client.addressOf({ kind: 'config', name, part: HEAD });
   const poller = headPoller(runtime, {
     kind: 'config',
@@ -42,7 +43,7 @@ export function chainOf(runtime: Runtime, name: string): Chain {
     address,
     parse: headOf,
     revisionOf: ({ revision }: Head) => revision,
-    changesWithTime: ({ rollout }) => isUnderWay(rollout, runtime.tableClock.now()?.earliest),
+    changesWithTime: ({ rollout }) => isUnderWay(rollout, runtime.client.time.known()?.earliest),
   });
   const chain = CHAINS.get(poller) ?? new Chain(runtime, name, address, poller);
   CHAINS.set(poller, chain);
@@ -55,6 +56,7 @@ export class Chain {
   /** Names the document in messages, for example `config 'limits'`. */
   readonly title: string;
   readonly runtime: Runtime;
+  readonly table: RetryingClient;
   readonly address: ItemAddress;
   readonly poller: HeadPoller<Head>;
   /** Publications by this process. Two at once would only make each other's writes fail. */
@@ -66,14 +68,16 @@ export class Chain {
     this.name = name;
     this.title = `config '${name}'`;
     this.runtime = runtime;
+    // Also if throttled: a reader that has a value uses that, and others try again themselves.
+    this.table = runtime.retrying(this.title, { outageMaxMs: OUTAGE_MAX_MS.try });
     this.address = address;
     this.poller = poller;
-    this.#client = runtime.holds.client;
+    this.#client = runtime.client;
   }
 
   /** Reads the head, consistently. */
   async freshHead(): Promise<Head> {
-    const { state } = await this.retry().send(() => this.poller.fresh());
+    const { state } = await this.table.send(() => this.poller.fresh());
     return state.head;
   }
 
@@ -144,9 +148,7 @@ export class Chain {
   }
 
   async write(version: Version): Promise<void> {
-    await this.retry().send(() =>
-      this.#client.write(writeVersion(this.address, version), versionOf),
-    );
+    await this.table.write(writeVersion(this.address, version), versionOf);
   }
 
   async remove(version: VersionRef): Promise<void> {
@@ -160,8 +162,8 @@ export class Chain {
    */
   async moveHead(seen: Head, next: Omit<Head, 'revision'>): Promise<Head> {
     const statement = moveHead(this.address, seen, next);
-    const sentMs = this.runtime.clock.monotonicMs();
-    const reply = await this.retry().send(() => this.#client.write(statement, (item) => item));
+    const sentMs = this.runtime.client.clock.monotonicMs();
+    const reply = await this.table.write(statement, (item) => item);
     this.learn(reply.row, sentMs);
     return headOf(reply.row);
   }
@@ -184,12 +186,6 @@ export class Chain {
     return removals.length;
   }
 
-  /** Repeats a request until it gets a response, for up to five seconds. */
-  retry(): RetryLoop {
-    // Also if throttled: a reader that has a value uses that, and others try again themselves.
-    return new RetryLoop(this.runtime, this.title, OUTAGE_MAX_MS.try, this.runtime.closing);
-  }
-
   missing(version: number): HoldfastError {
     const message = `${this.title}: version ${version} does not exist, or was too old to keep`;
     return new HoldfastError('version-missing', message);
@@ -202,13 +198,13 @@ export class Chain {
   async version(wanted: VersionRef): Promise<Version | undefined> {
     if (wanted.version === 0) return NOTHING;
     const { runtime } = this;
-    const read = () => runtime.invocations.withoutDeadline(() => this.#read(wanted));
+    const read = () => runtime.client.invocations.withoutDeadline(() => this.#read(wanted));
     const isFound = (reply: Reply<Version>) => reply.kind === 'read' && reply.row !== undefined;
     const attempt = async () =>
       (await beforeDeadline(runtime, this.#versions.get(wanted.id, read, isFound))) ?? {
         failure: OUT_OF_TIME,
       };
-    return (await this.retry().send(attempt)).row;
+    return (await this.table.send(attempt)).row;
   }
 
   /** A version never changes, so a read at half the price is right if it finds the row at all. */
@@ -224,12 +220,7 @@ export class Chain {
     // version.
     if (from > to) return;
     const rows = { ...rowsBetween(this.address, from, to), consistent, limit };
-    let after: Attributes | undefined;
-    do {
-      const page = await this.retry().send(() => this.#client.query({ ...rows, after }));
-      yield* page.items.map(versionOf);
-      after = page.next;
-    } while (after !== undefined);
+    for await (const { items } of this.table.pages(rows)) yield* items.map(versionOf);
   }
 }
 

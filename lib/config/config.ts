@@ -1,4 +1,4 @@
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { Failure } from '../table/engine.ts';
 import { failureOf } from '../table/failure.ts';
 import type { JoiningStep } from '../table/joining.ts';
@@ -102,11 +102,11 @@ export class Config<Output, Input = Output> {
     this.#replica.listen(() => {
       const { failed, rejected } = this.#replica;
       if (failed !== undefined) return;
-      const { holds } = chain.runtime;
+
       // If this fails, another process that rejects the version will do it, or the next poll will.
       if (rejected !== undefined)
-        holds.track(this.rollout.abortRejected(rejected.id).catch(() => undefined));
-      if (options.report === true) holds.track(report(withVeto(this.#replica)));
+        chain.runtime.track(this.rollout.abortRejected(rejected.id).catch(() => undefined));
+      if (options.report === true) chain.runtime.track(report(withVeto(this.#replica)));
     });
   }
 
@@ -231,7 +231,7 @@ export class Config<Output, Input = Output> {
     change: (value: Input | undefined) => Input | Promise<Input>,
     options: Omit<AnyPublishOptions, 'expectedVersion'> = {},
   ): Promise<Publication> {
-    const races = this.#chain.retry();
+    const races = this.#chain.table.loop();
     while (true) {
       const { version, document } = await this.#chain.load(await this.#chain.freshHead(), standing);
       const value = document === undefined ? undefined : (JSON.parse(document) as Input);
@@ -425,7 +425,7 @@ export class Config<Output, Input = Output> {
   }
 
   #draft(content: Pick<Draft, 'document' | 'repeats'>, options: AnyPublishOptions): Draft {
-    const { by = this.#runtime.label, rollout, supersede = false, ...rest } = options;
+    const { by = this.#runtime.client.label, rollout, supersede = false, ...rest } = options;
     const abortOnReject = rollout?.abortOnReject ?? false;
     const plan = rollout && { steps: stepsOf(rollout), abortOnReject };
     return { ...content, ...rest, by, supersede, rollout: plan };

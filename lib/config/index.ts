@@ -7,9 +7,9 @@
  * @module
  */
 
-import { checkName } from '../hold/options.ts';
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { runtimeOf } from '../hold/runtime.ts';
+import { checkName } from '../runtime/options.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
 import type { InputOf, OutputOf, StandardSchema } from '../util/standard-schema.ts';
 import { chainOf } from './chain.ts';
 import { Config } from './config.ts';

@@ -65,7 +65,7 @@ const COMPACT_EVERY = 10;
 export function publish(chain: Chain, draft: Draft, keep: number): Promise<Publication> {
   return chain.inTurn(async () => {
     let head = await knownHead(chain);
-    const races = chain.retry();
+    const races = chain.table.loop();
     while (true) {
       if (objectionTo(chain, draft, head) !== undefined) {
         // The remembered head may be outdated, so check again before refusing the draft.
@@ -99,7 +99,7 @@ export function publicationOf(chain: Chain, draft: Draft, keep: number): Joining
       const objection = objectionTo(chain, draft, seen);
       if (objection !== undefined) throw objection;
       const { version, head } = successorOf(chain, draft, seen);
-      const sentMs = runtime.clock.monotonicMs();
+      const sentMs = runtime.client.clock.monotonicMs();
       const move = moveHead(address, seen, head);
       return {
         value: version.version,
@@ -125,7 +125,7 @@ async function knownHead(chain: Chain): Promise<Head> {
   const { poller, runtime } = chain;
   const sight = await poller.recent(HEAD_AGE_MAX_MS);
   // A rollout also needs the table's time. If that is unknown, another read tells it.
-  const isUsable = sight.kind === 'head' && runtime.tableClock.now() !== undefined;
+  const isUsable = sight.kind === 'head' && runtime.client.time.known() !== undefined;
   return isUsable ? sight.state.head : chain.freshHead();
 }
 
@@ -137,7 +137,7 @@ function objectionTo(chain: Chain, draft: Draft, head: Head): HoldfastError | un
   if (expectedVersion !== undefined && expectedVersion !== version) {
     return new ConfigConflictError(name, expectedVersion, version);
   }
-  const now = runtime.tableClock.now();
+  const now = runtime.client.time.known();
   if (!supersede && isUnderWay(head.rollout, now?.earliest)) {
     const message =
       `${title}: the rollout of version ${head.version} is ${head.rollout?.state}; ` +
@@ -154,11 +154,12 @@ export function clockUnknown({ title }: Chain): HoldfastError {
 
 /** Makes the version that follows `head`, and the head that points at it. */
 function successorOf({ runtime }: Chain, draft: Draft, head: Head) {
-  const { random, tableClock, holds } = runtime;
+  const { client } = runtime;
+  const { random, time } = client;
   const { document, by, note, repeats, rollout } = draft;
   const ref = { version: head.version + 1, id: random.id() };
-  const publishedAt = holds.client.time.latest();
-  const isSuperseding = isUnderWay(head.rollout, tableClock.now()?.earliest);
+  const publishedAt = client.time.latest();
+  const isSuperseding = isUnderWay(head.rollout, time.known()?.earliest);
   const from = (isSuperseding && head.rollout?.from) || standing(head);
   const replaces = from.id === head.id ? undefined : from;
   const version: Version = {
@@ -195,9 +196,9 @@ async function isPublished(chain: Chain, version: Version, head: Head): Promise<
 
 async function compactNowAndThen(chain: Chain, head: Head, keep: number): Promise<void> {
   if (head.version % COMPACT_EVERY !== 0) return;
-  const { holds, renews } = chain.runtime;
+  const { renews } = chain.runtime;
   const work = chain.compact(head, keep).catch(() => undefined);
-  holds.track(work);
+  chain.runtime.track(work);
   // AWS Lambda would freeze background work after the invocation.
   if (!renews) await work;
 }

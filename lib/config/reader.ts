@@ -113,7 +113,7 @@ export class Reader<Output> {
     if (failed === undefined) {
       const isKept = isPolled && (replica.ageMs ?? 0) < pollMs + POLL_LATE_MS;
       await this.#refresh(isKept ? Infinity : pollMs, replica.applied === undefined);
-    } else if (!isPolled && ageOf(chain.runtime.clock, failed.at) >= pollMs) {
+    } else if (!isPolled && ageOf(chain.runtime.client.clock, failed.at) >= pollMs) {
       await this.#refresh(0, false);
     } else {
       this.#tolerate(failed.error);

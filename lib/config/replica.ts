@@ -73,7 +73,7 @@ export class Replica<Output> {
     this.chain = chain;
     this.pollMs = pollMs;
     this.#schema = schema;
-    this.#unit = unit ?? chain.runtime.label;
+    this.#unit = unit ?? chain.runtime.client.label;
   }
 
   /** The version that this process runs. `undefined` until something is read. */
@@ -88,7 +88,7 @@ export class Replica<Output> {
 
   /** Time since the table confirmed {@link applied}, freezes included. */
   get ageMs(): number | undefined {
-    return this.#view && ageOf(this.chain.runtime.clock, this.#view.asOf);
+    return this.#view && ageOf(this.chain.runtime.client.clock, this.#view.asOf);
   }
 
   /** The last attempt to read the table, if it failed. */
@@ -128,7 +128,7 @@ export class Replica<Output> {
    */
   async refresh(maxAgeMs: number, retries: boolean): Promise<void> {
     const { title, runtime } = this.chain;
-    const { clock, invocations } = runtime;
+    const { clock, invocations } = runtime.client;
     const untilMs = clock.monotonicMs() + (invocations.limitMs(undefined) ?? OUTAGE_MAX_MS.wait);
     while (true) {
       try {
@@ -246,9 +246,9 @@ export class Replica<Output> {
    */
   #tableMs({ id, rollout }: Head): number | undefined {
     if (rollout === undefined) return undefined;
-    const { clock, tableClock } = this.chain.runtime;
+    const { clock, time } = this.chain.runtime.client;
     const reachedMs = this.#progress?.id === id ? this.#progress.tableMs : undefined;
-    const now = tableClock.now();
+    const now = time.known();
     if (now === undefined) return reachedMs;
     this.#progress = { id, tableMs: Math.max(now.earliest, reachedMs ?? 0), at: instantOf(clock) };
     return this.#progress.tableMs;
@@ -259,11 +259,13 @@ export class Replica<Output> {
     const { poller, runtime } = this.chain;
     const head = poller.state?.head;
     if (head === undefined || !isUnderWay(head.rollout, this.#tableMs(head))) return false;
-    return this.#progress?.id !== head.id || ageOf(runtime.clock, this.#progress.at) > maxAgeMs;
+    return (
+      this.#progress?.id !== head.id || ageOf(runtime.client.clock, this.#progress.at) > maxAgeMs
+    );
   }
 
   #fail(error: Error): void {
-    this.#failed = { error, at: instantOf(this.chain.runtime.clock) };
+    this.#failed = { error, at: instantOf(this.chain.runtime.client.clock) };
     this.#notify();
   }
 

@@ -55,7 +55,8 @@ const ISSUE_LENGTH_MAX = 200;
 export async function report(replica: Reported): Promise<void> {
   const { applied, rejected, chain } = replica;
   const { runtime, address } = chain;
-  const { clock, holds, label } = runtime;
+  const { client } = runtime;
+  const { clock, label } = client;
   const { version = 0 } = rejected ?? applied ?? {};
   const issues = describeIssues(rejected?.issues ?? []).slice(0, ISSUES_MAX);
   const content = JSON.stringify([version, issues]);
@@ -63,13 +64,13 @@ export async function report(replica: Reported): Promise<void> {
   if (content === reporter.content && ageOf(clock, reporter.sentAt) < REPORT_EVERY_MS) return;
   reporter.content = content;
   reporter.sentAt = instantOf(clock);
-  const reply = await holds.client.write(
+  const reply = await client.write(
     writeReport(address, reporter.id, {
       label,
       version,
       state: rejected === undefined ? 'applied' : 'rejected',
       issues: issues.map((issue) => issue.slice(0, ISSUE_LENGTH_MAX)),
-      reportedAt: holds.client.time.latest(),
+      reportedAt: client.time.latest(),
     }),
     reportOf,
   );
@@ -78,14 +79,15 @@ export async function report(replica: Reported): Promise<void> {
 }
 
 function reporterOf(chain: Chain): Reporter {
-  const { invocations, random, closers, holds } = chain.runtime;
+  const { client, closers } = chain.runtime;
+  const { invocations, random } = client;
   const isThawed = invocations.thaws > 0;
   const known = REPORTERS.get(chain);
   if (known && (known.isThawed === isThawed || !invocations.platform.snapshots)) return known;
   const reporter = { id: random.id(), isThawed };
   REPORTERS.set(chain, reporter);
   closers.add(async () => {
-    await holds.client.write(removeReport(chain.address, reporter.id), reportOf);
+    await client.write(removeReport(chain.address, reporter.id), reportOf);
     return { unreleased: [] };
   });
   return reporter;
@@ -93,9 +95,10 @@ function reporterOf(chain: Chain): Reporter {
 
 /** Lists the reports of all processes that seem to be alive. */
 export async function readReports(chain: Chain): Promise<readonly ReaderReport[]> {
-  const { holds, tableClock } = chain.runtime;
-  const { items } = await chain.retry().send(() => holds.client.list(chain.address, READER));
-  const earliest = tableClock.now()?.earliest ?? 0;
+  const { client } = chain.runtime;
+  const { time } = client;
+  const items = await chain.table.list(chain.address, READER);
+  const earliest = time.known()?.earliest ?? 0;
   return items.map(reportOf).filter(({ reportedAt }) => earliest - reportedAt <= DEAD_MS);
 }
 
@@ -112,7 +115,8 @@ export async function awaitConvergence(
     signal,
   }: ConvergedOptions,
 ): Promise<Convergence> {
-  const { clock, closing, invocations } = chain.runtime;
+  const { closing } = chain.runtime;
+  const { clock, invocations } = chain.runtime.client;
   const deadlineMs = clock.monotonicMs() + invocations.limitMs(timeoutMs);
   const findSilent =
     silentAfterMs === undefined ? undefined : silenceDetector(chain, version, silentAfterMs);
@@ -141,11 +145,11 @@ export async function awaitConvergence(
  * nothing: a healthy process is quiet for minutes, and a rollout may not have reached it yet.
  */
 function silenceDetector(chain: Chain, version: number, silentAfterMs: number) {
-  const { clock, tableClock } = chain.runtime;
+  const { clock, time } = chain.runtime.client;
   const dueSinceMs = new Map<string, number>();
   return async (reports: readonly ReaderReport[]): Promise<readonly ReaderReport[]> => {
     const head = await chain.freshHead();
-    const tableMs = tableClock.now()?.earliest;
+    const tableMs = time.known()?.earliest;
     return reports.filter(({ label, reportedAt, version: reported }) => {
       if (reported === version || versionFor(head, label, tableMs).version !== version)
         return false;

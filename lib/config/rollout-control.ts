@@ -81,7 +81,7 @@ export class RolloutControl {
    */
   async abortRejected(id: string): Promise<void> {
     const { poller, runtime } = this.#chain;
-    const time = runtime.tableClock.now();
+    const time = runtime.client.time.known();
     const { id: newest, rollout } = poller.state?.head ?? {};
     if (newest !== id || !rollout?.abortOnReject || time === undefined) return;
     if (isUnderWay(rollout, time.earliest - POLL_MS_MAX)) await this.#change('abort', { id });
@@ -114,7 +114,7 @@ export class RolloutControl {
         `${chain.title}: version ${first.version} has no rollout`,
       );
     }
-    const now = chain.runtime.tableClock.now();
+    const now = chain.runtime.client.time.known();
     if (now === undefined) throw clockUnknown(chain);
     if (graceMs !== undefined && !isUnderWay(first.rollout, now.earliest - graceMs)) {
       throw new HoldfastError('rollout-missing', `${chain.title}: the rollout is over`);
@@ -124,7 +124,7 @@ export class RolloutControl {
     while (head.id === first.id && head.rollout !== undefined) {
       const rollout = rolloutAfter(head.rollout, order, Math.floor(now.latest));
       if (rollout === head.rollout) break;
-      const changed = { by: chain.runtime.label, revision: head.revision + 1 };
+      const changed = { by: chain.runtime.client.label, revision: head.revision + 1 };
       const next = rollout ? { rollout: { ...rollout, changed } } : { finishedBy: changed.by };
       head = await chain.moveHead(head, { version: head.version, id: head.id, ...next });
     }

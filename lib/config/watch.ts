@@ -129,8 +129,8 @@ async function* polls(
   signal: AbortSignal | undefined,
 ): AsyncGenerator<void, void, undefined> {
   const { poller, title, runtime } = chain;
-  const startMs = runtime.clock.monotonicMs();
-  const { invocations } = runtime;
+  const startMs = runtime.client.clock.monotonicMs();
+  const { invocations } = runtime.client;
   const end = invocations.current?.isWrapped
     ? invocations.deadline(undefined, () => new ClosedError(), signal)
     : undefined;
@@ -211,13 +211,13 @@ function resetOf<Output>(
 }
 
 function cursorOf({ name, runtime }: Chain, { version, id }: VersionRef): string {
-  const text = JSON.stringify(['config', runtime.namespace, name, version, id]);
+  const text = JSON.stringify(['config', runtime.client.namespace, name, version, id]);
   return Buffer.from(text).toString('base64url');
 }
 
 /** @throws `invalid-argument` for the cursor of another document */
 export function placeOf({ name, runtime }: Chain, cursor: string): VersionRef {
-  const { namespace } = runtime;
+  const { namespace } = runtime.client;
   const [kind, ofNamespace, ofName, version, id] = partsOf(cursor);
   const isOurs = kind === 'config' && ofNamespace === namespace && ofName === name;
   if (isOurs && typeof version === 'number' && typeof id === 'string') return { version, id };

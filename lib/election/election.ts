@@ -7,7 +7,7 @@ import {
   type HoldStatus,
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
-import { checkName, checkValue, type ObserveOptions } from '../hold/options.ts';
+import { checkName, checkValue, type ObserveOptions } from '../runtime/options.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import type { Value } from '../table/value.ts';
 import { deriveAbort, onAbort } from '../util/abort.ts';
@@ -88,7 +88,7 @@ export class Election {
   ): Promise<Result | undefined> {
     checkSignal(options.signal);
     const row = this.#row;
-    const { closing, client } = this.#holds;
+    const { closing, client } = this.#holds.runtime;
     const stop = deriveAbort(options.signal, closing, client.invocations.current?.ended);
     try {
       while (true) {
@@ -146,7 +146,7 @@ export class Election {
    * ```
    */
   observe(options: ObserveOptions = {}): AsyncIterable<Leader | undefined> {
-    return observeLeaders(this.#row, this.#holds.closing, options);
+    return observeLeaders(this.#row, this.#holds.runtime.closing, options);
   }
 
   /**

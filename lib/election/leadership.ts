@@ -1,8 +1,8 @@
 import { liveWaiters } from '../hold/decide.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
 import { Hold } from '../hold/hold.ts';
-import { checkName, checkValue } from '../hold/options.ts';
 import { labelOf } from '../hold/rows.ts';
+import { checkName, checkValue } from '../runtime/options.ts';
 import type { Value } from '../table/value.ts';
 
 /** Result of transferring a leadership. */

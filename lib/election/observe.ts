@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { HeldRow } from '../hold/held-row.ts';
-import { checkObserveOptions, DEFAULT_POLL_MS, type ObserveOptions } from '../hold/options.ts';
 import { labelOf, type Row } from '../hold/rows.ts';
+import { checkObserveOptions, DEFAULT_POLL_MS, type ObserveOptions } from '../runtime/options.ts';
 import { errorOf } from '../table/failure.ts';
 import type { Value } from '../table/value.ts';
 import { sleep } from '../util/clock.ts';

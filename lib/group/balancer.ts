@@ -1,4 +1,4 @@
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { hashOf, mix } from '../util/hash.ts';
@@ -201,8 +201,9 @@ export class Balancer {
   #choose(selection: Selection): Candidate | undefined {
     const { strategy } = this.#options;
     if (strategy === 'round-robin') return selection.nextInTurn();
-    if (drawsOnce(strategy)) return selection.draw(this.#runtime.random, strategy === 'weighted');
-    return selection.betterOfTwo(this.#runtime.random);
+    if (drawsOnce(strategy))
+      return selection.draw(this.#runtime.client.random, strategy === 'weighted');
+    return selection.betterOfTwo(this.#runtime.client.random);
   }
 
   /** Returns the members to pick from. Rebuilt when the group changes and when a rest ends. */
@@ -278,7 +279,7 @@ export class Balancer {
   }
 
   #nowMs(): number {
-    return this.#runtime.clock.monotonicMs();
+    return this.#runtime.client.clock.monotonicMs();
   }
 
   #noMember(): NoMemberError {

@@ -1,5 +1,5 @@
 import { checkLease } from '../hold/holdable.ts';
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { ValueMap } from '../table/value.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
@@ -98,13 +98,13 @@ export class Group<Meta extends ValueMap = ValueMap> {
     checkJoinOptions(options as JoinOptions<never>);
     const { leaseMs, address, zone, weight = 1 } = options;
     checkLease({ leaseMs });
-    const id = options.id ?? this.#runtime.random.id();
+    const id = options.id ?? this.#runtime.client.random.id();
     const parts = {
       store: this.#roster.store,
       id,
       title: `member '${id}' of group '${this.name}'`,
       leaseMs: () => leaseMs ?? this.#runtime.defaultLeaseMs(),
-      renews: this.#runtime.renews || this.#runtime.invocations.current?.isWrapped === true,
+      renews: this.#runtime.renews || this.#runtime.client.invocations.current?.isWrapped === true,
       rejoins: options.onLost !== 'end',
       checkMeta: (value: ValueMap) => checkMeta(this.#schema, value),
     };
@@ -178,7 +178,8 @@ export class Group<Meta extends ValueMap = ValueMap> {
     }
     checkWait(options);
     this.#needBackground();
-    const { invocations, closing } = this.#runtime;
+    const { closing } = this.#runtime;
+    const { invocations } = this.#runtime.client;
     const timeOut = (timeoutMs: number) =>
       new TooFewMembersError(this.name, count, activeIn(this.current), timeoutMs);
     const stop = invocations.deadline(options.timeoutMs, timeOut, options.signal, closing);

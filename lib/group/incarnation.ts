@@ -1,3 +1,4 @@
+import { holdsOf } from '../hold/holds.ts';
 import type { Session, SessionListener } from '../hold/session.ts';
 import type { WriteStatement } from '../table/engine.ts';
 import { memberSessionId } from '../table/schema.ts';
@@ -105,7 +106,7 @@ export class Incarnation implements SessionListener {
     // Counted before sending, so that two contents never share a version, even if one gets lost.
     this.member = { ...this.member, ...details, version: this.member.version + 1 };
     const { version } = this.member;
-    const { item } = await store.write(change(store.addressOf(this.member), this.member));
+    const { row: item } = await store.write(change(store.addressOf(this.member), this.member));
     const row = item && memberRowOf(item);
     if (row === undefined || !isPresent(row) || row.member.version !== version) {
       const isTaken = row !== undefined && isOut(row);
@@ -124,13 +125,13 @@ export class Incarnation implements SessionListener {
    */
   async leave(): Promise<LeaveResult> {
     const { store } = this.#parts;
-    const { holds, overdue } = store.runtime;
+    const { client, overdue } = store.runtime;
     const row = store.addressOf(this.member);
     this.lose('released', 'it left');
     this.session.remove(this);
     try {
-      const out = await store.write(leave(row, holds.client.time.latest()), overdue);
-      if (!out.isApplied && !out.isInDoubt) return { outcome: 'already-gone' };
+      const out = await store.write(leave(row, client.time.latest()), overdue);
+      if (out.kind !== 'applied' && !out.isInDoubt) return { outcome: 'already-gone' };
       await store.announce(overdue);
       await store.write(this.#lastWrite(), overdue);
       return { outcome: 'left' };
@@ -146,7 +147,7 @@ export class Incarnation implements SessionListener {
     // Locks depend on the session, or a join is known to be under way that the row must refuse.
     if (!this.session.close() || this.mayBeginLate) return forget(row, false);
     // The network may repeat a join that had a response, too. Readers ignore it after its lease.
-    const { earliest } = store.runtime.holds.client.time.now();
+    const { earliest } = store.runtime.client.time.now();
     return isOverForAll(this.firstLeaseEnd, earliest) ? { kind: 'delete', ...row } : entomb(row);
   }
 }
@@ -162,7 +163,9 @@ export async function beginIncarnation(
   generation: number,
 ): Promise<Incarnation> {
   const { store, id, title, leaseMs, renews } = parts;
-  const { random, holds } = store.runtime;
+  const { client } = store.runtime;
+  const { random } = client;
+  const holds = holdsOf(store.runtime);
   const member = { id, incarnation: random.id(), generation, version: 1, ...details };
   const leaseEnds: number[] = [];
   const session = await holds.beginSession(
@@ -186,7 +189,7 @@ export async function beginIncarnation(
       current.lose('taken', 'a newer process took its id');
       await current.leave();
     } else {
-      const now = holds.client.time.latest();
+      const now = client.time.latest();
       const older = others.filter((other) => isNewer(member, other));
       await Promise.all(older.map((each) => store.write(leave(store.addressOf(each), now))));
     }

@@ -64,7 +64,7 @@ export class MemberList {
    * @throws as {@link GroupStore.memberRows}
    */
   async catchUp(state: HeadState<GroupHead>, check: LeaseCheck): Promise<void> {
-    const { invocations } = this.#store.runtime;
+    const { invocations } = this.#store.runtime.client;
     // Leaves half of an invocation's time for a query of its own.
     const waitMs = invocations.limitMs(2 * SHARED_QUERY_MS) / 2;
     while (this.#loading !== undefined) await this.#loading;
@@ -77,7 +77,7 @@ export class MemberList {
 
   async #load(wanted: HeadState<GroupHead>, check: LeaseCheck, waitMs: number): Promise<void> {
     const { poller, runtime } = this.#store;
-    const { time } = runtime.holds.client;
+    const { time } = runtime.client;
     // Note the revision before reading the members: a view may be newer than it, but never older.
     const state = poller.state ?? wanted;
     const { sweeps } = state.head;

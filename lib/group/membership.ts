@@ -1,4 +1,4 @@
-import type { CloseReport } from '../hold/holds.ts';
+import type { CloseReport } from '../runtime/runtime.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import type { ValueMap } from '../table/value.ts';
 import { onAbort } from '../util/abort.ts';
@@ -80,14 +80,15 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
     parts: MembershipParts,
     details: Details,
   ): Promise<Membership<Meta>> {
-    const { closers, closing, holds, invocations, renews } = parts.store.runtime;
+    const { client, closers, closing, renews } = parts.store.runtime;
+    const { invocations } = client;
     const invocation = renews ? undefined : invocations.current;
     closing.throwIfAborted();
     const join = async () => {
       const rows = await parts.store.memberRows(parts.id);
       const before = rows.map(({ member }) => (member?.generation ?? 0) + GENERATION_STEP);
       // Based on the table's time, because the rows of members that left are gone.
-      const generation = Math.max(1_000 * holds.client.time.latest(), ...before);
+      const generation = Math.max(1_000 * client.time.latest(), ...before);
       const current = await beginIncarnation(parts, details, generation);
       return new Membership<Meta>(parts, details, current, unregister);
     };
@@ -99,7 +100,9 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
     };
     closers.add(close);
     const joining = join();
-    const stopListening = onAbort([invocation?.ended], () => holds.track(close(), invocation));
+    const stopListening = onAbort([invocation?.ended], () =>
+      parts.store.runtime.track(close(), invocation),
+    );
     const unregister = () => {
       closers.delete(close);
       stopListening();
@@ -181,7 +184,8 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
    *   `pollMs`, plus two seconds in a group of 64 or more
    */
   async drain(forMs: number): Promise<LeaveResult> {
-    const { clock, closing, invocations } = this.#parts.store.runtime;
+    const { closing } = this.#parts.store.runtime;
+    const { clock, invocations } = this.#parts.store.runtime.client;
     // Leave even if the announcement fails.
     await this.#changes.run(() => this.#change({ state: 'draining' })).catch(() => undefined);
     await sleep(clock, invocations.limitMs(forMs), closing);
@@ -214,7 +218,7 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
 
   /** Aborts the signal in time where no heartbeat notices the end of the lease. */
   #endWithLease(): void {
-    const { clock, invocations } = this.#parts.store.runtime;
+    const { clock, invocations } = this.#parts.store.runtime.client;
     let timer: Timer | undefined;
     // Also after a thaw, because timers may have stopped. The lease counts the wall clock too.
     const check = () => {
@@ -254,7 +258,7 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
   async #rejoin(): Promise<void> {
     const { runtime } = this.#parts.store;
     const { closing } = runtime;
-    const retry = new RetryLoop(runtime, this.#parts.title, { isBackground: true }, closing);
+    const retry = new RetryLoop(runtime.client, this.#parts.title, { isBackground: true }, closing);
     const last = this.#current.member.generation;
     for (let tries = 1; this.#state === 'rejoining' && !closing.aborted; tries += 1) {
       try {

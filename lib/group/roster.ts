@@ -1,4 +1,4 @@
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { errorOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { Instant } from '../table/table-clock.ts';
@@ -55,7 +55,8 @@ export class Roster {
     const { revision, members } = this.known;
     const failingMs = POLLS_UNTIL_STALE * this.#pace.pollMs;
     const quietMs = Math.max(STALE_MIN_MS, failingMs * (poller.isHinted ? HINTED_FACTOR : 1));
-    const stale = ageOf(runtime.clock, this.#confirmed) >= (this.#isFailing ? failingMs : quietMs);
+    const stale =
+      ageOf(runtime.client.clock, this.#confirmed) >= (this.#isFailing ? failingMs : quietMs);
     return Object.freeze({ revision, asOf: this.#confirmed?.tableMs, stale, members });
   }
 
@@ -69,7 +70,7 @@ export class Roster {
     const { poller, title, runtime } = this.store;
     const isUnattended = this.#followers === 0;
     try {
-      await runtime.holds.retry(title).send(() => poller.fresh());
+      await this.store.table.send(() => poller.fresh());
     } catch (error) {
       this.#noteOutage();
       throw error;
@@ -85,11 +86,11 @@ export class Roster {
 
   /** A read needs no write: it goes on if the sweep fails, or takes 5 s or half the time left. */
   async #sweepInPassing(): Promise<void> {
-    const { invocations, holds } = this.store.runtime;
+    const { invocations } = this.store.runtime.client;
     const sweep = this.sweeper.sweepIfDue().catch((error: unknown) => {
       if (isHoldfastError(error, 'store-unavailable')) this.#noteOutage();
     });
-    holds.track(sweep);
+    this.store.runtime.track(sweep);
     const waitMs = invocations.limitMs(2 * OUTAGE_MAX_MS.try) / 2;
     const stop = invocations.deadline(waitMs, () => new Error('the sweep is slow'));
     await unlessAborted(sweep, [stop.signal]).finally(stop.dispose);
@@ -127,7 +128,7 @@ export class Roster {
     let sinceMs = Number.NEGATIVE_INFINITY;
     if (this.#followers === 0) {
       // The known members may be hours old, and possibly no process removed dead ones since.
-      sinceMs = runtime.clock.monotonicMs();
+      sinceMs = runtime.client.clock.monotonicMs();
       await unlessAborted(this.read().catch(ignoreOutage), signals);
     }
     const stop = this.follow(true);
@@ -142,7 +143,7 @@ export class Roster {
           await unlessAborted(nextPoll, signals);
           continue;
         }
-        yield* eventsBetween(`${runtime.namespace}#${group}`, { seen, cursor }, known, view);
+        yield* eventsBetween(`${runtime.client.namespace}#${group}`, { seen, cursor }, known, view);
         seen = known;
       }
     } finally {
@@ -163,7 +164,7 @@ export class Roster {
     const { poller, runtime } = this.store;
     const { state, asOf, ageMs } = poller;
     if (state === undefined || asOf === undefined) return;
-    const time = runtime.tableClock.now();
+    const time = runtime.client.time.known();
     try {
       await this.#list.catchUp(state, this.#leaseCheck(state.head, isUnattended));
     } catch (error) {
@@ -182,7 +183,7 @@ export class Roster {
     const { pollMs, sweepMs } = this.#pace;
     // An outage ends every lease. An empty view would stop all traffic, so let members rejoin
     // first.
-    if (ageOf(this.store.runtime.clock, this.#outage) < pollMs + 2 * sweepMs) return 'never';
+    if (ageOf(this.store.runtime.client.clock, this.#outage) < pollMs + 2 * sweepMs) return 'never';
     const { isOverdue, isDenied } = this.sweeper;
     if (isUnattended) return isOverdue || heldBack === sweeps ? 'always' : 'if-small';
     return isOverdue && isDenied ? 'always' : 'never';
@@ -190,7 +191,7 @@ export class Roster {
 
   #noteOutage(): void {
     this.#isFailing = true;
-    this.#outage = instantOf(this.store.runtime.clock);
+    this.#outage = instantOf(this.store.runtime.client.clock);
   }
 
   /** Shares polls only while a large group is followed, so a small fleet pays no write for it. */

@@ -51,9 +51,10 @@ export class SnapshotCache {
    * @throws as {@link GroupStore.memberRows}
    */
   async load(revision: number, known: Snapshot | undefined, waitMs: number): Promise<Snapshot> {
-    const { clock, random, closing } = this.#store.runtime;
+    const { closing } = this.#store.runtime;
+    const { clock, random } = this.#store.runtime.client;
     const untilMs = clock.monotonicMs() + waitMs;
-    const retry = this.#store.retry(closing);
+    const retry = this.#store.table.loop();
     while (true) {
       const found = await this.#lookUp(revision, known);
       if (typeof found === 'object') return found;
@@ -81,7 +82,8 @@ export class SnapshotCache {
   }
 
   async #lookUp(revision: number, known: Snapshot | undefined): Promise<Lookup> {
-    const { clock, random, closing } = this.#store.runtime;
+    const { closing } = this.#store.runtime;
+    const { clock, random } = this.#store.runtime.client;
     const reply = await this.#log.read(false);
     if ('failure' in reply) return reply.failure.retryable ? 'wait' : 'query';
     const log = reply.row?.content;
@@ -110,7 +112,7 @@ export class SnapshotCache {
 
   /** True if a snapshot is recent, and has every change up to `revision`. */
   async #covers(stamp: Stamp, revision: number): Promise<boolean> {
-    const now = this.#store.runtime.tableClock.now();
+    const now = this.#store.runtime.client.time.known();
     if (now === undefined || now.latest - stamp.from > SNAPSHOT_AGE_MAX_MS) return false;
     if (stamp.revision <= revision) return stamp.revision === revision;
     // A revision that the head doesn't have is from before the head was deleted or restored.
@@ -122,7 +124,7 @@ export class SnapshotCache {
     const store = this.#store;
     const claim = await this.#claim.read(false);
     if ('failure' in claim) return 'wait';
-    const now = store.runtime.holds.client.time.latest();
+    const now = store.runtime.client.time.latest();
     const sinceMs = now - (claim.row?.content ?? 0);
     // A reader without write access waits for as long as some writer seems to be at work.
     const busyMs = this.#claim.isReadOnly ? 3 * REBUILD_MS : REBUILD_MS;

@@ -1,8 +1,10 @@
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { Attributes } from '../table/attribute.ts';
+import type { Reply } from '../table/client.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
-import { RetryLoop } from '../table/retry-loop.ts';
+import type { Responded } from '../table/retry-loop.ts';
+import type { RetryingClient } from '../table/retrying-client.ts';
 import { MEMBER, memberSessionId } from '../table/schema.ts';
 import { deepFreeze } from '../util/freeze.ts';
 import { type HeadPoller, headPoller } from '../watch/head-poller.ts';
@@ -20,15 +22,6 @@ import {
 } from './rows.ts';
 import type { Snapshot } from './snapshot.ts';
 
-/** Result of a write that got a response. */
-export interface WriteOutcome {
-  readonly isApplied: boolean;
-  /** The row after the write, or the row that refused it. */
-  readonly item: Attributes | undefined;
-  /** An earlier attempt had no response, and may have been applied. */
-  readonly isInDoubt: boolean;
-}
-
 interface QueryOptions {
   /** False to give up at once on a throttled key. @default true */
   readonly retriesThrottling?: boolean;
@@ -40,6 +33,7 @@ export class GroupStore {
   /** Name for messages. */
   readonly title: string;
   readonly runtime: Runtime;
+  readonly table: RetryingClient;
   readonly head: ItemAddress;
   /** Polls the head for the whole process. */
   readonly poller: HeadPoller<GroupHead>;
@@ -48,7 +42,8 @@ export class GroupStore {
     this.group = group;
     this.title = `group '${group}'`;
     this.runtime = runtime;
-    this.head = runtime.holds.client.addressOf({ kind: 'group', name: group, part: HEAD });
+    this.table = runtime.retrying(this.title);
+    this.head = runtime.client.addressOf({ kind: 'group', name: group, part: HEAD });
     this.poller = headPoller(runtime, {
       kind: 'group',
       name: group,
@@ -59,7 +54,7 @@ export class GroupStore {
   }
 
   addressOf({ id, incarnation }: Pick<MemberRow, 'id' | 'incarnation'>): ItemAddress {
-    return this.runtime.holds.client.sessionAddressOf(memberSessionId(this.group, id, incarnation));
+    return this.runtime.client.sessionAddressOf(memberSessionId(this.group, id, incarnation));
   }
 
   /**
@@ -71,15 +66,15 @@ export class GroupStore {
     id?: string,
     { retriesThrottling = true }: QueryOptions = {},
   ): Promise<readonly MemberRow[]> {
-    const { holds, closing } = this.runtime;
+    const { client } = this.runtime;
     const prefix = id === undefined ? MEMBER : `${MEMBER}${encodeURIComponent(id)}#`;
     const list = async () => {
-      const reply = await holds.client.list(this.head, prefix);
+      const reply = await client.list(this.head, prefix);
       if (retriesThrottling || !('failure' in reply)) return reply;
       if (reply.failure.reason === 'throttled') throw errorOf(this.title, reply.failure);
       return reply;
     };
-    const { items } = await this.retry(closing).send(list);
+    const { items } = await this.table.send(list);
     return items.map(memberRowOf);
   }
 
@@ -93,10 +88,10 @@ export class GroupStore {
     revision: number,
     options?: QueryOptions,
   ): Promise<{ snapshot: Snapshot; rows: readonly MemberRow[] }> {
-    const { tableClock, random } = this.runtime;
-    const from = Math.floor(tableClock.now()?.earliest ?? 0);
+    const { time, random } = this.runtime.client;
+    const from = Math.floor(time.known()?.earliest ?? 0);
     const rows = await this.memberRows(undefined, options);
-    const to = Math.ceil(tableClock.now()?.latest ?? Number.MAX_SAFE_INTEGER);
+    const to = Math.ceil(time.known()?.latest ?? Number.MAX_SAFE_INTEGER);
     const present = rows.filter((row) => isPresent(row) && !isLapsedJoin(row, from));
     const dead = rows.filter((row) => hasExpired(row) || isLapsedJoin(row, from));
     // Filtered last, so that hiding an incarnation does not reveal one that it has replaced.
@@ -112,11 +107,7 @@ export class GroupStore {
 
   /** Reads the head consistently, without waking the followers in this process. */
   async readHead(): Promise<GroupHead> {
-    const { holds, closing } = this.runtime;
-    const { row } = await this.retry(closing).send(() =>
-      holds.client.read(this.head, true, headOf),
-    );
-    return row ?? headOf(undefined);
+    return (await this.table.read(this.head, headOf)) ?? headOf(undefined);
   }
 
   /**
@@ -125,11 +116,8 @@ export class GroupStore {
    * @param signal ends the attempts early
    * @throws the same errors as {@link memberRows}
    */
-  async write(statement: WriteStatement, signal = this.runtime.closing): Promise<WriteOutcome> {
-    const { client } = this.runtime.holds;
-    const write = () => client.write(statement, (item) => item);
-    const { kind, row: item, isInDoubt } = await this.retry(signal).send(write);
-    return { isApplied: kind === 'applied', item, isInDoubt };
+  write(statement: WriteStatement, signal?: AbortSignal): Promise<Responded<Reply<Attributes>>> {
+    return this.runtime.retrying(this.title, { signal }).write(statement, (item) => item);
   }
 
   /** Writes the head, and passes the response on to followers in this process. */
@@ -137,19 +125,15 @@ export class GroupStore {
     statement: WriteStatement,
     signal?: AbortSignal,
   ): Promise<{ readonly isApplied: boolean; readonly head: GroupHead }> {
-    const sentMs = this.runtime.clock.monotonicMs();
-    const { isApplied, item } = await this.write(statement, signal);
+    const sentMs = this.runtime.client.clock.monotonicMs();
+    const { kind, row: item } = await this.write(statement, signal);
     this.poller.learn(item, sentMs);
-    return { isApplied, head: headOf(item) };
+    return { isApplied: kind === 'applied', head: headOf(item) };
   }
 
   /** Announces the changes that were written before, so that followers read the members again. */
   async announce(signal?: AbortSignal): Promise<void> {
     await this.writeHead(announce(this.head), signal);
     this.poller.announce(this.poller.state?.revision ?? 0);
-  }
-
-  retry(signal: AbortSignal): RetryLoop {
-    return new RetryLoop(this.runtime, this.title, undefined, signal);
   }
 }

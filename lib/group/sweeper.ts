@@ -86,7 +86,7 @@ export class Sweeper {
   }
 
   async #run(over: AbortSignal): Promise<void> {
-    const { clock } = this.#store.runtime;
+    const { clock } = this.#store.runtime.client;
     while (!over.aborted) {
       await this.#turn().catch(() => {
         this.#doubts = true;
@@ -100,7 +100,7 @@ export class Sweeper {
   async #turn(): Promise<void> {
     const { poller, runtime } = this.#store;
     // If this clock is an hour ahead, its claim would keep others from sweeping for an hour.
-    if (!runtime.holds.client.time.isKnown) this.#own = undefined;
+    if (!runtime.client.time.isKnown) this.#own = undefined;
     if (this.#own === undefined) {
       const { head } = poller.state ?? {};
       const lateMs = head === undefined ? 0 : -this.#untilDueMs(head, this.#intervalMs);
@@ -110,7 +110,7 @@ export class Sweeper {
       const result = await poller.recent(lateMs);
       if (result.kind === 'failed') this.#doubts = true;
       else await this.sweepIfDue();
-    } else if (runtime.clock.monotonicMs() >= this.#own.claimedMs + this.#intervalMs) {
+    } else if (runtime.client.clock.monotonicMs() >= this.#own.claimedMs + this.#intervalMs) {
       await this.#sweep(this.#own.head);
     } else {
       await this.#evictBetweenSweeps();
@@ -118,7 +118,7 @@ export class Sweeper {
   }
 
   #untilTurnMs(): number {
-    const { clock, random } = this.#store.runtime;
+    const { clock, random } = this.#store.runtime.client;
     if (this.#own !== undefined) {
       const ends = this.#living.map(({ expiresAt }) => expiresAt + 1 - this.#earliest);
       const untilSweepMs = this.#own.claimedMs + this.#intervalMs - clock.monotonicMs();
@@ -140,12 +140,13 @@ export class Sweeper {
 
   async #sweep({ sweeps }: GroupHead): Promise<void> {
     const store = this.#store;
-    const { clock, holds, label } = store.runtime;
+    const { client } = store.runtime;
+    const { clock, label } = client;
     this.#own = undefined;
     this.#living = [];
     const claimedMs = clock.monotonicMs();
     if (this.#deniedMs !== undefined && claimedMs - this.#deniedMs < READ_ONLY_MS) return;
-    const statement = claim(store.head, sweeps, label, holds.client.time.latest());
+    const statement = claim(store.head, sweeps, label, client.time.latest());
     const { isApplied, head } = await store.writeHead(statement).catch((error: unknown) => {
       if (isHoldfastError(error, 'access-denied')) this.#deniedMs = claimedMs;
       throw error;
@@ -188,12 +189,12 @@ export class Sweeper {
   /** Ends dead sessions, announces them together with those in `out`, and removes their details. */
   async #evict(dead: readonly MemberRow[], out: readonly MemberRow[]): Promise<void> {
     const store = this.#store;
-    const { time } = store.runtime.holds.client;
+    const { time } = store.runtime.client;
     const earliest = this.#earliest;
     const ended = await inTurns(dead, async (row) => {
       const end = endSession(store.addressOf(row), earliest, time.latest());
-      const { isApplied, item } = await store.write(end);
-      return isApplied && item !== undefined ? [memberRowOf(item)] : [];
+      const { kind, row: item } = await store.write(end);
+      return kind === 'applied' && item !== undefined ? [memberRowOf(item)] : [];
     });
     const unannounced = [...out, ...ended.flat().filter(isUnannounced)];
     if (unannounced.length === 0) return;
@@ -205,7 +206,7 @@ export class Sweeper {
 
   /** Lower bound of the table's time, in whole milliseconds like the rows. */
   get #earliest(): number {
-    return Math.floor(this.#store.runtime.holds.client.time.now().earliest);
+    return Math.floor(this.#store.runtime.client.time.now().earliest);
   }
 }
 

@@ -1,9 +1,10 @@
 import type { Reply, Resource, TableClient } from '../table/client.ts';
 import type { Failure, ItemAddress, WriteStatement } from '../table/engine.ts';
-import { NO_TIME, RetryLoop } from '../table/retry-loop.ts';
+import { NO_TIME } from '../table/retry-loop.ts';
+import { RetryingClient } from '../table/retrying-client.ts';
 import type { Deadline } from '../table/time.ts';
 import { type FrontSight, findDead, type HoldRequest, type Knowledge } from './decide.ts';
-import { type Ending, placeOfEnding, writeEnding } from './ending-rows.ts';
+import { type Ending, placeOfEnding, writeEnding } from './eviction-rows.ts';
 import type { OtherSessions } from './other-sessions.ts';
 import { GrantRate } from './poll-schedule.ts';
 import {
@@ -48,6 +49,7 @@ export class HeldRow {
   failure: Failure | undefined;
   /** Makes closing, and the end of an invocation, wait for background work. */
   readonly track: (work: Promise<unknown>) => void;
+  readonly #table: RetryingClient;
 
   constructor(
     client: TableClient,
@@ -62,6 +64,7 @@ export class HeldRow {
     this.resource = resource;
     this.name = part === undefined ? `${kind} '${name}'` : `${part} of ${kind} '${name}'`;
     this.address = client.addressOf(resource);
+    this.#table = new RetryingClient(client, this.name);
   }
 
   get known(): Knowledge {
@@ -107,8 +110,8 @@ export class HeldRow {
    *
    * @throws `store-unavailable` if the table does not respond for 5 seconds
    */
-  async load(retry = this.#retry()): Promise<Row | undefined> {
-    const { row } = await retry.send(() => this.read(true));
+  async load(table: RetryingClient = this.#table): Promise<Row | undefined> {
+    const { row } = await table.send(() => this.read(true));
     return row;
   }
 
@@ -122,7 +125,7 @@ export class HeldRow {
   async amend(plan: (row: Row) => Amendment | undefined): Promise<Row | undefined> {
     const { time } = this.client;
     // Reads have retries of their own: their success must not prolong those of a throttled write.
-    const retry = this.#retry();
+    const retry = this.#table.loop();
     let row = await this.load();
     while (row !== undefined) {
       const dead = await this.findDead(row);
@@ -174,7 +177,7 @@ export class HeldRow {
       .map(({ id, token }) => {
         const ending = { ...common, label: labelOf(id), token };
         const statement = writeEnding(client.addressOf(placeOfEnding(ending)), ending);
-        return this.#retry().send(() => client.write(statement, () => undefined));
+        return this.#table.write(statement, () => undefined);
       });
     const work = Promise.allSettled(writes);
     this.track(work);
@@ -191,10 +194,6 @@ export class HeldRow {
     const row = await this.load();
     const holder = row?.holders.find((each) => each.id === id && each.token === token);
     return row !== undefined && holder !== undefined && !(await this.findDead(row)).includes(id);
-  }
-
-  #retry(): RetryLoop {
-    return new RetryLoop(this.client, this.name);
   }
 
   /** Returns the ids of dead holders, after checking the sessions that may be over. */

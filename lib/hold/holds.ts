@@ -1,7 +1,7 @@
-import { type Resource, TableClient, type TableClientOptions } from '../table/client.ts';
+import type { CloseReport, Runtime } from '../runtime/runtime.ts';
+import type { Resource, TableClient } from '../table/client.ts';
 import type { PlainValue } from '../table/codec.ts';
 import type { Invocation } from '../table/invocation.ts';
-import { RetryLoop } from '../table/retry-loop.ts';
 import { deriveAbort, onAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import { ClosedError } from '../util/errors.ts';
@@ -18,13 +18,6 @@ const IDLE_ROWS_MAX = 1_000;
 /** Per row. Each campaign value and each lease has a queue of its own. */
 const IDLE_QUEUES_MAX = 8;
 
-interface HoldsOptions extends TableClientOptions {
-  /** Lease in milliseconds for callers that do not set one. */
-  readonly defaultLeaseMs: (invocation: Invocation | undefined) => number;
-  /** False where the process may be frozen, so that no timer can run in the background. */
-  readonly renews: boolean;
-}
-
 /** The resource to hold, and how much of it a caller wants. */
 export interface Terms<Made extends Hold = Hold> extends Resource {
   readonly units: number;
@@ -37,28 +30,21 @@ export interface Terms<Made extends Hold = Hold> extends Resource {
   readonly make?: ((parts: HoldParts) => Made) | undefined;
 }
 
-/** Result of closing an instance. */
-export interface CloseReport {
-  /** Holds that were not released in time. They end with their leases. */
-  readonly unreleased: readonly {
-    /** Such as `lock 'album/7'`. */
-    readonly name: string;
-    /** Fencing token. */
-    readonly token: number;
-  }[];
-}
-
 interface Known {
   readonly row: HeldRow;
   readonly queues: IdleCache<LocalQueue>;
 }
 
+/** Returns the holds of an instance. */
+export function holdsOf(runtime: Runtime): Holds {
+  return runtime.shared('holds', () => new Holds(runtime));
+}
+
 /** Everything that an instance holds and waits for. */
 export class Holds {
+  readonly runtime: Runtime;
   readonly client: TableClient;
-  readonly #options: HoldsOptions;
   readonly #others: OtherSessions;
-  readonly #closing = new AbortController();
   readonly #known = new IdleCache<Known>(IDLE_ROWS_MAX, ({ queues }) => queues.isIdle);
   /** New holds are bound to the newest open session with their lease. */
   readonly #sessions = new Set<Session>();
@@ -67,18 +53,12 @@ export class Holds {
   readonly #owners = new WeakMap<Hold, Invocation>();
   /** For each wrapped invocation, a signal that aborts when it ends or the instance closes. */
   readonly #scopes = new WeakMap<Invocation, AbortSignal>();
-  readonly #work = new Set<Promise<unknown>>();
 
-  constructor(options: HoldsOptions) {
-    this.client = new TableClient(options);
-    this.#options = options;
+  constructor(runtime: Runtime) {
+    this.runtime = runtime;
+    this.client = runtime.client;
     this.#others = new OtherSessions(this.client);
     this.client.invocations.thawListeners.add(() => this.#thaw());
-  }
-
-  /** Aborts when the instance closes. */
-  get closing(): AbortSignal {
-    return this.#closing.signal;
   }
 
   /**
@@ -92,9 +72,9 @@ export class Holds {
     const key = JSON.stringify([units, limit, leaseMs, value, invocation?.number]);
     const known = queues.get(key);
     if (known !== undefined) return known as unknown as LocalQueue<Made>;
-    const { defaultLeaseMs } = this.#options;
+    const { defaultLeaseMs } = this.runtime;
     const owner = invocation?.isWrapped ? invocation : undefined;
-    const renews = this.#options.renews || owner !== undefined;
+    const renews = this.runtime.renews || owner !== undefined;
     const leaseNow = () =>
       Math.max(leaseMs ?? defaultLeaseMs(invocation), this.client.shortestLeaseMs);
     const queue = new LocalQueue<Made>({
@@ -109,9 +89,9 @@ export class Holds {
       canGrow: terms.canGrow ?? false,
       request: () => ({ units, limit, leaseMs: leaseNow(), value, isFinal: !renews }),
       sessionNow: renews ? () => this.#session(leaseNow()) : undefined,
-      closing: owner === undefined ? this.closing : this.#scopeOf(owner),
+      closing: owner === undefined ? this.runtime.closing : this.#scopeOf(owner),
       holds: this.#holds,
-      track: (work) => this.track(work, owner),
+      track: (work) => this.runtime.track(work, owner),
     });
     queues.set(key, queue as unknown as LocalQueue);
     return queue;
@@ -120,11 +100,6 @@ export class Holds {
   /** Returns the row of a resource, to read it or to change it by force. */
   row(resource: Resource): HeldRow {
     return this.#find(resource).row;
-  }
-
-  /** Creates a {@link RetryLoop} with the default limits, which ends when the instance closes. */
-  retry(name: string): RetryLoop {
-    return new RetryLoop(this.client, name, undefined, this.closing);
   }
 
   /** Ends all holds and sessions: they may have expired long ago, or exist in other copies too. */
@@ -138,7 +113,7 @@ export class Holds {
     const known = this.#scopes.get(invocation);
     if (known !== undefined) return known;
     // Subscribes first, so that no hold is passed on to a waiter of the same invocation.
-    const scope = deriveAbort(this.closing, invocation.ended);
+    const scope = deriveAbort(this.runtime.closing, invocation.ended);
     this.#scopes.set(invocation, scope.signal);
     onAbort([invocation.ended], () => {
       scope.dispose();
@@ -155,7 +130,7 @@ export class Holds {
    */
   async close(timeoutMs: number): Promise<CloseReport> {
     const reason = new ClosedError();
-    this.#closing.abort(reason);
+    this.runtime.abort('closing', reason);
     for (const hold of this.#holds) hold.close(reason);
     const done = new AbortController();
     const timeout = sleep(this.client.clock, timeoutMs, done.signal);
@@ -166,9 +141,9 @@ export class Holds {
   }
 
   async #settle(): Promise<void> {
-    while (this.#holds.size > 0 || this.#work.size > 0) {
+    while (this.#holds.size > 0 || this.runtime.work.size > 0) {
       const releases = [...this.#holds].map((hold) => hold.whenReleased());
-      await Promise.allSettled([...releases, ...this.#work]);
+      await Promise.allSettled([...releases, ...this.runtime.work]);
     }
   }
 
@@ -187,16 +162,8 @@ export class Holds {
   ): Promise<Session> {
     const lastingMs = Math.max(leaseMs, this.client.shortestLeaseMs);
     const session = new Session(this.client, lastingMs, id, begin);
-    await session.begin(name, this.#closing.signal);
+    await session.begin(name, this.runtime.closing);
     return this.#remember(session);
-  }
-
-  /** Makes closing, and the end of a wrapped invocation, wait for background work. */
-  track(work: Promise<unknown>, invocation = this.client.invocations.current): void {
-    invocation?.track(work);
-    this.#work.add(work);
-    const forget = () => this.#work.delete(work);
-    work.then(forget, forget);
   }
 
   /** Returns the session for holds with this lease. */
@@ -216,7 +183,7 @@ export class Holds {
     const known = this.#known.get(key);
     if (known !== undefined) return known;
     const found = {
-      row: new HeldRow(this.client, this.#others, { kind, name, part }, (work) => this.track(work)),
+      row: new HeldRow(this.client, this.#others, { kind, name, part }, this.runtime.track),
       queues: new IdleCache<LocalQueue>(IDLE_QUEUES_MAX, ({ isIdle }) => isIdle),
     };
     this.#known.set(key, found);

@@ -1,6 +1,6 @@
 import type { Hold } from '../hold/hold.ts';
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { runtimeOf } from '../hold/runtime.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
 import type { InvocationContext } from '../table/invocation.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { warnUnknown } from '../util/option-checks.ts';
@@ -21,7 +21,7 @@ import { type RunningSchedule, schedule } from './schedule/schedule.ts';
  * ```
  */
 export function runCoordinator(holdfast: HoldfastInstance) {
-  const { random } = runtimeOf(holdfast);
+  const { random } = runtimeOf(holdfast).client;
   const shouldRun = async (run: string): Promise<boolean> => {
     const own = random.id();
     return (await once(holdfast, `node-cron/${run}`, () => own)) === own;

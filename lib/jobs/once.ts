@@ -1,19 +1,22 @@
 import { holdsAround } from '../hold/body.ts';
 import type { Hold } from '../hold/hold.ts';
 import type { LeaseOptions } from '../hold/holdable.ts';
-import { checkName } from '../hold/options.ts';
+import { holdsOf } from '../hold/holds.ts';
 import { NEVER } from '../hold/rows.ts';
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { type Runtime, runtimeOf } from '../hold/runtime.ts';
+import { checkName } from '../runtime/options.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { type Runtime, runtimeOf } from '../runtime/runtime.ts';
+import type { ItemAddress } from '../table/engine.ts';
+import type { RetryingClient } from '../table/retrying-client.ts';
 import { orAbandon } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkNumber, checkWait } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
 import { digestOf } from './fingerprint.ts';
+import { Turns } from './job-runner.ts';
 import { outcomeOf, parseResult } from './outcome.ts';
-import { RecordRow } from './record-row.ts';
+import { recordClient } from './records.ts';
 import { putResult, type Result, resultOf, type Success, supersedes } from './rows.ts';
-import { Turns } from './turns.ts';
 
 /** Options of {@link once}. */
 export interface OnceOptions extends Pick<LeaseOptions, 'leaseMs'> {
@@ -118,14 +121,14 @@ export async function runOnce(
   const digest = options.fingerprint === undefined ? undefined : digestOf(options.fingerprint);
   signal?.throwIfAborted();
   const runtime = runtimeOf(holdfast);
-  if (holdsAround(runtime.holds.row({ kind: KIND, name: key })).length > 0) {
+  if (holdsAround(holdsOf(runtime).row({ kind: KIND, name: key })).length > 0) {
     const why = 'the function that runs under this key asks for its own result';
     throw new HoldfastError('already-held', `once '${key}': ${why}`);
   }
   const inFlight = IN_FLIGHT.get(runtime) ?? new Map<string, Promise<Success>>();
   IN_FLIGHT.set(runtime, inFlight);
   // A call of another invocation has another deadline, and its hold ends with that invocation.
-  const id = JSON.stringify([key, digest, timeoutMs, runtime.invocations.current?.number]);
+  const id = JSON.stringify([key, digest, timeoutMs, runtime.client.invocations.current?.number]);
   const start = () => new SharedCall({ ...options, runtime, key, fn, digest }).finish();
   const work = inFlight.get(id) ?? start().finally(() => inFlight.delete(id));
   inFlight.set(id, work);
@@ -143,7 +146,8 @@ interface Call extends CallOptions {
 class SharedCall {
   readonly #call: Call;
   readonly #name: string;
-  readonly #record: RecordRow<Result>;
+  readonly #table: RetryingClient;
+  readonly #address: ItemAddress;
   /** Token of the result that was recorded when this call began. */
   #since = 0;
   /** The run that failed in this process. The table only keeps its error's name and message. */
@@ -152,15 +156,17 @@ class SharedCall {
   constructor(call: Call) {
     this.#call = call;
     this.#name = `once '${call.key}'`;
-    this.#record = new RecordRow(
-      call.runtime,
-      { kind: KIND, name: call.key, part: 'result' },
-      resultOf,
-    );
+    const resource = { kind: KIND, name: call.key, part: 'result' };
+    this.#table = recordClient(call.runtime, resource);
+    this.#address = call.runtime.client.addressOf(resource);
+  }
+
+  #readResult(): Promise<Result | undefined> {
+    return this.#table.read(this.#address, resultOf);
   }
 
   async finish(): Promise<Success> {
-    const first = await this.#record.read();
+    const first = await this.#readResult();
     this.#since = first?.token ?? 0;
     const result = this.#applies(first) ? first : await this.#runOrWait();
     const { outcome, token } = result;
@@ -177,10 +183,10 @@ class SharedCall {
   async #runOrWait(): Promise<Result> {
     const { runtime, key, timeoutMs, leaseMs } = this.#call;
     let heldBy: string | undefined;
-    const limitMs = runtime.invocations.limitMs(timeoutMs) ?? Infinity;
+    const limitMs = runtime.client.invocations.limitMs(timeoutMs) ?? Infinity;
     const timeout = () => new AcquireTimeoutError(this.#name, limitMs, heldBy);
-    const deadline = runtime.invocations.deadline(timeoutMs, timeout, runtime.closing);
-    const turns = new Turns(runtime.holds, { kind: KIND, name: key }, deadline.signal);
+    const deadline = runtime.client.invocations.deadline(timeoutMs, timeout, runtime.closing);
+    const turns = new Turns(holdsOf(runtime), { kind: KIND, name: key }, deadline.signal);
     try {
       while (true) {
         const turn = await turns.tryRun({ leaseMs }, (hold) => this.#run(hold));
@@ -188,7 +194,7 @@ class SharedCall {
           heldBy = turn.holder?.label;
           await turns.waitFor(turn.holder?.token, FIRST_POLL_MS);
         }
-        const last = turn.kind === 'ran' ? turn.value : await this.#record.read();
+        const last = turn.kind === 'ran' ? turn.value : await this.#readResult();
         if (this.#applies(last)) return last;
         deadline.signal.throwIfAborted();
       }
@@ -203,10 +209,10 @@ class SharedCall {
   /** Runs the function under the lock, and returns the result that is recorded afterwards. */
   async #run(hold: Hold): Promise<Result | undefined> {
     const { runtime, fn, digest, keepMs = DAY_MS } = this.#call;
-    const { time } = runtime.holds.client;
+    const { time } = runtime.client;
     const { token } = hold;
     // Another run may have ended before this process got the lock.
-    const before = await this.#record.read();
+    const before = await this.#readResult();
     if (this.#applies(before)) return before;
     // If reading the record took long, the lock may be lost and another process may run by now.
     hold.throwIfEnded();
@@ -220,18 +226,18 @@ class SharedCall {
       this.#failed = { token, error: outcome.error };
     }
     // The table's time is forgotten during a long run without requests. A read brings it back.
-    if (!time.isKnown) await this.#record.read();
+    if (!time.isKnown) await this.#readResult();
     const isKept = outcome.kind !== 'threw' && keepMs > 0;
     const until = isKept ? Math.min(time.latest() + Math.ceil(keepMs), 1_000 * NEVER) : 0;
     return this.#store({ token, until, outcome, fingerprint: digest }, before);
   }
 
   async #store(own: Result, seen: Result | undefined): Promise<Result | undefined> {
-    const { time } = this.#call.runtime.holds.client;
-    const put = putResult(this.#record.address, own, seen, time.latest());
-    const { kind, row } = await this.#record.write(put);
+    const { time } = this.#call.runtime.client;
+    const put = putResult(this.#address, own, seen, time.latest());
+    const { kind, row } = await this.#table.write(put, resultOf);
     if (kind === 'applied') return row;
-    const recorded = row ?? (await this.#record.read());
+    const recorded = row ?? (await this.#readResult());
     const isReplaceable = recorded === undefined || supersedes(own, recorded, time.now().earliest);
     return isReplaceable ? this.#store(own, recorded) : recorded;
   }
@@ -241,9 +247,7 @@ class SharedCall {
     if (result === undefined) return false;
     if (result.outcome.kind === 'threw' && this.#isForOtherPayload(result)) return false;
     // A run with a larger token ended after this call began, so its result is fresh enough.
-    return (
-      result.token > this.#since || this.#call.runtime.holds.client.time.latest() < result.until
-    );
+    return result.token > this.#since || this.#call.runtime.client.time.latest() < result.until;
   }
 
   #isForOtherPayload({ fingerprint }: Result): boolean {

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import { type Clock, systemClock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { nextTurn } from '../util/event-loop.ts';
 import { Queue } from '../util/queue.ts';
-import { nextTurn } from '../util/turn.ts';
 import { Draft, itemPrefix } from './draft.ts';
 import { type Dynalite, type Message, openDynalite, ServiceError } from './dynalite.ts';
 import { ChangeFeed } from './stream-bridge/change-feed.ts';

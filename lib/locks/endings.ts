@@ -1,10 +1,10 @@
-import { type Ending, endingOf, isRecent, placeOfEnding } from '../hold/ending-rows.ts';
+import { type Ending, endingOf, isRecent, placeOfEnding } from '../hold/eviction-rows.ts';
 import { HELD_KINDS, type HeldKind } from '../hold/kinds.ts';
-import { checkName } from '../hold/options.ts';
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { runtimeOf } from '../hold/runtime.ts';
-import type { Attribute, Attributes } from '../table/attribute.ts';
-import { RetryLoop } from '../table/retry-loop.ts';
+import { checkName } from '../runtime/options.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
+import type { Attribute } from '../table/attribute.ts';
+import { RetryingClient } from '../table/retrying-client.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkWhole } from '../util/option-checks.ts';
 
@@ -44,10 +44,10 @@ export async function endings(
   if (!HELD_KINDS.includes(kind)) {
     throw new InvalidArgumentError('kind', `one of ${HELD_KINDS.join(', ')}`, kind);
   }
-  const { client } = runtimeOf(holdfast).holds;
-  const { table, key } = client.addressOf(placeOfEnding({ kind, name }));
+  const { client } = runtimeOf(holdfast);
+  const { key } = client.addressOf(placeOfEnding({ kind, name }));
   const query = {
-    table,
+    table: client.table,
     where: 'pk = :pk',
     values: { ':pk': key.pk as Attribute },
     consistent: true,
@@ -56,13 +56,11 @@ export async function endings(
   } as const;
   const isWanted = (ending: Ending) =>
     isRecent(ending, client.time.latest()) && (part === undefined || ending.part === part);
-  const retry = new RetryLoop(client, `endings of ${kind} '${name}'`);
+  const table = new RetryingClient(client, `endings of ${kind} '${name}'`);
   const found: Ending[] = [];
-  let after: Attributes | undefined;
-  do {
-    const page = await retry.send(() => client.query({ ...query, after }));
-    found.push(...page.items.map(endingOf).filter(isWanted));
-    after = page.next;
-  } while (after !== undefined && found.length < limit);
+  for await (const { items } of table.pages(query)) {
+    found.push(...items.map(endingOf).filter(isWanted));
+    if (found.length >= limit) break;
+  }
   return found.slice(0, limit);
 }

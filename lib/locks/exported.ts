@@ -2,7 +2,7 @@
 
 import type { Grant } from '../hold/grant.ts';
 import type { Terms } from '../hold/holds.ts';
-import { checkName } from '../hold/options.ts';
+import { checkName } from '../runtime/options.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { Slot, slotResource } from './slots.ts';
 

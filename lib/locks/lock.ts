@@ -1,7 +1,7 @@
 import type { Hold } from '../hold/hold.ts';
 import { Holdable, type LeaseOptions } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
-import { checkName } from '../hold/options.ts';
+import { checkName } from '../runtime/options.ts';
 import { type Holder, holderOf, type TryLockResult } from './deprecated.ts';
 
 /**

@@ -82,7 +82,7 @@ export class Locks {
    * @throws the errors of `Lock.tryAcquire`. Nothing is held then.
    */
   async tryAcquire(options: LeaseOptions = {}): Promise<TryLocksResult> {
-    const { closing, client } = this.#holds;
+    const { closing, client } = this.#holds.runtime;
     const retry = new RetryLoop(client, this.#title);
     const stop = deriveAbort(closing, client.invocations.current?.ended);
     const together = await this.#together(options, stop.signal, retry).finally(stop.dispose);
@@ -121,7 +121,7 @@ export class Locks {
    */
   async acquire(options: AcquireOptions = {}): Promise<LocksHold> {
     checkWait(options, 'leaseMs');
-    const { closing, client } = this.#holds;
+    const { closing, client } = this.#holds.runtime;
     const { clock, random, invocations } = client;
     const { timeoutMs: askedMs, signal, ...lease } = options;
     const timeoutMs = invocations.limitMs(askedMs);
@@ -177,7 +177,7 @@ export class Locks {
     // A single lock costs less without a transaction.
     if (queues.length === 1) return { kind: 'one-by-one' };
     const taking = takeTogether(this.#holds, queues, signal, retry);
-    this.#holds.track(taking);
+    this.#holds.runtime.track(taking);
     return taking;
   }
 

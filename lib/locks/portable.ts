@@ -3,12 +3,13 @@ import type { Grant, Granted, ReleaseResult } from '../hold/grant.ts';
 import type { HeldRow, Proposal } from '../hold/held-row.ts';
 import type { Hold, SharedHold } from '../hold/hold.ts';
 import { Holdable, type LeaseOptions } from '../hold/holdable.ts';
+import { holdsOf } from '../hold/holds.ts';
 import { LOSSES } from '../hold/lifecycle.ts';
 import type { LocalQueue } from '../hold/local-queue.ts';
 import { labelOf, proposeToken, type Row, release } from '../hold/rows.ts';
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { runtimeOf } from '../hold/runtime.ts';
 import { originalId } from '../hold/tombstone.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
 import type { UpdateStatement } from '../table/statement.ts';
 import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
@@ -191,11 +192,12 @@ export async function adopt<From extends Exported = ExportedHold>(
     throw new InvalidArgumentError('repeatable', 'true or false', repeatable);
   }
   const terms = termsOf(exported);
-  const { holds, closing } = runtimeOf(holdfast);
+  const holds = holdsOf(runtimeOf(holdfast));
+  const { closing } = holds.runtime;
   closing.throwIfAborted();
   const queue = new Holdable(holds, terms).queue(lease);
   const work = takeOrRestore(queue, exported.id, repeatable, closing);
-  holds.track(work);
+  holds.runtime.track(work);
   return (await work) as Adopted<From>;
 }
 
@@ -284,12 +286,12 @@ async function takeExport(
  * ```
  */
 export async function releaseExport(holdfast: HoldfastInstance, exported: Exported): Promise<void> {
-  const { holds } = runtimeOf(holdfast);
-  const row = holds.row(termsOf(exported));
-  const retry = holds.retry(row.name);
+  const runtime = runtimeOf(holdfast);
+  const row = holdsOf(runtime).row(termsOf(exported));
+  const table = runtime.retrying(row.name);
   for (let id: string | undefined = exported.id; id !== undefined; ) {
     const statement = release(row.address, id, row.client.time.latest());
-    const reply = await retry.send(() => row.write(statement));
+    const reply = await table.send(() => row.write(statement));
     id = await findUnused(row, reply.row, exported.id);
   }
 }

@@ -2,11 +2,12 @@ import { HOLDERS_MAX } from '../hold/decide.ts';
 import { Hold, type HoldParts } from '../hold/hold.ts';
 import { Holdable } from '../hold/holdable.ts';
 import type { Holds, Terms } from '../hold/holds.ts';
-import { checkName } from '../hold/options.ts';
+import { checkName } from '../runtime/options.ts';
 import type { Failure } from '../table/engine.ts';
 import { failureOf } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { isHoldfastError } from '../util/errors.ts';
+import { Queue } from '../util/queue.ts';
 
 /** A reader holds one unit, a writer holds all of them. */
 const UNITS = HOLDERS_MAX;
@@ -67,7 +68,7 @@ function sidesOf(holds: Holds, name: string): Sides {
 export class ReadHold extends Hold {
   readonly #toWrite: (hold: Hold) => WriteHold;
   /** Conversions take turns, or the response to one could pass for the result of a later one. */
-  #lastConversion: Promise<unknown> = Promise.resolve();
+  readonly #conversions = new Queue();
 
   /** @internal */
   constructor(parts: HoldParts, toWrite: (hold: Hold) => WriteHold) {
@@ -111,12 +112,10 @@ export class ReadHold extends Hold {
 
   /** @throws `hold-ended` */
   #inTurn<Result>(convert: () => Promise<Result>): Promise<Result> {
-    const result = this.#lastConversion.then(() => {
+    return this.#conversions.run(() => {
       this.throwIfEnded();
       return convert();
     });
-    this.#lastConversion = result.catch(() => undefined);
-    return result;
   }
 }
 

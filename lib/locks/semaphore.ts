@@ -9,8 +9,8 @@ import {
   type UsingOptions,
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
-import { checkName } from '../hold/options.ts';
 import { unitsOf } from '../hold/rows.ts';
+import { checkName } from '../runtime/options.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { checkKnown, checkWait, checkWhole, warnUnknown } from '../util/option-checks.ts';
 import { type PermitHolder, permitHoldersOf } from './deprecated.ts';

@@ -120,7 +120,7 @@ export class Slots {
    * meanwhile. A crowd that tried every number would send writes by the square of its size.
    */
   async *#candidates(free: readonly number[]): AsyncGenerator<number> {
-    const { client, closing } = this.#holds;
+    const { client, closing } = this.#holds.runtime;
     const retry = new RetryLoop(client, this.#title, RACE, closing);
     let hasPaused = false;
     let block: { readonly prefix: string; readonly rows: ReadonlyMap<number, Row> } | undefined;
@@ -138,7 +138,7 @@ export class Slots {
 
   async #rows(
     prefix = PREFIX,
-    retry = this.#holds.retry(this.#title),
+    retry = this.#holds.runtime.retrying(this.#title).loop(),
   ): Promise<ReadonlyMap<number, Row>> {
     const { client } = this.#holds;
     const list = () => client.list(client.addressOf(this.#resource(0)), prefix);

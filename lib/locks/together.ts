@@ -150,7 +150,7 @@ async function send(
       signal.throwIfAborted();
     }
   } catch (error) {
-    if (mayComeLate) holds.track(withdraw(bids));
+    if (mayComeLate) holds.runtime.track(withdraw(bids));
     throw error;
   }
 }

@@ -1,5 +1,5 @@
-import type { Holds } from '../hold/holds.ts';
-import { checkObserveOptions, type ObserveOptions } from '../hold/options.ts';
+import { checkObserveOptions, type ObserveOptions } from '../runtime/options.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { JoiningStep } from '../table/joining.ts';
 import { deriveAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
@@ -131,7 +131,7 @@ export async function renameClaim(
 
 export async function* watchNames(
   names: Names,
-  { client, closing }: Holds,
+  { client, closing }: Runtime,
   options: ObserveOptions,
 ): AsyncGenerator<NameChange> {
   checkObserveOptions(options);

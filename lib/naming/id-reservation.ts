@@ -1,4 +1,4 @@
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { RetryLoop } from '../table/retry-loop.ts';
 import { HoldfastError } from '../util/errors.ts';
 import type { IdLayout } from './deprecated.ts';
@@ -40,9 +40,10 @@ export class IdReservation {
 
   /** Reserves timestamps in this process's slot, or in a free one if it has none or lost it. */
   async renew(): Promise<void> {
-    const { holds, random } = this.#runtime;
-    const { client } = holds;
-    const retry = holds.retry(this.#terms.title);
+    const { client } = this.#runtime;
+    const { random } = client;
+
+    const retry = this.#runtime.retrying(this.#terms.title).loop();
     // The response also tells the table's time.
     if (!this.#hasLayout || !client.time.isKnown) await this.#checkLayout(retry);
     if (this.#slot !== undefined && (await this.#take(this.#slot, retry))) return;
@@ -71,11 +72,11 @@ export class IdReservation {
     // If this fails, the slot is free once its timestamps have passed.
     const request = releaseSlot(this.#addressOf(this.#slot), this.#slot, usedUntil);
     this.#slot = undefined;
-    await this.#runtime.holds.client.write(request, idSlotOf);
+    await this.#runtime.client.write(request, idSlotOf);
   }
 
   async #checkLayout(retry: RetryLoop): Promise<void> {
-    const { client } = this.#runtime.holds;
+    const { client } = this.#runtime;
     const ours = textOfLayout(this.#terms.layout);
     const request = fixLayout(this.#address('layout'), ours);
     const { row: made } = await retry.send(() => client.write(request, storedLayoutOf));
@@ -90,7 +91,7 @@ export class IdReservation {
 
   /** Reserves timestamps in a slot. Returns false if another process was faster. */
   async #take(seen: IdSlot, retry: RetryLoop): Promise<boolean> {
-    const { client } = this.#runtime.holds;
+    const { client } = this.#runtime;
     const { earliest, latest } = client.time.sure(this.#terms.title);
     const from = Math.max(seen.until, Math.floor(earliest));
     const until = this.#terms.reserveMs + Math.ceil(Math.max(latest, this.#issuer.usedUntil));
@@ -115,6 +116,6 @@ export class IdReservation {
   }
 
   #address(part: string) {
-    return this.#runtime.holds.client.addressOf({ kind: 'ids', name: this.#terms.name, part });
+    return this.#runtime.client.addressOf({ kind: 'ids', name: this.#terms.name, part });
   }
 }

@@ -1,5 +1,4 @@
-import type { CloseReport } from '../hold/holds.ts';
-import type { Runtime } from '../hold/runtime.ts';
+import type { CloseReport, Runtime } from '../runtime/runtime.ts';
 import { errorOf } from '../table/failure.ts';
 import type { Timer } from '../util/clock.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
@@ -108,7 +107,7 @@ export class Ids<Id extends bigint | string | number> {
     // A signed 64-bit column takes 63 bits, and JavaScript's numbers are exact to 53.
     const layout = customLayout(layoutOf(isNumber ? 53 : 63, slotBits), options);
     const isBase32 = (options.bits ?? options.epochMs) !== undefined;
-    const issuer = new IdIssuer(runtime.clock, layout, this.#title);
+    const issuer = new IdIssuer(runtime.client.clock, layout, this.#title);
     this.#layout = layout;
     this.#issuer = issuer;
     const terms = { name, title: this.#title, layout, reserveMs };
@@ -123,7 +122,7 @@ export class Ids<Id extends bigint | string | number> {
     }
     this.next = makers[as] as () => Id;
     runtime.closers.add(() => this.#close());
-    const { invocations } = runtime;
+    const { invocations } = runtime.client;
     this.#restores = invocations.restores;
     invocations.thawListeners.add(() => {
       issuer.catchUp();
@@ -183,7 +182,7 @@ export class Ids<Id extends bigint | string | number> {
 
   /** Every copy of a snapshot has the timestamps. They go to the first that renews the slot. */
   #suspendIfRestored(): void {
-    const { restores } = this.#runtime.invocations;
+    const { restores } = this.#runtime.client.invocations;
     if (this.#restores !== restores) this.#issuer.suspend();
     this.#restores = restores;
   }
@@ -197,7 +196,7 @@ export class Ids<Id extends bigint | string | number> {
   }
 
   #topUp(): Promise<void> {
-    const { invocations } = this.#runtime;
+    const { invocations } = this.#runtime.client;
     this.#reserving ??= invocations
       .withoutDeadline(() => this.#reservation.renew())
       .finally(() => {
@@ -209,7 +208,8 @@ export class Ids<Id extends bigint | string | number> {
 
   /** Reserves three times as often as necessary, which leaves time to try again after a failure. */
   #schedule(): void {
-    const { renews, clock, closing, invocations } = this.#runtime;
+    const { renews, closing } = this.#runtime;
+    const { clock, invocations } = this.#runtime.client;
     const mayRenew = () => renews || invocations.isRunning;
     if (!mayRenew() || closing.aborted) return;
     this.#timer?.cancel();

@@ -7,10 +7,11 @@
  * @module
  */
 
-import { checkName } from '../hold/options.ts';
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { type Runtime, runtimeOf } from '../hold/runtime.ts';
+import { holdsOf } from '../hold/holds.ts';
 import { Slots, type SlotsOptions } from '../locks/slots.ts';
+import { checkName } from '../runtime/options.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { type Runtime, runtimeOf } from '../runtime/runtime.ts';
 import { type IdKind, type IdKinds, type IdOptions, Ids } from './ids.ts';
 import { Names } from './names.ts';
 import { Sequence, type SequenceOptions } from './sequence.ts';
@@ -64,7 +65,7 @@ export function sequence(
  */
 export function slots(holdfast: HoldfastInstance, name: string, options: SlotsOptions): Slots {
   checkName(name);
-  return new Slots(runtimeOf(holdfast).holds, name, options);
+  return new Slots(holdsOf(runtimeOf(holdfast)), name, options);
 }
 
 /**
@@ -113,5 +114,5 @@ const IDS = new WeakMap<Runtime, Map<string, unknown>>();
  */
 export function names(holdfast: HoldfastInstance, scope: string): Names {
   checkName(scope);
-  return new Names(runtimeOf(holdfast).holds, scope);
+  return new Names(runtimeOf(holdfast), scope);
 }

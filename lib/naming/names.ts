@@ -1,6 +1,7 @@
 import type { Hold } from '../hold/hold.ts';
-import type { Holds } from '../hold/holds.ts';
-import { checkValue, type ObserveOptions } from '../hold/options.ts';
+import { holdsOf } from '../hold/holds.ts';
+import { checkValue, type ObserveOptions } from '../runtime/options.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { stringOf } from '../table/attribute.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import type { JoiningStep } from '../table/joining.ts';
@@ -98,12 +99,12 @@ const PREFIX = '=';
 export class Names {
   /** Name of the directory. */
   readonly scope: string;
-  readonly #holds: Holds;
+  readonly #runtime: Runtime;
 
   /** @internal */
-  constructor(holds: Holds, scope: string) {
+  constructor(runtime: Runtime, scope: string) {
     this.scope = scope;
-    this.#holds = holds;
+    this.#runtime = runtime;
   }
 
   /**
@@ -155,9 +156,9 @@ export class Names {
    */
   async resolve(name: string): Promise<NamedEntry | undefined> {
     const form = formOf(name);
-    const { client } = this.#holds;
+    const { client } = this.#runtime;
     const read = () => client.read(this.#addressOf(form), true, nameRowOf);
-    const { row } = await this.#holds.retry(`name '${form}'`).send(read);
+    const { row } = await this.#runtime.retrying(`name '${form}'`).send(read);
     return row?.display !== undefined && (await this.#isKept(row)) ? entryOf(form, row) : undefined;
   }
 
@@ -196,16 +197,16 @@ export class Names {
 
   /** @deprecated Poll {@link list}, as this does, or use a group. */
   watch(options: ObserveOptions = {}): AsyncGenerator<NameChange> {
-    return watchNames(this, this.#holds, options);
+    return watchNames(this, this.#runtime, options);
   }
 
   async #list(options: { readonly prefix?: string | undefined }): Promise<readonly NamedEntry[]> {
     warnUnknown('names.list()', options, ['prefix']);
     const { prefix } = options;
     const start = prefix === undefined ? '' : formOf(prefix);
-    const { client } = this.#holds;
+    const { client } = this.#runtime;
     const list = () => client.list(this.#addressOf(''), PREFIX + start);
-    const { items } = await this.#holds.retry(`names '${this.scope}'`).send(list);
+    const { items } = await this.#runtime.retrying(`names '${this.scope}'`).send(list);
     const lasting = new Map<string, Promise<boolean>>();
     const entries: NamedEntry[] = [];
     for (const item of items) {
@@ -251,7 +252,7 @@ export class Names {
     resultOf: (content: NameContent | undefined) => Result,
   ): JoiningStep<Result> {
     const address = this.#addressOf(form);
-    const { random, time } = this.#holds.client;
+    const { random, time } = this.#runtime.client;
     return {
       address,
       isRepeatable: true,
@@ -273,7 +274,7 @@ export class Names {
    */
   #referenceTo(hold: Hold): HoldReference {
     const { entry, id, row } = hold.grant;
-    if (row.client !== this.#holds.client) {
+    if (row.client !== this.#runtime.client) {
       throw new InvalidArgumentError('under', 'a hold of the same instance', hold.name);
     }
     hold.check();
@@ -286,9 +287,9 @@ export class Names {
    * Writes nothing if `plan` returns `undefined`.
    */
   async #write(form: string, plan: Change): Promise<NameRow | undefined> {
-    const { client } = this.#holds;
+    const { client } = this.#runtime;
     const address = this.#addressOf(form);
-    const retry = this.#holds.retry(`name '${form}'`);
+    const retry = this.#runtime.retrying(`name '${form}'`).loop();
     const change = client.random.id();
     let { row: seen } = await retry.send(() => client.read(address, true, nameRowOf));
     while (true) {
@@ -315,19 +316,19 @@ export class Names {
    */
   async #isKept(row: NameRow, lasting = new Map<string, Promise<boolean>>()): Promise<boolean> {
     const { hold, until } = row;
-    if (until !== undefined && until < this.#holds.client.time.now().earliest) return false;
+    if (until !== undefined && until < this.#runtime.client.time.now().earliest) return false;
     if (hold === undefined) return true;
-    const lasts = lasting.get(hold.id) ?? this.#holds.row(hold).isHeldBy(hold);
+    const lasts = lasting.get(hold.id) ?? holdsOf(this.#runtime).row(hold).isHeldBy(hold);
     lasting.set(hold.id, lasts);
     return lasts;
   }
 
   #afterNow(ms: number): number {
-    return Math.ceil(this.#holds.client.time.sure(`names '${this.scope}'`).latest) + ms;
+    return Math.ceil(this.#runtime.client.time.sure(`names '${this.scope}'`).latest) + ms;
   }
 
   #addressOf(form: string): ItemAddress {
-    return this.#holds.client.addressOf({ kind: 'names', name: this.scope, part: PREFIX + form });
+    return this.#runtime.client.addressOf({ kind: 'names', name: this.scope, part: PREFIX + form });
   }
 }
 

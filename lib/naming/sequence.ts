@@ -1,5 +1,4 @@
-import type { Holds } from '../hold/holds.ts';
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import type { JoiningStep } from '../table/joining.ts';
@@ -57,17 +56,14 @@ interface Block {
   loading: Promise<void> | undefined;
 }
 
-const BLOCKS = new WeakMap<Holds, Map<string, Block>>();
-
 /**
  * Returns the current block of a sequence. All `Sequence` objects with this name share it, because
  * the numbers of two blocks would not be in order. Forgetting a block only wastes its numbers.
  */
-function blockOf(holds: Holds, name: string): Block {
-  const blocks = BLOCKS.get(holds) ?? new Map<string, Block>();
-  BLOCKS.set(holds, blocks);
+function blockOf(runtime: Runtime, name: string): Block {
+  const blocks = runtime.shared('sequence blocks', () => new Map<string, Block>());
   const known = blocks.get(name);
-  const { restores } = holds.client.invocations;
+  const { restores } = runtime.client.invocations;
   // Every copy of a snapshot has the blocks that were taken before it.
   if (known?.restores === restores) return known;
   if (blocks.size >= BLOCKS_MAX) {
@@ -114,7 +110,7 @@ export class Sequence {
     this.name = name;
     this.#title = `sequence '${name}'`;
     this.#runtime = runtime;
-    this.#address = runtime.holds.client.addressOf({ kind: 'sequence', name, part: 'sequence' });
+    this.#address = runtime.client.addressOf({ kind: 'sequence', name, part: 'sequence' });
   }
 
   /**
@@ -138,8 +134,8 @@ export class Sequence {
     checkWhole('count', count, 1, TAKE_MAX);
     const numbers: number[] = [];
     while (numbers.length < count) {
-      this.#runtime.holds.closing.throwIfAborted();
-      const block = blockOf(this.#runtime.holds, this.name);
+      this.#runtime.closing.throwIfAborted();
+      const block = blockOf(this.#runtime, this.name);
       block.next = Math.max(block.next, this.#start);
       if (block.next >= block.end) {
         await this.#load(block, count - numbers.length);
@@ -161,10 +157,9 @@ export class Sequence {
    */
   async advanceTo(number: number): Promise<number> {
     checkWhole('number', number, 1, START_MAX);
-    const request = () =>
-      this.#runtime.holds.client.write(advance(this.#address, number), nextNumberOf);
-    const { row: next = number } = await this.#runtime.holds.retry(this.#title).send(request);
-    const block = blockOf(this.#runtime.holds, this.name);
+    const request = () => this.#runtime.client.write(advance(this.#address, number), nextNumberOf);
+    const { row: next = number } = await this.#runtime.retrying(this.#title).send(request);
+    const block = blockOf(this.#runtime, this.name);
     block.next = Math.max(block.next, number);
     return next;
   }
@@ -193,7 +188,7 @@ export class Sequence {
 
   /** Sends one request at a time, because a second block could have smaller numbers. */
   async #load(block: Block, wanted: number): Promise<void> {
-    block.loading ??= this.#runtime.invocations
+    block.loading ??= this.#runtime.client.invocations
       .withoutDeadline(() => this.#take(block, wanted))
       .finally(() => {
         block.loading = undefined;
@@ -206,12 +201,12 @@ export class Sequence {
   }
 
   async #take(block: Block, wanted: number): Promise<void> {
-    const { client } = this.#runtime.holds;
+    const { client } = this.#runtime;
     const nowMs = client.clock.monotonicMs();
     const usual = nextBlockSize(block.size, nowMs - block.takenMs);
     const size = Math.max(this.#limitBlock(usual), wanted);
     const request = () => client.write(takeBlock(this.#address, size, this.#start), nextNumberOf);
-    const { kind, row: end } = await this.#runtime.holds.retry(this.#title).send(request);
+    const { kind, row: end } = await this.#runtime.retrying(this.#title).send(request);
     if (kind === 'refused' || end === undefined) throw this.#exhausted();
     // The sequence was in use before it got its `start`.
     if (end < this.#start) await this.advanceTo(this.#start);

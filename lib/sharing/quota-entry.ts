@@ -4,7 +4,8 @@ import { garbageAt, type Holder, proposeToken, type Row, without } from '../hold
 import type { Session } from '../hold/session.ts';
 import { beat } from '../hold/session-rows.ts';
 import type { WriteStatement } from '../table/engine.ts';
-import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
+import { RetryingClient } from '../table/retrying-client.ts';
 import { updateOf, updateText } from '../table/statement.ts';
 import type { Peer } from './shares.ts';
 import { neighborOf, sampleOf } from './standby.ts';
@@ -112,11 +113,11 @@ export class QuotaEntry {
    */
   async update(plan: Plan, signal: AbortSignal): Promise<void> {
     const { client, name } = this.row;
-    const retry = () => new RetryLoop(client, name, OUTAGE_MAX_MS.wait, signal);
-    const writes = retry();
+    const table = new RetryingClient(client, name, { outageMaxMs: OUTAGE_MAX_MS.wait, signal });
+    const writes = table.loop();
     while (true) {
       const row =
-        (await this.row.load(retry())) ??
+        (await this.row.load(table)) ??
         (await writes.send(() => this.row.write(this.#create()))).row;
       if (row === undefined) continue;
       const dead = await this.#findDead(row);

@@ -1,5 +1,6 @@
+import { holdsOf } from '../hold/holds.ts';
 import { type Holder, type Row, unitsOf, type Waiter } from '../hold/rows.ts';
-import type { Runtime } from '../hold/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { Resource } from '../table/client.ts';
 import { deriveAbort, onAbort } from '../util/abort.ts';
 import { sleep, type Timer } from '../util/clock.ts';
@@ -62,7 +63,8 @@ export class Pool {
   }
 
   async take(units: number, signal: AbortSignal | undefined): Promise<void> {
-    const { closing, clock, holds } = this.#runtime;
+    const { closing } = this.#runtime;
+    const { clock } = this.#runtime.client;
     let stopListening = () => {};
     const taken = new Promise<void>((serve, fail) => {
       const caller = { units, serve, fail };
@@ -74,7 +76,7 @@ export class Pool {
       });
     });
     this.#serve();
-    if (this.#entry === undefined) holds.track(this.#run());
+    if (this.#entry === undefined) this.#runtime.track(this.#run());
     await taken.finally(stopListening);
     if (this.#useMs > 0) clock.startTimer(this.#useMs, () => this.free(units));
   }
@@ -104,7 +106,8 @@ export class Pool {
 
   /** Keeps an entry in the row while the quota is in use. */
   async #run(): Promise<void> {
-    const { closing, overdue, holds } = this.#runtime;
+    const { closing, overdue } = this.#runtime;
+    const holds = holdsOf(this.#runtime);
     const leaseMs = LEASE_MS + 2 * this.#useMs;
     const row = holds.row(this.#resource);
     while (!closing.aborted && this.#isNeeded) {
@@ -123,7 +126,8 @@ export class Pool {
 
   /** Enters the row, and returns when the entry is gone again or the instance closes. */
   async #takePart(entry: QuotaEntry): Promise<void> {
-    const { closing, clock } = this.#runtime;
+    const { closing } = this.#runtime;
+    const { clock } = this.#runtime.client;
     let enteredMs = clock.monotonicMs();
     let isRetiring = false;
     do {
@@ -154,7 +158,8 @@ export class Pool {
 
   /** Takes more units or releases some, according to the demands that all processes publish. */
   async #rebalance(entry: QuotaEntry, isRetiring: boolean): Promise<Allocation | undefined> {
-    const { clock, closing } = this.#runtime;
+    const { closing } = this.#runtime;
+    const { clock } = this.#runtime.client;
     let next: Allocation | undefined;
     await entry.update((row, own) => {
       const stays = this.#isNeeded && !isRetiring && (own !== undefined || this.#hasPlace(row));
@@ -173,7 +178,8 @@ export class Pool {
   }
 
   #allocate(id: string, row: Row, own: Holder | undefined): Allocation {
-    const { clock, holds } = this.#runtime;
+    const { client } = this.#runtime;
+    const { clock } = client;
     const { limit } = this;
     const busy = this.#inUse + unitsOf(this.#callers);
     // Rounded up to a power of two, so that small variations cost no write.
@@ -189,13 +195,13 @@ export class Pool {
       ...waiters.map((each) => ({ id: each.id, units: 0, demand: each.units, ticket: undefined })),
     ];
     const free = Math.max(0, row.free - unitsOf(waiters));
-    const round = Math.floor(holds.client.time.latest() / TURN_MS);
+    const round = Math.floor(client.time.latest() / TURN_MS);
     return allocate({ id, units, demand, ticket, ...use }, { limit, free, peers, round });
   }
 
   /** Processes that run 1.0.0-rc.1 enter through the row's queue, and need a free unit for that. */
   #liveWaiters({ queue, free }: Row): readonly Waiter[] {
-    const nowMs = this.#runtime.clock.monotonicMs();
+    const nowMs = this.#runtime.client.clock.monotonicMs();
     const id = queue[0]?.id;
     if (this.#front?.id !== id) this.#front = undefined;
     if (id !== undefined && free > 0) this.#front ??= { id, sinceMs: nowMs };
@@ -214,7 +220,8 @@ export class Pool {
 
   /** Waits for the next poll. That comes early if it can probably get a waiting call its units. */
   async #pause(entry: QuotaEntry, allocation: Allocation | undefined): Promise<void> {
-    const { clock, closing, random } = this.#runtime;
+    const { closing } = this.#runtime;
+    const { clock, random } = this.#runtime.client;
     const holders = entry.row.last?.holders ?? [];
     const longestMs = Math.max(POLL_MS, POLL_MS_PER_SHARER * holders.length);
     const pollMs = longestMs * (0.9 + 0.1 * random.fraction());

@@ -1,6 +1,6 @@
-import { checkName } from '../hold/options.ts';
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { lastingRuntimeOf } from '../hold/runtime.ts';
+import { checkName } from '../runtime/options.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { lastingRuntimeOf } from '../runtime/runtime.ts';
 import { checkKnown, checkSignal, checkWhole } from '../util/option-checks.ts';
 import { Pool } from './quota-pool.ts';
 

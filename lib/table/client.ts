@@ -19,8 +19,9 @@ import type {
   WriteStatement,
 } from './engine.ts';
 import { Invocations, RESERVE_MS } from './invocation.ts';
+import { paginate } from './pages.ts';
 import { holdSortKey, placeInGroup } from './schema.ts';
-import { instantOf, type TableClock } from './table-clock.ts';
+import { instantOf, TableClock } from './table-clock.ts';
 import { TimeKeeper } from './time.ts';
 
 /** Identifies something that can be held, such as the lock with a certain name. */
@@ -48,7 +49,6 @@ export interface TableClientOptions {
   readonly label: string;
   readonly clock: Clock;
   readonly random: Random;
-  readonly tableClock: TableClock;
   readonly requestTimeoutMs: number;
   /** @default none, as in a long-running process */
   readonly invocations?: Invocations;
@@ -67,7 +67,12 @@ export class TableClient {
   readonly time: TimeKeeper;
   readonly invocations: Invocations;
   readonly label: string;
-  readonly #options: TableClientOptions;
+  readonly engine: Engine;
+  /** Name of the library's own table. */
+  readonly table: string;
+  readonly namespace: string;
+  readonly requestTimeoutMs: number;
+  readonly #tableClock: TableClock;
   /** Reused unless they have aborted: creating one takes longer than signing a request. */
   readonly #idle: AbortController[] = [];
   #roundTripMs: number;
@@ -77,9 +82,14 @@ export class TableClient {
     this.clock = options.clock;
     this.random = options.random;
     this.label = options.label;
-    this.time = new TimeKeeper(options.clock, options.tableClock);
+    this.engine = options.engine;
+    this.table = options.table;
+    this.namespace = options.namespace;
+    this.requestTimeoutMs = options.requestTimeoutMs;
+    this.#tableClock = new TableClock(options.clock);
+    this.time = new TimeKeeper(options.clock, this.#tableClock);
     this.invocations = options.invocations ?? new Invocations(options.clock);
-    this.#options = options;
+    this.invocations.thawListeners.add(() => this.#tableClock.reset());
     this.#roundTripMs = options.requestTimeoutMs;
   }
 
@@ -112,7 +122,7 @@ export class TableClient {
   }
 
   #address(partition: string, sortKey: string): ItemAddress {
-    const { table, namespace } = this.#options;
+    const { table, namespace } = this;
     return { table, key: { pk: { S: `${namespace}#${partition}` }, sk: { S: sortKey } } };
   }
 
@@ -126,7 +136,7 @@ export class TableClient {
     rowOf: (item: Attributes) => Row,
   ): Promise<Reply<Row>> {
     const response = await this.request<WriteResult>(
-      (signal) => this.#options.engine.write(statement, { signal }),
+      (signal) => this.engine.write(statement, { signal }),
       (failure) => ({ kind: 'unknown', failure }),
     );
     if (response.kind === 'unknown' || response.kind === 'failed') return response;
@@ -140,7 +150,7 @@ export class TableClient {
     rowOf: (item: Attributes) => Row,
   ): Promise<Reply<Row>> {
     const response = await this.request<GetResult>(
-      (signal) => this.#options.engine.get({ table, key, consistent }, { signal }),
+      (signal) => this.engine.get({ table, key, consistent }, { signal }),
       (failure) => ({ kind: 'failed', failure }),
     );
     if (response.kind === 'failed') return response;
@@ -152,7 +162,7 @@ export class TableClient {
     addresses: readonly ItemAddress[],
     consistent: boolean,
   ): Promise<readonly Sight[]> {
-    const { engine, table } = this.#options;
+    const { engine, table } = this;
     const fail = (failure: Failure): Failed => ({ kind: 'failed', failure });
     const [first, ...others] = addresses;
     if (first === undefined) return [];
@@ -173,7 +183,7 @@ export class TableClient {
   /** Sends writes that take effect together or not at all. */
   writeTogether(statements: readonly Statement[], token: string): Promise<TransactionResult> {
     return this.request<TransactionResult>(
-      (signal) => this.#options.engine.transactWrite(statements, { signal, token }),
+      (signal) => this.engine.transactWrite(statements, { signal, token }),
       (failure) => ({ kind: 'unknown', failure }),
     );
   }
@@ -187,20 +197,18 @@ export class TableClient {
     const where = '#pk = :pk AND begins_with(#sk, :prefix)';
     const names = { '#pk': 'pk', '#sk': 'sk' };
     const values = { ':pk': key.pk as Attribute, ':prefix': { S: prefix } };
-    let after: Attributes | undefined;
-    do {
-      const page = await this.query({ table, where, names, values, consistent: true, after });
+    const query = { table, where, names, values, consistent: true };
+    for await (const page of paginate((after) => this.query({ ...query, after }))) {
       if (page.kind === 'failed') return page;
       items.push(...page.items);
-      after = page.next;
-    } while (after !== undefined);
+    }
     return { items };
   }
 
   /** Reads one page of a partition. */
   query(request: Query): Promise<QueryResult> {
     return this.request<QueryResult>(
-      (signal) => this.#options.engine.query(request, { signal }),
+      (signal) => this.engine.query(request, { signal }),
       (failure) => ({ kind: 'failed', failure }),
     );
   }
@@ -214,7 +222,7 @@ export class TableClient {
     giveUp: (failure: Failure) => Result,
     signal?: AbortSignal,
   ): Promise<Result> {
-    const { clock, tableClock, requestTimeoutMs } = this.#options;
+    const { clock, requestTimeoutMs } = this;
     const sent = instantOf(clock);
     const late = this.#idle.pop() ?? new AbortController();
     const timeoutMs = this.invocations.limitMs(requestTimeoutMs, RESERVE_MS.request);
@@ -250,7 +258,7 @@ export class TableClient {
           requestTimeoutMs,
         );
         const { dateMs } = response;
-        if (dateMs !== undefined) tableClock.observe({ sent, received, dateMs });
+        if (dateMs !== undefined) this.#tableClock.observe({ sent, received, dateMs });
         resolve(response);
       }, reject);
     });

@@ -37,7 +37,10 @@ interface NoResponse {
   readonly failure: Failure;
 }
 
-/** Surroundings of a retry loop. A `TableClient` and a `Runtime` both fit. */
+/** A reply that is no failure. `isInDoubt` means that an earlier copy may have taken effect. */
+export type Responded<Reply> = Exclude<Reply, NoResponse> & { readonly isInDoubt: boolean };
+
+/** Surroundings of a retry loop, usually a `TableClient`. */
 interface RetryParts {
   readonly clock: Clock;
   readonly random: Random;
@@ -113,13 +116,11 @@ export class RetryLoop {
 
   /**
    * Repeats a request until it gets a response. Only for reads, and writes whose row shows their
-   * outcome: `isInDoubt` means that an earlier copy may have taken effect.
+   * outcome.
    *
    * @throws as {@link backOffOrThrow}, or the signal's reason
    */
-  async send<Reply extends object>(
-    attempt: () => Promise<Reply>,
-  ): Promise<Exclude<Reply, NoResponse> & { readonly isInDoubt: boolean }> {
+  async send<Reply extends object>(attempt: () => Promise<Reply>): Promise<Responded<Reply>> {
     let isInDoubt = false;
     while (true) {
       this.#signal?.throwIfAborted();

@@ -35,16 +35,21 @@ export class TimeKeeper {
    */
   now(): TableTime {
     return (
-      this.#tableClock.now() ?? {
+      this.known() ?? {
         earliest: Number.NEGATIVE_INFINITY,
         latest: this.#tableClock.extrapolate() ?? this.#clock.wallMs() + UNHEARD_OF_MS,
       }
     );
   }
 
+  /** Returns bounds of the table's time that come from its responses, if there are any. */
+  known(): TableTime | undefined {
+    return this.#tableClock.now();
+  }
+
   /** True if the bounds come from the table's responses, and are not a guess. */
   get isKnown(): boolean {
-    return this.#tableClock.now() !== undefined;
+    return this.known() !== undefined;
   }
 
   /**
@@ -53,7 +58,7 @@ export class TimeKeeper {
    * @throws `clock-unknown`
    */
   sure(name: string): TableTime {
-    const time = this.#tableClock.now();
+    const time = this.known();
     if (time !== undefined) return time;
     const message = `${name}: no response has shown the table's time`;
     throw new HoldfastError('clock-unknown', message);

@@ -1,6 +1,6 @@
 import type { Clock, Timer, TimerOptions } from '../util/clock.ts';
+import { nextTick, nextTurn } from '../util/event-loop.ts';
 import { warnUnknown } from '../util/option-checks.ts';
-import { nextTick, nextTurn } from '../util/turn.ts';
 import { ClientClock, type ClientClockOptions } from './client-clock.ts';
 import { TimerQueue } from './timer-queue.ts';
 

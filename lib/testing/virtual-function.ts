@@ -1,6 +1,6 @@
 import { Holdfast } from '../api/holdfast.ts';
-import type { HoldfastOptions } from '../hold/options.ts';
-import { runtimeOf } from '../hold/runtime.ts';
+import type { HoldfastOptions } from '../runtime/options.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
 import type { Engine } from '../table/engine.ts';
 import type { InvocationContext } from '../table/invocation.ts';
 import { type Clock, sleep } from '../util/clock.ts';
@@ -254,7 +254,8 @@ export class VirtualFunction<Event = unknown, Result = unknown> {
     const holdfast = createHoldfast({ mode: 'lambda', namespace, label, clock, engine, random });
     const overlaps = this.#concurrency > 1;
     // Lambda says this in environment variables, which all simulated functions would share.
-    if (overlaps || snapshots) runtimeOf(holdfast).invocations.platform = { overlaps, snapshots };
+    if (overlaps || snapshots)
+      runtimeOf(holdfast).client.invocations.platform = { overlaps, snapshots };
     const handler = await this.#init({
       holdfast,
       clock,

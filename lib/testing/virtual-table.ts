@@ -1,5 +1,5 @@
 import { Holdfast } from '../api/holdfast.ts';
-import type { HoldfastOptions } from '../hold/options.ts';
+import type { HoldfastOptions } from '../runtime/options.ts';
 import { MemoryEngine } from '../table/memory/engine.ts';
 import { CapacityMeter } from './capacity-meter.ts';
 import type { ClientClock } from './client-clock.ts';

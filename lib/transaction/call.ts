@@ -1,4 +1,3 @@
-import type { Runtime } from '../hold/runtime.ts';
 import { sameAttribute, sameAttributes } from '../table/attribute.ts';
 import type {
   CancellationReason,
@@ -37,6 +36,7 @@ import {
   lacksVersion,
   type Row,
 } from './rows.ts';
+import type { TransactionRuntime } from './runtime.ts';
 import { fencesAtRisk, statementsOf } from './statements.ts';
 import type { Tables } from './tables.ts';
 import { type Draft, Transaction } from './transaction.ts';
@@ -54,7 +54,7 @@ type Attempted<Value> = Committed<Value> | 'again' | 'conflict';
 type Returned<Value> = Pick<Draft, 'endings' | 'afterCommit'> & { readonly value: Value };
 
 export interface CallParts<Value> extends Pick<DeprecatedTransactOptions, 'onRetry'> {
-  readonly runtime: Runtime;
+  readonly runtime: TransactionRuntime;
   readonly tables: Tables;
   readonly fences: Fences;
   readonly body: Body<Value>;
@@ -112,7 +112,7 @@ export class Call<Value> {
     const { runtime, signal, key, maxAttempts } = this.#parts;
     const earlier = key === undefined ? undefined : await this.#marker.read(signal);
     if (earlier !== undefined) return this.#found(earlier);
-    const retry = new RetryLoop(runtime, 'transaction', {}, signal);
+    const retry = new RetryLoop(runtime.client, 'transaction', {}, signal);
     let conflicts = 0;
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
       const result = await this.#attempt(attempt);
@@ -240,7 +240,7 @@ export class Call<Value> {
     const alone = await writeAlone(runtime, statements[0] as WriteStatement, this.#id);
     if (alone.kind === 'applied' && !isUnsupported(response)) {
       const message =
-        `table '${runtime.table}' is missing or denies access, so a one-item transaction ` +
+        `table '${runtime.client.table}' is missing or denies access, so a one-item transaction ` +
         'can count twice if its request is repeated: create the table and allow PutItem on it';
       warn('HOLDFAST_NO_MARKER', message);
     }

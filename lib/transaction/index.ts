@@ -7,8 +7,8 @@
  * @module
  */
 
-import type { HoldfastInstance } from '../hold/runtime.ts';
-import { runtimeOf } from '../hold/runtime.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
 import type { Engine } from '../table/engine.ts';
 import { warnUnknown } from '../util/option-checks.ts';
 import { Fences } from './fences.ts';
@@ -83,8 +83,8 @@ export function transactions(
   warnUnknown('transactions()', options, ['tables', 'fenceAttributes', 'engine']);
   const { tables, fenceAttributes, engine } = options;
   return new Transactions(
-    { ...runtime, engine: engine ?? runtime.engine },
-    new Tables(tables, runtime.table),
+    { ...runtime, engine: engine ?? runtime.client.engine },
+    new Tables(tables, runtime.client.table),
     new Fences(fenceAttributes),
   );
 }

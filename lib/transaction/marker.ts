@@ -1,10 +1,10 @@
-import type { Runtime } from '../hold/runtime.ts';
 import { type Attributes, sameAttributes } from '../table/attribute.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { OutcomeUnknownError } from './errors.ts';
 import { newId, readItem, send } from './requests.ts';
 import { type Committed, type Ending, markerAddress, markerPut, parseMarker } from './rows.ts';
+import type { TransactionRuntime } from './runtime.ts';
 
 /**
  * The row that decides the outcome of a transaction. Each request of the transaction creates it, on
@@ -12,17 +12,17 @@ import { type Committed, type Ending, markerAddress, markerPut, parseMarker } fr
  * or requests arrive late or twice.
  */
 export class Marker {
-  readonly #runtime: Runtime;
+  readonly #runtime: TransactionRuntime;
   readonly #name: string;
   readonly address: ItemAddress;
   /** Closed marker of an earlier call. The next request replaces it. */
   #closed: Attributes | undefined;
 
   /** @param name the idempotency key, or the id of the call */
-  constructor(runtime: Runtime, name: string) {
+  constructor(runtime: TransactionRuntime, name: string) {
     this.#runtime = runtime;
     this.#name = name;
-    this.address = markerAddress(runtime.table, runtime.namespace, name);
+    this.address = markerAddress(runtime.client.table, runtime.client.namespace, name);
   }
 
   /** Reads the commit with this name, if there is one. */
@@ -32,9 +32,9 @@ export class Marker {
 
   /** Makes the statement that every request of the transaction contains. */
   put(ending: Ending) {
-    const { clock, tableClock } = this.#runtime;
+    const { clock, time } = this.#runtime.client;
     // If this clock were days behind, DynamoDB would delete the row while copies can still arrive.
-    const nowMs = Math.max(clock.wallMs(), tableClock.now()?.latest ?? 0);
+    const nowMs = Math.max(clock.wallMs(), time.known()?.latest ?? 0);
     return markerPut(this.address, this.#closed, {
       version: newId(this.#runtime),
       nowMs,

@@ -1,4 +1,3 @@
-import type { Runtime } from '../hold/runtime.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type {
   Answer,
@@ -17,10 +16,11 @@ import { VERSION_LENGTH } from '../table/schema.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { OutcomeUnknownError } from './errors.ts';
 import { isWrittenBy } from './rows.ts';
+import type { TransactionRuntime } from './runtime.ts';
 
 /** Creates an id of a call, or of a version of an item. */
-export function newId({ random }: Runtime): string {
-  return random.id().slice(0, VERSION_LENGTH);
+export function newId({ client }: TransactionRuntime): string {
+  return client.random.id().slice(0, VERSION_LENGTH);
 }
 
 const POLICY = { outageMaxMs: 10_000, backoff: { firstMs: 10, longestMs: 400 } };
@@ -38,16 +38,16 @@ interface Outcome extends Answer {
  * @param busyMax number of copies that may fail because other transactions use the same items
  */
 export async function send<Result extends Outcome>(
-  runtime: Runtime,
+  runtime: TransactionRuntime,
   request: (engine: Engine, options: CallOptions) => Promise<Result>,
   signal?: AbortSignal,
   busyMax = Number.POSITIVE_INFINITY,
 ): Promise<(Result | Unknown) & { readonly isInDoubt: boolean }> {
-  const retry = new RetryLoop(runtime, 'transaction', POLICY, signal);
+  const retry = new RetryLoop(runtime.client, 'transaction', POLICY, signal);
   let isInDoubt = false;
   let busy = 0;
   while (true) {
-    const outcome = await runtime.holds.client.request<Result | (Unknown & Answer)>(
+    const outcome = await runtime.client.request<Result | (Unknown & Answer)>(
       (ending) => request(runtime.engine, { signal: ending }),
       (failure) => ({ kind: 'unknown', failure }),
       signal,
@@ -79,7 +79,7 @@ function temporaryFailure({ failure, reasons }: Outcome): Failure | undefined {
  * @param id the version that the statement writes
  */
 export async function writeAlone(
-  runtime: Runtime,
+  runtime: TransactionRuntime,
   statement: WriteStatement,
   id: string,
 ): Promise<TransactionResult> {
@@ -98,7 +98,7 @@ export async function writeAlone(
 
 /** Reads one item, consistently. */
 export async function readItem(
-  runtime: Runtime,
+  runtime: TransactionRuntime,
   address: ItemAddress,
   signal: AbortSignal,
 ): Promise<Attributes | undefined> {
@@ -110,7 +110,7 @@ export async function readItem(
 
 /** Reads up to 100 items as they were at the same moment. */
 export async function readTogether(
-  runtime: Runtime,
+  runtime: TransactionRuntime,
   items: readonly ItemAddress[],
   signal: AbortSignal,
 ): Promise<readonly (Attributes | undefined)[]> {
@@ -120,7 +120,7 @@ export async function readTogether(
 
 /** Throws the error of a failed request for `items`. If the caller gave up, that is its reason. */
 export async function throwFailure(
-  runtime: Runtime,
+  runtime: TransactionRuntime,
   failure: Failure,
   items: readonly ItemAddress[],
   signal: AbortSignal,
@@ -141,7 +141,7 @@ export async function throwFailure(
     for (const item of items) {
       // DynamoDB doesn't say which of several tables it means, but a read of that one fails too.
       if (items.length > 1) await readItem(runtime, item, signal);
-      else if (item.table !== runtime.table) throw usersTableMissing(item, failure);
+      else if (item.table !== runtime.client.table) throw usersTableMissing(item, failure);
     }
   }
   throw errorOf('transaction', failure);

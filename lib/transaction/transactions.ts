@@ -1,5 +1,4 @@
-import { checkName } from '../hold/options.ts';
-import type { Runtime } from '../hold/runtime.ts';
+import { checkName } from '../runtime/options.ts';
 import type { PlainItem } from '../table/codec.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError } from '../util/errors.ts';
@@ -10,6 +9,7 @@ import type { Fences } from './fences.ts';
 import { Marker } from './marker.ts';
 import { newId, readTogether } from './requests.ts';
 import { type Committed, shown } from './rows.ts';
+import type { TransactionRuntime } from './runtime.ts';
 import type { Tables } from './tables.ts';
 import type { ItemKey, Transaction } from './transaction.ts';
 
@@ -53,12 +53,12 @@ const DEFAULT_MAX_ATTEMPTS = 500;
  * was read, or the attribute `_v`.
  */
 export class Transactions {
-  readonly #runtime: Runtime;
+  readonly #runtime: TransactionRuntime;
   readonly #tables: Tables;
   readonly #fences: Fences;
 
   /** @internal */
-  constructor(runtime: Runtime, tables: Tables, fences: Fences) {
+  constructor(runtime: TransactionRuntime, tables: Tables, fences: Fences) {
     this.#fences = fences;
     this.#runtime = runtime;
     this.#tables = tables;
@@ -104,7 +104,8 @@ export class Transactions {
     checkNumber('maxAttempts', maxAttempts, 1, 10_000, true);
     checkNumber('timeoutMs', timeoutMs, 1, TIMEOUT_MS_MAX);
     checkSignal(signal);
-    const { invocations, closers, overdue } = this.#runtime;
+    const { closers, overdue } = this.#runtime;
+    const { invocations } = this.#runtime.client;
     overdue.throwIfAborted();
     signal?.throwIfAborted();
     const timeout = (ms: number) =>

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { Attribute, Attributes } from '../table/attribute.ts';
 import type { Reply } from '../table/client.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';
-import type { WatchRuntime } from './runtime.ts';
 
 /** Leaves room for the key within DynamoDB's 400 KB. */
 const BYTES_MAX = 380_000;
@@ -24,17 +24,17 @@ export interface Cached<Content> {
  * intact content may be of any age: it must carry its own date.
  */
 export class CacheRow<Content> {
-  readonly #runtime: WatchRuntime;
+  readonly #runtime: Runtime;
   readonly #name: string;
   readonly #address: ItemAddress;
   #deniedMs = Number.NEGATIVE_INFINITY;
 
   /** @param format names the layout of `Content`; another layout needs another name */
-  constructor(runtime: WatchRuntime, format: string, sources: readonly ItemAddress[]) {
+  constructor(runtime: Runtime, format: string, sources: readonly ItemAddress[]) {
     const keys = JSON.stringify(sources.map(({ key }) => key));
     this.#runtime = runtime;
     this.#name = `${format}#${createHash('sha256').update(keys).digest('base64url')}`;
-    this.#address = runtime.holds.client.addressOf({
+    this.#address = runtime.client.addressOf({
       kind: 'cache',
       name: this.#name,
       part: 'cache',
@@ -42,11 +42,11 @@ export class CacheRow<Content> {
   }
 
   get isReadOnly(): boolean {
-    return this.#runtime.clock.monotonicMs() - this.#deniedMs < READ_ONLY_MS;
+    return this.#runtime.client.clock.monotonicMs() - this.#deniedMs < READ_ONLY_MS;
   }
 
   read(consistent: boolean): Promise<Reply<Cached<Content | undefined>>> {
-    return this.#runtime.holds.client.read(this.#address, consistent, (item) => ({
+    return this.#runtime.client.read(this.#address, consistent, (item) => ({
       content: this.#unpack(item),
       etag: item.etag,
     }));
@@ -67,11 +67,12 @@ export class CacheRow<Content> {
     content: Content,
     replaces?: { readonly etag?: Attribute | undefined },
   ): Promise<boolean> {
-    const { holds, random, clock } = this.#runtime;
+    const { client } = this.#runtime;
+    const { random, clock } = client;
     const data = this.isReadOnly ? undefined : this.pack(content);
     if (data === undefined) return false;
     const { table, key } = this.#address;
-    const ttl = Math.floor(holds.client.time.latest() / 1_000) + TTL_SECONDS;
+    const ttl = Math.floor(client.time.latest() / 1_000) + TTL_SECONDS;
     const item = { ...key, data: { B: data }, etag: { S: random.id() }, ttl: { N: `${ttl}` } };
     const statement: WriteStatement = {
       ...{ kind: 'put', table, item },
@@ -80,7 +81,7 @@ export class CacheRow<Content> {
         values: { ':etag': replaces.etag ?? { S: 'none' } },
       }),
     };
-    const reply = await holds.client.write(statement, () => undefined);
+    const reply = await client.write(statement, () => undefined);
     if ('failure' in reply && reply.failure.reason === 'access-denied') {
       this.#deniedMs = clock.monotonicMs();
     }

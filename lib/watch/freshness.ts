@@ -1,8 +1,8 @@
+import type { Runtime } from '../runtime/runtime.ts';
 import type { Failure } from '../table/engine.ts';
 import { RESERVE_MS } from '../table/invocation.ts';
 import type { Instant } from '../table/table-clock.ts';
 import type { Clock } from '../util/clock.ts';
-import type { WatchRuntime } from './runtime.ts';
 
 /**
  * Returns the age of something cached, by the clock that has advanced more. The monotonic clock may
@@ -21,7 +21,7 @@ export const OUT_OF_TIME: Failure = {
 
 /** Waits for a refresh that several callers share. Returns `undefined` at this one's deadline. */
 export function beforeDeadline<Result>(
-  { clock, invocations }: WatchRuntime,
+  { client: { clock, invocations } }: Runtime,
   refresh: Promise<Result>,
 ): Promise<Result | undefined> {
   const limitMs = invocations.limitMs(undefined, RESERVE_MS.request);

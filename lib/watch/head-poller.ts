@@ -1,3 +1,5 @@
+import type { Hint } from '../runtime/hints.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type { Failure, ItemAddress, Sight } from '../table/engine.ts';
 import type { Instant } from '../table/table-clock.ts';
@@ -5,8 +7,6 @@ import { onAbort } from '../util/abort.ts';
 import type { Timer } from '../util/clock.ts';
 import { afterRead, type HeadState, msUntilPoll } from './decide.ts';
 import { ageOf, beforeDeadline, OUT_OF_TIME } from './freshness.ts';
-import type { Hint } from './hints.ts';
-import type { WatchRuntime } from './runtime.ts';
 import type { DatedSight, SharedPoll } from './shared-poll.ts';
 
 /** Describes a head row: one that has a revision and is polled for changes. */
@@ -52,8 +52,8 @@ interface Flight<Head> {
 const POLLERS_MAX = 1_000;
 
 /** Returns the poller for a row. All watchers of the row in a `Holdfast` instance share it. */
-export function headPoller<Head>(runtime: WatchRuntime, spec: HeadSpec<Head>): HeadPoller<Head> {
-  const { headPollers } = runtime;
+export function headPoller<Head>(runtime: Runtime, spec: HeadSpec<Head>): HeadPoller<Head> {
+  const headPollers = headPollersOf(runtime);
   const key = keyOf(spec);
   const known = headPollers.get(key);
   // The cast is safe: the address includes the kind, and all rows of a kind have one type.
@@ -66,12 +66,17 @@ export function headPoller<Head>(runtime: WatchRuntime, spec: HeadSpec<Head>): H
   return poller;
 }
 
+/** One poller for each watched head row, by key. */
+export function headPollersOf(runtime: Runtime): Map<string, HeadPoller<unknown>> {
+  return runtime.shared('head pollers', () => new Map());
+}
+
 function keyOf({ address }: Pick<HeadSpec<unknown>, 'address'>): string {
   return JSON.stringify(address);
 }
 
 /** Set by groups, so that programs without them don't load the code. */
-export const SHARED_POLLS = new WeakMap<WatchRuntime, SharedPoll>();
+export const SHARED_POLLS = new WeakMap<Runtime, SharedPoll>();
 /** A shared poll pays off from this many rows on. */
 const SHARED_ROWS_MIN = 4;
 /** The age of a shared copy is known only to about two seconds, so quicker polls can't use it. */
@@ -94,7 +99,7 @@ const LAGGING_POLLS_MAX = 3;
  */
 export class HeadPoller<Head> {
   readonly spec: HeadSpec<Head>;
-  readonly #runtime: WatchRuntime;
+  readonly #runtime: Runtime;
   readonly #key: string;
   readonly #followers = new Set<Follower<Head>>();
   #state: HeadState<Head> | undefined;
@@ -114,12 +119,12 @@ export class HeadPoller<Head> {
   #wantsConsistent = false;
   #stopListening: (() => void) | undefined;
 
-  constructor(runtime: WatchRuntime, spec: HeadSpec<Head>) {
+  constructor(runtime: Runtime, spec: HeadSpec<Head>) {
     this.#runtime = runtime;
     this.spec = spec;
     this.#key = keyOf(spec);
-    this.#wallOffsetMs = runtime.clock.wallMs() - this.#nowMs();
-    this.#jitter = runtime.random.fraction();
+    this.#wallOffsetMs = runtime.client.clock.wallMs() - this.#nowMs();
+    this.#jitter = runtime.client.random.fraction();
   }
 
   /** True if the row has no followers and no request is under way. */
@@ -144,7 +149,7 @@ export class HeadPoller<Head> {
 
   /** Age of {@link state}, including any time that the process was frozen. Infinite without one. */
   get ageMs(): number {
-    return ageOf(this.#runtime.clock, this.#asOf);
+    return ageOf(this.#runtime.client.clock, this.#asOf);
   }
 
   /**
@@ -152,7 +157,7 @@ export class HeadPoller<Head> {
    * until the deadline of its own invocation.
    */
   async fresh(): Promise<PollResult<Head>> {
-    const { invocations } = this.#runtime;
+    const { invocations } = this.#runtime.client;
     const { thaws } = invocations;
     const askedMs = this.#nowMs();
     while (true) {
@@ -186,7 +191,12 @@ export class HeadPoller<Head> {
   /** Sends a hint to other processes, if the transport lets writers do that. */
   announce(revision: number): void {
     const { kind, name } = this.spec;
-    this.#runtime.hints?.publish?.({ namespace: this.#runtime.namespace, kind, name, revision });
+    this.#runtime.hints?.publish?.({
+      namespace: this.#runtime.client.namespace,
+      kind,
+      name,
+      revision,
+    });
   }
 
   /**
@@ -245,7 +255,8 @@ export class HeadPoller<Head> {
   }
 
   #start(): void {
-    const { hints, namespace, closing } = this.#runtime;
+    const { hints, closing } = this.#runtime;
+    const { namespace } = this.#runtime.client;
     const { kind, name } = this.spec;
     const stopHints = hints?.subscribe(
       { namespace, kind, name },
@@ -295,13 +306,15 @@ export class HeadPoller<Head> {
     if (isOver || this.#flight !== undefined || this.#dueMs === Number.POSITIVE_INFINITY) return;
     const keepsProcessAlive = [...this.#followers].some((each) => each.keepsProcessAlive === true);
     const delayMs = this.#dueMs - this.#nowMs();
-    const poll = () => this.#runtime.invocations.withoutDeadline(() => this.#pollTogether());
-    this.#timer = this.#runtime.clock.startTimer(delayMs, poll, { keepsProcessAlive });
+    const poll = () => this.#runtime.client.invocations.withoutDeadline(() => this.#pollTogether());
+    this.#timer = this.#runtime.client.clock.startTimer(delayMs, poll, { keepsProcessAlive });
   }
 
   /** Polls this row, and with the same request all others whose next poll is due soon. */
   #pollTogether(): void {
-    const { headPollers, holds, random } = this.#runtime;
+    const { client } = this.#runtime;
+    const { random } = client;
+    const headPollers = headPollersOf(this.#runtime);
     const jitter = random.fraction();
     if (this.#pollShared(jitter)) return;
     // A request may name each row only once, but a forgotten poller can have a successor.
@@ -311,7 +324,7 @@ export class HeadPoller<Head> {
     for (const pollers of [inNeed, due.filter((each) => !inNeed.includes(each))]) {
       const consistent = pollers === inNeed;
       const addresses = pollers.map(({ spec }) => spec.address);
-      const reading = holds.client.readTogether(addresses, consistent);
+      const reading = client.readTogether(addresses, consistent);
       for (const [at, poller] of pollers.entries()) {
         poller.#jitter = jitter;
         poller.#poll(
@@ -326,7 +339,7 @@ export class HeadPoller<Head> {
   #pollShared(jitter: number): boolean {
     const shared = SHARED_POLLS.get(this.#runtime);
     if (this.#needsConsistent || !shared?.isWorthTrying()) return false;
-    const all = [...this.#runtime.headPollers.values()].filter(
+    const all = [...headPollersOf(this.#runtime).values()].filter(
       (each) => each.#followers.size > 0 && each.#intervalMs(0.5) >= SHARED_INTERVAL_MIN_MS,
     );
     if (all.length < SHARED_ROWS_MIN || !all.includes(this as HeadPoller<unknown>)) return false;
@@ -362,15 +375,15 @@ export class HeadPoller<Head> {
     this.#dueMs = Number.POSITIVE_INFINITY;
     if (consistent) this.#wantsConsistent = false;
     const sentMs = this.#nowMs();
-    this.#wallOffsetMs = this.#runtime.clock.wallMs() - sentMs;
-    const { thaws } = this.#runtime.invocations;
+    this.#wallOffsetMs = this.#runtime.client.clock.wallMs() - sentMs;
+    const { thaws } = this.#runtime.client.invocations;
     const flight = { sentMs, thaws, consistent, landed: this.#land(reading, consistent, sentMs) };
     this.#flight = flight;
     return flight;
   }
 
   async #readAlone(consistent: boolean): Promise<Sight> {
-    const sights = await this.#runtime.holds.client.readTogether([this.spec.address], consistent);
+    const sights = await this.#runtime.client.readTogether([this.spec.address], consistent);
     return sights[0] as Sight;
   }
 
@@ -439,10 +452,10 @@ export class HeadPoller<Head> {
   }
 
   #splayMs(): number {
-    return SPLAY_MS * this.#runtime.random.fraction();
+    return SPLAY_MS * this.#runtime.client.random.fraction();
   }
 
   #nowMs(): number {
-    return this.#runtime.clock.monotonicMs();
+    return this.#runtime.client.clock.monotonicMs();
   }
 }

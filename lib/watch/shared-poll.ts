@@ -1,6 +1,6 @@
+import type { Runtime } from '../runtime/runtime.ts';
 import type { ItemAddress, Sight } from '../table/engine.ts';
 import { CacheRow } from './cache-row.ts';
-import type { WatchRuntime } from './runtime.ts';
 
 /** Head rows, as they were at the table's time `at` or later. */
 interface Copy {
@@ -25,27 +25,28 @@ const RETRY_PART = 1 / 16;
 export class SharedPoll {
   /** Large groups that this process follows. They show that there is a fleet to share with. */
   readonly largeGroups = new Set<string>();
-  readonly #runtime: WatchRuntime;
+  readonly #runtime: Runtime;
   #cache: { readonly key: string; readonly row: CacheRow<Copy> } | undefined;
   /** Cost of recent misses that hits have not made up for, in polled rows. */
   #loss = 0;
 
-  constructor(runtime: WatchRuntime) {
+  constructor(runtime: Runtime) {
     this.#runtime = runtime;
   }
 
   isWorthTrying(): boolean {
     if (this.largeGroups.size === 0) return false;
-    return this.#loss < LOSS_MAX || this.#runtime.random.fraction() < RETRY_PART;
+    return this.#loss < LOSS_MAX || this.#runtime.client.random.fraction() < RETRY_PART;
   }
 
   /** @param addresses in the same order in every process */
   async read(addresses: readonly ItemAddress[], maxAgeMs: number): Promise<readonly DatedSight[]> {
-    const { holds, tableClock } = this.#runtime;
+    const { client } = this.#runtime;
+    const { time } = client;
     const cache = this.#cacheOf(addresses);
     const reply = await cache.read(false);
     const copy = 'failure' in reply ? undefined : reply.row?.content;
-    const now = tableClock.now();
+    const now = time.known();
     if (copy !== undefined && now !== undefined) {
       const ageMs = now.latest - copy.at;
       if (ageMs >= 0 && ageMs <= maxAgeMs) {
@@ -54,7 +55,7 @@ export class SharedPoll {
       }
     }
     this.#loss = Math.min(LOSS_MAX, this.#loss + MISS_COST);
-    const sights = await holds.client.readTogether(addresses, false);
+    const sights = await client.readTogether(addresses, false);
     if (now !== undefined && sights.every(({ kind }) => kind !== 'failed')) {
       // A process that knows the time less exactly must not replace a copy that others still use.
       const isBetter = copy === undefined || copy.at < now.earliest || copy.at > now.latest;

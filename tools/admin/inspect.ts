@@ -1,12 +1,13 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { type EndOptions, Holdable } from '../../lib/hold/holdable.ts';
-import { checkName } from '../../lib/hold/options.ts';
+import { holdsOf } from '../../lib/hold/holds.ts';
 import type { Row } from '../../lib/hold/rows.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
 import { sessionRowOf } from '../../lib/hold/session-rows.ts';
 import { moreWaiting } from '../../lib/hold/waiting.ts';
 import { type ScheduleStatusOptions, scheduleControl } from '../../lib/jobs/schedule/control.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
+import { checkName } from '../../lib/runtime/options.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import type { Attributes } from '../../lib/table/attribute.ts';
 import type { Resource } from '../../lib/table/client.ts';
 import { holdSortKey } from '../../lib/table/schema.ts';
@@ -42,13 +43,13 @@ export async function inspect(
   const items: Attributes[] = [];
   let megabytes = 0;
   let dateMs: number | undefined;
-  for await (const page of scanTable(runtime, { prefix: `${runtime.namespace}#` })) {
+  for await (const page of scanTable(runtime, { prefix: `${runtime.client.namespace}#` })) {
     items.push(...page.items);
     megabytes += 1;
     dateMs = page.dateMs;
     if (page.next !== undefined) onProgress?.({ megabytes, rows: items.length });
   }
-  return overviewOf(items, dateMs ?? runtime.clock.wallMs(), graceMs);
+  return overviewOf(items, dateMs ?? runtime.client.clock.wallMs(), graceMs);
 }
 
 /**
@@ -62,12 +63,13 @@ export async function inspectResource(
   holdfast: Holdfast,
   resource: Resource,
 ): Promise<HeldResource | undefined> {
-  const { holds } = runtimeOf(holdfast);
+  const holds = holdsOf(runtimeOf(holdfast));
+  const { client } = holds;
   const row = await readHeldRow(holdfast, resource);
   if (row === undefined) return undefined;
   const sessions = [...new Set(row.holders.flatMap(({ session }) => session ?? []))];
-  const results = await holds.client.readTogether(
-    sessions.map((id) => holds.client.sessionAddressOf(id)),
+  const results = await client.readTogether(
+    sessions.map((id) => client.sessionAddressOf(id)),
     true,
   );
   const ends = results.map((result, index): [string, number] => [
@@ -82,7 +84,7 @@ export async function inspectResource(
 /** Reads the row of a resource consistently. @throws `invalid-argument`, and the table's errors */
 export function readHeldRow(holdfast: Holdfast, resource: Resource): Promise<Row | undefined> {
   checkName(resource.name);
-  return runtimeOf(holdfast).holds.row(resource).load();
+  return holdsOf(runtimeOf(holdfast)).row(resource).load();
 }
 
 /**
@@ -97,12 +99,13 @@ export async function endHold(
   id: string,
   options: EndOptions = {},
 ): Promise<EndOutcome> {
-  const { holds } = runtimeOf(holdfast);
+  const holds = holdsOf(runtimeOf(holdfast));
+  const { client } = holds;
   await new Holdable(holds, { ...resource, units: 1, limit: 1 }).end(id, options);
   const after = await inspectResource(holdfast, resource);
   const holder = after?.holders.find((each) => each.id === id);
   if (holder === undefined) return 'removed';
-  return holder.endsAt < holds.client.time.now().earliest ? 'expired' : 'ending';
+  return holder.endsAt < client.time.now().earliest ? 'expired' : 'ending';
 }
 
 export interface ScheduleRequest {

@@ -8,7 +8,7 @@ import {
   versionOf,
 } from '../../lib/config/rows.ts';
 import { type GroupMember, memberRowOf, membersOf } from '../../lib/group/rows.ts';
-import { ENDING, type Ending, endingOf, isRecent } from '../../lib/hold/ending-rows.ts';
+import { ENDING, type Ending, endingOf, isRecent } from '../../lib/hold/eviction-rows.ts';
 import { type HolderInfo, statusOf } from '../../lib/hold/holdable.ts';
 import { type Row, rowOf } from '../../lib/hold/rows.ts';
 import { type SessionRow, sessionRowOf } from '../../lib/hold/session-rows.ts';

@@ -1,8 +1,7 @@
-import type { Runtime } from '../../lib/hold/runtime.ts';
-import type { Attributes } from '../../lib/table/attribute.ts';
+import type { Runtime } from '../../lib/runtime/runtime.ts';
 import { scanPage } from '../../lib/table/dynamo/scan.ts';
 import type { QueryResult } from '../../lib/table/engine.ts';
-import { RetryLoop } from '../../lib/table/retry-loop.ts';
+import { paginate } from '../../lib/table/pages.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
 
 interface ScanOptions {
@@ -14,17 +13,20 @@ interface ScanOptions {
 
 type Page = Extract<QueryResult, { readonly items: unknown }>;
 
-/** Reads the whole table, in pages of up to one megabyte. */
+/** Reads the whole table consistently, in pages of up to one megabyte. */
 export async function* scanTable(
-  { connection, table, holds, closing }: Runtime,
-  { prefix, outageMaxMs }: ScanOptions = {},
+  runtime: Runtime,
+  { prefix, ...policy }: ScanOptions = {},
 ): AsyncGenerator<Page> {
+  const { connection } = runtime;
+  const { table } = runtime.client;
   if (connection === undefined) throw new InvalidArgumentError('table', 'a DynamoDB table', table);
-  const retry = new RetryLoop(holds.client, `table '${table}'`, outageMaxMs, closing);
-  let after: Attributes | undefined;
-  do {
-    const page = await retry.send(() => scanPage(connection, { table, prefix, after }));
-    yield page;
-    after = page.next;
-  } while (after !== undefined);
+  const filter =
+    prefix === undefined
+      ? undefined
+      : { condition: 'begins_with(pk, :prefix)', values: { ':prefix': { S: prefix } } };
+  const retrying = runtime.retrying(`table '${table}'`, policy);
+  yield* paginate((after) =>
+    retrying.send(() => scanPage(connection, { table, consistent: true, filter, after })),
+  );
 }

@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { failureOfRead } from '../../lib/table/dynamo/errors.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
 import { checkWhole } from '../../lib/util/option-checks.ts';
@@ -36,14 +36,16 @@ const MINUTES_MAX = 15 * 24 * 60;
  */
 export async function usageOf(holdfast: Holdfast, minutes: number): Promise<readonly Usage[]> {
   checkWhole('minutes', minutes, 1, MINUTES_MAX);
-  const { connection, clock, holds, table } = runtimeOf(holdfast);
+  const runtime = runtimeOf(holdfast);
+  const { connection } = runtime;
+  const { clock, table } = runtime.client;
   if (connection === undefined) {
     throw new InvalidArgumentError('holdfast', 'an instance on a DynamoDB table', holdfast);
   }
   const nowMs = clock.wallMs();
   const startMs = (Math.floor(nowMs / MINUTE_MS) - minutes + 1) * MINUTE_MS;
   const units = { read: new Map<number, number>(), write: new Map<number, number>() };
-  const retry = holds.retry(`usage of table '${table}'`);
+  const retry = runtime.retrying(`usage of table '${table}'`);
   for (let NextToken: string | undefined; ; ) {
     const input = {
       StartTime: startMs / 1_000,

@@ -1,4 +1,4 @@
-import type { Ending } from '../../lib/hold/ending-rows.ts';
+import type { Ending } from '../../lib/hold/eviction-rows.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
 
 /** Explanations that the command line and the console share. */

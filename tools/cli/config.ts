@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { chainOf } from '../../lib/config/chain.ts';
 import { type Config, config, type PublishOptions } from '../../lib/config/index.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { HoldfastError, isHoldfastError } from '../../lib/util/errors.ts';
 import type { Format } from '../admin/document/read.ts';
 import { columns, escaped, jsonLines, printable } from '../admin/text.ts';

@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { describeTable } from '../../lib/table/dynamo/create-table.ts';
 import { DOLLARS, monthOnDemand, monthProvisioned } from '../../lib/table/prices.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
@@ -11,7 +11,8 @@ const DAY_MINUTES = 24 * 60;
 
 /** `cost`: estimates the monthly cost of the table from its usage in the last day. */
 export async function cost(holdfast: Holdfast): Promise<CommandResult> {
-  const { connection, table } = runtimeOf(holdfast);
+  const { client, connection } = runtimeOf(holdfast);
+  const { table } = client;
   if (connection === undefined) throw new InvalidArgumentError('table', 'on DynamoDB', table);
   const { bytes, billing } = await describeTable(connection, table);
   const day = await usageOf(holdfast, DAY_MINUTES);

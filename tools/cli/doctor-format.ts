@@ -1,4 +1,4 @@
-import type { Runtime } from '../../lib/hold/runtime.ts';
+import type { Runtime } from '../../lib/runtime/runtime.ts';
 import { isFormat0 } from '../../lib/table/format-0.ts';
 import { isHoldfastError } from '../../lib/util/errors.ts';
 import { scanTable } from '../admin/scan-table.ts';

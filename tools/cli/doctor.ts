@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { describeTable, type TableFacts } from '../../lib/table/dynamo/create-table.ts';
 import { TTL_ATTRIBUTE } from '../../lib/table/schema.ts';
 import { columns } from '../admin/text.ts';
@@ -38,7 +38,8 @@ export async function doctor(holdfast: Holdfast): Promise<CommandResult> {
 }
 
 async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undefined> {
-  const { connection, engine, namespace, clock, random, holds } = runtimeOf(holdfast);
+  const { client, connection } = runtimeOf(holdfast);
+  const { engine, namespace, clock, random } = client;
   if (connection === undefined) return;
   const { config } = await connection.client();
   yield await finding('region', 'set AWS_REGION', () => config.region());
@@ -47,7 +48,7 @@ async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undef
     return `access key ${accessKeyId}`;
   });
 
-  const { table } = holds.client.sessionAddressOf('');
+  const { table } = client.sessionAddressOf('');
   const replication = await describeReplication(connection, table);
   const fixture = new Fixture({ table, namespace, clock, random, engine, replication });
   const permissions = await checkPermissions(fixture);
@@ -79,7 +80,7 @@ async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undef
         detail: `${awayMs} ms for a read: run your programs in the region of the table`,
       };
 
-  const { earliest, latest } = holds.client.time.now();
+  const { earliest, latest } = client.time.now();
   const aheadMs = Math.round(clock.wallMs() - (earliest + latest) / 2);
   yield Math.abs(aheadMs) < CLOCK_MS
     ? { about: 'clock', kind: 'fine', detail: "in sync with the table's" }

@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import type { Ending } from '../../lib/hold/ending-rows.ts';
+import type { Ending } from '../../lib/hold/eviction-rows.ts';
 import { endings } from '../../lib/locks/endings.ts';
 import { columns, isoTime, kindOf } from '../admin/text.ts';
 import { describeCause } from '../admin/wording.ts';

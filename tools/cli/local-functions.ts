@@ -8,9 +8,10 @@ import type { SentinelMessage } from '../../functions/sentinel/queue.ts';
 import { partsOf, restartOverdue, serve } from '../../functions/sentinel/serve.ts';
 import { DEFAULT_SENTINEL_SECONDS } from '../../functions/settings.ts';
 import { Holdfast } from '../../lib/api/holdfast.ts';
-import { DEFAULT_NAMESPACE } from '../../lib/hold/options.ts';
-import { type Runtime, runtimeOf } from '../../lib/hold/runtime.ts';
 import { type LocalTable, StreamBridge, type StreamSource } from '../../lib/local/index.ts';
+import { DEFAULT_NAMESPACE } from '../../lib/runtime/options.ts';
+import { type Runtime, runtimeOf } from '../../lib/runtime/runtime.ts';
+import { DynamoConnection } from '../../lib/table/dynamo/connection.ts';
 import type { InvocationContext } from '../../lib/table/invocation.ts';
 import { sleep, systemClock } from '../../lib/util/clock.ts';
 import { systemRandom } from '../../lib/util/random.ts';
@@ -105,14 +106,19 @@ export class LocalFunctions implements AsyncDisposable {
     const { signal } = this.#stopping;
     const { local, table } = this.#options;
     const runtime = this.#runtimeIn(DEFAULT_NAMESPACE);
-    const scan = scanOf(table, local.clientConfig);
+    const connection = new DynamoConnection({ client: local.clientConfig });
+    const scan = scanOf(table, connection);
     while (!signal.aborted) {
       await this.#retry(1, 0, async () => {
-        await sweepGarbage({ table, scan, engine: runtime.engine, clock: systemClock }, UPKEEP);
+        await sweepGarbage(
+          { table, scan, engine: runtime.client.engine, clock: systemClock },
+          UPKEEP,
+        );
         await restartOverdue(runtime, table, (message, delayMs) => this.#send(message, delayMs));
       });
       await sleep(systemClock, UPKEEP_MS, signal);
     }
+    connection.close();
   }
 
   /** Calls a function until it succeeds, and logs each error. */

@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { type MigrationReport, migrate } from '../admin/migrate/migrate.ts';
 import { columns } from '../admin/text.ts';
 import { type CommandResult, EXIT } from './result.ts';
@@ -8,7 +8,7 @@ const PROGRESS_MS = 1_000;
 
 /** `table migrate`: converts the rows of version 0.1.0, and lists those that it can't convert. */
 export async function migrateTable(holdfast: Holdfast, dryRun: boolean): Promise<CommandResult> {
-  const { clock } = runtimeOf(holdfast);
+  const { clock } = runtimeOf(holdfast).client;
   let nextMs = 0;
   const onProgress = (report: MigrationReport) => {
     if (clock.monotonicMs() < nextMs) return;

@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { describeTable } from '../../lib/table/dynamo/create-table.ts';
 import type { CommandResult } from './result.ts';
 

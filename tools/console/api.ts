@@ -3,9 +3,9 @@ import { chainOf } from '../../lib/config/chain.ts';
 import { config, type PublishOptions, type RolloutControlOptions } from '../../lib/config/index.ts';
 import type { RolloutOrder } from '../../lib/config/rollout.ts';
 import type { EndOptions } from '../../lib/hold/holdable.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
 import { scheduleControl } from '../../lib/jobs/schedule/control.ts';
 import { type EndingsOptions, endings } from '../../lib/locks/endings.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import type { Resource } from '../../lib/table/client.ts';
 import { priceOfUnits } from '../../lib/table/prices.ts';
 import { checkPresent } from '../admin/document/read.ts';
@@ -39,7 +39,7 @@ export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
   return {
     about: async () => {
       const client = await runtime.connection?.client();
-      const { table, namespace } = runtime;
+      const { table, namespace } = runtime.client;
       return { table, namespace, canWrite, region: await client?.config.region() };
     },
     look: ({ isFresh = false }: { readonly isFresh?: boolean }) => scanner.latest(isFresh),

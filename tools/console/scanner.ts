@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { runtimeOf } from '../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import type { RequestMessage } from '../../lib/table/dynamo/request.ts';
 import { priceOfUnits } from '../../lib/table/prices.ts';
 import { inspect } from '../admin/inspect.ts';
@@ -67,7 +67,7 @@ export class Scanner {
    * @throws the same errors as `inspect`
    */
   async latest(isFresh: boolean): Promise<Snapshot> {
-    const { clock } = runtimeOf(this.#holdfast);
+    const { clock } = runtimeOf(this.#holdfast).client;
     // A scan that is already running may have passed the row that the operator just changed.
     if (isFresh) await this.#next?.catch(() => undefined);
     let seen = this.#last;
@@ -89,7 +89,7 @@ export class Scanner {
   }
 
   async #scan(): Promise<Scan> {
-    const { clock } = runtimeOf(this.#holdfast);
+    const { clock } = runtimeOf(this.#holdfast).client;
     const atMs = clock.monotonicMs();
     let units = 0;
     const count = (message: unknown) => {

@@ -2,7 +2,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { extname } from 'node:path';
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { type Runtime, runtimeOf } from '../../lib/hold/runtime.ts';
+import { type Runtime, runtimeOf } from '../../lib/runtime/runtime.ts';
 import { isHoldfastError } from '../../lib/util/errors.ts';
 import { checkSize, readBytes, readDocument } from '../admin/document/read.ts';
 import { mutationsOf, queriesOf } from './api.ts';
@@ -113,8 +113,8 @@ export class Site {
 
   /** Time at the table, so the page shows correct ages even if the browser's clock is wrong. */
   #tableMs(): number {
-    const { tableClock, clock } = this.#runtime;
-    const time = tableClock.now();
+    const { time: tableTime, clock } = this.#runtime.client;
+    const time = tableTime.known();
     return time === undefined ? clock.wallMs() : (time.earliest + time.latest) / 2;
   }
 }

@@ -5,8 +5,8 @@ import { partitions, quota, schedule } from '../../../lib/api/once.ts';
 import { latch } from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
-import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import { ids } from '../../../lib/naming/index.ts';
+import { runtimeOf } from '../../../lib/runtime/runtime.ts';
 import { join } from './groups.ts';
 import { type Case, type Cases, type MeteredWorld, namesOf } from './metered-world.ts';
 

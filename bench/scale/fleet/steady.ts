@@ -3,7 +3,7 @@
 import { quota as quotaOf, partitions as share } from '../../../lib/api/once.ts';
 import { config } from '../../../lib/config/index.ts';
 import { GroupStore } from '../../../lib/group/store.ts';
-import { runtimeOf } from '../../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../../lib/runtime/runtime.ts';
 import { monthProvisioned } from '../../../lib/table/prices.ts';
 import type { Bill } from '../../../lib/testing/capacity-meter.ts';
 import { sleep } from '../../../lib/util/clock.ts';

@@ -1,6 +1,6 @@
 import { Hold } from '../../hold/hold.ts';
 import type { AcquireOptions } from '../../hold/holdable.ts';
-import type { CloseReport } from '../../hold/holds.ts';
+import type { CloseReport } from '../../runtime/runtime.ts';
 import type { Engine, Failure, FailureReason } from '../../table/engine.ts';
 import type { ValueMap } from '../../table/value.ts';
 import { HoldEndedError, type HoldEndReason } from '../../util/errors.ts';

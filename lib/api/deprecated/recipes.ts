@@ -1,11 +1,12 @@
-import { endingOf, placeOfEnding } from '../../hold/ending-rows.ts';
+import { endingOf, placeOfEnding } from '../../hold/eviction-rows.ts';
 import { Hold, type SharedHold } from '../../hold/hold.ts';
 import type { AcquireOptions, Holdable, TryAcquireResult } from '../../hold/holdable.ts';
+import { holdsOf } from '../../hold/holds.ts';
 import { labelOf } from '../../hold/rows.ts';
-import { runtimeOf } from '../../hold/runtime.ts';
 import { type Holder, holderOf } from '../../locks/deprecated.ts';
 import type { Locks } from '../../locks/locks.ts';
 import type { PermitOptions } from '../../locks/semaphore.ts';
+import { runtimeOf } from '../../runtime/runtime.ts';
 import { HoldEndedError, InvalidArgumentError } from '../../util/errors.ts';
 import { checkLength, type WaitOptions } from '../../util/option-checks.ts';
 import type { Holdfast } from '../holdfast.ts';
@@ -99,7 +100,7 @@ export async function revoke(
 ): Promise<RevokeResult> {
   if (options.reason) checkLength('reason', options.reason, 128);
   const lock = holdfast.lock(name);
-  const row = await runtimeOf(holdfast).holds.row({ kind: 'lock', name }).load();
+  const row = await holdsOf(runtimeOf(holdfast)).row({ kind: 'lock', name }).load();
   const holder = row?.holders[0];
   if (holder === undefined) return { holder };
   if (holder.isFinal !== true || holder.session !== undefined) await lock.end(holder.id);

@@ -1,9 +1,9 @@
 import type { MqttClient } from 'mqtt';
+import type { Hint, HintSubscriber, HintTopic, HintTransport } from '../../runtime/hints.ts';
 import { RetryLoop } from '../../table/retry-loop.ts';
 import { type Clock, systemClock, type Timer } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
 import { type Random, systemRandom } from '../../util/random.ts';
-import type { Hint, HintSubscriber, HintTopic, HintTransport } from '../../watch/hints.ts';
 import { connect, subscribeTo, unsubscribeFrom } from './connect.ts';
 import { hintOf, messageOf } from './message.ts';
 import { checkMqttHintsOptions, type MqttHintsOptions } from './options.ts';

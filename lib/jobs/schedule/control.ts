@@ -1,6 +1,6 @@
-import { checkName } from '../../hold/options.ts';
-import type { HoldfastInstance } from '../../hold/runtime.ts';
-import { type Runtime, runtimeOf } from '../../hold/runtime.ts';
+import { checkName } from '../../runtime/options.ts';
+import type { HoldfastInstance } from '../../runtime/runtime.ts';
+import { type Runtime, runtimeOf } from '../../runtime/runtime.ts';
 import { HoldfastError } from '../../util/errors.ts';
 import { checkKnown, checkLength, checkNumber } from '../../util/option-checks.ts';
 import { pendingRequest } from './decide.ts';
@@ -135,7 +135,7 @@ export class ScheduleControl {
     });
   }
 
-  #authorOf({ by = this.#runtime.label }: ScheduleCommandOptions): string {
+  #authorOf({ by = this.#runtime.client.label }: ScheduleCommandOptions): string {
     checkLength('by', by, 256);
     return by;
   }
@@ -146,7 +146,7 @@ export class ScheduleControl {
     const row = controlRow(runtime, name);
     const [schedule] = await Promise.all([scheduleRow(runtime, name).read(), row.read()]);
     if (schedule.revision === 0) {
-      const why = `no process has started it in namespace '${runtime.namespace}'`;
+      const why = `no process has started it in namespace '${runtime.client.namespace}'`;
       throw new HoldfastError(
         'schedule-missing',
         `schedule '${name}': ${why}. List the names with \`npx holdfast schedule ls\``,

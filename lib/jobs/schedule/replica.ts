@@ -1,4 +1,4 @@
-import type { Runtime } from '../../hold/runtime.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
 import { deriveDeadline } from '../../util/abort.ts';
 import { ClosedError } from '../../util/errors.ts';
 import { type DueAfter, dueTimesOf } from './cron.ts';
@@ -33,8 +33,8 @@ export class Replica {
     this.#runtime = runtime;
     this.#name = name;
     this.#definition = { ...own, since: 0 };
-    this.#rank = runtime.random.fraction();
-    this.#phase = runtime.random.fraction();
+    this.#rank = runtime.client.random.fraction();
+    this.#phase = runtime.client.random.fraction();
     this.schedule = scheduleRow(runtime, name);
     this.control = controlRow(runtime, name, stop);
   }
@@ -93,7 +93,8 @@ export class Replica {
   /** Leaves the pollers. Gives up quickly and silently, because the entry expires anyway. */
   async leave(): Promise<void> {
     if (!isPoller(this.control.last, this.#rank)) return;
-    const { clock, requestTimeoutMs, overdue } = this.#runtime;
+    const { overdue } = this.#runtime;
+    const { clock, requestTimeoutMs } = this.#runtime.client;
     const deadline = deriveDeadline(clock, requestTimeoutMs, () => new ClosedError(), overdue);
     const row = controlRow(this.#runtime, this.#name, deadline.signal);
     row.last = this.control.last;

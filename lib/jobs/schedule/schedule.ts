@@ -1,6 +1,6 @@
-import { checkName } from '../../hold/options.ts';
-import type { HoldfastInstance, Runtime } from '../../hold/runtime.ts';
-import { lastingRuntimeOf } from '../../hold/runtime.ts';
+import { checkName } from '../../runtime/options.ts';
+import type { HoldfastInstance, Runtime } from '../../runtime/runtime.ts';
+import { lastingRuntimeOf } from '../../runtime/runtime.ts';
 import { InvalidArgumentError } from '../../util/errors.ts';
 import { warn } from '../../util/warn.ts';
 import { ScheduleControl } from './control.ts';

@@ -1,10 +1,11 @@
 import type { Hold } from '../../hold/hold.ts';
-import type { Runtime } from '../../hold/runtime.ts';
+import { holdsOf } from '../../hold/holds.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
 import { deriveAbort, onAbort } from '../../util/abort.ts';
 import { sleep } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
+import { Turns } from '../job-runner.ts';
 import { outcomeOf } from '../outcome.ts';
-import { Turns } from '../turns.ts';
 import type { Timing } from './cron.ts';
 import {
   acknowledge,
@@ -55,9 +56,9 @@ export class Scheduler {
     this.#parts = parts;
     this.#replica = new Replica(runtime, name, { ...timing, catchUp }, this.#stop.signal);
     this.#standbyDelayMs =
-      STANDBY_DELAY_MS.least + STANDBY_DELAY_MS.spread * runtime.random.fraction();
+      STANDBY_DELAY_MS.least + STANDBY_DELAY_MS.spread * runtime.client.random.fraction();
     this.#stopped = this.#runUntilStopped();
-    const stopListening = onAbort([runtime.closing], () => runtime.holds.track(this.stop()));
+    const stopListening = onAbort([runtime.closing], () => runtime.track(this.stop()));
     void this.#stopped.then(stopListening);
   }
 
@@ -117,7 +118,7 @@ export class Scheduler {
 
   /** Sleeps until the next due time or poll, or until a task starts or ends. */
   async #sleep(now: number): Promise<void> {
-    const { clock } = this.#parts.runtime;
+    const { clock } = this.#parts.runtime.client;
     const startAt = this.#startAt();
     const wakeAt = Math.min(this.#replica.pollAt, startAt > now ? startAt : Infinity);
     const { signal, abort, dispose } = deriveAbort(this.#stop.signal);
@@ -138,7 +139,7 @@ export class Scheduler {
     const { runtime, name, overlap, leaseMs } = this.#parts;
     const { signal } = this.#stop;
     const resource = { kind: KIND, name, part: overlap ? `run#${dueAt}` : undefined };
-    const turns = new Turns(runtime.holds, resource, signal);
+    const turns = new Turns(holdsOf(runtime), resource, signal);
     const watchMs = WATCH_MS[this.#replica.isStandby ? 'standby' : 'poller'];
     if (token !== undefined) {
       await turns.waitFor(token, watchMs);
@@ -148,7 +149,7 @@ export class Scheduler {
     const turn = await turns.tryRun({ leaseMs }, (hold) => this.#run(hold, dueAt));
     if (turn.kind !== 'busy') return;
     // The next overlapping run may start as soon as this one has, so don't wait for its end.
-    if (overlap) await sleep(runtime.clock, WATCH_MS.poller, signal);
+    if (overlap) await sleep(runtime.client.clock, WATCH_MS.poller, signal);
     else await turns.waitFor(turn.holder?.token, watchMs);
   }
 
@@ -190,7 +191,7 @@ export class Scheduler {
       // Read after the runs, so that neither a pause nor a served request can be overlooked.
       await control.read();
       await control.amend((commands) => acknowledge(row, commands));
-      return begin(this.#replica.state, { ...id, by: runtime.label, startedAt }, attempts);
+      return begin(this.#replica.state, { ...id, by: runtime.client.label, startedAt }, attempts);
     });
     const last = written?.runs.findLast(({ dueAt }) => dueAt === id.dueAt);
     if (last?.outcome === 'died') {
@@ -209,7 +210,7 @@ export class Scheduler {
       return true;
     } catch (error) {
       if (!signal.aborted) onError(error);
-      await sleep(runtime.clock, PAUSE_AFTER_ERROR_MS, signal);
+      await sleep(runtime.client.clock, PAUSE_AFTER_ERROR_MS, signal);
       return false;
     }
   }

@@ -1,12 +1,15 @@
-import type { Runtime } from '../../hold/runtime.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
 import type { Attributes } from '../../table/attribute.ts';
 import type { Resource } from '../../table/client.ts';
-import { RecordRow } from '../record-row.ts';
+import type { ItemAddress } from '../../table/engine.ts';
+import type { RetryingClient } from '../../table/retrying-client.ts';
+import { Queue } from '../../util/queue.ts';
+import { recordClient } from '../records.ts';
 import { type Control, controlOf, KIND, putRevision, type Schedule, scheduleOf } from './rows.ts';
 
 /** Lower bound of the table's time, so that no run starts early. `-Infinity` if it is unknown. */
 export function tableNow(runtime: Runtime): number {
-  return Math.floor(runtime.holds.client.time.now().earliest);
+  return Math.floor(runtime.client.time.now().earliest);
 }
 
 export function scheduleRow(runtime: Runtime, name: string): VersionedRow<Schedule> {
@@ -28,9 +31,11 @@ export function controlRow(
 export class VersionedRow<Row extends { readonly revision: number }> {
   last: Row;
   readonly #runtime: Runtime;
-  readonly #record: RecordRow<Row>;
+  readonly #table: RetryingClient;
+  readonly #address: ItemAddress;
+  readonly #parse: (item: Attributes) => Row;
   readonly #missing: Row;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new Queue();
 
   constructor(
     runtime: Runtime,
@@ -39,13 +44,15 @@ export class VersionedRow<Row extends { readonly revision: number }> {
     signal?: AbortSignal,
   ) {
     this.#runtime = runtime;
-    this.#record = new RecordRow(runtime, resource, rowOf, signal);
+    this.#table = recordClient(runtime, resource, signal);
+    this.#address = runtime.client.addressOf(resource);
+    this.#parse = rowOf;
     this.#missing = rowOf({});
     this.last = this.#missing;
   }
 
   read(consistent = true): Promise<Row> {
-    return this.#enqueue(() => this.#read(consistent));
+    return this.#queue.run(() => this.#read(consistent));
   }
 
   /**
@@ -55,15 +62,15 @@ export class VersionedRow<Row extends { readonly revision: number }> {
   amend(
     plan: (row: Row, now: number) => Promise<Row | undefined> | Row | undefined,
   ): Promise<Row | undefined> {
-    return this.#enqueue(async () => {
-      const retry = this.#record.retryLoop();
+    return this.#queue.run(async () => {
+      const retry = this.#table.loop();
       let written: Row | undefined;
       while (true) {
         // The table's time is forgotten during a long run without requests. A read brings it back.
-        if (!this.#runtime.holds.client.time.isKnown) await this.#read(true);
+        if (!this.#runtime.client.time.isKnown) await this.#read(true);
         const next = await plan(this.last, tableNow(this.#runtime));
         if (next === undefined) return written;
-        const reply = await this.#record.write(putRevision(this.#record.address, next));
+        const reply = await this.#table.write(putRevision(this.#address, next), this.#parse);
         this.last = reply.row ?? (await this.#read(true));
         if (reply.kind === 'applied') return next;
         if (reply.isInDoubt) written = next;
@@ -73,16 +80,11 @@ export class VersionedRow<Row extends { readonly revision: number }> {
   }
 
   async #read(consistent: boolean): Promise<Row> {
-    const row = (await this.#record.read(consistent)) ?? this.#missing;
+    const row =
+      (await this.#table.read(this.#address, this.#parse, { consistent })) ?? this.#missing;
     // Either the replica lags, or the row was deleted.
     if (!consistent && row.revision < this.last.revision) return this.#read(true);
     this.last = row;
     return row;
-  }
-
-  #enqueue<Value>(operation: () => Promise<Value>): Promise<Value> {
-    const result = this.#queue.then(operation);
-    this.#queue = result.catch(() => undefined);
-    return result;
   }
 }

@@ -1,4 +1,4 @@
-import type { Runtime } from '../../hold/runtime.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
 import { Bucket, FullnessPredictor } from './bucket.ts';
 import { bucketResource } from './rows.ts';
 import { TimeEstimator } from './time-estimate.ts';
@@ -27,7 +27,7 @@ export class Buckets {
   }
 
   get(name: string, key: string, refillUs: number): Bucket {
-    const { client } = this.#runtime.holds;
+    const { client } = this.#runtime;
     const resource = bucketResource(name, key, refillUs);
     const predictor = recall(this.#predictors, name, () => new FullnessPredictor());
     const create = () => new Bucket(client, client.addressOf(resource), this.#time, predictor);

@@ -1,6 +1,6 @@
-import { checkName } from '../../hold/options.ts';
-import type { HoldfastInstance } from '../../hold/runtime.ts';
-import { type Runtime, runtimeOf } from '../../hold/runtime.ts';
+import { checkName } from '../../runtime/options.ts';
+import type { HoldfastInstance } from '../../runtime/runtime.ts';
+import { type Runtime, runtimeOf } from '../../runtime/runtime.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../../table/retry-loop.ts';
 import { sleep } from '../../util/clock.ts';
 import { AcquireTimeoutError, HoldfastError, InvalidArgumentError } from '../../util/errors.ts';
@@ -124,7 +124,8 @@ export class RateLimit {
     checkSignal(options.signal);
     const bucket = this.#bucketOf(key);
     const size = this.#sizeOf(options);
-    const { invocations, closing, requestTimeoutMs } = this.#runtime;
+    const { closing } = this.#runtime;
+    const { invocations, requestTimeoutMs } = this.#runtime.client;
     // Also bounds the time behind other calls of this process, each of which may retry.
     const { signal, dispose } = invocations.deadline(
       OUTAGE_MAX_MS.try + 3 * requestTimeoutMs,
@@ -132,7 +133,12 @@ export class RateLimit {
       options.signal,
       closing,
     );
-    const retry: RetryLoop = new RetryLoop(this.#runtime, this.#title, OUTAGE_MAX_MS.try, signal);
+    const retry: RetryLoop = new RetryLoop(
+      this.#runtime.client,
+      this.#title,
+      OUTAGE_MAX_MS.try,
+      signal,
+    );
     const request = { ...size, reserveUntilMs: -Infinity, coolsDown: true, retry, signal };
     const { isTaken, dueInUs, retryInUs } = await bucket.take(request).finally(dispose);
     const leftUs = isTaken ? -dueInUs : size.costUs - retryInUs;
@@ -157,7 +163,8 @@ export class RateLimit {
     checkWait(options, 'units');
     const bucket = this.#bucketOf(key);
     const size = this.#sizeOf(options);
-    const { invocations, closing, clock, requestTimeoutMs } = this.#runtime;
+    const { closing } = this.#runtime;
+    const { invocations, clock, requestTimeoutMs } = this.#runtime.client;
     const timeoutMs = invocations.limitMs(options.timeoutMs);
     const endMs = clock.monotonicMs() + (timeoutMs ?? Infinity);
     const timeout = (cause?: HoldfastError) =>
@@ -169,8 +176,13 @@ export class RateLimit {
       options.signal,
       closing,
     );
-    const retry: RetryLoop = new RetryLoop(this.#runtime, this.#title, OUTAGE_MAX_MS.wait, signal);
-    const polling = new RetryLoop(this.#runtime, this.#title, { backoff: POLLING });
+    const retry: RetryLoop = new RetryLoop(
+      this.#runtime.client,
+      this.#title,
+      OUTAGE_MAX_MS.wait,
+      signal,
+    );
+    const polling = new RetryLoop(this.#runtime.client, this.#title, { backoff: POLLING });
     const aheadMs = options.signal === undefined ? RESERVATION_MS_MAX : 0;
     try {
       while (true) {

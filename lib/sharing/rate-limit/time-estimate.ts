@@ -1,4 +1,4 @@
-import type { Runtime } from '../../hold/runtime.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
 import { FRONT_END_SKEW_MS, type Instant, instantOf } from '../../table/table-clock.ts';
 
 /** Width of the table clock's bounds after one response, without its round trip. */
@@ -30,10 +30,10 @@ export class TimeEstimator {
 
   /** Returns `undefined` if it needs a response first. */
   now(): Estimate | undefined {
-    const { clock, tableClock, requestTimeoutMs } = this.#runtime;
+    const { clock, time, requestTimeoutMs } = this.#runtime.client;
     const instant = instantOf(clock);
     const guessMs = instant.wallMs + this.#offsetMs;
-    const bounds = tableClock.now();
+    const bounds = time.known();
     if (bounds === undefined || bounds.latest - bounds.earliest > BOUNDS_MS + requestTimeoutMs) {
       // Every Lambda invocation starts here, and should not need a read before its write.
       return this.#isSteady(instant) ? { nowMs: guessMs, earliestMs: undefined } : undefined;

@@ -1,7 +1,7 @@
 import { channel } from 'node:diagnostics_channel';
 import type { ConsumedCapacity, DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { type Clock, systemClock } from '../../util/clock.ts';
-import { nextTurn } from '../../util/turn.ts';
+import { nextTurn } from '../../util/event-loop.ts';
 import type { RequestObserver } from '../request-observer.ts';
 import { Attempt, type Exchange } from './attempt.ts';
 import type { DynamoClient } from './client.ts';

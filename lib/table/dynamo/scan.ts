@@ -7,30 +7,44 @@ import { pageOf } from './multi-item.ts';
 /** Selects rows across the partitions of a table. */
 export interface Scan {
   readonly table: string;
-  /** Start of their partition keys. @default all rows */
-  readonly prefix?: string | undefined;
+  readonly consistent: boolean;
+  /** @default all rows */
+  readonly filter?:
+    | {
+        readonly condition: string;
+        readonly names?: Readonly<Record<string, string>> | undefined;
+        readonly values?: Attributes | undefined;
+      }
+    | undefined;
+  /** The attributes to return, which can use the filter's names. @default all */
+  readonly projection?: string;
+  /** Number of rows to read. @default as many as fit into 1 MB */
+  readonly limit?: number;
   /** `next` of the previous page. */
   readonly after?: Attributes | undefined;
 }
 
 /**
- * Reads one page of a table, consistently. The policy for operators allows this, the one for
- * applications does not. Costs 1 read unit per 4 KB of the table, including rows that do not match.
+ * Reads one page of a table. The policy for operators allows this, the one for applications does
+ * not. Rows that do not match cost read units too.
  */
 export async function scanPage(
   connection: DynamoConnection,
-  { table, prefix, after }: Scan,
-): Promise<QueryResult> {
+  { table, consistent, filter, projection, limit, after }: Scan,
+): Promise<QueryResult & { readonly units: number }> {
   const input: ScanInput = {
-    ...connection.common(table),
-    ...(prefix !== undefined && {
-      FilterExpression: 'begins_with(#pk, :prefix)',
-      ExpressionAttributeNames: { '#pk': 'pk' },
-      ExpressionAttributeValues: { ':prefix': { S: prefix } },
-    }),
-    ConsistentRead: true,
+    TableName: table,
+    FilterExpression: filter?.condition,
+    ProjectionExpression: projection,
+    ExpressionAttributeNames: filter?.names,
+    ExpressionAttributeValues: filter?.values as Record<string, AttributeValue> | undefined,
+    ConsistentRead: consistent,
+    Limit: limit,
     ExclusiveStartKey: after as Record<string, AttributeValue> | undefined,
+    ReturnConsumedCapacity: 'TOTAL',
   };
   const request = { operation: 'scan', table, input } as const;
-  return pageOf(await connection.exchange<ScanOutput>(request, undefined), table);
+  const exchange = await connection.exchange<ScanOutput>(request, undefined);
+  const units = exchange.kind === 'answered' ? exchange.output.ConsumedCapacity?.CapacityUnits : 0;
+  return { ...(await pageOf(exchange, table)), units: units ?? 0 };
 }

@@ -8,9 +8,10 @@ import { Lock } from '../../../lib/locks/lock.ts';
 import { Locks } from '../../../lib/locks/locks.ts';
 import { ReadWriteLock } from '../../../lib/locks/read-write-lock.ts';
 import { Semaphore } from '../../../lib/locks/semaphore.ts';
+import { createRuntime } from '../../../lib/runtime/runtime.ts';
+import { TableClient } from '../../../lib/table/client.ts';
 import { DynamoEngine } from '../../../lib/table/dynamo/engine.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
-import { TableClock } from '../../../lib/table/table-clock.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { systemRandom } from '../../../lib/util/random.ts';
 import { lackOf } from './capabilities.ts';
@@ -37,18 +38,21 @@ describe.each(ENGINES)('a hold on $name', (engine) => {
   /** Opens processes that share the engine's table. */
   function open(...labels: readonly string[]): readonly Holds[] {
     const processes = labels.map((label) => {
-      return new Holds({
-        engine: engineOf(running()),
-        table: TABLE,
-        namespace: 'holds',
-        label,
-        clock: systemClock,
-        random: systemRandom,
-        tableClock: new TableClock(systemClock),
-        requestTimeoutMs: 1_000,
-        defaultLeaseMs: () => 15_000,
-        renews: true,
-      });
+      return new Holds(
+        createRuntime({
+          client: new TableClient({
+            engine: engineOf(running()),
+            table: TABLE,
+            namespace: 'holds',
+            label,
+            clock: systemClock,
+            random: systemRandom,
+            requestTimeoutMs: 1_000,
+          }),
+          defaultLeaseMs: () => 15_000,
+          renews: true,
+        }),
+      );
     });
     opened.push(...processes);
     return processes;

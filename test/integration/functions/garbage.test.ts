@@ -4,6 +4,7 @@ import { sweepGarbage } from '../../../functions/garbage/sweep.ts';
 import { scanOf } from '../../../functions/garbage/table-scan.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
+import { DynamoConnection } from '../../../lib/table/dynamo/connection.ts';
 import { DynamoEngine } from '../../../lib/table/dynamo/engine.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { WireTable } from '../../support/wire-table.ts';
@@ -66,7 +67,7 @@ describe('the garbage function', () => {
 
   test('scans page by page, and reports the cost', async () => {
     await fill(12);
-    const scan = scanOf(TABLE, local.clientConfig, 5);
+    const scan = scanOf(TABLE, new DynamoConnection({ client: local.clientConfig }), 5);
     const limits = { budgetMs: 60_000, unitsPerSecond: 100_000 };
     const engine = new DynamoEngine({ client: local.clientConfig });
     const world = { table: TABLE, engine, scan, clock: systemClock };

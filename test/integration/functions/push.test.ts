@@ -9,9 +9,9 @@ import { MqttHints, type MqttHintsOptions } from '../../../lib/integrations/mqtt
 import { messageOf } from '../../../lib/integrations/mqtt/message.ts';
 import { topicOf } from '../../../lib/integrations/mqtt/topic.ts';
 import { type EventPattern, StreamBridge, startLocalTable } from '../../../lib/local/index.ts';
+import type { Hint } from '../../../lib/runtime/hints.ts';
 import { type Clock, systemClock } from '../../../lib/util/clock.ts';
 import { systemRandom } from '../../../lib/util/random.ts';
-import type { Hint } from '../../../lib/watch/hints.ts';
 import { startEventBridge } from './event-bridge-stub.ts';
 import { loadHandler } from './load-handler.ts';
 import { CREDENTIALS, IotStub, REGION } from './mqtt-broker.ts';

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { handler as rolloutHandler } from '../../../functions/rollout/handler.ts';
 import { config } from '../../../lib/config/index.ts';
 import { HEAD, headOf } from '../../../lib/config/rows.ts';
-import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
+import { runtimeOf } from '../../../lib/runtime/runtime.ts';
 import { loadHandler } from './load-handler.ts';
 
 const TABLE = 'rollouts';
@@ -43,7 +43,7 @@ async function roll(name: string): Promise<void> {
 }
 
 async function stateOf(name: string): Promise<string | undefined> {
-  const { client } = runtimeOf(holdfast).holds;
+  const { client } = runtimeOf(holdfast);
   const address = client.addressOf({ kind: 'config', name, part: HEAD });
   const reply = await client.read(address, true, headOf);
   if (!('row' in reply)) throw new Error(reply.failure.message);

@@ -112,7 +112,7 @@ export const GROUP_MUTANTS = [
     name: 'group-swept-in-the-future',
     realBug: 'a host whose clock is an hour ahead claims the work of the next hour, and dies',
     file: 'lib/group/sweeper.ts',
-    find: 'if (!runtime.holds.client.time.isKnown) this.#own = undefined;',
+    find: 'if (!runtime.client.time.isKnown) this.#own = undefined;',
     replace: '',
   },
   {

@@ -120,7 +120,7 @@ export const HOLDER_MUTANTS = [
   {
     name: 'ending-claimed-by-loser',
     realBug: 'a takeover without a response overwrites the record of the process that won',
-    file: 'lib/hold/ending-rows.ts',
+    file: 'lib/hold/eviction-rows.ts',
     find: "ending.isConfirmed ? undefined : 'attribute_not_exists(pk)'",
     replace: 'undefined',
   },

@@ -55,14 +55,14 @@ export const ONCE_MUTANTS = [
     name: 'once-shares-across-invocations',
     realBug: 'an invocation waits for a call that ends with another invocation',
     file: 'lib/jobs/once.ts',
-    find: ', runtime.invocations.current?.number]',
+    find: ', runtime.client.invocations.current?.number]',
     replace: ']',
   },
   {
     name: 'schedule-by-the-wall-clock',
     realBug: 'an instance whose clock is ahead runs the nightly job too early',
     file: 'lib/jobs/schedule/versioned-row.ts',
-    find: 'return Math.floor(runtime.holds.client.time.now().earliest);',
+    find: 'return Math.floor(runtime.client.time.now().earliest);',
     replace: 'return runtime.clock.wallMs();',
   },
   {

@@ -132,8 +132,8 @@ export const SEVERAL_MUTANTS = [
     name: 'upgrades-overlap',
     realBug: "the late response to one upgrade replaces the entry that another's has confirmed",
     file: 'lib/locks/read-write-lock.ts',
-    find: 'this.#lastConversion = result.catch(() => undefined);',
-    replace: '',
+    find: 'this.#conversions.run(',
+    replace: 'new Queue().run(',
   },
   {
     name: 'conversion-never-repaired',

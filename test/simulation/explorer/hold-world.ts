@@ -9,9 +9,10 @@ import {
   type WriteHold,
 } from '../../../lib/locks/read-write-lock.ts';
 import { Semaphore } from '../../../lib/locks/semaphore.ts';
+import { createRuntime } from '../../../lib/runtime/runtime.ts';
+import { TableClient } from '../../../lib/table/client.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import type { ItemChange } from '../../../lib/table/memory/tables.ts';
-import { TableClock } from '../../../lib/table/table-clock.ts';
 import type { ClientClock } from '../../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
@@ -80,7 +81,7 @@ interface Belief {
 
 type Resource = Pick<Holdable, 'acquire' | 'tryAcquire' | 'explain' | 'end'>;
 
-const LIBRARY = { Holdable, Holds, ReadWriteLock, Semaphore, TableClock };
+const LIBRARY = { Holdable, Holds, ReadWriteLock, Semaphore, TableClient, createRuntime };
 
 /** Parts of the library that a scenario uses, with or without a planted bug. */
 export type HoldLibrary = typeof LIBRARY;
@@ -149,18 +150,21 @@ export class HoldWorld {
   #process(name: string, { isLambda = false }: Job): Process {
     const { skewsMs = [0], wallsMs = [0] } = this.#options;
     const clock = this.#clock.clientClock({ wallOffsetMs: pick(this.#chooser, wallsMs) });
-    const holds = new this.#library.Holds({
-      engine: this.#network.connect(name, clock, pick(this.#chooser, skewsMs)),
-      table: 'table',
-      namespace: 'world',
-      label: name,
-      clock,
-      random: new SeededRandom(name),
-      tableClock: new this.#library.TableClock(clock),
-      requestTimeoutMs: TIMEOUT_MS,
-      defaultLeaseMs: () => LEASE_MS,
-      renews: !isLambda,
-    });
+    const holds = new this.#library.Holds(
+      this.#library.createRuntime({
+        client: new this.#library.TableClient({
+          engine: this.#network.connect(name, clock, pick(this.#chooser, skewsMs)),
+          table: 'table',
+          namespace: 'world',
+          label: name,
+          clock,
+          random: new SeededRandom(name),
+          requestTimeoutMs: TIMEOUT_MS,
+        }),
+        defaultLeaseMs: () => LEASE_MS,
+        renews: !isLambda,
+      }),
+    );
     return { name, clock, holds };
   }
 

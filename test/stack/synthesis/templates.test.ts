@@ -13,7 +13,7 @@ import { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import { expect, test } from 'vitest';
 import { HANDLERS_CONTEXT } from '../../../infra/handlers.ts';
 import { COMPLETE, Holdfast, type PartsProps } from '../../../infra/index.ts';
-import { DEFAULT_NAMESPACE } from '../../../lib/hold/options.ts';
+import { DEFAULT_NAMESPACE } from '../../../lib/runtime/options.ts';
 import { bundleOf } from '../../integration/functions/load-handler.ts';
 
 /**

@@ -1,9 +1,9 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { defaultLeaseMs } from '../../../lib/hold/options.ts';
-import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import type { HoldfastOptions } from '../../../lib/index.ts';
 import { Holdfast, InvalidArgumentError, isHoldfastError } from '../../../lib/index.ts';
+import { defaultLeaseMs } from '../../../lib/runtime/options.ts';
+import { runtimeOf } from '../../../lib/runtime/runtime.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 
@@ -74,7 +74,7 @@ describe('the environment counts only without table and engine', () => {
   ])('with %s', (_, options, variable, expected) => {
     vi.stubEnv('HOLDFAST_TABLE', 'deployed');
     vi.stubEnv('HOLDFAST_NAMESPACE', variable);
-    const { table, namespace } = runtimeOf(new Holdfast(options));
+    const { table, namespace } = runtimeOf(new Holdfast(options)).client;
     expect(`${table}/${namespace}`).toBe(expected);
   });
 });

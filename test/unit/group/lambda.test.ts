@@ -1,8 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import { runtimeOf } from '../../../lib/hold/runtime.ts';
+import { holdsOf } from '../../../lib/hold/holds.ts';
 import type { Session } from '../../../lib/hold/session.ts';
+import { runtimeOf } from '../../../lib/runtime/runtime.ts';
 import { GroupStage, LEASE_MS } from '../../support/groups.ts';
 
 setFlagsFromString('--expose-gc');
@@ -33,7 +34,8 @@ describe('a group in Lambda mode', () => {
   test('does not leak memory, however often a function joins', async () => {
     const stage = new GroupStage();
     const a = begin(stage, 'a');
-    const { closers, holds } = runtimeOf(a.holdfast);
+    const { closers } = runtimeOf(a.holdfast);
+    const holds = holdsOf(runtimeOf(a.holdfast));
     const beginSession = holds.beginSession.bind(holds);
     const sessions: WeakRef<Session>[] = [];
     holds.beginSession = async (...terms) => {

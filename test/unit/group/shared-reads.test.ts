@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { LARGE_GROUP } from '../../../lib/group/snapshot-cache.ts';
-import { runtimeOf } from '../../../lib/hold/runtime.ts';
+import { runtimeOf } from '../../../lib/runtime/runtime.ts';
 import { VirtualTable } from '../../../lib/testing/virtual-table.ts';
 import { SharedPoll } from '../../../lib/watch/shared-poll.ts';
 import { guarantee } from '../../mutation/control.ts';
@@ -129,7 +129,7 @@ test.each([
 ])('$sharers processes share polls of $rows rows only if that pays', async (each) => {
   const table = new VirtualTable();
   const runtime = runtimeOf(table.process('reader').holdfast);
-  const { client } = runtime.holds;
+  const { client } = runtime;
   const addresses = Array.from({ length: each.rows }, (_, index) =>
     client.addressOf({ kind: 'config', name: `${index}`, part: 'head' }),
   );

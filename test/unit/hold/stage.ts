@@ -3,7 +3,9 @@ import { Holds, type Terms } from '../../../lib/hold/holds.ts';
 import type { LocalQueue } from '../../../lib/hold/local-queue.ts';
 import { labelOf, type Row, rowOf } from '../../../lib/hold/rows.ts';
 import { Holdfast } from '../../../lib/index.ts';
+import { createRuntime } from '../../../lib/runtime/runtime.ts';
 import { type Attributes, textOfAttributes } from '../../../lib/table/attribute.ts';
+import { TableClient } from '../../../lib/table/client.ts';
 import type {
   Answer,
   Engine,
@@ -13,7 +15,6 @@ import type {
 } from '../../../lib/table/engine.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import type { ItemChange } from '../../../lib/table/memory/tables.ts';
-import { TableClock } from '../../../lib/table/table-clock.ts';
 import type { ClientClock, ClientClockOptions } from '../../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
@@ -45,7 +46,7 @@ const IN_PROGRESS = {
   failure: { reason: 'conflict', retryable: true, message: 'TransactionInProgressException' },
 } as const;
 
-type StagedLibrary = Pick<Library, 'Holdfast' | 'Holds' | 'TableClock'>;
+type StagedLibrary = Pick<Library, 'Holdfast' | 'Holds' | 'TableClient' | 'createRuntime'>;
 
 /** A simulated process with its own clock, network and holds. */
 export class Process {
@@ -90,18 +91,21 @@ export class Process {
         random: new SeededRandom(`the instance of ${label}`),
         mode: options.renews === false ? 'lambda' : 'service',
       });
-    this.holds = new library.Holds({
-      engine: this.engine,
-      table: 'table',
-      namespace: 'stage',
-      label,
-      clock: this.clock,
-      random: new SeededRandom(label),
-      tableClock: new library.TableClock(this.clock),
-      requestTimeoutMs: 1_000,
-      defaultLeaseMs: () => LEASE_MS,
-      renews: options.renews ?? true,
-    });
+    this.holds = new library.Holds(
+      library.createRuntime({
+        client: new library.TableClient({
+          engine: this.engine,
+          table: 'table',
+          namespace: 'stage',
+          label,
+          clock: this.clock,
+          random: new SeededRandom(label),
+          requestTimeoutMs: 1_000,
+        }),
+        defaultLeaseMs: () => LEASE_MS,
+        renews: options.renews ?? true,
+      }),
+    );
   }
 
   /** Instance of the library in this process. */
@@ -187,7 +191,7 @@ export class HoldStage {
   readonly #watched: Hold[] = [];
   readonly #library: StagedLibrary;
 
-  constructor(library: StagedLibrary = { Holdfast, Holds, TableClock }) {
+  constructor(library: StagedLibrary = { Holdfast, Holds, TableClient, createRuntime }) {
     this.#library = library;
   }
 

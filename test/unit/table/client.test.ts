@@ -1,10 +1,9 @@
 import { expect, test } from 'vitest';
 import { TableClient } from '../../../lib/table/client.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
-import { TableClock } from '../../../lib/table/table-clock.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
+import { nextTurn } from '../../../lib/util/event-loop.ts';
 import { systemRandom } from '../../../lib/util/random.ts';
-import { nextTurn } from '../../../lib/util/turn.ts';
 
 test('a late response to an aborted request does not abort another one', async () => {
   const engine = new MemoryEngine();
@@ -22,7 +21,6 @@ test('a late response to an aborted request does not abort another one', async (
     label: 'one',
     clock: systemClock,
     random: systemRandom,
-    tableClock: new TableClock(systemClock),
     requestTimeoutMs: 10,
   });
   const read = () => client.read(client.sessionAddressOf('one/1'), true, () => 'row');

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import { runtimeOf } from '../../../lib/hold/runtime.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { LocalHints } from '../../../lib/local/local-hints.ts';
+import { runtimeOf } from '../../../lib/runtime/runtime.ts';
 import { decodeItem, encodeItem } from '../../../lib/table/codec.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import { FaultEngine } from '../../../lib/testing/fault-engine.ts';
 import { ItemHistory } from '../../../lib/testing/item-history.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
-import { type HeadPoller, headPoller } from '../../../lib/watch/head-poller.ts';
+import { type HeadPoller, headPoller, headPollersOf } from '../../../lib/watch/head-poller.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { Rows } from '../../support/rows.ts';
@@ -304,7 +304,7 @@ describe('a head poller', () => {
     const followed = named('followed');
     followed.follow({ pollMs: POLL_MS }, () => undefined);
     for (let count = 0; count < 1_000; count += 1) named(`idle ${count}`);
-    expect(runtime.headPollers.size).toBeLessThan(1_000);
+    expect(headPollersOf(runtime).size).toBeLessThan(1_000);
     expect(named('followed')).toBe(followed);
   });
 

@@ -1,10 +1,11 @@
 import type { Holdfast } from '../../../lib/api/holdfast.ts';
-import { type Runtime, runtimeOf } from '../../../lib/hold/runtime.ts';
+import { type Runtime, runtimeOf } from '../../../lib/runtime/runtime.ts';
 import { type Attributes, sameAttributes, stringOf } from '../../../lib/table/attribute.ts';
 import { decodeItem, encodeItem, type PlainItem } from '../../../lib/table/codec.ts';
 import type { WriteStatement } from '../../../lib/table/engine.ts';
 import { isFormat0, rowKeyOf } from '../../../lib/table/format-0.ts';
-import { OUTAGE_MAX_MS, RetryLoop } from '../../../lib/table/retry-loop.ts';
+import { OUTAGE_MAX_MS } from '../../../lib/table/retry-loop.ts';
+import type { RetryingClient } from '../../../lib/table/retrying-client.ts';
 import { scanTable } from '../scan-table.ts';
 import { decide, parentOf, type Step } from './decide.ts';
 
@@ -47,17 +48,15 @@ export function migrate(
   return new Migration(runtimeOf(holdfast), options).run();
 }
 
-function retryLoop({ holds, closing }: Runtime): RetryLoop {
-  return new RetryLoop(holds.client, TITLE, RETRIES, closing);
-}
-
 class Migration {
   readonly #runtime: Runtime;
+  readonly #table: RetryingClient;
   readonly #options: MigrationOptions;
   readonly #report: MigrationReport = { scanned: 0, converted: 0, removed: 0, conflicts: [] };
 
   constructor(runtime: Runtime, options: MigrationOptions) {
     this.#runtime = runtime;
+    this.#table = runtime.retrying(TITLE, RETRIES);
     this.#options = options;
   }
 
@@ -81,7 +80,7 @@ class Migration {
   }
 
   async #migrate(item: Attributes): Promise<void> {
-    const { time } = this.#runtime.holds.client;
+    const { time } = this.#runtime.client;
     const key = rowKeyOf(item);
     const parentKey = parentOf(key);
     // Any read tells the table's time.
@@ -99,7 +98,7 @@ class Migration {
   /** Returns the step, or the conflict that prevented it. */
   async #apply(old: Attributes, step: Step): Promise<Step> {
     if (step.kind === 'conflict') return step;
-    const { table } = this.#runtime;
+    const { table } = this.#runtime.client;
     if (step.kind === 'convert') {
       const item = encodeItem(step.row);
       if (sameAttributes(keyOf(item), keyOf(old))) {
@@ -117,17 +116,15 @@ class Migration {
     return (await this.#write(removal, undefined)) ? step : CHANGED;
   }
 
-  async #read(item: Attributes): Promise<Attributes | undefined> {
-    const { holds, table } = this.#runtime;
-    const read = () => holds.client.read({ table, key: keyOf(item) }, true, (found) => found);
-    return (await retryLoop(this.#runtime).send(read)).row;
+  #read(item: Attributes): Promise<Attributes | undefined> {
+    const { table } = this.#runtime.client;
+    return this.#table.read({ table, key: keyOf(item) }, (found) => found);
   }
 
   /** True if the row is now as `wanted`, by this request or by an earlier copy of it. */
   async #write(statement: WriteStatement, wanted: Attributes | undefined): Promise<boolean> {
     if (this.#options.dryRun === true) return true;
-    const write = () => this.#runtime.holds.client.write(statement, (found) => found);
-    const { kind, row } = await retryLoop(this.#runtime).send(write);
+    const { kind, row } = await this.#table.write(statement, (found) => found);
     return kind === 'applied' || sameAttributes(row, wanted);
   }
 }

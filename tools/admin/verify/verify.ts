@@ -1,5 +1,5 @@
 import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
-import { DEFAULT_NAMESPACE } from '../../../lib/hold/options.ts';
+import { DEFAULT_NAMESPACE } from '../../../lib/runtime/options.ts';
 import { DynamoConnection } from '../../../lib/table/dynamo/connection.ts';
 import { DynamoEngine } from '../../../lib/table/dynamo/engine.ts';
 import { systemClock as clock } from '../../../lib/util/clock.ts';

@@ -1,4 +1,4 @@
-import type { Ending } from '../../../lib/hold/ending-rows.ts';
+import type { Ending } from '../../../lib/hold/eviction-rows.ts';
 import type { HeldKind } from '../../../lib/hold/kinds.ts';
 import type { Resource } from '../../../lib/table/client.ts';
 import type { Overview } from '../../admin/overview.ts';

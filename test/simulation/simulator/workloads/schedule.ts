@@ -1,8 +1,8 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { type Job, scheduleControl } from '../../../../lib/api/once.ts';
-import { runtimeOf } from '../../../../lib/hold/runtime.ts';
 import type { Control, Poller, Schedule } from '../../../../lib/jobs/schedule/rows.ts';
 import { controlRow } from '../../../../lib/jobs/schedule/versioned-row.ts';
+import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
 import { isHoldfastError } from '../../../../lib/util/errors.ts';

@@ -8,8 +8,8 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { HttpRequest } from '../../../../lib/table/dynamo/attempt.ts';
 import { DynamoEngine } from '../../../../lib/table/dynamo/engine.ts';
+import { nextTurn } from '../../../../lib/util/event-loop.ts';
 import { scopeOf, signatureOf } from '../../../../lib/util/signature.ts';
-import { nextTurn } from '../../../../lib/util/turn.ts';
 import { Sha256 } from '../../../support/sha256.ts';
 import {
   clientFor,

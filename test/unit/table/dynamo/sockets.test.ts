@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { runtimeOf } from '../../../../lib/hold/runtime.ts';
 import { Holdfast, type HoldfastOptions } from '../../../../lib/index.ts';
+import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
 import { clientFor } from '../../../support/wire-server.ts';
 
@@ -30,7 +30,7 @@ async function connect(options: HoldfastOptions = {}) {
     await holdfast.close();
     server.close();
   });
-  const { client } = runtimeOf(holdfast).holds;
+  const { client } = runtimeOf(holdfast);
   const read = async () => (await client.read(client.sessionAddressOf('a/1'), true, String)).kind;
   /** Fills the pool with sockets that the server resets on their next use. */
   const fillWithDeadSockets = async () => {

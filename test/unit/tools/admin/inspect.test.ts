@@ -4,10 +4,10 @@ import { schedule } from '../../../../lib/api/once.ts';
 import { semaphore } from '../../../../lib/api/recipes.ts';
 import { config } from '../../../../lib/config/index.ts';
 import { group } from '../../../../lib/group/index.ts';
-import { runtimeOf } from '../../../../lib/hold/runtime.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts';
 import { sequence, slots } from '../../../../lib/naming/index.ts';
+import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
 import { encodeItem } from '../../../../lib/table/codec.ts';
 import { endHold, inspect, inspectResource } from '../../../../tools/admin/inspect.ts';
 import { overviewOf } from '../../../../tools/admin/overview.ts';
@@ -104,7 +104,7 @@ test('a damaged row does not hide others', async () => {
   ];
   for (const row of damaged) {
     const item = encodeItem(row);
-    await runtimeOf(first).engine.write({ kind: 'put', table, item });
+    await runtimeOf(first).client.engine.write({ kind: 'put', table, item });
   }
   const { sequences, unreadable } = await inspect(first);
   expect(unreadable.toSorted()).toEqual(damaged.map(({ pk, sk }) => `${pk} ${sk}`));

@@ -5,9 +5,9 @@ import { PassThrough } from 'node:stream';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { chainOf } from '../../../../lib/config/chain.ts';
 import { config } from '../../../../lib/config/index.ts';
-import { runtimeOf } from '../../../../lib/hold/runtime.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
+import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
 import {
   diff,
   edit,
@@ -113,7 +113,7 @@ test('a finished rollout names its author until the next version', async () => {
   await document.publish('round', { rollout: { steps: [{ percent: 10, forMs: 60_000 }] } });
   await steer(holdfast, 'shapes', 'finish');
   expect((await list(holdfast, 'config')).text).toContain(
-    `finished (${runtimeOf(holdfast).label})`,
+    `finished (${runtimeOf(holdfast).client.label})`,
   );
   await document.publish('square');
   expect((await list(holdfast, 'config')).text).not.toContain('finished');
@@ -128,7 +128,7 @@ test('a rollout is aborted', async () => {
   expect(text).toBe('The rollout of version 2 is aborted.');
   expect((await get(holdfast, 'colors')).data).toBe('red');
   const runtime = runtimeOf(holdfast);
-  expect((await list(holdfast, 'config')).text).toContain(`aborted (${runtime.label})`);
+  expect((await list(holdfast, 'config')).text).toContain(`aborted (${runtime.client.label})`);
   // A write as 1.0.0-rc.1 makes it, which keeps the author of the change before.
   const chain = chainOf(runtime, 'colors');
   const head = await chain.freshHead();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { runtimeOf } from '../../../../lib/hold/runtime.ts';
 import { putRevision } from '../../../../lib/jobs/schedule/rows.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
+import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
 import { list } from '../../../../tools/cli/list.ts';
 import { check, control, show } from '../../../../tools/cli/schedule.ts';
 import { abandonSchedule } from '../../../support/abandoned-schedule.ts';
@@ -49,7 +49,7 @@ test('a job without a process is overdue, and an unknown one is not healthy', as
   expect((await control(holdfast, 'report', 'run')).text).toContain('No process has this');
 
   // 1.0.0-rc.1 writes only this row.
-  const { client } = runtimeOf(holdfast).holds;
+  const { client } = runtimeOf(holdfast);
   const address = client.addressOf({ kind: 'schedule', name: 'old', part: 'schedule' });
   const row = { revision: 0, upTo: 0, runs: [] };
   await client.write(putRevision(address, row), () => undefined);

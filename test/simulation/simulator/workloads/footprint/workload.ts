@@ -1,3 +1,4 @@
+import { holdsOf } from '../../../../../lib/hold/holds.ts';
 import type { Hold, Holdfast } from '../../../../../lib/index.ts';
 import type { SeededRandom } from '../../../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../../../lib/util/clock.ts';
@@ -50,7 +51,7 @@ export class FootprintWorkload implements Workload {
       mode: 'service',
       requestTimeoutMs: this.#habits.requestTimeoutMs,
     });
-    const queues = client.isPrevious ? undefined : new QueueMeter(runtimeOf(holdfast).holds);
+    const queues = client.isPrevious ? undefined : new QueueMeter(holdsOf(runtimeOf(holdfast)));
     const process = { client, holdfast, loop, queues };
     const sample = () => {
       this.#samples.push(loop.sample(`${label} at ${world.clock.monotonicMs()} ms`, SAMPLE_MS));

@@ -15,7 +15,7 @@ import {
   TIMEOUT_MS_MAX,
 } from '../util/option-checks.ts';
 import type { Random } from '../util/random.ts';
-import type { HintTransport } from '../watch/hints.ts';
+import type { HintTransport } from './hints.ts';
 
 /** Options of a {@link Holdfast} instance. */
 export interface HoldfastOptions {
