@@ -1,6 +1,6 @@
 import type { Reply } from '../table/client.ts';
 import { errorOf } from '../table/failure.ts';
-import { NO_TIME, RetryLoop } from '../table/retry-loop.ts';
+import { NO_TIME, RetryLoop, type Round } from '../table/retry-loop.ts';
 import type { Deadline } from '../table/time.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { warn } from '../util/warn.ts';
@@ -64,12 +64,13 @@ const TAKE_BACKOFF = { firstMs: 6, longestMs: 1_000 } as const;
 export class Acquisition {
   readonly #attempt: Attempt;
   readonly #retry: RetryLoop;
-  /** Reads have their own capacity, so their success must not prolong the retries of a write. */
-  readonly #readBacks: RetryLoop;
   readonly #waiting: Waiting;
   /** Deadlines of the entries proposed so far, by their `until`. Any of them may be granted. */
   readonly #deadlines = new Map<number, Deadline>();
   #contender: Contender;
+  /** The next step, or the row in which to find it. */
+  #next: Step | typeof READ_BACK | { readonly kind: 'seen'; readonly row: Row | undefined } =
+    READ_BACK;
   /** Largest token requested so far. */
   #asked = 0;
   #mayBeQueued = false;
@@ -80,8 +81,8 @@ export class Acquisition {
   constructor(attempt: Attempt) {
     const { row, isTry, outageMaxMs, request } = attempt;
     this.#attempt = attempt;
-    this.#retry = new RetryLoop(row.client, row.name, isTry ? {} : outageMaxMs);
-    this.#readBacks = new RetryLoop(row.client, row.name, outageMaxMs);
+    const policy = isTry ? { readBackOutageMaxMs: outageMaxMs } : { outageMaxMs };
+    this.#retry = new RetryLoop(row.client, row.name, policy);
     this.#waiting = new Waiting(row, attempt.stop);
     this.#contender = { ...request, id: row.client.newId() };
   }
@@ -104,51 +105,57 @@ export class Acquisition {
    */
   async run(): Promise<Acquired> {
     try {
-      return await this.#run();
+      this.#next = this.#firstStep();
+      const { stop } = this.#attempt;
+      return await this.#retry.repeat(({ isOutdated }) => this.#round(isOutdated), stop);
     } catch (error) {
       void this.#withdraw();
       throw error;
     }
   }
 
-  async #run(): Promise<Acquired> {
+  /** Takes one step, and tells the retry loop how it went. */
+  async #round(isOutdated: boolean): Promise<Round<Acquired>> {
     const { row, isTry, stop } = this.#attempt;
-    let step: Step | typeof READ_BACK = this.#firstStep();
-    while (!stop.aborted) {
-      const reply = await this.#ask(step);
-      if ('failure' in reply) {
-        this.#mayComeLate ||= reply.kind === 'unknown';
-        this.#retry.note(reply.failure);
-        const retry = step === READ_BACK ? this.#readBacks : this.#retry;
-        await retry.backOffOrThrow(reply.failure, stop);
-        const isPollThrottled: boolean =
-          step.kind === 'wait' && reply.failure.reason === 'throttled';
-        step = isPollThrottled ? POLL_AGAIN : READ_BACK;
-        continue;
-      }
-      this.#readBacks.responded();
-      const isRacing = reply.kind === 'refused' && !this.#queuesNext(step.kind, reply.row);
-      if (isRacing) await this.#backOff(step.kind === 'take');
-      else if (step !== READ_BACK) this.#retry.progressed();
-      if (step.kind === 'complete' && reply.kind === 'applied') {
-        this.#contender = { ...this.#contender, hasExtended: true };
-      }
-      step = this.#decide(reply.row);
-      if (step.kind === 'wait') this.#retry.responded();
-      if (step.kind === 'hold') {
-        this.#waiting.end();
-        const { entry } = step;
-        const deadline = this.#deadlineOf(entry);
-        return { kind: 'granted', claim: this.#contender, entry, deadline, row: reply.row };
-      }
-      if (isTry && ['join', 'draw', 'wait'].includes(step.kind)) {
-        await this.#withdraw();
-        return { kind: 'refused', row: row.last };
-      }
+    if (isOutdated) this.#keepUpWithTokens();
+    const next = this.#next;
+    const step = next.kind === 'seen' ? this.#decide(next.row) : next;
+    if (next.kind === 'seen' && step.kind === 'hold') {
+      this.#waiting.end();
+      const { entry } = step;
+      const granted = { claim: this.#contender, entry, deadline: this.#deadlineOf(entry) };
+      return { kind: 'done', value: { kind: 'granted', ...granted, row: next.row } };
     }
-    this.#waiting.end();
-    await this.#withdraw();
-    return { kind: 'stopped' };
+    if (isTry && ['join', 'draw', 'wait'].includes(step.kind)) {
+      await this.#withdraw();
+      return { kind: 'done', value: { kind: 'refused', row: row.last } };
+    }
+    if (stop.aborted) {
+      this.#waiting.end();
+      await this.#withdraw();
+      return { kind: 'done', value: { kind: 'stopped' } };
+    }
+    return this.#judge(step, await this.#ask(step));
+  }
+
+  /** Notes the reply to a step for the next round. */
+  #judge(step: Step | typeof READ_BACK, reply: Reply<Row>): Round<never> {
+    const isReadBack = step === READ_BACK;
+    if ('failure' in reply) {
+      const { failure } = reply;
+      this.#mayComeLate ||= reply.kind === 'unknown';
+      this.#next = step.kind === 'wait' && failure.reason === 'throttled' ? POLL_AGAIN : READ_BACK;
+      return { kind: 'failed', failure, isReadBack };
+    }
+    this.#next = { kind: 'seen', row: reply.row };
+    if (reply.kind === 'refused' && !this.#queuesNext(step.kind, reply.row)) {
+      return { kind: 'refused', backoff: step.kind === 'take' ? TAKE_BACKOFF : undefined };
+    }
+    if (step.kind === 'complete' && reply.kind === 'applied') {
+      this.#contender = { ...this.#contender, hasExtended: true };
+    }
+    if (isReadBack && this.#decide(reply.row).kind !== 'wait') return { kind: 'read-back' };
+    return { kind: 'progressed' };
   }
 
   /** True if a refusal sends us on to a place or a ticket. A pause would let newcomers overtake. */
@@ -157,10 +164,9 @@ export class Acquisition {
     return kind !== refused && (kind === 'join' || kind === 'draw');
   }
 
-  /** Slows down after several refusals. Others take meanwhile, so our next token has to keep up. */
-  async #backOff(isTake: boolean): Promise<void> {
-    const { row, stop } = this.#attempt;
-    if (!(await this.#retry.refused(stop, isTake ? TAKE_BACKOFF : undefined))) return;
+  /** Others have taken during our pause, so our next token has to keep up. */
+  #keepUpWithTokens(): void {
+    const { row } = this.#attempt;
     const pausedMs = row.client.clock.monotonicMs() - row.lastSeenMs;
     const revision = (row.last?.revision ?? 0) + Math.floor(TOKENS_PER_MS * pausedMs);
     this.#asked = Math.max(this.#asked, revision);
@@ -230,7 +236,7 @@ export class Acquisition {
       case 'release':
         this.#contender = { ...claim, id: row.client.newId() };
         this.#deadlines.clear();
-        await this.#withdraw(claim, false, true);
+        await this.#withdraw(claim, { mayBeQueued: false, mayHold: true });
         return { kind: 'read', row: row.last };
       case 'check-session': {
         const failure = await row.others.expire(step.session);
@@ -255,11 +261,10 @@ export class Acquisition {
   /** Removes our entries from the row. After 5 seconds, that continues in the background. */
   async #withdraw(
     claim = this.#contender,
-    mayBeQueued = this.#mayBeQueued,
-    mayHold = this.#mayComeLate,
+    entries = { mayBeQueued: this.#mayBeQueued, mayHold: this.#mayComeLate },
   ): Promise<void> {
     const { row, track } = this.#attempt;
-    const removal = new Cleanup(row).withdraw(claim, { mayBeQueued, mayHold });
+    const removal = new Cleanup(row).withdraw(claim, entries);
     const waiting = awaitBriefly(row.client, removal, true);
     track(waiting);
     await waiting;

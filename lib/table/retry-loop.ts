@@ -40,6 +40,17 @@ interface NoResponse {
 /** A reply that is no failure. `isInDoubt` means that an earlier copy may have taken effect. */
 export type Responded<Reply> = Exclude<Reply, NoResponse> & { readonly isInDoubt: boolean };
 
+/** How one round of {@link RetryLoop.repeat} went. */
+export type Round<Value> =
+  | { readonly kind: 'done'; readonly value: Value }
+  /** No usable response. A read-back is a read that looks for the outcome of an earlier write. */
+  | { readonly kind: 'failed'; readonly failure: Failure; readonly isReadBack: boolean }
+  /** Another write came first. */
+  | { readonly kind: 'refused'; readonly backoff?: Backoff | undefined }
+  /** A read-back has shown that the write is still to be done. */
+  | { readonly kind: 'read-back' }
+  | { readonly kind: 'progressed' };
+
 /** Surroundings of a retry loop, usually a `TableClient`. */
 interface RetryParts {
   readonly clock: Clock;
@@ -54,6 +65,8 @@ export interface RetryPolicy {
    * @default 5000, or 30000 if throttled; no limit in the background
    */
   readonly outageMaxMs?: number;
+  /** The same for the reads between the writes of {@link RetryLoop.repeat}. @default `outageMaxMs` */
+  readonly readBackOutageMaxMs?: number;
   /** @default from 50 ms to 1 s */
   readonly backoff?: Backoff;
   /** No caller waits: pauses don't keep the process alive, and no invocation's deadline applies. */
@@ -102,11 +115,6 @@ export class RetryLoop {
     return this.#lastFailure && errorOf(this.#name, this.#lastFailure);
   }
 
-  /** Remembers a failure without waiting. */
-  note(failure: Failure): void {
-    this.#lastFailure = failure;
-  }
-
   responded(): void {
     this.#hasResponse = true;
     this.#pauses = 0;
@@ -132,6 +140,36 @@ export class RetryLoop {
       const { kind, failure } = reply as NoResponse;
       isInDoubt ||= kind === 'unknown';
       await this.backOffOrThrow(failure);
+    }
+  }
+
+  /**
+   * Calls `round` until it is done. Each round makes one request and says how that went, and the
+   * loop pauses as that requires. `round` is told if the row that it last saw is from before a pause.
+   *
+   * @param signal only ends pauses: `round` must check it
+   * @throws `store-unavailable`, or the error of a failure that retries can't mend
+   */
+  async repeat<Value>(
+    round: (last: { readonly isOutdated: boolean }) => Promise<Round<Value>>,
+    signal = this.#signal,
+  ): Promise<Value> {
+    const { readBackOutageMaxMs, outageMaxMs } = this.#policy;
+    // Reads have their own capacity, so their success must not prolong the retries of a write.
+    const readBacks = new RetryLoop(this.#parts, this.#name, readBackOutageMaxMs ?? outageMaxMs);
+    let isOutdated = false;
+    while (true) {
+      const result: Round<Value> = await round({ isOutdated });
+      if (result.kind === 'done') return result.value;
+      isOutdated = false;
+      if (result.kind === 'failed') {
+        this.#lastFailure = result.failure;
+        await (result.isReadBack ? readBacks : this).backOffOrThrow(result.failure, signal);
+        continue;
+      }
+      readBacks.responded();
+      if (result.kind === 'refused') isOutdated = await this.refused(signal, result.backoff);
+      if (result.kind === 'progressed') this.progressed();
     }
   }
 

@@ -20,8 +20,8 @@ export const WAITING_MUTANTS = [
     name: 'read-back-counts-as-progress',
     realBug: 'a call never ends while the table serves reads and throttles writes',
     file: 'lib/hold/acquire.ts',
-    find: 'else if (step !== READ_BACK)',
-    replace: 'else',
+    find: "return { kind: 'read-back' };",
+    replace: "return { kind: 'progressed' };",
   },
   {
     name: 'amendment-retried-forever',
@@ -97,7 +97,7 @@ export const WAITING_MUTANTS = [
     name: 'timeouts-teach-no-rate',
     realBug: 'every waiter sleeps until its timeout, while the lock is free',
     file: 'lib/hold/acquire.ts',
-    find: 'this.#waiting.end();\n    await',
+    find: 'this.#waiting.end();\n      await',
     replace: 'await',
   },
   {
