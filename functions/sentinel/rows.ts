@@ -107,10 +107,10 @@ export function end(row: ItemAddress, { chain, starts }: ChainRow, now: number):
  * - `resend`: it was handled before, but the process may have died before it sent the next one.
  * - `drop`: it is a copy, or belongs to a chain that has ended.
  */
-export type Turn = 'serve' | 'resend' | 'drop';
+export type Disposition = 'serve' | 'resend' | 'drop';
 
 /** @param receives number of times that the queue has delivered the message, including this one */
-export function turnOf(row: ChainRow | undefined, chain: number, receives: number): Turn {
+export function turnOf(row: ChainRow | undefined, chain: number, receives: number): Disposition {
   if (row?.runs !== true) return 'drop';
   if (row.chain === chain) return 'serve';
   // A message that is delivered for the first time is a copy. If it also sent the next message,

@@ -8,7 +8,7 @@ import { runtimeOf } from '../runtime/runtime.ts';
 import type { Holdfast } from './holdfast.ts';
 
 export * from '../barrier/index.ts';
-export type { Ending } from '../hold/eviction-rows.ts';
+export type { EvictionRecord as Ending } from '../hold/eviction-rows.ts';
 export type { HeldKind } from '../hold/kinds.ts';
 export { type EndingsOptions, endings } from '../locks/endings.ts';
 export type { Exported, ExportedHold, ExportedPermits, ExportedSlot } from '../locks/exported.ts';

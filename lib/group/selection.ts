@@ -16,7 +16,7 @@ export interface Candidate {
 }
 
 /** A planned pick of round-robin. */
-interface Turn {
+interface PlannedPick {
   readonly candidate: Candidate;
   /** The candidate needs more credit than this. */
   readonly threshold: number;
@@ -31,7 +31,7 @@ export class Selection {
   readonly #ends: number[] = [];
   readonly #total: number = 0;
   /** Rest of the current round, with the next turn last. */
-  readonly #turns: Turn[] = [];
+  readonly #turns: PlannedPick[] = [];
 
   constructor(candidates: readonly Candidate[]) {
     this.#candidates = candidates;

@@ -43,7 +43,7 @@ export class Sweeper {
    * True if this process was paused, or the table did not respond to it. The same may have happened
    * to all members, so the next sweep ends none.
    */
-  #doubts = false;
+  #skipNextEviction = false;
   #stop: AbortController | undefined;
   /** Monotonic time at which the last claim was denied, if it was. */
   #deniedMs: number | undefined;
@@ -88,16 +88,16 @@ export class Sweeper {
   async #run(over: AbortSignal): Promise<void> {
     const { clock } = this.#store.runtime.client;
     while (!over.aborted) {
-      await this.#turn().catch(() => {
-        this.#doubts = true;
+      await this.#tick().catch(() => {
+        this.#skipNextEviction = true;
       });
       const dueMs = clock.monotonicMs() + this.#untilTurnMs();
       await sleep(clock, dueMs - clock.monotonicMs(), over, { keepsProcessAlive: false });
-      if (clock.monotonicMs() - dueMs > this.#intervalMs / 2) this.#doubts = true;
+      if (clock.monotonicMs() - dueMs > this.#intervalMs / 2) this.#skipNextEviction = true;
     }
   }
 
-  async #turn(): Promise<void> {
+  async #tick(): Promise<void> {
     const { poller, runtime } = this.#store;
     // If this clock is an hour ahead, its claim would keep others from sweeping for an hour.
     if (!runtime.client.time.isKnown) this.#own = undefined;
@@ -108,7 +108,7 @@ export class Sweeper {
       if (lateMs < (this.#list.isLarge ? this.#intervalMs / 2 : 0)) return;
       // Only a poll that was sent after the sweep was due can show that it is missing.
       const result = await poller.recent(lateMs);
-      if (result.kind === 'failed') this.#doubts = true;
+      if (result.kind === 'failed') this.#skipNextEviction = true;
       else await this.sweepIfDue();
     } else if (runtime.client.clock.monotonicMs() >= this.#own.claimedMs + this.#intervalMs) {
       await this.#sweep(this.#own.head);
@@ -157,8 +157,8 @@ export class Sweeper {
     this.#own = { head, claimedMs };
     const rows = await store.memberRows();
     const earliest = this.#earliest;
-    const doubts = this.#doubts;
-    this.#doubts = false;
+    const doubts = this.#skipNextEviction;
+    this.#skipNextEviction = false;
     const plan = planEviction(rows, head, doubts ? Number.NEGATIVE_INFINITY : earliest);
     if (plan.holdsBack) await store.writeHead(holdBack(store.head, head.sweeps));
     await this.#evict(plan.dead, rows.filter(isUnannounced));
@@ -167,7 +167,7 @@ export class Sweeper {
     const isOneMissing = known?.members.some(({ incarnation }) => !stored.has(incarnation));
     if (isOneMissing && known?.revision === head.revision) await store.announce();
     const garbage = rows.filter((row) => isGarbage(row, earliest));
-    await inTurns(garbage, async (row) => {
+    await inBatches(garbage, async (row) => {
       await store.write({ kind: 'delete', ...store.addressOf(row) });
     });
     // Incarnations that seem dead but were spared have to wait for the next sweep.
@@ -191,7 +191,7 @@ export class Sweeper {
     const store = this.#store;
     const { time } = store.runtime.client;
     const earliest = this.#earliest;
-    const ended = await inTurns(dead, async (row) => {
+    const ended = await inBatches(dead, async (row) => {
       const end = endSession(store.addressOf(row), earliest, time.latest());
       const { kind, row: item } = await store.write(end);
       return kind === 'applied' && item !== undefined ? [memberRowOf(item)] : [];
@@ -199,7 +199,7 @@ export class Sweeper {
     const unannounced = [...out, ...ended.flat().filter(isUnannounced)];
     if (unannounced.length === 0) return;
     await store.announce();
-    await inTurns(unannounced, (row) => {
+    await inBatches(unannounced, (row) => {
       return store.write(forget(store.addressOf(row), hasExpired(row)));
     });
   }
@@ -211,7 +211,7 @@ export class Sweeper {
 }
 
 /** Treats all `subjects`, with at most {@link AT_ONCE} requests at the same time. */
-async function inTurns<Subject, Result>(
+async function inBatches<Subject, Result>(
   subjects: readonly Subject[],
   treat: (subject: Subject) => Promise<Result>,
 ): Promise<readonly Result[]> {

@@ -76,7 +76,7 @@ export class Acquisition {
   #mayBeQueued = false;
   #hasDrawn = false;
   /** True if a take got no response, so that it may still arrive. */
-  #mayComeLate = false;
+  #takeInDoubt = false;
 
   constructor(attempt: Attempt) {
     const { row, isTry, outageMaxMs, request } = attempt;
@@ -143,7 +143,7 @@ export class Acquisition {
     const isReadBack = step === READ_BACK;
     if ('failure' in reply) {
       const { failure } = reply;
-      this.#mayComeLate ||= reply.kind === 'unknown';
+      this.#takeInDoubt ||= reply.kind === 'unknown';
       this.#next = step.kind === 'wait' && failure.reason === 'throttled' ? POLL_AGAIN : READ_BACK;
       return { kind: 'failed', failure, isReadBack };
     }
@@ -261,7 +261,7 @@ export class Acquisition {
   /** Removes our entries from the row. After 5 seconds, that continues in the background. */
   async #withdraw(
     claim = this.#contender,
-    entries = { mayBeQueued: this.#mayBeQueued, mayHold: this.#mayComeLate },
+    entries = { mayBeQueued: this.#mayBeQueued, mayHold: this.#takeInDoubt },
   ): Promise<void> {
     const { row, track } = this.#attempt;
     const removal = new Cleanup(row).withdraw(claim, entries);

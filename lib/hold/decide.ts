@@ -45,7 +45,7 @@ export type SessionSight =
   | { readonly kind: 'ended'; readonly diedAt: number };
 
 /** The first waiter, and the time since which this process has seen that it could take. */
-export interface FrontSight {
+export interface FirstWaiterSeen {
   readonly id: string;
   readonly sinceMs: number;
   /** The row's `changedAt`, which a wrong clock may put in the future, and when we first saw it. */
@@ -85,7 +85,7 @@ export function decide(
   row: Row | undefined,
   contender: Contender,
   known: Knowledge,
-  front: FrontSight | undefined,
+  front: FirstWaiterSeen | undefined,
 ): Step {
   if (row === undefined) return { kind: 'take' };
   const own = row.holders.find(({ id }) => id === contender.id);
@@ -94,14 +94,14 @@ export function decide(
   const lapsed = row.queue.filter((waiter) => !queue.includes(waiter));
   const place = queue.findIndex(({ id }) => id === contender.id);
   const ahead = place < 0 ? queue : queue.slice(0, place);
-  const stock = takeStock(row, known);
-  const turn = turnOf(row, stock, ahead.length, front);
-  const firstPresent = ahead.findIndex((waiter) => !isAbsent(waiter, stock, turn, known));
+  const available = findAvailability(row, known);
+  const grace = findGracePeriod(row, available, ahead.length, front);
+  const firstPresent = ahead.findIndex((waiter) => !isAbsent(waiter, available, grace, known));
   const present = firstPresent < 0 ? [] : ahead.slice(firstPresent);
   const need = contender.units + unitsOf(present);
 
-  if (need <= stock.free && present.length < stock.places) {
-    const gone = [...stock.dead, ...ahead.slice(0, ahead.length - present.length), ...lapsed];
+  if (need <= available.free && present.length < available.places) {
+    const gone = [...available.dead, ...ahead.slice(0, ahead.length - present.length), ...lapsed];
     if (gone.length === 0) {
       if (queue.length === 0) return { kind: 'take' };
       if (place >= 0) return { kind: 'take-turn', need };
@@ -113,18 +113,18 @@ export function decide(
   // If a whole crowd watched the holders, each session would be read a thousand times.
   const isWatched =
     contender.ticket !== undefined && queue.some((each) => silentMs(each, known) < WATCHING_MS);
-  const [suspect] = isWatched ? [] : suspectsAmong(stock.alive, known);
+  const [suspect] = isWatched ? [] : suspectsAmong(available.alive, known);
   if (suspect !== undefined) return { kind: 'check-session', session: suspect };
   const waiter = queue[place];
   if (waiter === undefined) {
-    const atMostMs = msUntilChange([], turn, ahead.length, known);
+    const atMostMs = msUntilChange([], grace, ahead.length, known);
     return admit(row, queue, contender.ticket) ?? { kind: 'wait', atMostMs };
   }
   if (waiter.presence !== undefined && silentMs(waiter, known) > CHECK_IN_MS) {
     return { kind: 'check-in', waiter };
   }
-  const ends = stock.alive.map((holder) => endOf(holder, known));
-  return { kind: 'wait', atMostMs: msUntilChange(ends, turn, ahead.length, known) };
+  const ends = available.alive.map((holder) => endOf(holder, known));
+  return { kind: 'wait', atMostMs: msUntilChange(ends, grace, ahead.length, known) };
 }
 
 /**
@@ -181,12 +181,12 @@ export function isWorthHaving(
 export function watchFront(
   row: Row | undefined,
   known: Knowledge,
-  before: FrontSight | undefined,
-): FrontSight | undefined {
+  before: FirstWaiterSeen | undefined,
+): FirstWaiterSeen | undefined {
   const first = row && liveWaiters(row, undefined, known.time)[0];
   if (row === undefined || first === undefined) return undefined;
   // No one else may take what the first waiter needs, so once it can take, it can until it does.
-  if (first.units > takeStock(row, known).free) return undefined;
+  if (first.units > findAvailability(row, known).free) return undefined;
   const front = before?.id === first.id ? before : { id: first.id, sinceMs: known.nowMs };
   const seenAt = front.change?.at === row.changedAt ? front.change.seenAt : Infinity;
   return { ...front, change: { at: row.changedAt, seenAt: Math.min(seenAt, known.time.latest) } };
@@ -197,7 +197,7 @@ export function findDead(
   row: Row,
   known: Knowledge,
 ): { readonly dead: readonly string[]; readonly suspects: readonly string[] } {
-  const { dead, alive } = takeStock(row, known);
+  const { dead, alive } = findAvailability(row, known);
   return { dead: dead.map(({ id }) => id), suspects: suspectsAmong(alive, known) };
 }
 
@@ -209,7 +209,7 @@ function suspectsAmong(alive: readonly Holder[], known: Knowledge): readonly str
   });
 }
 
-interface Stock {
+interface Availability {
   readonly alive: readonly Holder[];
   readonly dead: readonly Holder[];
   /** Table time at which the last of the dead holders ended. */
@@ -220,7 +220,7 @@ interface Stock {
   readonly places: number;
 }
 
-function takeStock(row: Row, known: Knowledge): Stock {
+function findAvailability(row: Row, known: Knowledge): Availability {
   const dead = row.holders.filter((holder) => diedAt(holder, known) !== undefined);
   const alive = row.holders.filter((holder) => !dead.includes(holder));
   const places = HOLDERS_MAX - alive.length;
@@ -242,26 +242,36 @@ function diedAt({ until, session }: Holder, { time, sessions }: Knowledge): numb
 }
 
 /** The time since which the waiters ahead could take, and how long they may hesitate. */
-interface Turn {
+interface GracePeriod {
   /** Table time of the last change. */
   readonly since: number;
   readonly graceMs: number;
-  readonly front: FrontSight | undefined;
+  readonly front: FirstWaiterSeen | undefined;
 }
 
-function turnOf(row: Row, stock: Stock, ahead: number, front: FrontSight | undefined): Turn {
+function findGracePeriod(
+  row: Row,
+  available: Availability,
+  ahead: number,
+  front: FirstWaiterSeen | undefined,
+): GracePeriod {
   const changedAt = Math.min(row.changedAt, front?.change?.seenAt ?? Infinity);
   return {
-    since: Math.max(changedAt, stock.lastDeathAt),
+    since: Math.max(changedAt, available.lastDeathAt),
     graceMs: TURN_MS + TURN_PER_PLACE_MS * ahead,
     front,
   };
 }
 
 /** Returns true for a waiter that could have taken for so long that it must be gone. */
-function isAbsent(waiter: Waiter, stock: Stock, turn: Turn, { time, nowMs }: Knowledge): boolean {
-  const { since, graceMs, front } = turn;
-  if (waiter.units > stock.free) return false;
+function isAbsent(
+  waiter: Waiter,
+  available: Availability,
+  grace: GracePeriod,
+  { time, nowMs }: Knowledge,
+): boolean {
+  const { since, graceMs, front } = grace;
+  if (waiter.units > available.free) return false;
   if (time.earliest - since > graceMs) return true;
   return front?.id === waiter.id && nowMs - front.sinceMs > graceMs;
 }
@@ -275,7 +285,7 @@ function endOf({ until, session }: Holder, { sessions }: Knowledge): number {
 /** Returns the time until a hold may expire or a waiter ahead of us counts as gone. */
 function msUntilChange(
   ends: readonly number[],
-  { since, graceMs, front }: Turn,
+  { since, graceMs, front }: GracePeriod,
   ahead: number,
   { time, nowMs }: Knowledge,
 ): number {

@@ -5,7 +5,7 @@ import type { ItemAddress, WriteStatement } from '../table/engine.ts';
 import { garbageAt } from './rows.ts';
 
 /** A hold that was taken from its holder. */
-export interface Ending {
+export interface EvictionRecord {
   /** Kind of the resource, such as `lock`. */
   readonly kind: string;
   /** Name of the resource. */
@@ -32,33 +32,33 @@ export const ENDING = 'ending';
  * Endings have a partition of their own, so the row of a hold does not grow, and older releases
  * never meet them. Tokens have the same number of digits, so the newest hold sorts last.
  */
-export function placeOfEnding({
+export function placeOfEviction({
   kind,
   name,
   part = '',
   token,
   cause,
-}: Resource & Partial<Ending>): Resource {
+}: Resource & Partial<EvictionRecord>): Resource {
   return { kind: ENDING, name: `${kind}#${name}`, part: `${token}#${cause}#${part}` };
 }
 
 /** Safe to repeat. Of the processes that race for a takeover, the one that knows it won is kept. */
-export function writeEnding({ table, key }: ItemAddress, ending: Ending): WriteStatement {
+export function writeEviction({ table, key }: ItemAddress, ending: EvictionRecord): WriteStatement {
   const item = { ...key, ...encodeItem({ ...ending, ttl: garbageAt(ending.at) }) };
   const condition = ending.isConfirmed ? undefined : 'attribute_not_exists(pk)';
   return { kind: 'put', table, item, condition };
 }
 
 /** @throws RangeError if another program wrote the row */
-export function endingOf(item: Attributes): Ending {
+export function parseEviction(item: Attributes): EvictionRecord {
   const { pk, sk, ttl: _, ...ending } = decodeItem(item, Number);
   const { kind, name, cause, label, by, token, at } = ending;
   const hasTexts = [kind, name, cause, label, by].every((each) => typeof each === 'string');
-  if (hasTexts && [token, at].every(Number.isFinite)) return ending as unknown as Ending;
+  if (hasTexts && [token, at].every(Number.isFinite)) return ending as unknown as EvictionRecord;
   throw new RangeError(`the row ${pk} ${sk} is not the record of an ending`);
 }
 
 /** DynamoDB takes days to delete an expired row, so readers apply the week themselves. */
-export function isRecent({ at }: Ending, now: number): boolean {
+export function isRecent({ at }: EvictionRecord, now: number): boolean {
   return garbageAt(at) * 1_000 > now;
 }

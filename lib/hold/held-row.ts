@@ -3,8 +3,8 @@ import type { Failure, ItemAddress, WriteStatement } from '../table/engine.ts';
 import { NO_TIME } from '../table/retry-loop.ts';
 import { RetryingClient } from '../table/retrying-client.ts';
 import type { Deadline } from '../table/time.ts';
-import { type FrontSight, findDead, type HoldRequest, type Knowledge } from './decide.ts';
-import { type Ending, placeOfEnding, writeEnding } from './eviction-rows.ts';
+import { type FirstWaiterSeen, findDead, type HoldRequest, type Knowledge } from './decide.ts';
+import { type EvictionRecord, placeOfEviction, writeEviction } from './eviction-rows.ts';
 import type { OtherSessions } from './other-sessions.ts';
 import { GrantRate } from './poll-schedule.ts';
 import {
@@ -44,7 +44,7 @@ export class HeldRow {
   last: Row | undefined;
   /** Time of that response, on the monotonic clock. */
   lastSeenMs = 0;
-  front: FrontSight | undefined;
+  front: FirstWaiterSeen | undefined;
   /** Failure of the last request, if it failed. */
   failure: Failure | undefined;
   /** Makes closing, and the end of an invocation, wait for background work. */
@@ -152,15 +152,15 @@ export class HeldRow {
     // They are dead whether or not a write without a response was applied.
     if (reply.kind === 'applied' || reply.kind === 'unknown') {
       const evicted = row.holders.filter(({ id }) => dead.includes(id));
-      void this.recordEndings(evicted, 'taken-over', reply.kind === 'applied');
+      void this.recordEvictions(evicted, 'taken-over', reply.kind === 'applied');
     }
     return reply;
   }
 
   /** Records holds that this process has taken from their owners. Best effort: never rejects. */
-  recordEndings(
+  recordEvictions(
     holders: readonly Holder[],
-    cause: Ending['cause'],
+    cause: EvictionRecord['cause'],
     isConfirmed = true,
   ): Promise<unknown> {
     const { client } = this;
@@ -176,7 +176,7 @@ export class HeldRow {
       .filter(({ id }) => id === originalId(id))
       .map(({ id, token }) => {
         const ending = { ...common, label: labelOf(id), token };
-        const statement = writeEnding(client.addressOf(placeOfEnding(ending)), ending);
+        const statement = writeEviction(client.addressOf(placeOfEviction(ending)), ending);
         return this.#table.write(statement, () => undefined);
       });
     const work = Promise.allSettled(writes);

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { Attributes } from '../table/attribute.ts';
 import { decodeItem, type PlainItem } from '../table/codec.ts';
 import type { CheckStatement } from '../table/engine.ts';
-import type { HoldEnding } from '../table/joining.ts';
+import type { TransactionalRelease } from '../table/joining.ts';
 import { type ClosedError, HoldEndedError, type HoldEndReason } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { warnUnknown } from '../util/option-checks.ts';
@@ -76,7 +76,7 @@ export class Hold implements AsyncDisposable {
   #error: HoldEndedError | undefined;
   #closed: unknown;
   #isGuarded = false;
-  #ending: HoldEnding | undefined;
+  #ending: TransactionalRelease | undefined;
   #released: Promise<ReleaseResult> | undefined;
   #onRelease: (() => void)[] = [];
   /**
@@ -211,7 +211,7 @@ export class Hold implements AsyncDisposable {
    *
    * @internal
    */
-  ending(): HoldEnding {
+  ending(): TransactionalRelease {
     if (this.#ending !== undefined) return this.#ending;
     // Marks the grant: a late copy of the transaction must not end another caller's hold of it.
     this.check();

@@ -228,7 +228,7 @@ export class Holdable<Made extends Hold = Hold> {
       const request = revoke(client.sessionAddressOf(ended.session), id, client.time.latest());
       await new RetryLoop(client, held.name).send(() => client.write(request, sessionRowOf));
     }
-    await held.recordEndings([ended], 'ended-by-force');
+    await held.recordEvictions([ended], 'ended-by-force');
   }
 
   /** @internal */

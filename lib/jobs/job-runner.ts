@@ -21,8 +21,8 @@ const THROTTLED_POLL_MS = 500;
 /** Each try gives up after 5 seconds, and a crowd can throttle the key for longer. */
 const RETRIES_MS = OUTAGE_MAX_MS.wait - OUTAGE_MAX_MS.try;
 
-/** Result of {@link Turns.tryRun}. */
-type Turn<Value> =
+/** Result of {@link JobRunner.tryRun}. */
+type RunAttempt<Value> =
   | { readonly kind: 'ran'; readonly value: Value }
   | { readonly kind: 'busy'; readonly holder: HolderInfo | undefined }
   | { readonly kind: 'lost' };
@@ -31,7 +31,7 @@ type Turn<Value> =
  * A lock without a wait queue. Once the holder is done, the others usually have nothing left to do,
  * so they all continue together, and waiting writes nothing.
  */
-export class Turns {
+export class JobRunner {
   readonly #holds: Holds;
   readonly #resource: Resource;
   readonly #signal: AbortSignal;
@@ -51,7 +51,7 @@ export class Turns {
   async tryRun<Value>(
     lease: LeaseOptions,
     body: (hold: Hold) => Promise<Value>,
-  ): Promise<Turn<Value>> {
+  ): Promise<RunAttempt<Value>> {
     const attempt = await this.#tryAcquire(lease);
     if (!attempt.acquired) return { kind: 'busy', holder: attempt.holders[0] };
     const { hold } = attempt;

@@ -8,12 +8,12 @@ import type { HoldfastInstance } from '../runtime/runtime.ts';
 import { type Runtime, runtimeOf } from '../runtime/runtime.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
-import { orAbandon } from '../util/abort.ts';
+import { raceAbort } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkNumber, checkWait } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
 import { digestOf } from './fingerprint.ts';
-import { Turns } from './job-runner.ts';
+import { JobRunner } from './job-runner.ts';
 import { outcomeOf, parseResult } from './outcome.ts';
 import { recordClient } from './records.ts';
 import { putResult, type Result, resultOf, type Success, supersedes } from './rows.ts';
@@ -132,7 +132,7 @@ export async function runOnce(
   const start = () => new SharedCall({ ...options, runtime, key, fn, digest }).finish();
   const work = inFlight.get(id) ?? start().finally(() => inFlight.delete(id));
   inFlight.set(id, work);
-  return signal === undefined ? work : orAbandon(work, signal, () => undefined);
+  return signal === undefined ? work : raceAbort(work, signal, () => undefined);
 }
 
 interface Call extends CallOptions {
@@ -186,15 +186,15 @@ class SharedCall {
     const limitMs = runtime.client.invocations.limitMs(timeoutMs) ?? Infinity;
     const timeout = () => new AcquireTimeoutError(this.#name, limitMs, heldBy);
     const deadline = runtime.client.invocations.deadline(timeoutMs, timeout, runtime.closing);
-    const turns = new Turns(holdsOf(runtime), { kind: KIND, name: key }, deadline.signal);
+    const runner = new JobRunner(holdsOf(runtime), { kind: KIND, name: key }, deadline.signal);
     try {
       while (true) {
-        const turn = await turns.tryRun({ leaseMs }, (hold) => this.#run(hold));
-        if (turn.kind === 'busy') {
-          heldBy = turn.holder?.label;
-          await turns.waitFor(turn.holder?.token, FIRST_POLL_MS);
+        const attempt = await runner.tryRun({ leaseMs }, (hold) => this.#run(hold));
+        if (attempt.kind === 'busy') {
+          heldBy = attempt.holder?.label;
+          await runner.waitFor(attempt.holder?.token, FIRST_POLL_MS);
         }
-        const last = turn.kind === 'ran' ? turn.value : await this.#readResult();
+        const last = attempt.kind === 'ran' ? attempt.value : await this.#readResult();
         if (this.#applies(last)) return last;
         deadline.signal.throwIfAborted();
       }

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { type Clock, systemClock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
-import { nextTurn } from '../util/event-loop.ts';
+import { yieldToEventLoop } from '../util/event-loop.ts';
 import { Queue } from '../util/queue.ts';
 import { Draft, itemPrefix } from './draft.ts';
 import { type Dynalite, type Message, openDynalite, ServiceError } from './dynalite.ts';
@@ -62,7 +62,7 @@ export class LocalEngine {
     const output = await draft.run(operation, this.#dynalite.parse(operation, input));
     // dynalite responds before the change is complete, and writes the final state a moment later.
     const changesTable = /^(Create|Update|Delete)Table$/.test(operation);
-    while (changesTable && draft.writes.length < 2) await nextTurn();
+    while (changesTable && draft.writes.length < 2) await yieldToEventLoop();
     await this.#store([draft]);
     return output;
   }

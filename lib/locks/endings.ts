@@ -1,4 +1,9 @@
-import { type Ending, endingOf, isRecent, placeOfEnding } from '../hold/eviction-rows.ts';
+import {
+  type EvictionRecord,
+  isRecent,
+  parseEviction,
+  placeOfEviction,
+} from '../hold/eviction-rows.ts';
 import { HELD_KINDS, type HeldKind } from '../hold/kinds.ts';
 import { checkName } from '../runtime/options.ts';
 import type { HoldfastInstance } from '../runtime/runtime.ts';
@@ -36,7 +41,7 @@ export async function endings(
   holdfast: HoldfastInstance,
   name: string,
   options: EndingsOptions = {},
-): Promise<readonly Ending[]> {
+): Promise<readonly EvictionRecord[]> {
   checkName(name);
   checkKnown(options, ['kind', 'part', 'limit']);
   const { kind = 'lock', part, limit = 20 } = options;
@@ -45,7 +50,7 @@ export async function endings(
     throw new InvalidArgumentError('kind', `one of ${HELD_KINDS.join(', ')}`, kind);
   }
   const { client } = runtimeOf(holdfast);
-  const { key } = client.addressOf(placeOfEnding({ kind, name }));
+  const { key } = client.addressOf(placeOfEviction({ kind, name }));
   const query = {
     table: client.table,
     where: 'pk = :pk',
@@ -54,12 +59,12 @@ export async function endings(
     descending: true,
     limit: part === undefined ? limit : undefined,
   } as const;
-  const isWanted = (ending: Ending) =>
+  const isWanted = (ending: EvictionRecord) =>
     isRecent(ending, client.time.latest()) && (part === undefined || ending.part === part);
   const table = new RetryingClient(client, `endings of ${kind} '${name}'`);
-  const found: Ending[] = [];
+  const found: EvictionRecord[] = [];
   for await (const { items } of table.pages(query)) {
-    found.push(...items.map(endingOf).filter(isWanted));
+    found.push(...items.map(parseEviction).filter(isWanted));
     if (found.length >= limit) break;
   }
   return found.slice(0, limit);

@@ -12,7 +12,7 @@ import {
 import type { Holds } from '../hold/holds.ts';
 import { awaitEnd } from '../hold/keep-alive.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
-import { deriveAbort, orAbandon } from '../util/abort.ts';
+import { deriveAbort, raceAbort } from '../util/abort.ts';
 import {
   AcquireTimeoutError,
   type ClosedError,
@@ -135,7 +135,7 @@ export class Locks {
     try {
       stop.signal.throwIfAborted();
       const asking = this.#together(lease, stop.signal, retry);
-      const together = await orAbandon(asking, stop.signal, () => undefined).catch(
+      const together = await raceAbort(asking, stop.signal, () => undefined).catch(
         async (error: unknown) => {
           // Locks that are granted too late are released, and a freeze must not come in between.
           if (this.#locks[0]?.queue(lease).request.isFinal) await awaitWithdrawal(client, asking);

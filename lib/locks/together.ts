@@ -56,7 +56,7 @@ export async function takeTogether(
     const reasons = await send(owner, bids, retry, signal);
     if (reasons === undefined) return { kind: 'one-by-one' };
     for (const { queue, evicted = [] } of reasons.length === 0 ? bids : []) {
-      void queue.row.recordEndings(evicted, 'taken-over');
+      void queue.row.recordEvictions(evicted, 'taken-over');
     }
     const isGood = (bid: Bid) => hasFullLease(bid, bid.contender.leaseMs, client);
     if (reasons.length === 0 && client.time.isKnown && bids.every(isGood)) {
@@ -134,7 +134,7 @@ async function send(
 ): Promise<readonly CancellationReason[] | undefined> {
   const statements = bids.map(({ statement }) => statement);
   const token = holds.client.random.id();
-  let mayComeLate = false;
+  let takeInDoubt = false;
   try {
     while (true) {
       const result = await holds.client.writeTogether(statements, token);
@@ -142,15 +142,15 @@ async function send(
       if (result.kind === 'cancelled') return result.reasons;
       if (result.kind === 'failed' && !result.failure.retryable) {
         if (LASTING.includes(result.failure.reason)) LACKING.add(holds.client);
-        if (mayComeLate) await withdraw(bids);
+        if (takeInDoubt) await withdraw(bids);
         return undefined;
       }
-      mayComeLate ||= result.kind === 'unknown';
+      takeInDoubt ||= result.kind === 'unknown';
       await retry.backOffOrThrow(result.failure, signal);
       signal.throwIfAborted();
     }
   } catch (error) {
-    if (mayComeLate) holds.runtime.track(withdraw(bids));
+    if (takeInDoubt) holds.runtime.track(withdraw(bids));
     throw error;
   }
 }

@@ -79,12 +79,12 @@ export class IdIssuer {
   next(): bigint {
     const isInTime = this.#clock.monotonicMs() < this.#timeEndsMs;
     if (this.#sequence < this.#lastSequence && isInTime) this.#sequence += 1;
-    else this.#turn();
+    else this.#advance();
     return this.#base + BigInt(this.#sequence);
   }
 
   /** Moves on to the next timestamp. */
-  #turn(): void {
+  #advance(): void {
     const from = this.isSuspended ? this.#until : this.#from;
     const time = Math.max(from, this.#time + 1, this.#now());
     if (time >= this.#until) {

@@ -44,7 +44,7 @@ interface Plan<Value> extends JoiningStatement {
 }
 
 /** The release of a hold as part of a transaction. */
-export interface HoldEnding {
+export interface TransactionalRelease {
   /** Returns the statement that releases the hold. It is refused only if the hold was lost. */
   statement(): KeyedStatement;
   /** Ends the hold in this process. Called before each request. */

@@ -4,7 +4,7 @@ import type { TableTime } from './table-clock.ts';
 import { DRIFT_RATE, type Instant, instantOf, type TableClock } from './table-clock.ts';
 
 /** Assumed error of the wall clock until the first response from the table. */
-const UNHEARD_OF_MS = 2_000;
+const INITIAL_CLOCK_ERROR_MS = 2_000;
 
 /**
  * End of something we hold, on both local clocks. The earlier one counts, because one of the clocks
@@ -37,7 +37,7 @@ export class TimeKeeper {
     return (
       this.known() ?? {
         earliest: Number.NEGATIVE_INFINITY,
-        latest: this.#tableClock.extrapolate() ?? this.#clock.wallMs() + UNHEARD_OF_MS,
+        latest: this.#tableClock.extrapolate() ?? this.#clock.wallMs() + INITIAL_CLOCK_ERROR_MS,
       }
     );
   }

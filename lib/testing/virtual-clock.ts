@@ -1,5 +1,5 @@
 import type { Clock, Timer, TimerOptions } from '../util/clock.ts';
-import { nextTick, nextTurn } from '../util/event-loop.ts';
+import { nextTick, yieldToEventLoop } from '../util/event-loop.ts';
 import { warnUnknown } from '../util/option-checks.ts';
 import { ClientClock, type ClientClockOptions } from './client-clock.ts';
 import { TimerQueue } from './timer-queue.ts';
@@ -62,7 +62,7 @@ export class VirtualClock implements Clock {
   constructor(options: VirtualClockOptions = {}) {
     warnUnknown('VirtualClock', options, ['startWallMs', 'settles']);
     this.#startWallMs = options.startWallMs ?? DEFAULT_START_WALL_MS;
-    this.#next = options.settles === 'microtasks' ? nextTick : nextTurn;
+    this.#next = options.settles === 'microtasks' ? nextTick : yieldToEventLoop;
   }
 
   /** Virtual milliseconds since the clock was created. */

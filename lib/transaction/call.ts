@@ -6,9 +6,9 @@ import type {
   WriteStatement,
 } from '../table/engine.ts';
 import { isSetupMistake } from '../table/failure.ts';
-import type { HoldEnding } from '../table/joining.ts';
+import type { TransactionalRelease } from '../table/joining.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
-import { orAbandon } from '../util/abort.ts';
+import { raceAbort } from '../util/abort.ts';
 import { describeValue } from '../util/errors.ts';
 import { invariant } from '../util/invariant.ts';
 import { warn } from '../util/warn.ts';
@@ -31,9 +31,9 @@ import {
   adoption,
   type Committed,
   contentOf,
-  type Ending,
   isLoneWrite,
   lacksVersion,
+  type MarkerContent,
   type Row,
 } from './rows.ts';
 import type { TransactionRuntime } from './runtime.ts';
@@ -78,7 +78,7 @@ export class Call<Value> {
   /** The attempt that was applied. */
   #applied: Returned<Value> | undefined;
   /** Holds that any attempt wanted to release. */
-  readonly #endings = new Set<HoldEnding>();
+  readonly #endings = new Set<TransactionalRelease>();
   /** Reason why the last attempt failed, for the error message. */
   #obstacle = '';
   #comparesValues = true;
@@ -135,7 +135,7 @@ export class Call<Value> {
     const tx = new Transaction({ tables, read, assumesAbsence: attempt === 1 && maxAttempts > 1 });
     let value: Value;
     try {
-      value = await orAbandon((async () => body(tx))(), signal, () => undefined);
+      value = await raceAbort((async () => body(tx))(), signal, () => undefined);
     } catch (error) {
       // The function may have thrown because it saw half of another transaction.
       if (await this.#isOfOneMoment(this.#end(tx).rows)) throw error;
@@ -204,7 +204,7 @@ export class Call<Value> {
 
   async #commit(
     rows: readonly Row[],
-    ending: Ending & { readonly attempt: number },
+    ending: MarkerContent & { readonly attempt: number },
   ): Promise<Attempted<Value>> {
     for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
       const response = await this.#sendCommit(rows, ending);
@@ -222,7 +222,7 @@ export class Call<Value> {
     return 'conflict';
   }
 
-  async #sendCommit(rows: readonly Row[], ending: Ending): Promise<TransactionResult> {
+  async #sendCommit(rows: readonly Row[], ending: MarkerContent): Promise<TransactionResult> {
     const { runtime, fences } = this.#parts;
     const marker = this.#marker.put(ending);
     const statements = statementsOf(rows, marker, {

@@ -3,7 +3,13 @@ import type { ItemAddress } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { OutcomeUnknownError } from './errors.ts';
 import { newId, readItem, send } from './requests.ts';
-import { type Committed, type Ending, markerAddress, markerPut, parseMarker } from './rows.ts';
+import {
+  type Committed,
+  type MarkerContent,
+  markerAddress,
+  markerPut,
+  parseMarker,
+} from './rows.ts';
 import type { TransactionRuntime } from './runtime.ts';
 
 /**
@@ -31,7 +37,7 @@ export class Marker {
   }
 
   /** Makes the statement that every request of the transaction contains. */
-  put(ending: Ending) {
+  put(ending: MarkerContent) {
     const { clock, time } = this.#runtime.client;
     // If this clock were days behind, DynamoDB would delete the row while copies can still arrive.
     const nowMs = Math.max(clock.wallMs(), time.known()?.latest ?? 0);

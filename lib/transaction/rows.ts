@@ -106,7 +106,7 @@ export interface Committed<Value> {
 }
 
 /** Outcome of a call, as its marker records it. */
-export interface Ending {
+export interface MarkerContent {
   /** Id of the call. */
   readonly run: string;
   /**
@@ -126,7 +126,7 @@ export function markerAddress(table: string, namespace: string, name: string): I
 export function markerPut(
   { table, key }: ItemAddress,
   seen: Attributes | undefined,
-  { run, attempt, result, version, nowMs }: Ending & { version: string; nowMs: number },
+  { run, attempt, result, version, nowMs }: MarkerContent & { version: string; nowMs: number },
 ) {
   const item = {
     run: { S: run },

@@ -3,10 +3,10 @@ import { type Attributes, sameAttribute } from '../table/attribute.ts';
 import { encodeArgument, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import type {
-  HoldEnding,
   JoiningStatement,
   JoiningStep,
   KeyedStatement,
+  TransactionalRelease,
 } from '../table/joining.ts';
 import { VERSION } from '../table/schema.ts';
 import { isPlainObject } from '../table/value.ts';
@@ -40,7 +40,7 @@ interface TransactionParts {
 export interface Draft {
   readonly rows: readonly Row[];
   /** Holds to release with the commit. */
-  readonly endings: readonly HoldEnding[];
+  readonly endings: readonly TransactionalRelease[];
   readonly afterCommit: readonly (() => unknown)[];
 }
 
@@ -54,7 +54,7 @@ export interface Draft {
 export class Transaction {
   readonly #parts: TransactionParts;
   readonly #rows = new Map<string, Row>();
-  readonly #endings: HoldEnding[] = [];
+  readonly #endings: TransactionalRelease[] = [];
   readonly #afterCommit: (() => unknown)[] = [];
   #isOver = false;
 

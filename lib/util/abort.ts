@@ -96,7 +96,7 @@ export function deriveDeadline(
  * Returns the result of `work`, or throws the reason of `signal` as soon as that aborts. A result
  * that arrives after that goes to `late`.
  */
-export async function orAbandon<Result>(
+export async function raceAbort<Result>(
   work: Promise<Result>,
   signal: AbortSignal,
   late: (result: Result) => unknown,

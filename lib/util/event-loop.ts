@@ -2,7 +2,7 @@
  * Waits for one turn of the event loop, so that all pending microtasks and everything they queue
  * have run. Counting microtasks instead would break with every added `await`.
  */
-export function nextTurn(): Promise<void> {
+export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
   });
@@ -14,13 +14,13 @@ const TICKS_PER_TURN = 256;
 let ticks = 0;
 
 /**
- * A faster {@link nextTurn} for code that awaits only promises, and no I/O or platform timers: Node
+ * A faster {@link yieldToEventLoop} for code that awaits only promises, and no I/O or platform timers: Node
  * runs a tick after the last microtask. A full turn also polls the operating system, which takes a
  * third of a simulation's time.
  */
 export function nextTick(): Promise<void> {
   ticks = (ticks + 1) % TICKS_PER_TURN;
-  if (ticks === 0) return nextTurn();
+  if (ticks === 0) return yieldToEventLoop();
   return new Promise((resolve) => {
     // Requested outside a microtask, the tick would run before the microtasks.
     queueMicrotask(() => process.nextTick(resolve));

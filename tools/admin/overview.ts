@@ -8,7 +8,12 @@ import {
   versionOf,
 } from '../../lib/config/rows.ts';
 import { type GroupMember, memberRowOf, membersOf } from '../../lib/group/rows.ts';
-import { ENDING, type Ending, endingOf, isRecent } from '../../lib/hold/eviction-rows.ts';
+import {
+  ENDING,
+  type EvictionRecord,
+  isRecent,
+  parseEviction,
+} from '../../lib/hold/eviction-rows.ts';
 import { type HolderInfo, statusOf } from '../../lib/hold/holdable.ts';
 import { type Row, rowOf } from '../../lib/hold/rows.ts';
 import { type SessionRow, sessionRowOf } from '../../lib/hold/session-rows.ts';
@@ -31,7 +36,7 @@ export interface Overview {
   readonly schedules: readonly ScheduleStatus[];
   readonly sequences: readonly SequenceView[];
   /** Holds that were taken from their holders in the last week, newest first. */
-  readonly endings: readonly Ending[];
+  readonly endings: readonly EvictionRecord[];
   /** Keys of rows that are damaged or were written by another version of the library. */
   readonly unreadable: readonly string[];
 }
@@ -210,11 +215,11 @@ function readSchedules(read: Reader, at: number, graceMs: number | undefined): S
   });
 }
 
-function readEndings(read: Reader, at: number): Ending[] {
+function readEndings(read: Reader, at: number): EvictionRecord[] {
   const endings = read(
     ({ kind }) => kind === ENDING,
     ({ item }) => {
-      const ending = endingOf(item);
+      const ending = parseEviction(item);
       checkTimes(ending.at);
       return ending;
     },

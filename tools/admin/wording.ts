@@ -1,9 +1,9 @@
-import type { Ending } from '../../lib/hold/eviction-rows.ts';
+import type { EvictionRecord } from '../../lib/hold/eviction-rows.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
 
 /** Explanations that the command line and the console share. */
 
-export function describeCause({ cause, isConfirmed }: Ending): string {
+export function describeCause({ cause, isConfirmed }: EvictionRecord): string {
   if (cause === 'ended-by-force') return 'ended by an operator';
   return isConfirmed ? 'lease expired, taken over' : 'lease expired, takeover unconfirmed';
 }

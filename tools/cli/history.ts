@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import type { Ending } from '../../lib/hold/eviction-rows.ts';
+import type { EvictionRecord } from '../../lib/hold/eviction-rows.ts';
 import { endings } from '../../lib/locks/endings.ts';
 import { columns, isoTime, kindOf } from '../admin/text.ts';
 import { describeCause } from '../admin/wording.ts';
@@ -17,7 +17,7 @@ export async function history(
   return listEndings(await endings(holdfast, name, { kind, part, limit }));
 }
 
-export function listEndings(data: readonly Ending[]): CommandResult {
+export function listEndings(data: readonly EvictionRecord[]): CommandResult {
   if (data.length === 0)
     return { data, text: 'No takeover or forced end was recorded in the last week.' };
   const rows = data.map((ending) => {

@@ -1,4 +1,4 @@
-import { endingOf, placeOfEnding } from '../../hold/eviction-rows.ts';
+import { parseEviction, placeOfEviction } from '../../hold/eviction-rows.ts';
 import { Hold, type SharedHold } from '../../hold/hold.ts';
 import type { AcquireOptions, Holdable, TryAcquireResult } from '../../hold/holdable.ts';
 import { holdsOf } from '../../hold/holds.ts';
@@ -130,8 +130,8 @@ export async function revoked(
   });
   if (!(end instanceof HoldEndedError) || end.reason !== 'ended-by-force') return undefined;
   const { client, resource } = hold.grant.row;
-  const place = placeOfEnding({ ...resource, token: hold.grant.entry.token, cause: end.reason });
-  const reply = await client.read(client.addressOf(place), true, endingOf);
+  const place = placeOfEviction({ ...resource, token: hold.grant.entry.token, cause: end.reason });
+  const reply = await client.read(client.addressOf(place), true, parseEviction);
   const ending = reply.kind === 'read' ? reply.row : undefined;
   return { by: ending?.by ?? '', reason: undefined };
 }

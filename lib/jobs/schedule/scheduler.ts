@@ -4,7 +4,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { deriveAbort, onAbort } from '../../util/abort.ts';
 import { sleep } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
-import { Turns } from '../job-runner.ts';
+import { JobRunner } from '../job-runner.ts';
 import { outcomeOf } from '../outcome.ts';
 import type { Timing } from './cron.ts';
 import {
@@ -139,18 +139,18 @@ export class Scheduler {
     const { runtime, name, overlap, leaseMs } = this.#parts;
     const { signal } = this.#stop;
     const resource = { kind: KIND, name, part: overlap ? `run#${dueAt}` : undefined };
-    const turns = new Turns(holdsOf(runtime), resource, signal);
+    const runner = new JobRunner(holdsOf(runtime), resource, signal);
     const watchMs = WATCH_MS[this.#replica.isStandby ? 'standby' : 'poller'];
     if (token !== undefined) {
-      await turns.waitFor(token, watchMs);
+      await runner.waitFor(token, watchMs);
       await this.#replica.refresh();
       if (findOpen(this.#replica.schedule.last, { dueAt, token }) === undefined) return;
     }
-    const turn = await turns.tryRun({ leaseMs }, (hold) => this.#run(hold, dueAt));
-    if (turn.kind !== 'busy') return;
+    const attempt = await runner.tryRun({ leaseMs }, (hold) => this.#run(hold, dueAt));
+    if (attempt.kind !== 'busy') return;
     // The next overlapping run may start as soon as this one has, so don't wait for its end.
     if (overlap) await sleep(runtime.client.clock, WATCH_MS.poller, signal);
-    else await turns.waitFor(turn.holder?.token, watchMs);
+    else await runner.waitFor(attempt.holder?.token, watchMs);
   }
 
   async #run(hold: Hold, dueAt: number): Promise<void> {

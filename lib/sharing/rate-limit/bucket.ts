@@ -1,7 +1,7 @@
 import type { Reply, TableClient } from '../../table/client.ts';
 import type { ItemAddress } from '../../table/engine.ts';
 import { NO_TIME, RetryLoop } from '../../table/retry-loop.ts';
-import { orAbandon } from '../../util/abort.ts';
+import { raceAbort } from '../../util/abort.ts';
 import { type BucketRow, bucketRowOf, type Debit, takeUnits } from './rows.ts';
 import type { TimeEstimator } from './time-estimate.ts';
 
@@ -79,7 +79,7 @@ export class Bucket {
     this.#calls += 1;
     const outcome = Promise.resolve(this.#lanes[lane]).then(() => this.#take(request));
     this.#lanes[lane] = outcome.catch(() => undefined);
-    return orAbandon(outcome, request.signal, () => undefined);
+    return raceAbort(outcome, request.signal, () => undefined);
   }
 
   async #take(request: BucketRequest): Promise<BucketOutcome> {

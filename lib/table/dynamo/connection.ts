@@ -1,7 +1,7 @@
 import { channel } from 'node:diagnostics_channel';
 import type { ConsumedCapacity, DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { type Clock, systemClock } from '../../util/clock.ts';
-import { nextTurn } from '../../util/event-loop.ts';
+import { yieldToEventLoop } from '../../util/event-loop.ts';
 import type { RequestObserver } from '../request-observer.ts';
 import { Attempt, type Exchange } from './attempt.ts';
 import type { DynamoClient } from './client.ts';
@@ -122,7 +122,7 @@ export class DynamoConnection {
 
   async #send(request: Request, attempt: Attempt): Promise<unknown> {
     // After a pause, this gives Node time to notice connections that the server has closed.
-    await nextTurn();
+    await yieldToEventLoop();
     const nowMs = this.#clock.wallMs();
     if (nowMs - this.#usedAtMs > IDLE_MAX_MS) this.#sender?.dropIdleSockets();
     this.#usedAtMs = nowMs;

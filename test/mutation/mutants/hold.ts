@@ -251,7 +251,7 @@ const RULES = [
     name: 'unable-passed',
     realBug: 'a writer that waits for readers is treated as dead, and more readers overtake it',
     file: DECIDE,
-    find: 'if (waiter.units > stock.free) return false;',
+    find: 'if (waiter.units > available.free) return false;',
     replace: '',
   },
   {

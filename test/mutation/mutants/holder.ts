@@ -128,8 +128,8 @@ export const HOLDER_MUTANTS = [
     name: 'takeover-unrecorded',
     realBug: 'a takeover leaves no record of who lost the lock',
     file: 'lib/hold/held-row.ts',
-    find: 'void this.recordEndings(evicted,',
-    replace: 'void this.recordEndings([],',
+    find: 'void this.recordEvictions(evicted,',
+    replace: 'void this.recordEvictions([],',
   },
   {
     name: 'release-retried-slowly',

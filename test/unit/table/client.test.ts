@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { TableClient } from '../../../lib/table/client.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
-import { nextTurn } from '../../../lib/util/event-loop.ts';
+import { yieldToEventLoop } from '../../../lib/util/event-loop.ts';
 import { systemRandom } from '../../../lib/util/random.ts';
 
 test('a late response to an aborted request does not abort another one', async () => {
@@ -26,7 +26,7 @@ test('a late response to an aborted request does not abort another one', async (
   const read = () => client.read(client.sessionAddressOf('one/1'), true, () => 'row');
   expect(await read()).toMatchObject({ failure: { reason: 'timeout' } });
   respondLate();
-  await nextTurn();
+  await yieldToEventLoop();
   for (const _ of [1, 2]) await read();
   expect(wasAborted).toEqual([false, false, false]);
 });

@@ -1,4 +1,4 @@
-import type { Ending } from '../../../lib/hold/eviction-rows.ts';
+import type { EvictionRecord } from '../../../lib/hold/eviction-rows.ts';
 import type { HeldKind } from '../../../lib/hold/kinds.ts';
 import type { Resource } from '../../../lib/table/client.ts';
 import type { Overview } from '../../admin/overview.ts';
@@ -42,7 +42,7 @@ export function ResourceEndings({ kind, name, part }: Resource) {
 }
 
 interface EndingsProps {
-  readonly endings: readonly Ending[];
+  readonly endings: readonly EvictionRecord[];
   readonly hasLinks: boolean;
 }
 

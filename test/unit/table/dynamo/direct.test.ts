@@ -8,7 +8,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import type { HttpRequest } from '../../../../lib/table/dynamo/attempt.ts';
 import { DynamoEngine } from '../../../../lib/table/dynamo/engine.ts';
-import { nextTurn } from '../../../../lib/util/event-loop.ts';
+import { yieldToEventLoop } from '../../../../lib/util/event-loop.ts';
 import { scopeOf, signatureOf } from '../../../../lib/util/signature.ts';
 import { Sha256 } from '../../../support/sha256.ts';
 import {
@@ -196,12 +196,12 @@ test('a connection that the server has just closed is not used', async () => {
   };
   for (let round = 0; round < 20; round += 1) {
     expect(await engine.write(insert)).toMatchObject({ kind: 'applied' });
-    await nextTurn();
+    await yieldToEventLoop();
     server.closeIdleConnections();
   }
   // Control: sent immediately, the same request would hit the closed connection.
   await engine.write(insert);
-  await nextTurn();
+  await yieldToEventLoop();
   server.closeIdleConnections();
   if (request === undefined) throw new Error('nothing was sent');
   await expect(handle(request)).rejects.toMatchObject({ code: 'ECONNRESET' });
