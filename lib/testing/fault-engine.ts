@@ -34,10 +34,12 @@ import {
 import {
   FaultScript,
   journeyOf,
+  type LastingFault,
   nameOf,
   type ScriptedFault,
   type ScriptLine,
 } from './fault-script.ts';
+import type { EngineCall } from './intercept.ts';
 import type { ItemHistory } from './item-history.ts';
 import { SeededRandom } from './seeded-random.ts';
 
@@ -51,8 +53,12 @@ export interface FaultEngineOptions {
   readonly random?: SeededRandom | undefined;
   /** Probability of each fault. @default no faults */
   readonly rates?: FaultRates | undefined;
-  /** Normal travel time of a request, and of its response. @default 1 to 10 ms */
-  readonly latency?: Range | undefined;
+  /**
+   * Normal travel time of a request, and of its response. With `none`, a call without a fault ends
+   * even while the clock stands still.
+   * @default 1 to 10 ms
+   */
+  readonly latency?: Range | 'none' | undefined;
   /** Additional time of delayed requests and late copies. @default 0 to 20,000 ms */
   readonly lateness?: Range | undefined;
   /** Age of the data in a stale read. @default 0 to 1,000 ms */
@@ -65,10 +71,13 @@ export interface FaultEngineOptions {
   readonly deliver?: ((callback: () => void) => void) | undefined;
 }
 
+const NO_TIME: Range = { fromMs: 0, toMs: 0 };
+
 type Outcome = Answer & { readonly kind: string };
 
 /** A call of any kind. */
 interface Exchange<Result extends Outcome> {
+  readonly call: EngineCall;
   readonly kind: CallKind;
   /** Executes the request. `staleMs` is the age of the data for a stale read. */
   readonly execute: (staleMs: number | undefined) => Promise<Result>;
@@ -110,7 +119,7 @@ export class FaultEngine implements Engine {
   readonly #clock: Clock;
   readonly #history: ItemHistory;
   readonly #random: SeededRandom;
-  readonly #ranges: JourneyRanges;
+  readonly #ranges: { -readonly [name in keyof JourneyRanges]: Range };
   readonly #frontEndSkewMs: number;
   readonly #connectionTimeoutMs: number;
   readonly #deliver: (callback: () => void) => void;
@@ -118,6 +127,7 @@ export class FaultEngine implements Engine {
   readonly #queries = new FaultScript<Query>();
   readonly #writes = new FaultScript<WriteStatement>();
   readonly #transactions = new FaultScript<readonly Statement[]>();
+  readonly #calls = new FaultScript<EngineCall>();
   #plan: FaultPlan;
   #isolated: 'no' | 'both-ways' | 'answers-only' = 'no';
 
@@ -139,7 +149,7 @@ export class FaultEngine implements Engine {
     this.#history = options.history;
     this.#random = options.random ?? new SeededRandom(1);
     this.#ranges = {
-      latency: options.latency ?? { fromMs: 1, toMs: 10 },
+      latency: options.latency === 'none' ? NO_TIME : (options.latency ?? { fromMs: 1, toMs: 10 }),
       lateness: options.lateness ?? { fromMs: 0, toMs: 20_000 },
       staleness: options.staleness ?? { fromMs: 0, toMs: 1_000 },
     };
@@ -153,6 +163,7 @@ export class FaultEngine implements Engine {
 
   get(request: Get, options: CallOptions = {}): Promise<GetResult> {
     const exchange: Exchange<GetResult> = {
+      call: { operation: 'get', request, options },
       kind: request.consistent ? 'consistent-read' : 'eventual-read',
       execute: async (staleMs) => {
         const past = staleMs === undefined ? undefined : this.#history.get(request, staleMs);
@@ -165,6 +176,7 @@ export class FaultEngine implements Engine {
 
   batchGet(request: BatchGet, options: CallOptions = {}): Promise<BatchGetResult> {
     const exchange: Exchange<BatchGetResult> = {
+      call: { operation: 'batchGet', request, options },
       kind: request.consistent ? 'consistent-read' : 'eventual-read',
       execute: async (staleMs) => {
         const result = await this.#inner.batchGet(request);
@@ -190,6 +202,7 @@ export class FaultEngine implements Engine {
 
   query(request: Query, options: CallOptions = {}): Promise<QueryResult> {
     const exchange: Exchange<QueryResult> = {
+      call: { operation: 'query', request, options },
       kind: request.consistent ? 'consistent-read' : 'eventual-read',
       execute: async (staleMs) =>
         staleMs === undefined ? this.#inner.query(request) : this.#history.query(request, staleMs),
@@ -200,7 +213,12 @@ export class FaultEngine implements Engine {
 
   write(statement: WriteStatement, options: CallOptions = {}): Promise<WriteResult> {
     const execute = () => this.#inner.write(statement);
-    const exchange: Exchange<WriteResult> = { kind: 'write', execute, fail: noResponse };
+    const exchange: Exchange<WriteResult> = {
+      call: { operation: 'write', request: statement, options },
+      kind: 'write',
+      execute,
+      fail: noResponse,
+    };
     return this.#send(exchange, this.#writes.take(statement), options.signal);
   }
 
@@ -212,6 +230,7 @@ export class FaultEngine implements Engine {
     const { token = this.#random.id(), signal } = options;
     const execute = () => this.#inner.transactWrite(statements, { token });
     const exchange: Exchange<TransactionResult> = {
+      call: { operation: 'transactWrite', request: statements, options },
       kind: 'transaction',
       execute,
       fail: noResponse,
@@ -223,12 +242,13 @@ export class FaultEngine implements Engine {
     items: readonly ItemAddress[],
     options: CallOptions = {},
   ): Promise<TransactGetResult> {
-    const execute = () => this.#inner.transactGet(items);
-    return this.#send(
-      { kind: 'consistent-read', execute, fail: failed },
-      undefined,
-      options.signal,
-    );
+    const exchange: Exchange<TransactGetResult> = {
+      call: { operation: 'transactGet', request: items, options },
+      kind: 'consistent-read',
+      execute: () => this.#inner.transactGet(items),
+      fail: failed,
+    };
+    return this.#send(exchange, undefined, options.signal);
   }
 
   /** Adds a fault to the next read, or to the next one that `matches`. */
@@ -252,6 +272,24 @@ export class FaultEngine implements Engine {
     matches?: (statements: readonly Statement[]) => boolean,
   ): ScriptLine {
     return this.#transactions.add(fault, matches);
+  }
+
+  /** Adds a fault to the next call of any kind that it can affect, and that `matches`. */
+  onNext(fault: ScriptedFault, matches?: (call: EngineCall) => boolean): ScriptLine {
+    return this.#calls.add(fault, affected(fault, matches));
+  }
+
+  /**
+   * Adds a fault to every call that it can affect, and that `matches`, until it is ended. A call
+   * gets one fault: that for a single call if it has one, or else the oldest of these.
+   */
+  onEvery(fault: ScriptedFault, matches?: (call: EngineCall) => boolean): LastingFault {
+    return this.#calls.addLasting(fault, affected(fault, matches));
+  }
+
+  /** Changes the normal travel time. Requests in progress are not affected. */
+  setLatency(latency: Range | 'none'): void {
+    this.#ranges.latency = latency === 'none' ? NO_TIME : latency;
   }
 
   /** Changes the probabilities of faults. Requests in progress are not affected. */
@@ -293,7 +331,7 @@ export class FaultEngine implements Engine {
     scripted: ScriptedFault | undefined,
     signal: AbortSignal | undefined,
   ): Promise<Result> {
-    const journey = this.#journey(exchange.kind, scripted);
+    const journey = this.#journey(exchange.kind, scripted ?? this.#calls.take(exchange.call));
     if (signal?.aborted === true) return Promise.resolve(exchange.fail(aborted(signal), true));
     return new Promise((resolve) => {
       let ended = false;
@@ -328,13 +366,13 @@ export class FaultEngine implements Engine {
       this.#duplicate(exchange, journey);
       return;
     }
-    this.#after(journey.requestMs, () => {
+    this.#afterTravel(journey.requestMs, () => {
       if (journey.kind === 'rejected') {
         if (!journey.unlessRejected) this.#duplicate(exchange, journey);
         const { reason } = journey;
         const rejected = failure(reason, `the service responded: ${reason}`);
         const result = exchange.fail(rejected, reason !== 'unavailable');
-        this.#after(journey.responseMs, () => this.#response(flight, result));
+        this.#afterTravel(journey.responseMs, () => this.#response(flight, result));
       } else if (!flight.givenUp || !journey.recallable) {
         void this.#arrive(exchange, journey, flight);
       } else if (isWrite(exchange.kind) && this.#plan.hits('late-arrival')) {
@@ -351,6 +389,7 @@ export class FaultEngine implements Engine {
     const duplicate = this.#duplicate(exchange, journey);
     await this.#collectGarbage();
     const lagMs = exchange.kind === 'eventual-read' ? journey.staleMs : undefined;
+    if (journey.isResent) void exchange.execute(lagMs);
     const result = this.#dated(await exchange.execute(lagMs));
     if (journey.unlessRejected && result.kind === 'failed') duplicate?.cancel();
     if (journey.response === 'lost') return;
@@ -358,7 +397,7 @@ export class FaultEngine implements Engine {
       journey.response === 'delivered'
         ? result
         : exchange.fail(failure('unavailable', 'the service responded: 500'), false);
-    this.#after(journey.responseMs, () => this.#response(flight, response));
+    this.#afterTravel(journey.responseMs, () => this.#response(flight, response));
   }
 
   #duplicate(exchange: Exchange<Outcome>, { duplicateAfterMs }: Journey): Timer | undefined {
@@ -397,10 +436,22 @@ export class FaultEngine implements Engine {
     return { ...result, dateMs: Math.floor((this.#clock.wallMs() + skewMs) / 1_000) * 1_000 };
   }
 
+  #afterTravel(travelMs: number, arrive: () => void): void {
+    if (travelMs === 0 && this.#ranges.latency === NO_TIME) arrive();
+    else this.#after(travelMs, arrive);
+  }
+
   /** Uses the true clock, which continues when the client's clock has stopped. */
   #after(delayMs: number, callback: () => void): Timer {
     return this.#clock.startTimer(delayMs, callback, { keepsProcessAlive: true });
   }
+}
+
+/** Narrows `matches` to the calls that can have the fault. */
+function affected(fault: ScriptedFault, matches: (call: EngineCall) => boolean = () => true) {
+  if (fault.kind !== 'stale') return matches;
+  return (call: EngineCall) =>
+    'consistent' in call.request && !call.request.consistent && matches(call);
 }
 
 function failed(failure: Failure) {

@@ -79,6 +79,8 @@ type Route =
       readonly staleMs: number | undefined;
       /** True if the request is dropped when its sender gives up in time. */
       readonly recallable: boolean;
+      /** True if a copy arrives just before the request, and its response goes nowhere. */
+      readonly isResent?: boolean | undefined;
     };
 
 export interface JourneyRanges {

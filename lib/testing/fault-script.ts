@@ -12,8 +12,10 @@ export type ScriptedFault =
   | { readonly kind: 'reject'; readonly reason: 'throttled' | 'conflict' | 'unavailable' }
   /** The request takes effect, gets a response, and arrives a second time after `afterMs`. */
   | { readonly kind: 'duplicate'; readonly afterMs: number }
+  /** The request arrives twice in a row, and the sender gets the second response, or none. */
+  | { readonly kind: 'resend'; readonly losesAnswer?: boolean | undefined }
   /** The request arrives `byMs` later than usual, even if its sender has given up. */
-  | { readonly kind: 'delay'; readonly byMs: number }
+  | { readonly kind: 'delay'; readonly byMs: number; readonly losesAnswer?: boolean | undefined }
   /** The response arrives `byMs` later than usual. */
   | { readonly kind: 'delay-answer'; readonly byMs: number }
   /** An eventually consistent read returns the row as it was `ageMs` ago. */
@@ -25,15 +27,22 @@ export interface ScriptLine {
   readonly hit: boolean;
 }
 
+/** A fault that lasts. */
+export interface LastingFault extends ScriptLine {
+  /** Spares the calls that start from now on. */
+  end(): void;
+}
+
 interface Line<Request> {
   readonly fault: ScriptedFault;
   readonly matches: (request: Request) => boolean;
   hit: boolean;
 }
 
-/** Faults for certain calls. Each one is used once, for the first call that matches. */
+/** Faults for certain calls. Those for a single call come before those that last. */
 export class FaultScript<Request> {
   readonly #lines: Line<Request>[] = [];
+  #lasting: readonly Line<Request>[] = [];
 
   add(fault: ScriptedFault, matches: (request: Request) => boolean = () => true): ScriptLine {
     const line: Line<Request> = { fault, matches, hit: false };
@@ -41,9 +50,21 @@ export class FaultScript<Request> {
     return line;
   }
 
+  addLasting(fault: ScriptedFault, matches: (request: Request) => boolean): LastingFault {
+    const end = () => {
+      this.#lasting = this.#lasting.filter((each) => each !== line);
+    };
+    const line: Line<Request> & LastingFault = { fault, matches, hit: false, end };
+    this.#lasting = [...this.#lasting, line];
+    return line;
+  }
+
   take(request: Request): ScriptedFault | undefined {
     const index = this.#lines.findIndex((line) => line.matches(request));
-    const [line] = index < 0 ? [] : this.#lines.splice(index, 1);
+    const line =
+      index < 0
+        ? this.#lasting.find((each) => each.matches(request))
+        : this.#lines.splice(index, 1)[0];
     if (line !== undefined) line.hit = true;
     return line?.fault;
   }
@@ -55,6 +76,7 @@ const NAMES: { readonly [kind in ScriptedFault['kind']]: FaultName } = {
   'error-after': 'error-after',
   reject: 'error-before',
   duplicate: 'duplicated',
+  resend: 'duplicated',
   delay: 'delayed',
   'delay-answer': 'delayed',
   stale: 'stale-read',
@@ -79,7 +101,7 @@ export function journeyOf(fault: ScriptedFault, usualMs: number): Journey {
   const usual = {
     kind: 'executed',
     requestMs: usualMs,
-    response: 'delivered',
+    response: 'losesAnswer' in fault && fault.losesAnswer ? 'lost' : 'delivered',
     responseMs: usualMs,
     duplicateAfterMs: undefined,
     staleMs: undefined,
@@ -96,6 +118,8 @@ export function journeyOf(fault: ScriptedFault, usualMs: number): Journey {
       return { kind: 'rejected', reason: fault.reason, requestMs: usualMs, responseMs: usualMs };
     case 'duplicate':
       return { ...usual, duplicateAfterMs: fault.afterMs };
+    case 'resend':
+      return { ...usual, isResent: true };
     case 'delay':
       return { ...usual, requestMs: usualMs + fault.byMs, recallable: false };
     case 'delay-answer':

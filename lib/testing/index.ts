@@ -44,7 +44,7 @@ export { ClientClock, type ClientClockOptions, type ClientState } from './client
 export { MemoryStore, type MemoryStoreOptions } from './deprecated.ts';
 export { FaultEngine, type FaultEngineOptions } from './fault-engine.ts';
 export { FAULT_NAMES, type FaultName, type FaultRates, type Range } from './fault-plan.ts';
-export type { ScriptedFault, ScriptLine } from './fault-script.ts';
+export type { LastingFault, ScriptedFault, ScriptLine } from './fault-script.ts';
 export { type EngineCall, type EngineResult, type Interceptor, intercept } from './intercept.ts';
 export { ItemHistory } from './item-history.ts';
 export { SeededRandom } from './seeded-random.ts';
@@ -58,4 +58,10 @@ export {
   type VirtualHandler,
   type VirtualInit,
 } from './virtual-function.ts';
-export { type VirtualProcess, VirtualTable } from './virtual-table.ts';
+export {
+  type ConnectionOptions,
+  type VirtualConnection,
+  type VirtualProcess,
+  VirtualTable,
+  type VirtualTableOptions,
+} from './virtual-table.ts';

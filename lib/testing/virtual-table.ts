@@ -1,9 +1,12 @@
 import { Holdfast } from '../api/holdfast.ts';
 import type { HoldfastOptions } from '../runtime/options.ts';
+import type { Engine } from '../table/engine.ts';
 import { MemoryEngine } from '../table/memory/engine.ts';
+import { MEMORY_TABLES, type MemoryTablesOptions } from '../table/memory/tables.ts';
+import { warnUnknown } from '../util/option-checks.ts';
 import { CapacityMeter } from './capacity-meter.ts';
-import type { ClientClock } from './client-clock.ts';
-import { FaultEngine } from './fault-engine.ts';
+import type { ClientClock, ClientClockOptions } from './client-clock.ts';
+import { FaultEngine, type FaultEngineOptions } from './fault-engine.ts';
 import { ItemHistory } from './item-history.ts';
 import { SeededRandom } from './seeded-random.ts';
 import { VirtualClock } from './virtual-clock.ts';
@@ -12,6 +15,27 @@ import {
   type VirtualFunctionOptions,
   type VirtualInit,
 } from './virtual-function.ts';
+
+/** Options of a {@link VirtualTable}. */
+export interface VirtualTableOptions extends Pick<MemoryTablesOptions, 'onRequest'> {
+  /** Key attributes of your own tables, which exist beside Holdfast's. @default none */
+  readonly tables?: MemoryTablesOptions['tables'];
+}
+
+/** Options of {@link VirtualTable.connect}. */
+export interface ConnectionOptions extends ClientClockOptions, Pick<FaultEngineOptions, 'latency'> {
+  /**
+   * Serves the requests that get through the network, such as the table's engine in `intercept()`.
+   * @default the table's engine
+   */
+  readonly engine?: Engine | undefined;
+}
+
+/** What a simulated process gives to its `Holdfast`. */
+export interface VirtualConnection extends Pick<VirtualProcess, 'clock' | 'network'> {
+  /** Differs from that of every other process, and is the same in every run. */
+  readonly random: SeededRandom;
+}
 
 /** A simulated process that shares a {@link VirtualTable} with others. */
 export interface VirtualProcess {
@@ -44,13 +68,23 @@ export class VirtualTable {
   readonly clock = new VirtualClock();
   /** Bills all requests. Set its `throttles` to give partition keys DynamoDB's limits. */
   readonly capacity = new CapacityMeter({ clock: this.clock, throttles: false });
-  readonly #history = new ItemHistory(this.clock);
-  readonly #engine = new MemoryEngine({
-    clock: this.clock,
-    capacity: this.capacity,
-    onChange: this.#history.record,
-  });
+  /** The table without a network: each call takes effect at once. */
+  readonly engine: MemoryEngine;
+  readonly #history: ItemHistory;
   #processes = 0;
+
+  constructor(options: VirtualTableOptions = {}) {
+    warnUnknown('VirtualTable', options, ['tables', 'onRequest']);
+    const tables = { ...MEMORY_TABLES, ...options.tables };
+    this.#history = new ItemHistory(this.clock, tables);
+    this.engine = new MemoryEngine({
+      tables,
+      clock: this.clock,
+      capacity: this.capacity,
+      onRequest: options.onRequest,
+      onChange: this.#history.record,
+    });
+  }
 
   /**
    * Starts a process. Its requests and their responses take 1 to 10 virtual milliseconds each.
@@ -62,10 +96,26 @@ export class VirtualTable {
     label: string,
     options: Pick<HoldfastOptions, 'namespace' | 'mode'> = {},
   ): VirtualProcess {
-    const clock = this.clock.clientClock();
-    const { random, network } = this.#connect((callback) => clock.deliver(callback));
+    const { clock, network, random } = this.connect();
     const holdfast = new Holdfast({ ...options, label, engine: network, clock, random });
     return { holdfast, clock, network };
+  }
+
+  /**
+   * Starts a process whose `Holdfast` you create: with options of your own, a wrong clock, or
+   * another latency.
+   *
+   * @example
+   * ```ts
+   * const { clock, network, random } = table.connect({ wallOffsetMs: 60_000 });
+   * const holdfast = new Holdfast({ engine: network, clock, random, requestTimeoutMs: 3_000 });
+   * ```
+   */
+  connect(options: ConnectionOptions = {}): VirtualConnection {
+    warnUnknown('connect', options, ['wallOffsetMs', 'driftPpm', 'latency', 'engine']);
+    const { wallOffsetMs, driftPpm } = options;
+    const clock = this.clock.clientClock({ wallOffsetMs, driftPpm });
+    return { clock, ...this.#connect((callback) => clock.deliver(callback), options) };
   }
 
   /**
@@ -90,17 +140,18 @@ export class VirtualTable {
     return new VirtualFunction(host, name, init, options);
   }
 
-  #connect(deliver: (callback: () => void) => void): {
-    random: SeededRandom;
-    network: FaultEngine;
-  } {
+  #connect(
+    deliver: (callback: () => void) => void,
+    { engine = this.engine, latency }: ConnectionOptions = {},
+  ): Omit<VirtualConnection, 'clock'> {
     this.#processes += 1;
     // A restarted process needs new ids, or it would mistake its old holds for its own.
     const random = new SeededRandom(this.#processes);
-    const network = new FaultEngine(this.#engine, {
+    const network = new FaultEngine(engine, {
       clock: this.clock,
       random: random.fork('network'),
       history: this.#history,
+      latency,
       deliver,
     });
     return { random, network };
