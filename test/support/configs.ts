@@ -6,8 +6,8 @@ import type { PlainItem } from '../../lib/table/codec.ts';
 import { encodeItem } from '../../lib/table/codec.ts';
 import type { WriteStatement } from '../../lib/table/engine.ts';
 import type { Library } from '../mutation/load.ts';
-import type { Actor } from './actor.ts';
 import type { Item } from './language.ts';
+import type { Process } from './simulated-process.ts';
 import { Stage } from './stage.ts';
 
 type Configuring = Pick<Library, 'Holdfast' | 'config'>;
@@ -27,8 +27,8 @@ export class Configs {
     this.#library = library ?? configuration;
   }
 
-  of(actor: Actor, options: Omit<ConfigOptions<Limits>, 'schema'> = {}): Config<Limits> {
-    return this.#library.config<Limits>(actor.holdfast, 'it', options);
+  of(process: Process, options: Omit<ConfigOptions<Limits>, 'schema'> = {}): Config<Limits> {
+    return this.#library.config<Limits>(process.holdfast, 'it', options);
   }
 
   /** Publishes values, one after the other. Returns the last version. */

@@ -4,8 +4,8 @@ import { HEAD, type MemberRow, memberRowOf, membersOf } from '../../lib/group/ro
 import { encodeItem, type PlainItem } from '../../lib/table/codec.ts';
 import { MEMBER } from '../../lib/table/schema.ts';
 import type { Library } from '../mutation/load.ts';
-import type { Actor } from './actor.ts';
 import type { Item } from './language.ts';
+import type { Process } from './simulated-process.ts';
 import { Stage } from './stage.ts';
 
 type Groups = Pick<Library, 'Holdfast' | 'group'>;
@@ -49,23 +49,23 @@ export class GroupStage extends Stage {
     this.#library = library ?? groups;
   }
 
-  group(actor: Actor, options: GroupOptions = {}) {
+  group(process: Process, options: GroupOptions = {}) {
     const pace = { pollMs: POLL_MS, sweepMs: SWEEP_MS, ...options };
-    return this.#library.group(actor.holdfast, 'it', pace);
+    return this.#library.group(process.holdfast, 'it', pace);
   }
 
-  enters(actor: Actor, options: JoinOptions = {}): Promise<Membership> {
-    const whole = { id: actor.label, leaseMs: LEASE_MS, ...options };
-    return this.run(this.group(actor).join(whole), 30_000);
+  enters(process: Process, options: JoinOptions = {}): Promise<Membership> {
+    const whole = { id: process.label, leaseMs: LEASE_MS, ...options };
+    return this.run(this.group(process).join(whole), 30_000);
   }
 
-  watches(actor: Actor, cursor?: string): Told {
-    return new Told(this.group(actor).watch({ cursor }));
+  watches(process: Process, cursor?: string): Told {
+    return new Told(this.group(process).watch({ cursor }));
   }
 
-  /** The ids of the members that `actor` sees now. */
-  async sees(actor: Actor): Promise<readonly string[]> {
-    const { members } = await this.run(this.group(actor).view(), 30_000);
+  /** The ids of the members that `process` sees now. */
+  async sees(process: Process): Promise<readonly string[]> {
+    const { members } = await this.run(this.group(process).view(), 30_000);
     return members.map(({ id }) => id);
   }
 

@@ -1,6 +1,6 @@
 import { SeededRandom } from '../../lib/testing/seeded-random.ts';
 import type { Library } from '../mutation/load.ts';
-import type { Actor } from './actor.ts';
+import type { Process } from './simulated-process.ts';
 import { Stage } from './stage.ts';
 
 type Naming = Pick<Library, 'Holdfast' | 'ids'>;
@@ -32,45 +32,45 @@ export async function issueUnderHostileClocks(library: Naming, seed: string): Pr
     stage.engine.tables.write({ kind: 'put', table: 'memory', item: { ...key, until } });
   }
   const begin = (name: string) =>
-    stage.actor(name, { wallOffsetMs: random.between(-12, 12) * HOUR_MS });
-  const actors = Array.from({ length: WORKERS }, (_, index) => begin(`w${index}`));
+    stage.process(name, { wallOffsetMs: random.between(-12, 12) * HOUR_MS });
+  const processes = Array.from({ length: WORKERS }, (_, index) => begin(`w${index}`));
   const issued: number[] = [];
   for (let step = 0; step < STEPS; step += 1) {
     const index = random.integer(0, WORKERS - 1);
-    const actor = actors[index] as Actor;
-    const ids = library.ids(actor.holdfast, 'it', OPTIONS);
+    const process = processes[index] as Process;
+    const ids = library.ids(process.holdfast, 'it', OPTIONS);
     switch (random.pick(['issue', 'issue', 'ready', 'ready', 'stand', 'stand', 'step', 'die'])) {
       case 'issue':
-        issue(ids, actor, issued);
+        issue(ids, process, issued);
         break;
       case 'ready':
-        if (actor.clock.state === 'running') void ids.ready().catch(() => undefined);
+        if (process.clock.state === 'running') void ids.ready().catch(() => undefined);
         break;
       case 'stand':
-        if (actor.clock.state === 'running') {
-          if (random.chance(0.5)) actor.clock.pause();
-          else actor.clock.suspend();
+        if (process.clock.state === 'running') {
+          if (random.chance(0.5)) process.clock.pause();
+          else process.clock.suspend();
         } else {
-          actor.clock.resume(random.pick(['timers-first', 'answers-first']));
+          process.clock.resume(random.pick(['timers-first', 'answers-first']));
           // It resumes in the middle of issuing, before any timer has fired.
-          issue(ids, actor, issued);
+          issue(ids, process, issued);
         }
         break;
       case 'step':
-        actor.clock.stepWall(random.between(-5, 5) * HOUR_MS);
+        process.clock.stepWall(random.between(-5, 5) * HOUR_MS);
         break;
       case 'die':
-        actor.die();
-        actors[index] = begin(`w${index}-${step}`);
+        process.die();
+        processes[index] = begin(`w${index}-${step}`);
     }
     await stage.advance(random.between(0, 3_000));
   }
-  for (const actor of actors) actor.die();
+  for (const process of processes) process.die();
   return { issued: issued.length, duplicates: issued.length - new Set(issued).size };
 }
 
-function issue(ids: { next(): number }, actor: Actor, issued: number[]): void {
-  if (actor.clock.state !== 'running') return;
+function issue(ids: { next(): number }, process: Process, issued: number[]): void {
+  if (process.clock.state !== 'running') return;
   try {
     for (let count = 0; count < BURST; count += 1) issued.push(ids.next());
   } catch (error) {

@@ -1,7 +1,8 @@
 import type { Engine } from '../../lib/table/engine.ts';
 import type { ObservedRequest } from '../../lib/table/request-observer.ts';
+import { type EngineCall, intercept } from '../../lib/testing/index.ts';
 import type { Clock } from '../../lib/util/clock.ts';
-import { nameOfWrite, type RequestName } from './request-name.ts';
+import { nameOfCall, type RequestName } from './request-name.ts';
 
 /** A request that reached the table. */
 export interface Arrival {
@@ -38,14 +39,7 @@ export class Ledger {
 
   /** Wraps an engine so that its requests are recorded under the label of a process. */
   watch(from: string, inner: Engine): Engine {
-    return {
-      get: (request) => this.#note(from, nameOfRead(request), inner.get(request)),
-      batchGet: (request) => this.#note(from, nameOfRead(request), inner.batchGet(request)),
-      query: (request) => this.#note(from, nameOfRead(request), inner.query(request)),
-      write: (statement) => this.#note(from, nameOfWrite(statement), inner.write(statement)),
-      transactWrite: (...call) => this.#note(from, 'together', inner.transactWrite(...call)),
-      transactGet: (items) => this.#note(from, 'read', inner.transactGet(items)),
-    };
+    return intercept(inner, (call, next) => this.#note(from, nameOfArrival(call), next()));
   }
 
   /** Names of the requests of one process, or of all. */
@@ -90,6 +84,8 @@ export class Ledger {
   }
 }
 
-function nameOfRead({ consistent }: { readonly consistent: boolean }): RequestName {
-  return consistent ? 'read' : 'poll';
+/** Names reads by their price: `poll` if they are eventually consistent, or else `read`. */
+function nameOfArrival(call: EngineCall): RequestName {
+  if ('consistent' in call.request) return call.request.consistent ? 'read' : 'poll';
+  return call.operation === 'transactGet' ? 'read' : nameOfCall(call);
 }

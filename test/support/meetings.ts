@@ -3,8 +3,8 @@ import type { Barrier } from '../../lib/barrier/index.ts';
 import { type Row, rowOf } from '../../lib/barrier/rows.ts';
 import type { Get, WriteStatement } from '../../lib/table/engine.ts';
 import type { Library } from '../mutation/load.ts';
-import type { Actor } from './actor.ts';
 import { Call } from './call.ts';
+import type { Process } from './simulated-process.ts';
 import { Stage } from './stage.ts';
 
 type Recipes = Pick<Library, 'Holdfast' | 'barrier' | 'doubleBarrier'>;
@@ -20,22 +20,22 @@ export class Meetings extends Stage {
     this.#recipes = library ?? recipes;
   }
 
-  barrier(actor: Actor, parties = 2) {
-    const key = `${actor.label} ${parties}`;
+  barrier(process: Process, parties = 2) {
+    const key = `${process.label} ${parties}`;
     const barrier =
-      this.#barriers.get(key) ?? this.#recipes.barrier(actor.holdfast, 'it', { parties });
+      this.#barriers.get(key) ?? this.#recipes.barrier(process.holdfast, 'it', { parties });
     this.#barriers.set(key, barrier);
     return barrier;
   }
 
-  doubleBarrier(actor: Actor, parties = 2) {
-    return this.#recipes.doubleBarrier(actor.holdfast, 'it', { parties });
+  doubleBarrier(process: Process, parties = 2) {
+    return this.#recipes.doubleBarrier(process.holdfast, 'it', { parties });
   }
 
   /** Lets a process arrive under its own name. Returns once it waits, or the barrier has opened. */
-  async comes(actor: Actor, parties = 2, timeoutMs?: number): Promise<Call<number>> {
-    const id = actor.label;
-    const call = new Call(this.barrier(actor, parties).arrive({ id, timeoutMs }));
+  async comes(process: Process, parties = 2, timeoutMs?: number): Promise<Call<number>> {
+    const id = process.label;
+    const call = new Call(this.barrier(process, parties).arrive({ id, timeoutMs }));
     await this.until(() => call.isOver || this.waits(id));
     // Wait for the response.
     await this.advance(20);
@@ -43,9 +43,9 @@ export class Meetings extends Stage {
   }
 
   /** Starts to enter or leave a double barrier. */
-  async does(actor: Actor, what: 'enter' | 'leave', timeoutMs?: number): Promise<Call<string>> {
-    const barrier = this.doubleBarrier(actor);
-    const call = new Call(barrier[what]({ id: actor.label, timeoutMs }).then(() => what));
+  async does(process: Process, what: 'enter' | 'leave', timeoutMs?: number): Promise<Call<string>> {
+    const barrier = this.doubleBarrier(process);
+    const call = new Call(barrier[what]({ id: process.label, timeoutMs }).then(() => what));
     await this.advance(100);
     return call;
   }

@@ -1,11 +1,11 @@
-import type { Actor } from './actor.ts';
+import type { Process } from './simulated-process.ts';
 import type { Stage } from './stage.ts';
 
 /** Two processes, and a function that runs a call to its end. */
 export interface Scene {
   readonly stage: Stage;
-  readonly a: Actor;
-  readonly b: Actor;
+  readonly a: Process;
+  readonly b: Process;
   readonly run: <Result>(work: Promise<Result>) => Promise<Result>;
 }
 

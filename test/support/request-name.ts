@@ -1,4 +1,5 @@
 import type { WriteStatement } from '../../lib/table/engine.ts';
+import type { EngineCall } from '../../lib/testing/index.ts';
 
 /** Purpose of a request: the `event` that it writes to the row of a hold, or another name. */
 export type RequestName =
@@ -25,6 +26,13 @@ export type RequestName =
   | 'query'
   /** Several writes by one request. */
   | 'together';
+
+/** Names a call as its sender sees it: `read` for one item, `query` for several. */
+export function nameOfCall({ operation, request }: EngineCall): RequestName {
+  if (operation === 'write') return nameOfWrite(request);
+  if (operation === 'transactWrite') return 'together';
+  return operation === 'get' ? 'read' : 'query';
+}
 
 /** Names a write by its effect, so that tests can count writes and script faults for them. */
 export function nameOfWrite(statement: WriteStatement): RequestName {

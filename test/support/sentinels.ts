@@ -9,11 +9,10 @@ import type { JoinOptions, Membership } from '../../lib/group/index.ts';
 import * as groups from '../../lib/group/index.ts';
 import { Holdfast } from '../../lib/index.ts';
 import { runtimeOf } from '../../lib/runtime/runtime.ts';
-import type { Engine } from '../../lib/table/engine.ts';
 import { LocalQueue } from '../integration/functions/local-queue.ts';
 import type { Library } from '../mutation/load.ts';
-import type { Actor } from './actor.ts';
 import { GroupStage, LEASE_MS } from './groups.ts';
+import type { Process } from './simulated-process.ts';
 
 const PRESENT = { ...groups, Holdfast, runtimeOf, serve, partsOf, restartOverdue };
 export type Sentinels = Pick<Library, Exclude<keyof typeof PRESENT, keyof typeof groups> | 'group'>;
@@ -46,7 +45,7 @@ export class SentinelStage extends GroupStage {
   /** Runs between the sweep of a group and the steps that follow from it. */
   afterSweep: () => Promise<void> = async () => undefined;
   readonly #sentinels: Sentinels;
-  readonly #idle: Actor[] = [];
+  readonly #idle: Process[] = [];
   #started = 0;
 
   constructor(library: Sentinels = PRESENT) {
@@ -78,8 +77,8 @@ export class SentinelStage extends GroupStage {
   }
 
   /** Lets a member join. The sentinel learns of it by the stream. */
-  override async enters(actor: Actor, options: JoinOptions = {}): Promise<Membership> {
-    const membership = await super.enters(actor, options);
+  override async enters(process: Process, options: JoinOptions = {}): Promise<Membership> {
+    const membership = await super.enters(process, options);
     this.tellOfJoin();
     return membership;
   }
@@ -111,34 +110,27 @@ export class SentinelStage extends GroupStage {
     this.queue.send(textOfMessage({ kind: 'start', ...GROUP }), STREAM_LAG_MS);
   }
 
-  #invoke({ holdfast }: Actor) {
+  #invoke({ holdfast }: Process) {
     holdfast.beginInvocation({ getRemainingTimeInMillis: () => INVOCATION_MS });
     return this.#sentinels.runtimeOf(holdfast);
   }
 
-  #cold(): Actor {
+  #cold(): Process {
     this.#started += 1;
     const label = `function-${this.#started}`;
-    const engine = this.ledger.watch(label, this.engine);
-    const step = <Result>(effect: () => Promise<Result>) => this.#step(instance, effect);
-    const stepping: Engine = {
-      get: (...call) => step(() => engine.get(...call)),
-      batchGet: (...call) => step(() => engine.batchGet(...call)),
-      query: (...call) => step(() => engine.query(...call)),
-      write: (...call) => step(() => engine.write(...call)),
-      transactWrite: (...call) => step(() => engine.transactWrite(...call)),
-      transactGet: (...call) => step(() => engine.transactGet(...call)),
-    };
-    const instance = this.actor(label, { mode: 'lambda', engine: stepping });
+    const instance: Process = this.process(label, {
+      mode: 'lambda',
+      atTable: (_, next) => this.#step(instance, next),
+    });
     return instance;
   }
 
-  #send(instance: Actor, message: SentinelMessage, delayMs: number): Promise<void> {
+  #send(instance: Process, message: SentinelMessage, delayMs: number): Promise<void> {
     return this.#step(instance, async () => this.queue.send(textOfMessage(message), delayMs));
   }
 
   /** Runs a step, or lets the process die before or after it. */
-  async #step<Result>(instance: Actor, effect: () => Promise<Result>): Promise<Result> {
+  async #step<Result>(instance: Process, effect: () => Promise<Result>): Promise<Result> {
     this.steps += 1;
     const crash = this.crashAt(this.steps);
     const response = crash === 'before' ? undefined : await effect();

@@ -1,74 +1,64 @@
-import { Holdfast, type HoldfastOptions } from '../../lib/index.ts';
-import type { Engine } from '../../lib/table/engine.ts';
-import { MemoryEngine } from '../../lib/table/memory/engine.ts';
-import type { ClientClockOptions } from '../../lib/testing/client-clock.ts';
-import { ItemHistory } from '../../lib/testing/item-history.ts';
-import { VirtualClock } from '../../lib/testing/virtual-clock.ts';
+import { Holdfast } from '../../lib/index.ts';
+import { intercept, VirtualTable, type VirtualTableOptions } from '../../lib/testing/index.ts';
 import type { Library } from '../mutation/load.ts';
-import { Actor } from './actor.ts';
 import { Ledger } from './ledger.ts';
+import type { RequestName } from './request-name.ts';
 import { Rows } from './rows.ts';
-
-export interface ActorOptions extends ClientClockOptions {
-  readonly mode?: HoldfastOptions['mode'];
-  readonly requestTimeoutMs?: number | undefined;
-  /** Engine behind its network. @default the shared table, with requests recorded in the ledger */
-  readonly engine?: Engine;
-}
+import { Process, type ProcessOptions, type ProcessParts } from './simulated-process.ts';
 
 const UNDATED = { 'date-missing': 1 };
 
-/** A table and simulated processes in virtual time, for scripted scenarios. */
-export class Stage {
-  readonly clock = new VirtualClock();
+/**
+ * The rig of all scripted scenarios: the `VirtualTable` that users have, with a fixed latency, a
+ * record of requests, and room for a planted bug. Its subclasses only add words for one feature.
+ */
+export class Stage extends VirtualTable {
   /** Records every request that reaches the table. */
   readonly ledger = new Ledger(this.clock);
-  readonly history = new ItemHistory(this.clock);
-  readonly engine = new MemoryEngine({
-    clock: this.clock,
-    onRequest: (request) => this.ledger.charge(request),
-    onChange: this.history.record,
-  });
   readonly table = new Rows(this.engine);
+  readonly tables = this.engine.tables;
   readonly #library: Pick<Library, 'Holdfast'>;
-  readonly #actors: Actor[] = [];
-  #isDated = true;
+  readonly #networks: Process['network'][] = [];
+  #rates = {};
+  #travelMs = 5;
 
   /** @param library the library, or a copy of it with a planted bug */
-  constructor(library: Pick<Library, 'Holdfast'> = { Holdfast }) {
+  constructor(
+    library: Pick<Library, 'Holdfast'> = { Holdfast },
+    tables?: VirtualTableOptions['tables'],
+  ) {
+    super({ tables, onRequest: (request) => this.ledger.charge(request) });
     this.#library = library;
   }
 
   /** False leaves out the `Date` of responses, which tells clients the table's time. */
   set dated(isDated: boolean) {
-    this.#isDated = isDated;
-    for (const { network } of this.#actors) network.setRates(isDated ? {} : UNDATED);
+    this.#rates = isDated ? {} : UNDATED;
+    for (const network of this.#networks) network.setRates(this.#rates);
   }
 
-  /** Starts a process. Each request and each response takes 5 ms. */
-  actor(label: string, options: ActorOptions = {}): Actor {
-    const { Holdfast } = this.#library;
-    const actor = new Actor({
-      Holdfast,
-      label,
-      trueClock: this.clock,
-      history: this.history,
-      engine: this.ledger.watch(label, this.engine),
-      ...options,
-    });
-    if (!this.#isDated) actor.network.setRates(UNDATED);
-    this.#actors.push(actor);
-    return actor;
+  /** Latency of each request, and of each response. */
+  get travelMs(): number {
+    return this.#travelMs;
+  }
+
+  set travelMs(ms: number) {
+    this.#travelMs = ms;
+    for (const network of this.#networks) network.setLatency({ fromMs: ms, toMs: ms });
+  }
+
+  override process(label: string, options: ProcessOptions = {}): Process {
+    return new Process(this.prepare(label, options));
   }
 
   /** Starts processes and lets each make a call, so that they know the table's time. */
-  async actors<Labels extends readonly string[]>(
+  async processes<Labels extends readonly string[]>(
     ...labels: Labels
-  ): Promise<{ readonly [index in keyof Labels]: Actor }> {
-    const actors = labels.map((label) => this.actor(label));
-    for (const actor of actors) await this.run(actor.holdfast.lock('earlier').explain());
+  ): Promise<{ readonly [index in keyof Labels]: Process }> {
+    const processes = labels.map((label) => this.process(label));
+    for (const { holdfast } of processes) await this.run(holdfast.lock('earlier').explain());
     this.ledger.clear();
-    return actors as { [index in keyof Labels]: Actor };
+    return processes as { [index in keyof Labels]: Process };
   }
 
   /** Lets time pass until `work` has ended. */
@@ -88,5 +78,24 @@ export class Stage {
       if (this.clock.monotonicMs() > deadlineMs) throw new Error(`not within ${limitMs} ms`);
       if (!(await this.clock.step())) throw new Error('no timer is left to bring it about');
     }
+  }
+
+  /** Lets time pass until the process has the response to another request of this name. */
+  async next(process: Process, name: RequestName): Promise<void> {
+    const count = process.count(name);
+    while (process.count(name) === count) await this.advance(20);
+    await this.advance(20);
+  }
+
+  /** Connects a new process to the table. */
+  protected prepare(label: string, options: ProcessOptions): ProcessParts {
+    const { wallOffsetMs, driftPpm, atTable, library = this.#library } = options;
+    const { latency = { fromMs: this.#travelMs, toMs: this.#travelMs } } = options;
+    const recorded = this.ledger.watch(label, this.engine);
+    const engine = atTable === undefined ? recorded : intercept(recorded, atTable);
+    const { clock, network } = this.connect({ wallOffsetMs, driftPpm, latency, engine });
+    network.setRates(this.#rates);
+    this.#networks.push(network);
+    return { ...options, library, label, clock, network };
   }
 }

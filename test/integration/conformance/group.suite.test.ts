@@ -1,6 +1,7 @@
 import { expect } from 'vitest';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
+import { intercept } from '../../../lib/testing/intercept.ts';
 import { TABLE } from './engines.ts';
 import { type Opening, playOnEvery } from './plays.ts';
 
@@ -64,15 +65,11 @@ const open: Opening = (engine, label) => {
   const holdfast: Holdfast = new Holdfast({
     label,
     table: TABLE,
-    engine: {
-      get: (...call) => engine.get(...call),
-      batchGet: (...call) => engine.batchGet(...call),
-      query: (...call) => engine.query(...call),
-      write: async (...call) =>
-        SILENCED.has(holdfast) ? { kind: 'failed', failure: failed } : engine.write(...call),
-      transactWrite: (...call) => engine.transactWrite(...call),
-      transactGet: (...call) => engine.transactGet(...call),
-    },
+    engine: intercept(engine, async ({ operation }, next) =>
+      operation === 'write' && SILENCED.has(holdfast)
+        ? { kind: 'failed', failure: failed }
+        : next(),
+    ),
   });
   return holdfast;
 };

@@ -4,6 +4,7 @@ import { Holdfast } from '../../../lib/index.ts';
 import { startLocalTable } from '../../../lib/local/index.ts';
 import type { Engine, FailureReason } from '../../../lib/table/engine.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
+import { intercept } from '../../../lib/testing/intercept.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { systemRandom } from '../../../lib/util/random.ts';
 import { checkAgreement } from '../../../tools/admin/verify/agreement.ts';
@@ -74,12 +75,11 @@ test('an interrupted run leaves only rows with a time to live', SLOW, async () =
 /** An engine on which the chosen requests fail. Error responses have a `Date` header too. */
 function failing(reason: FailureReason, fails: (request: string) => boolean): Engine {
   const failure = { reason, retryable: false, message: reason };
-  return new Proxy<Engine>(new MemoryEngine(), {
-    get: (memory, operation: keyof Engine) => async (request: never, options: never) =>
-      fails(JSON.stringify([request, options]))
-        ? { kind: 'failed', failure, dateMs: Date.now() }
-        : memory[operation](request, options),
-  });
+  return intercept(new MemoryEngine(), async ({ request, options }, next) =>
+    fails(JSON.stringify([request, options]))
+      ? { kind: 'failed', failure, dateMs: Date.now() }
+      : next(),
+  );
 }
 
 describe.each(Object.entries({ checkPermissions, checkAgreement, ...guarantees }))(
@@ -120,19 +120,15 @@ describe('a table that ignores conditions', SLOW, () => {
 
   test.each(Object.entries(checks))('is detected by %s', async (_, check) => {
     const memory = new MemoryEngine({ tables: { unsound: ['pk', 'sk'] } });
-    const forgetful: Engine = {
-      get: (request) => memory.get(request),
-      batchGet: (request) => memory.batchGet(request),
-      query: (request) => memory.query(request),
-      transactGet: (items) => memory.transactGet(items),
-      write: (statement) => memory.write({ ...statement, condition: undefined }),
-      transactWrite: (statements) =>
-        memory.transactWrite(
-          statements.map((each) =>
-            each.kind === 'check' ? each : { ...each, condition: undefined },
-          ),
-        ),
-    };
+    const forgetful = intercept(memory, (call, next) => {
+      if (call.operation === 'write')
+        return next({ ...call, request: { ...call.request, condition: undefined } });
+      if (call.operation !== 'transactWrite') return next();
+      const request = call.request.map((each) =>
+        each.kind === 'check' ? each : { ...each, condition: undefined },
+      );
+      return next({ ...call, request });
+    });
     const fixture = new Fixture({
       ...{ table: 'unsound', namespace: 'default', engine: forgetful },
       ...{ clock: systemClock, random: systemRandom, replication: { kind: 'none' } },

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { loadLibrary } from '../../mutation/load.ts';
+import { HoldStage } from '../../support/holds.ts';
 import { impatient } from '../../unit/hold/impatient.ts';
-import { HoldStage, Process } from '../../unit/hold/stage.ts';
 import { EARLIER, load } from './releases.ts';
 
 const today = await loadLibrary();
@@ -20,12 +20,13 @@ describe.each(FLEETS)('among callers that time out, %i in ten of them %s', (shar
   ])('patient ones are served: %i callers, %i ms holds', async (count, holdMs, timeoutMs) => {
     const stage = new HoldStage(today);
     const start = (index: number) =>
-      new Process(index % 10 < share ? previous : today, stage, `p${index}`);
+      stage.process(`p${index}`, { library: index % 10 < share ? previous : today });
     impatient(stage, count, holdMs, timeoutMs, start);
     await stage.advance(4 * timeoutMs);
     const calls = [today, today, today, previous].map((library, index) =>
-      new Process(library, stage, `patient${index}`).holdfast
-        .lock('it')
+      stage
+        .process(`patient${index}`, { library })
+        .holdfast.lock('it')
         .using(() => index, { timeoutMs: 10_000 }),
     );
     expect(await stage.run(Promise.all(calls))).toEqual([0, 1, 2, 3]);

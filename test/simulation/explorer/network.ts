@@ -11,7 +11,7 @@ import type { ItemChange } from '../../../lib/table/memory/tables.ts';
 import type { ClientClock } from '../../../lib/testing/client-clock.ts';
 import type { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import { type Chooser, pick } from './choices.ts';
-import { type Call, ScheduledEngine } from './scheduled-engine.ts';
+import { type Call, scheduledEngine } from './scheduled-engine.ts';
 
 /** Fault of a request. */
 export type Fault =
@@ -115,7 +115,7 @@ export class Network {
 
   /** Connects a client. `skewMs` is the clock error of its front end. */
   connect(client: string, clock: ClientClock, skewMs = 0): Engine {
-    return new ScheduledEngine(this.#engine, client, clock, (call) => {
+    return scheduledEngine(this.#engine, client, clock, (call) => {
       const { request } = call;
       if (request === undefined) throw new Error(`${call.words} is not for a single item`);
       const words = `${client} ${wordsOf(request)}`;

@@ -1,10 +1,11 @@
+import type { Engine } from '../../../lib/table/engine.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
 import type { ClientClock } from '../../../lib/testing/client-clock.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import { PlainTable } from '../../support/plain-table.ts';
 import { Rows } from '../../support/rows.ts';
 import { type Chooser, pick } from './choices.ts';
-import { type Call, ScheduledEngine } from './scheduled-engine.ts';
+import { type Call, scheduledEngine } from './scheduled-engine.ts';
 
 /** Maximum number of faults of each kind in one execution. */
 export interface FaultBudget {
@@ -26,7 +27,7 @@ type FaultKind = keyof FaultBudget;
 export interface ScheduledClient {
   readonly name: string;
   readonly clock: ClientClock;
-  readonly engine: ScheduledEngine;
+  readonly engine: Engine;
   /** The same engine, for single rows as plain values. */
   readonly store: PlainTable;
 }
@@ -111,7 +112,7 @@ export class Schedule {
   /** Starts a client and its program. */
   start(name: string, program: (client: ScheduledClient) => Promise<void>): void {
     const clock = this.clock.clientClock();
-    const engine = new ScheduledEngine(this.engine, name, clock, (call) => {
+    const engine = scheduledEngine(this.engine, name, clock, (call) => {
       this.#onWay.push(call);
       if (call.matters) client.isActive = true;
     });

@@ -31,7 +31,7 @@ export async function runSentinelScenario(
 ): Promise<number> {
   const stage = new SentinelStage(library);
   const accidents = new Accidents(stage, faults, chooser);
-  const [living, dying] = await stage.actors('a', 'b');
+  const [living, dying] = await stage.processes('a', 'b');
   const membership = await stage.enters(living);
   await stage.enters(dying);
   dying.die();

@@ -25,21 +25,21 @@ describe('a chain', () => {
       const isTrue = (probability: number) => random.fraction() < probability;
       stage.crashAt = () => (isTrue(0.01) ? (isTrue(0.5) ? 'before' : 'after') : undefined);
       stage.queue.copies = () => (isTrue(0.2) ? 2 : 1);
-      const [witness] = await stage.actors('witness');
+      const [witness] = await stage.processes('witness');
       const membership = await stage.enters(witness);
       for (let round = 0; round < 5; round += 1) {
-        const actor = stage.actor(`member-${round}`);
-        await stage.enters(actor);
+        const process = stage.process(`member-${round}`);
+        await stage.enters(process);
         await stage.advance(random.fraction() * 30_000);
-        actor.die();
+        process.die();
         const { crashes } = stage;
         // Each crash can hit a message that was only just delivered again.
         let waitedMs = 0;
         const limitMs = () => BOUND_MS + (stage.crashes - crashes + 1) * VISIBILITY_MS;
-        for (; stage.isMember(actor.label) && waitedMs <= limitMs(); waitedMs += 1_000) {
+        for (; stage.isMember(process.label) && waitedMs <= limitMs(); waitedMs += 1_000) {
           await stage.advance(1_000);
         }
-        expect({ round, isMember: stage.isMember(actor.label) }).toEqual({
+        expect({ round, isMember: stage.isMember(process.label) }).toEqual({
           round,
           isMember: false,
         });

@@ -3,7 +3,7 @@ import type { CloseReport, Holdfast } from '../../../lib/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { HoldStage } from '../hold/stage.ts';
+import { Stage } from '../../support/stage.ts';
 
 /** The common part of all kinds of holds. */
 interface AnyHold {
@@ -44,7 +44,7 @@ interface Ending {
 
 /** Closes a process whose work takes `workMs` and ignores its signal. */
 async function closeUnder(library: Library, kind: string, workMs: number): Promise<Ending> {
-  const stage = new HoldStage(library);
+  const stage = new Stage(library);
   const { clock } = stage;
   const use = KINDS[kind] as Use;
   const [a, b] = [stage.process('a'), stage.process('b')];
@@ -91,7 +91,7 @@ describe.each(Object.keys(KINDS))('closing while %s works', (kind) => {
     'aborts the signal of the work, which then ends in its own way',
     { without: 'closing-without-a-word' },
     async (library) => {
-      const stage = new HoldStage(library);
+      const stage = new Stage(library);
       const { clock, holdfast } = stage.process('a');
       let reason: unknown;
       const working = (KINDS[kind] as Use)(library, holdfast, async ({ signal }) => {
@@ -116,7 +116,7 @@ describe('closing', () => {
   });
 
   test('returns the same report the second time, without requests', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     await stage.run(a.holdfast.lock('it').acquire());
     const report = await stage.run(a.holdfast.close());
@@ -128,7 +128,7 @@ describe('closing', () => {
   });
 
   test('does not wait for a hold that was lost', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const hold = await stage.run(a.holdfast.lock('it').acquire());
     a.isCutOff = () => true;
@@ -141,7 +141,7 @@ describe('closing', () => {
   });
 
   test('refuses later calls without a request', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const { holdfast, sent } = stage.process('a');
     await stage.run(holdfast.close());
     const closed = { code: 'closed' };
@@ -154,7 +154,7 @@ describe('closing', () => {
   test('never starts work with an aborted signal, at whatever step it happens', async () => {
     const begun = [];
     for (let steps = 0; steps < 40; steps += 1) {
-      const stage = new HoldStage();
+      const stage = new Stage();
       stage.travelMs = 0;
       const { holdfast } = stage.process('a');
       let isHeld: boolean | undefined;

@@ -4,7 +4,7 @@ import { latch, locks, readWriteLock, semaphore } from '../../../lib/api/recipes
 import { config } from '../../../lib/config/index.ts';
 import { AcquireTimeoutError, Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
-import type { Actor } from '../../support/actor.ts';
+import type { Process } from '../../support/simulated-process.ts';
 import { Stage } from '../../support/stage.ts';
 import { clientFor, serviceError, startWireServer } from '../../support/wire-server.ts';
 
@@ -99,17 +99,18 @@ test('credentials that fail to load at first are loaded again', async () => {
   await hold.release();
 });
 
-const WAITS: Readonly<Record<string, (actor: Actor, timeoutMs?: number) => Promise<unknown>>> = {
-  'a lock': ({ holdfast }, timeoutMs) => holdfast.lock('it').acquire({ timeoutMs }),
-  'a leadership': ({ holdfast }, timeoutMs) =>
-    holdfast.election('it').campaign('here', { timeoutMs }),
-  'several locks': ({ holdfast }, timeoutMs) =>
-    locks(holdfast, ['it', 'other']).acquire({ timeoutMs }),
-  'a permit': ({ holdfast }, timeoutMs) =>
-    semaphore(holdfast, 'it', { permits: 1 }).acquire({ timeoutMs }),
-  'a writer': ({ holdfast }, timeoutMs) =>
-    readWriteLock(holdfast, 'it').write.acquire({ timeoutMs }),
-};
+const WAITS: Readonly<Record<string, (process: Process, timeoutMs?: number) => Promise<unknown>>> =
+  {
+    'a lock': ({ holdfast }, timeoutMs) => holdfast.lock('it').acquire({ timeoutMs }),
+    'a leadership': ({ holdfast }, timeoutMs) =>
+      holdfast.election('it').campaign('here', { timeoutMs }),
+    'several locks': ({ holdfast }, timeoutMs) =>
+      locks(holdfast, ['it', 'other']).acquire({ timeoutMs }),
+    'a permit': ({ holdfast }, timeoutMs) =>
+      semaphore(holdfast, 'it', { permits: 1 }).acquire({ timeoutMs }),
+    'a writer': ({ holdfast }, timeoutMs) =>
+      readWriteLock(holdfast, 'it').write.acquire({ timeoutMs }),
+  };
 
 describe.each(Object.entries(WAITS))('a wait for %s that times out', (_, acquire) => {
   const errorOf = async (stage: Stage, work: Promise<unknown>) => {
@@ -120,7 +121,7 @@ describe.each(Object.entries(WAITS))('a wait for %s that times out', (_, acquire
 
   test("names the holder, or the table's error if there was one", async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(acquire(a));
     const contention = await errorOf(stage, acquire(b, 3_000));
     expect(contention).toMatchObject({ heldBy: 'a', cause: undefined });
@@ -133,7 +134,7 @@ describe.each(Object.entries(WAITS))('a wait for %s that times out', (_, acquire
 
   test('is not reported as contention if the table never responded', async () => {
     const stage = new Stage();
-    const a = stage.actor('a');
+    const a = stage.process('a');
     a.network.isolate();
     const outage = await errorOf(stage, acquire(a, 500));
     expect(outage.cause).toMatchObject({ code: 'store-unavailable' });
@@ -142,7 +143,7 @@ describe.each(Object.entries(WAITS))('a wait for %s that times out', (_, acquire
 
 test('a latch that did not open in time does not blame the table', async () => {
   const stage = new Stage();
-  const [a] = await stage.actors('a');
+  const [a] = await stage.processes('a');
   const waiting = latch(a.holdfast, 'it', { count: 1 }).wait({ timeoutMs: 3_000 });
   await expect(stage.run(waiting)).rejects.toMatchObject({ cause: undefined });
 });

@@ -1,12 +1,12 @@
 /** Reads and writes have separate capacity, so a table can throttle writes alone. */
 import { expect, test } from 'vitest';
 import { Holdfast } from '../../../lib/index.ts';
-import type { Engine, Failed } from '../../../lib/table/engine.ts';
+import type { Failed } from '../../../lib/table/engine.ts';
 import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
+import { intercept } from '../../../lib/testing/intercept.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { CALLS, type Use } from '../../support/every-call.ts';
-import { readOnly } from '../../support/read-only.ts';
-import { HoldStage, RESPONSE_LOST } from '../hold/stage.ts';
+import { HoldStage } from '../../support/holds.ts';
 
 const THROTTLED: Failed = {
   kind: 'failed',
@@ -18,12 +18,10 @@ async function outcomeOf(use: Use, allowed: number, withinMs: number, Class = Ho
   const clock = new VirtualClock({ settles: 'microtasks' });
   const table = new MemoryEngine({ clock });
   let writes = 0;
-  const engine: Engine = {
-    ...readOnly(table),
-    write: async (...call) => (writes++ < allowed ? table.write(...call) : THROTTLED),
-    transactWrite: async (...call) =>
-      writes++ < allowed ? table.transactWrite(...call) : THROTTLED,
-  };
+  const engine = intercept(table, async ({ operation }, next) => {
+    const isWrite = operation === 'write' || operation === 'transactWrite';
+    return isWrite && writes++ >= allowed ? THROTTLED : next();
+  });
   let outcome = 'pending';
   void Promise.resolve(use(new Class({ engine, clock, random: new SeededRandom(1) }))).then(
     () => (outcome = 'returned'),
@@ -82,7 +80,7 @@ test('a wait goes on if every second read is lost', async () => {
   b.isCutOff = (name) => name === 'read' && b.count('read') % 2 === 0;
   const waiting = b.queue().acquire();
   // A confirmed check-in would end the run of failures.
-  for (let count = 0; count < 5; count += 1) b.next('checked-in', RESPONSE_LOST);
+  for (let count = 0; count < 5; count += 1) b.next('checked-in', { kind: 'lose-answer' });
   await stage.clock.advance(100_000);
   await stage.run(hold.release());
   expect((await stage.run(waiting)).remainingMs()).toBeGreaterThan(0);

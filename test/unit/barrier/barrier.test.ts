@@ -8,7 +8,7 @@ guarantee(
   { without: 'meeting-counts-requests' },
   async (library) => {
     const stage = new Meetings(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.comes(b, 3);
     a.network.onNextWrite({ kind: 'duplicate', afterMs: 2_000 }, coming);
     await stage.comes(a, 3, 500);
@@ -22,7 +22,7 @@ guarantee(
   { without: 'barrier-opens-by-memory' },
   async (library) => {
     const stage = new Meetings(library);
-    const [a, b, c] = await stage.actors('a', 'b', 'c');
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
     const waits = await stage.comes(a, 3);
     await stage.comes(b, 3, 500);
     // The last party sees that it is the last, but another one leaves before its request arrives.
@@ -41,7 +41,7 @@ guarantee(
   { without: 'barrier-timeout-by-clock' },
   async (library) => {
     const stage = new Meetings(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const call = await stage.comes(a, 2, 1_000);
     a.network.isolate();
     await stage.comes(b);
@@ -57,7 +57,7 @@ guarantee(
   { without: 'barrier-gone-unheard' },
   async (library) => {
     const stage = new Meetings(library);
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const call = await stage.comes(a, 2, 1_000);
     a.network.isolate();
     await stage.advance(10_000);
@@ -71,7 +71,7 @@ guarantee(
   { without: 'barrier-gives-up-without-a-word' },
   async (library) => {
     const stage = new Meetings(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.comes(a, 2, 1_000);
     await stage.advance(1_500);
     return !(await stage.comes(b)).isOver;
@@ -83,7 +83,7 @@ guarantee(
   { without: 'barrier-gone-before-it-came' },
   async (library) => {
     const stage = new Meetings(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.comes(b, 3);
     const late = a.network.onNextWrite({ kind: 'delay', byMs: 8_000 }, coming);
     const call = new Call(stage.barrier(a, 3).arrive({ id: 'a' }));
@@ -104,7 +104,7 @@ guarantee(
   { without: 'barrier-place-taken-away' },
   async (library) => {
     const stage = new Meetings(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.comes(a, 3, 1_000);
     void stage.barrier(b, 3).arrive({ id: 'a' });
     await stage.advance(3_000);
@@ -115,7 +115,7 @@ guarantee(
 describe('a barrier', () => {
   test('opens repeatedly, at the cost of a read and a write per party', async () => {
     const stage = new Meetings();
-    const [a, b, c] = await stage.actors('a', 'b', 'c');
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
     for (let generation = 0; generation < 5; generation += 1) {
       const waits = [await stage.comes(a, 3), await stage.comes(b, 3)];
       await stage.advance(1_000);
@@ -132,8 +132,8 @@ describe('a barrier', () => {
     const stage = new Meetings();
     const parties = 24;
     const arrivals = Array.from({ length: parties }, (_, index) => {
-      const actor = stage.actor(`p${index}`);
-      return stage.barrier(actor, parties).arrive({ id: actor.label });
+      const process = stage.process(`p${index}`);
+      return stage.barrier(process, parties).arrive({ id: process.label });
     });
     expect(new Set(await stage.run(Promise.all(arrivals)))).toEqual(new Set([0]));
     const writes = stage.ledger.arrivals.filter(({ name }) => name === 'other');
@@ -142,7 +142,7 @@ describe('a barrier', () => {
 
   test.each(['lose-answer', 'drop'] as const)('counts an arrival once after: %s', async (kind) => {
     const stage = new Meetings();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     a.network.onNextWrite({ kind }, coming);
     const first = await stage.comes(a);
     b.network.onNextWrite({ kind }, coming);
@@ -154,7 +154,7 @@ describe('a barrier', () => {
 
   test('counts a party once if it comes again after a crash', async () => {
     const stage = new Meetings();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.comes(a);
     a.die();
     const again = new Call(stage.barrier(b).arrive({ id: 'a' }));
@@ -167,7 +167,7 @@ describe('a barrier', () => {
 
   test('lets a party give up and come back', async () => {
     const stage = new Meetings();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     for (let round = 0; round < 3; round += 1) {
       const call = await stage.comes(a, 2, 200);
       await stage.advance(300);
@@ -183,7 +183,7 @@ describe('a barrier', () => {
     'counts out waiting parties of an instance that closes, %i ms later',
     async (ms) => {
       const stage = new Meetings();
-      const [a] = await stage.actors('a');
+      const [a] = await stage.processes('a');
       const call = new Call(stage.barrier(a).arrive({ id: 'a' }));
       await stage.until(() => stage.waits('a'));
       await stage.advance(ms);
@@ -195,7 +195,7 @@ describe('a barrier', () => {
 
   test('has an error for each kind of misuse, which changes nothing', async () => {
     const stage = new Meetings();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.comes(a);
     const before = stage.meeting();
     const other = stage.run(stage.barrier(b, 3).arrive({ id: 'b' }));
@@ -209,7 +209,7 @@ describe('a barrier', () => {
 describe('a double barrier', () => {
   test('lets parties in when all are there, and out when all are done', async () => {
     const stage = new Meetings();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     for (let round = 0; round < 3; round += 1) {
       for (const what of ['enter', 'leave'] as const) {
         const first = await stage.does(a, what);
@@ -224,7 +224,7 @@ describe('a double barrier', () => {
 
   test('refuses to let out a party that is not inside', async () => {
     const stage = new Meetings();
-    const [a, b, c] = await stage.actors('a', 'b', 'c');
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
     const stranger = { code: 'not-a-party' };
     expect((await stage.does(c, 'leave')).error).toMatchObject(stranger);
     await stage.does(a, 'enter');
@@ -240,11 +240,11 @@ describe('a double barrier', () => {
 
   test('lets a party back in that crashed inside', async () => {
     const stage = new Meetings();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.does(a, 'enter');
     await stage.does(b, 'enter');
     a.die();
-    const again = stage.doubleBarrier(stage.actor('a, restarted'));
+    const again = stage.doubleBarrier(stage.process('a, restarted'));
     await stage.run(again.enter({ id: 'a' }));
     const leaving = again.leave({ id: 'a' });
     expect((await stage.does(b, 'leave')).result).toBe('leave');
@@ -253,7 +253,7 @@ describe('a double barrier', () => {
 
   test('keeps a party inside if it stops waiting to leave', async () => {
     const stage = new Meetings();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.does(a, 'enter');
     await stage.does(b, 'enter');
     const call = await stage.does(a, 'leave', 200);

@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
 import { guarantee } from '../../mutation/control.ts';
-import type { Actor } from '../../support/actor.ts';
 import { Call } from '../../support/call.ts';
 import { coming, meetingOf } from '../../support/meetings.ts';
+import type { Process } from '../../support/simulated-process.ts';
 import { Stage } from '../../support/stage.ts';
 
 const ONE_WRITE = { requests: 1, readUnits: 0, writeUnits: 1 };
 
-function latchOf(actor: Actor, count = 2, library: Pick<typeof recipes, 'latch'> = recipes) {
-  return library.latch(actor.holdfast, 'it', { count });
+function latchOf(process: Process, count = 2, library: Pick<typeof recipes, 'latch'> = recipes) {
+  return library.latch(process.holdfast, 'it', { count });
 }
 
 guarantee(
@@ -17,7 +17,7 @@ guarantee(
   { without: 'meeting-counts-requests' },
   async (library) => {
     const stage = new Stage(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(latchOf(b, 3, library).countDown('b'));
     a.network.onNextWrite({ kind: 'duplicate', afterMs: 100 }, coming);
     await stage.run(latchOf(a, 3, library).countDown('a'));
@@ -31,7 +31,7 @@ guarantee(
   { without: 'latch-counts-below-zero' },
   async (library) => {
     const stage = new Stage(library);
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const latch = latchOf(a, 1, library);
     await stage.run(latch.countDown('a'));
     const late = await stage.run(latch.countDown('b')).catch((error: unknown) => error);
@@ -42,7 +42,7 @@ guarantee(
 describe('a latch', () => {
   test('is counted down by one request of one unit, and opens for all waiters', async () => {
     const stage = new Stage();
-    const [a, b, c] = await stage.actors('a', 'b', 'c');
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
     const wait = new Call(
       latchOf(c)
         .wait()
@@ -61,7 +61,7 @@ describe('a latch', () => {
 
   test.each(['lose-answer', 'drop'] as const)('counts once after: %s', async (kind) => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     a.network.onNextWrite({ kind }, coming);
     const result = await stage.run(latchOf(a).countDown('a'), 10_000);
     expect(result).toEqual({ counted: true, remaining: 1 });
@@ -70,7 +70,7 @@ describe('a latch', () => {
 
   test('counts an id once, and reports the second time', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(latchOf(a).countDown('part'));
     const again = await stage.run(latchOf(b).countDown('part'));
     expect(again).toEqual({ counted: false, remaining: 1 });
@@ -78,14 +78,14 @@ describe('a latch', () => {
 
   test('counts every call without an id', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.run(latchOf(a).countDown());
     expect(await stage.run(latchOf(a).countDown())).toEqual({ counted: true, remaining: 0 });
   });
 
   test('has an error for each kind of misuse, which changes nothing', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(latchOf(a).countDown('a'));
     const before = meetingOf(stage);
     const mismatch = { code: 'count-mismatch' };
@@ -98,7 +98,7 @@ describe('a latch', () => {
 
   test('stops waiting after its timeout, or when its signal aborts', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const timeout = stage.run(latchOf(a).wait({ timeoutMs: 500 }));
     await expect(timeout).rejects.toMatchObject({ code: 'acquire-timeout' });
     const abort = new AbortController();

@@ -12,7 +12,7 @@ describe.each(['aborted', 'superseded'])('a version whose rollout was %s', (end)
   /** Publishes 1, the unfinished 2, and 1,000. */
   async function given(configs: Configs) {
     const { stage } = configs;
-    const limits = configs.of(stage.actor('editor'));
+    const limits = configs.of(stage.process('editor'));
     await configs.publishes(limits, 1);
     await stage.run(limits.publish({ uploads: 2 }, { rollout }));
     if (end === 'aborted') await stage.run(limits.rollout.abort());
@@ -31,7 +31,7 @@ describe.each(['aborted', 'superseded'])('a version whose rollout was %s', (end)
     captureWarnings();
     const configs = new Configs(library);
     await given(configs);
-    const cold = library.config(configs.stage.actor('cold').holdfast, 'it', { schema });
+    const cold = library.config(configs.stage.process('cold').holdfast, 'it', { schema });
     return (await configs.stage.run(cold.get())).value.uploads === 1;
   });
 });
@@ -41,8 +41,8 @@ test('after bad edits, old and new processes run the newest good version, and sa
   const configs = new Configs();
   const { stage } = configs;
   const open = (label: string) =>
-    config(stage.actor(label).holdfast, 'it', { schema, fallback: { uploads: 0 } });
-  const editor = configs.of(stage.actor('editor'));
+    config(stage.process(label).holdfast, 'it', { schema, fallback: { uploads: 0 } });
+  const editor = configs.of(stage.process('editor'));
   await configs.publishes(editor, 1);
   const warm = open('warm');
   await stage.run(warm.ready());
@@ -62,17 +62,17 @@ test('after bad edits, old and new processes run the newest good version, and sa
 test('without any good version, the error has the issues of the schema', async () => {
   captureWarnings();
   const configs = new Configs();
-  const [actor] = await configs.stage.actors('a');
-  await configs.publishes(configs.of(actor), 1_000);
-  const reading = configs.stage.run(config(actor.holdfast, 'it', { schema }).get());
+  const [process] = await configs.stage.processes('a');
+  await configs.publishes(configs.of(process), 1_000);
+  const reading = configs.stage.run(config(process.holdfast, 'it', { schema }).get());
   await expect(reading).rejects.toThrow('the schema rejects version 1: uploads: ');
 });
 
 test('a rollback skips the bad edits that the fleet never ran', async () => {
   const configs = new Configs();
-  const [actor] = await configs.stage.actors('a');
-  await configs.publishes(configs.of(actor), 1, 1_000, 1_000, 4);
-  const limits = config(actor.holdfast, 'it', { schema });
+  const [process] = await configs.stage.processes('a');
+  await configs.publishes(configs.of(process), 1, 1_000, 1_000, 4);
+  const limits = config(process.holdfast, 'it', { schema });
   await configs.stage.run(limits.rollback());
   expect(await configs.stage.run(limits.get())).toMatchObject({
     value: { uploads: 1 },

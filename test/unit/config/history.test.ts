@@ -12,7 +12,7 @@ guarantee(
   { without: 'version-compacted-under-a-rollout' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const limits = configs.of(a, { versions: 10 });
     await configs.publishes(limits, 1);
     for (let uploads = 2; uploads <= 30; uploads += 1) {
@@ -34,7 +34,7 @@ guarantee(
 describe('the history of a configuration', () => {
   test('shows who published each version, when and why, and the differences', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a);
     for (const uploads of [1, 2, 3]) {
       await configs.stage.advance(10_000);
@@ -55,7 +55,7 @@ describe('the history of a configuration', () => {
 
   test('keeps a number of versions, at one write each, and reports removed ones', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a, { versions: 10 });
     const many = Array.from({ length: 30 }, (_, index) => index + 1);
     await configs.publishes(limits, 1);
@@ -73,7 +73,7 @@ describe('the history of a configuration', () => {
 
   test('keeps the same number of versions of large documents', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const large = config<string>(a.holdfast, 'it', { versions: 10 });
     const value = 'x'.repeat(290_000);
     for (let version = 1; version <= 40; version += 1) {
@@ -85,7 +85,7 @@ describe('the history of a configuration', () => {
 
   test('removes rows that crashes have left behind', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     a.network.onNextWrite({ kind: 'drop' }, isMove);
     void new Call(configs.of(a).publish({ uploads: 9 }));

@@ -5,7 +5,7 @@ import { Configs, isMove } from '../../support/configs.ts';
 
 /** All published values, oldest first. */
 async function valuesOf(configs: Configs): Promise<string> {
-  const reader = configs.of(configs.stage.actor('historian'));
+  const reader = configs.of(configs.stage.process('historian'));
   const history = await configs.stage.run(reader.history({ limit: 1_000 }));
   return history
     .map(({ value }) => (value as { uploads: number }).uploads)
@@ -18,7 +18,7 @@ guarantee(
   { without: ['version-named-by-number', 'head-moved-back', 'version-number-taken-for-proof'] },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 0);
     await configs.stage.run(configs.of(b).get());
     const both = [configs.of(a).publish({ uploads: 1 }), configs.of(b).publish({ uploads: 2 })];
@@ -33,8 +33,8 @@ guarantee(
   { without: 'head-begun-twice' },
   async (library) => {
     const configs = new Configs(library);
-    const actors = await configs.stage.actors('a', 'b');
-    const both = actors.map((actor, uploads) => configs.of(actor).publish({ uploads }));
+    const processes = await configs.stage.processes('a', 'b');
+    const both = processes.map((process, uploads) => configs.of(process).publish({ uploads }));
     await configs.stage.run(Promise.all(both));
     return ['0,1', '1,0'].includes(await valuesOf(configs));
   },
@@ -45,7 +45,7 @@ guarantee(
   { without: 'head-moved-back' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const [mine, others] = [configs.of(a), configs.of(b)];
     await configs.publishes(mine, 1);
     a.network.onNextWrite({ kind: 'duplicate', afterMs: 60_000 }, isMove);
@@ -62,12 +62,12 @@ guarantee(
   { without: 'head-known-by-revision' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     a.network.onNextWrite({ kind: 'duplicate', afterMs: 60_000 }, isMove);
     await configs.publishes(configs.of(a), 2);
     await configs.removeRows('');
-    await configs.publishes(configs.of(configs.stage.actor('c')), 3);
+    await configs.publishes(configs.of(configs.stage.process('c')), 3);
     await configs.stage.advance(61_000);
     const reading = configs.of(b, { fallback: { uploads: 0 } }).get({ maxAgeMs: 0 });
     const uploads = await configs.stage.run(reading).then(
@@ -83,7 +83,7 @@ guarantee(
   { without: 'version-acknowledged-before-the-head' },
   async (library) => {
     const configs = new Configs(library);
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     await configs.publishes(configs.of(a), 1);
     a.network.onNextWrite({ kind: 'drop' }, isMove);
     const { version } = await configs.stage.run(configs.of(a).publish({ uploads: 2 }));
@@ -98,7 +98,7 @@ guarantee(
   { without: 'version-overtaken-taken-for-lost' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     a.network.onNextWrite({ kind: 'lose-answer' }, isMove);
     const late = new Call(configs.of(a).publish({ uploads: 2 }));
@@ -114,7 +114,7 @@ guarantee(
   { without: 'version-overtaken-taken-for-lost' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const busy = configs.of(b, { versions: 10 });
     await configs.publishes(busy, 1);
     a.network.onNextWrite({ kind: 'lose-answer' }, isMove);
@@ -134,11 +134,11 @@ guarantee(
   { without: 'version-lost-taken-for-published' },
   async (library) => {
     const configs = new Configs(library);
-    const [b] = await configs.stage.actors('b');
+    const [b] = await configs.stage.processes('b');
     await configs.publishes(configs.of(b), 1);
     // Ids are random, so some rows sort before the published one and some after it.
     for (let crash = 0; crash < 6; crash += 1) {
-      const a = configs.stage.actor(`a${crash}`);
+      const a = configs.stage.process(`a${crash}`);
       await configs.stage.run(configs.of(a).get());
       a.network.onNextWrite({ kind: 'drop' }, isMove);
       void new Call(configs.of(a).publish({ uploads: 9 }));
@@ -155,7 +155,7 @@ guarantee(
 describe('publishing', () => {
   test('takes two requests and two write units when the head is known', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a);
     await configs.publishes(limits, 1);
     expect(configs.stage.ledger.bill('a')).toEqual({ requests: 3, readUnits: 1, writeUnits: 2 });
@@ -168,7 +168,7 @@ describe('publishing', () => {
     'makes one version per call, with two writes, after: %s',
     async (kind) => {
       const configs = new Configs();
-      const [a] = await configs.stage.actors('a');
+      const [a] = await configs.stage.processes('a');
       await configs.publishes(configs.of(a), 1);
       a.network.onNextWrite({ kind });
       expect(await configs.publishes(configs.of(a), 2)).toBe(2);
@@ -181,7 +181,7 @@ describe('publishing', () => {
 
   test('reads the head first if it has not seen it for a minute', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     await configs.publishes(configs.of(b), 2, 3);
     // The process uses the table meanwhile, but not this document.
@@ -194,7 +194,7 @@ describe('publishing', () => {
 
   test('refuses a wrong expected version, and reports the actual one', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     await configs.publishes(configs.of(b), 2);
     const late = configs.of(a).publish({ uploads: 9 }, { expectedVersion: 1 });
@@ -210,10 +210,10 @@ describe('publishing', () => {
 
   test('accepts one of two that expect the same version', async () => {
     const configs = new Configs();
-    const actors = await configs.stage.actors('a', 'b');
-    await configs.publishes(configs.of(actors[0]), 1);
-    const calls = actors.map(
-      (actor) => new Call(configs.of(actor).publish({ uploads: 2 }, { expectedVersion: 1 })),
+    const processes = await configs.stage.processes('a', 'b');
+    await configs.publishes(configs.of(processes[0]), 1);
+    const calls = processes.map(
+      (process) => new Call(configs.of(process).publish({ uploads: 2 }, { expectedVersion: 1 })),
     );
     await configs.stage.until(() => calls.every(({ isOver }) => isOver));
     expect(calls.filter(({ result }) => result?.version === 2)).toHaveLength(1);
@@ -222,7 +222,7 @@ describe('publishing', () => {
 
   test('accepts the version that readers see, after a deletion and an abort', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a, { fallback: { uploads: 0 } });
     const publishesOnTop = async (uploads: number) => {
       const { version } = await configs.stage.run(limits.get({ maxAgeMs: 0 }));
@@ -243,22 +243,24 @@ describe('publishing', () => {
   test('loses none of a hundred concurrent changes by ten processes', async () => {
     const configs = new Configs();
     const labels = Array.from({ length: 10 }, (_, index) => `p${index}`);
-    const actors = labels.map((label) => configs.stage.actor(label));
-    const changes = actors.flatMap((actor) =>
+    const processes = labels.map((label) => configs.stage.process(label));
+    const changes = processes.flatMap((process) =>
       Array.from({ length: 10 }, () =>
-        configs.of(actor).update((value) => ({ uploads: (value?.uploads ?? 0) + 1 })),
+        configs.of(process).update((value) => ({ uploads: (value?.uploads ?? 0) + 1 })),
       ),
     );
     const published = await configs.stage.run(Promise.all(changes), 600_000);
     const versions = published.map(({ version }) => version).sort((one, other) => one - other);
     expect(versions).toEqual(Array.from({ length: 100 }, (_, index) => index + 1));
-    const { value } = await configs.stage.run(configs.of(actors[0] as never).get({ maxAgeMs: 0 }));
+    const { value } = await configs.stage.run(
+      configs.of(processes[0] as never).get({ maxAgeMs: 0 }),
+    );
     expect(value).toEqual({ uploads: 100 });
   });
 
   test('makes new versions for deletions and rollbacks', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a);
     await configs.publishes(limits, 1);
     await configs.publishes(limits, 5);
@@ -280,7 +282,7 @@ describe('publishing', () => {
 
   test('takes documents of 300 KB and refuses larger ones', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a);
     const most = 'x'.repeat(300 * 1_024 - '{"uploads":""}'.length);
     expect(await configs.stage.run(limits.publish({ uploads: most } as never))).toEqual({
@@ -300,7 +302,7 @@ describe('publishing', () => {
 
   test('explains invalid options', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const value = { uploads: 1 };
     expect(() => configs.of(a, { pollMs: 1 })).toThrow(/pollMs: .* from 50 to/);
     expect(() => configs.of(a, { polling: 1 } as object)).toThrow(/got 'polling'/);

@@ -14,7 +14,7 @@ guarantee(
   { without: 'read-without-schema' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const schema = z.object({ uploads: z.number().max(100) });
     const strict = library.config(b.holdfast, 'it', { schema });
     await configs.publishes(configs.of(a), 7);
@@ -29,7 +29,7 @@ guarantee(
 describe('a configuration', () => {
   test('costs half a unit per poll, whatever the number of readers and watchers', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(b), 1);
     const handles = Array.from({ length: 20 }, () => configs.of(a));
     await configs.stage.run(Promise.all(handles.map((limits) => limits.ready())));
@@ -52,7 +52,7 @@ describe('a configuration', () => {
 
   test('is deeply frozen, and the same object until it changes', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = config<{ a: { b: number[] } }>(a.holdfast, 'it', { fallback: { a: { b: [] } } });
     expect(limits.current).toEqual({ a: { b: [] } });
     expect(() => limits.current.a.b.push(1)).toThrow(TypeError);
@@ -66,7 +66,7 @@ describe('a configuration', () => {
 
   test('can contain bytes that its schema has decoded from text', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const schema = z.object({ key: z.string().transform((text) => Buffer.from(text, 'base64')) });
     const keys = config(a.holdfast, 'it', { schema });
     await configs.stage.run(keys.publish({ key: 'AQI=' }));
@@ -76,7 +76,7 @@ describe('a configuration', () => {
 
   test('reports the age of a value, and if it may be stale', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const limits = configs.of(a, { fallback: { uploads: 0 } });
     a.failing = AWAY;
     await configs.stage.run(limits.ready());
@@ -103,7 +103,7 @@ describe('a configuration', () => {
     'reports %s even with a fallback, and keeps a value that it has',
     async (reason) => {
       const configs = new Configs();
-      const [a, b] = await configs.stage.actors('a', 'b');
+      const [a, b] = await configs.stage.processes('a', 'b');
       const limits = configs.of(a, { fallback: { uploads: 0 } });
       a.failing = { reason, retryable: false, message: 'no' };
       await expect(configs.stage.run(limits.get())).rejects.toMatchObject({ code: reason });
@@ -119,7 +119,7 @@ describe('a configuration', () => {
 
   test('fails without a document and a fallback', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a);
     expect(() => limits.current).toThrow(/no document, and no fallback/);
     await expect(configs.stage.run(limits.get())).rejects.toMatchObject({ code: 'config-missing' });
@@ -130,7 +130,7 @@ describe('a configuration', () => {
 
   test('waits for a table that does not respond at first', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(b), 4);
     const limits = configs.of(a, { fallback: { uploads: 0 } });
     for (let lost = 0; lost < 2; lost += 1) a.network.onNextRead({ kind: 'drop' });
@@ -140,12 +140,12 @@ describe('a configuration', () => {
 
   test('polls in the background, except in Lambda mode', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
-    const lambda = configs.stage.actor('lambda', { mode: 'lambda' });
+    const [a] = await configs.stage.processes('a');
+    const lambda = configs.stage.process('lambda', { mode: 'lambda' });
     const limits = [configs.of(a), configs.of(lambda)];
     await configs.publishes(configs.of(a), 1);
     for (const each of limits) await configs.stage.run(each.ready());
-    const writer = configs.stage.actor('writer');
+    const writer = configs.stage.process('writer');
     await configs.publishes(configs.of(writer), 2);
     await configs.stage.advance(7_000);
     expect(limits.map((each) => each.current.uploads)).toEqual([2, 1]);
@@ -169,7 +169,7 @@ describe.each([
 ] as const)('a schema of %s', (_, schema) => {
   test('rejects an invalid value with its issues, and nothing is written', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = config(a.holdfast, 'it', { schema });
     const refused = configs.stage.run(limits.publish({ uploads: 0 }));
     await expect(refused).rejects.toMatchObject({
@@ -182,7 +182,7 @@ describe.each([
 
   test('adds defaults to values that are read, and types them', async () => {
     const configs = new Configs();
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = config(a.holdfast, 'it', { schema });
     await configs.stage.run(limits.publish({ uploads: 2 }));
     await configs.stage.run(limits.ready());
@@ -197,7 +197,7 @@ describe('a fallback', () => {
   test('is visible during an outage', async () => {
     const warnings = captureWarnings();
     const { stage } = new Configs();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     a.failing = AWAY;
     const limits = config(a.holdfast, 'visible', { fallback: 1 });
     await stage.run(limits.ready());
@@ -208,7 +208,7 @@ describe('a fallback', () => {
 
   test('does not hide a missing region', async () => {
     const { stage } = new Configs();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     a.failing = failureOfRead({ error: new Error('Region is missing'), table: 't', sent: false });
     const limits = config(a.holdfast, 'it', { fallback: 1 });
     await expect(stage.run(limits.ready())).rejects.toThrow('no AWS region');
@@ -218,7 +218,7 @@ describe('a fallback', () => {
 
   test('is not used just because the table throttles', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(b), 1);
     a.failing = { ...AWAY, reason: 'throttled' };
     const reading = configs.of(a, { fallback: { uploads: 0 } }).get();
@@ -230,7 +230,7 @@ describe('a fallback', () => {
   test('keeps its instances, and gives way to a document that is null', async () => {
     const { stage } = new Configs();
     const fallback = { url: new URL('https://example.com/') };
-    const link = config<typeof fallback | null>(stage.actor('a').holdfast, 'it', { fallback });
+    const link = config<typeof fallback | null>(stage.process('a').holdfast, 'it', { fallback });
     expect(link.current?.url.host).toBe('example.com');
     await stage.run(link.publish(null));
     expect((await stage.run(link.get())).value).toBeNull();

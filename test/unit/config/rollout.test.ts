@@ -17,7 +17,7 @@ guarantee(
   { without: 'rollout-side-by-time' },
   async (library) => {
     const configs = new Configs(library);
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a, { pollMs: 1_000 });
     await configs.publishes(limits, 1);
     const rollout = { steps: STEPS };
@@ -44,7 +44,7 @@ guarantee(
   { without: 'rollout-side-forgotten' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const [limits, reader] = [configs.of(a), configs.of(b, { pollMs: 1_000 })];
     await configs.publishes(limits, 1);
     await configs.stage.run(reader.ready());
@@ -68,7 +68,7 @@ guarantee(
   { without: 'report-taken-back' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const reader = configs.of(b, { pollMs: 1_000, report: true });
     await configs.publishes(configs.of(a), 1);
     b.network.onNextWrite({ kind: 'duplicate', afterMs: 30_000 });
@@ -104,13 +104,13 @@ describe('a staged rollout', () => {
   async function fleet(size: number) {
     const configs = new Configs();
     const labels = Array.from({ length: size }, (_, index) => `p${index}`);
-    const actors = labels.map((label) => configs.stage.actor(label));
-    const all = actors.map((actor) => configs.of(actor, { pollMs: 1_000, report: true }));
+    const processes = labels.map((label) => configs.stage.process(label));
+    const all = processes.map((process) => configs.of(process, { pollMs: 1_000, report: true }));
     const first = all[0] as (typeof all)[number];
     await configs.publishes(first, 1);
     for (const each of all) await configs.stage.run(each.ready());
     const count = () => all.filter((each) => each.current.uploads === 2).length;
-    return { configs, actors, first, count, stage: configs.stage };
+    return { configs, processes, first, count, stage: configs.stage };
   }
 
   test('reaches half of the processes, and is taken back by one write', async () => {
@@ -142,14 +142,14 @@ describe('a staged rollout', () => {
     const { configs, first, stage } = await fleet(1);
     const steps = [{ percent: 100, forMs: 600_000 }];
     await stage.run(first.publish({ uploads: 2 }, { rollout: { steps } }));
-    const late = configs.of(configs.stage.actor('late'));
+    const late = configs.of(configs.stage.process('late'));
     expect((await stage.run(late.get({ maxAgeMs: 0 }))).version).toBe(2);
   });
 
   test('takes each step on time, even if hints make polls rare', async () => {
     const configs = new Configs();
     const { clock, engine } = configs.stage;
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     const limits = configs.of(a);
     await configs.publishes(limits, 1);
     const hints = new LocalHints();
@@ -226,8 +226,8 @@ describe('a staged rollout', () => {
   test('is aborted by the first process that rejects it', async () => {
     const { configs, first, count, stage } = await fleet(10);
     const schema = z.object({ uploads: z.number().max(1) });
-    const actor = configs.stage.actor('strict');
-    const strict = config(actor.holdfast, 'it', { schema, pollMs: 1_000, report: true });
+    const process = configs.stage.process('strict');
+    const strict = config(process.holdfast, 'it', { schema, pollMs: 1_000, report: true });
     await stage.run(strict.ready());
     const steps = [{ percent: 100, forMs: 600_000 }];
     const rollout = { steps, abortOnReject: true };
@@ -244,7 +244,7 @@ describe('a staged rollout', () => {
     await stage.run(first.publish({ uploads: 2 }, { rollout }));
     await stage.advance(2 * 3_600_000);
     const schema = z.object({ uploads: z.number().max(1) });
-    const old = config(stage.actor('old').holdfast, 'it', { schema, fallback: { uploads: 0 } });
+    const old = config(stage.process('old').holdfast, 'it', { schema, fallback: { uploads: 0 } });
     await stage.run(old.ready());
     await stage.advance(10_000);
     expect([count(), configs.head().rollout?.state]).toEqual([3, 'running']);
@@ -253,9 +253,9 @@ describe('a staged rollout', () => {
   test.each(['drop', 'lose-answer', 'error-after'] as const)(
     'is aborted once even after: %s',
     async (kind) => {
-      const { configs, first, actors, stage } = await fleet(2);
+      const { configs, first, processes, stage } = await fleet(2);
       await stage.run(first.publish({ uploads: 2 }, { rollout: { steps: STEPS } }));
-      actors[0]?.network.onNextWrite({ kind });
+      processes[0]?.network.onNextWrite({ kind });
       await stage.run(first.rollout.abort());
       expect(configs.head().rollout?.state).toBe('aborted');
       // Two versions and the abort.
@@ -268,7 +268,7 @@ describe('waiting for a version to be everywhere', () => {
   test('ends when exactly the requested share has it', async () => {
     const configs = new Configs();
     const readers = Array.from({ length: 25 }, (_, index) => {
-      return configs.of(configs.stage.actor(`p${index}`), { pollMs: 1_000, report: true });
+      return configs.of(configs.stage.process(`p${index}`), { pollMs: 1_000, report: true });
     });
     const [first] = readers as [(typeof readers)[number]];
     await configs.publishes(first, 1);
@@ -282,7 +282,7 @@ describe('waiting for a version to be everywhere', () => {
 
   test('ends with the first rejection, and works again after a rollback', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const schema = z.object({ uploads: z.number().max(1) });
     const strict = config(b.holdfast, 'it', { schema, pollMs: 1_000, report: true });
     const limits = configs.of(a, { pollMs: 1_000, report: true });
@@ -300,8 +300,10 @@ describe('waiting for a version to be everywhere', () => {
 
   test('ends after its timeout, and names the missing processes', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
-    const [one, other] = [a, b].map((actor) => configs.of(actor, { pollMs: 1_000, report: true }));
+    const [a, b] = await configs.stage.processes('a', 'b');
+    const [one, other] = [a, b].map((process) =>
+      configs.of(process, { pollMs: 1_000, report: true }),
+    );
     if (one === undefined || other === undefined) throw new Error('two are needed');
     await configs.publishes(one, 1);
     await configs.stage.run(Promise.all([one.ready(), other.ready()]));
@@ -323,10 +325,11 @@ describe('waiting for a version to be everywhere', () => {
 test('converged() can leave out a killed reader, but none whose turn has not come', async () => {
   const configs = new Configs();
   const { stage } = configs;
-  const [admin, alive, killed] = await stage.actors('admin', 'alive', 'killed');
+  const [admin, alive, killed] = await stage.processes('admin', 'alive', 'killed');
   const limits = configs.of(admin);
   await configs.publishes(limits, 1);
-  for (const actor of [alive, killed]) await stage.run(configs.of(actor, { report: true }).ready());
+  for (const process of [alive, killed])
+    await stage.run(configs.of(process, { report: true }).ready());
   await stage.advance(60_000);
   killed.die();
   await stage.run(

@@ -10,18 +10,18 @@ import { ItemHistory } from '../../../lib/testing/item-history.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import type { Actor } from '../../support/actor.ts';
 import { Configs, type Limits, Listener } from '../../support/configs.ts';
+import type { Process } from '../../support/simulated-process.ts';
 
-function every(configs: Configs, actor: Actor, cursor?: string): Listener<Limits> {
-  const limits = configs.of(actor, { pollMs: 1_000 });
+function every(configs: Configs, process: Process, cursor?: string): Listener<Limits> {
+  const limits = configs.of(process, { pollMs: 1_000 });
   return new Listener((signal) => limits.watch({ mode: 'every', signal, cursor }));
 }
 
 /** A watch of the latest version, and one of every version. */
-function both(configs: Configs, actor: Actor) {
-  const limits = configs.of(actor, { pollMs: 1_000 });
-  return [new Listener((signal) => limits.watch({ signal })), every(configs, actor)] as const;
+function both(configs: Configs, process: Process) {
+  const limits = configs.of(process, { pollMs: 1_000 });
+  return [new Listener((signal) => limits.watch({ signal })), every(configs, process)] as const;
 }
 
 /** True for a read of a version, false for one of the head. */
@@ -34,7 +34,7 @@ guarantee(
   { without: 'watch-jumps-over-holes' },
   async (library) => {
     const configs = new Configs(library);
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const writer = configs.of(a);
     await configs.publishes(writer, 1);
     const early = every(configs, b);
@@ -57,7 +57,7 @@ guarantee(
   { without: 'cursor-of-any-document' },
   async (library) => {
     const configs = new Configs(library);
-    const [a] = await configs.stage.actors('a');
+    const [a] = await configs.stage.processes('a');
     await configs.publishes(configs.of(a), 1);
     const listener = every(configs, a);
     await configs.stage.advance(100);
@@ -84,7 +84,7 @@ function isGapless(after: number, { events }: Listener<Limits>): boolean {
 describe('a watch', () => {
   test('reports every version once and in order, from the beginning or a cursor', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1, 2);
     const first = every(configs, b);
     await configs.stage.advance(500);
@@ -105,7 +105,7 @@ describe('a watch', () => {
 
   test('reports only the latest version, and none twice', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     const limits = configs.of(b, { pollMs: 1_000 });
     const listener = new Listener((signal) => limits.watch({ signal }));
@@ -127,7 +127,7 @@ describe('a watch', () => {
 
   test('can start before the document exists', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const [latest, all] = both(configs, b);
     await configs.stage.advance(2_000);
     await configs.publishes(configs.of(a), 1);
@@ -143,7 +143,7 @@ describe('a watch', () => {
     { cursor: 30, expected: [] },
   ])('at version $cursor of 30, compacted through 20, continues with $expected', async (row) => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const writer = configs.of(a, { versions: 10 });
     const many = Array.from({ length: 30 }, (_, index) => index + 1);
     await configs.publishes(writer, ...many.slice(0, row.cursor));
@@ -160,7 +160,7 @@ describe('a watch', () => {
 
   test('starts with a newer version if the one in the head was removed meanwhile', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const writer = configs.of(a, { versions: 10 });
     const many = Array.from({ length: 30 }, (_, index) => index + 1);
     await configs.publishes(writer, ...many.slice(0, 10));
@@ -173,7 +173,7 @@ describe('a watch', () => {
 
   test('keeps the last valid value, and reports the issues of an invalid one', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const schema = z.object({ uploads: z.number().max(100) });
     const limits = config(b.holdfast, 'it', { schema, pollMs: 1_000 });
     await configs.publishes(configs.of(a), 1);
@@ -192,7 +192,7 @@ describe('a watch', () => {
 
   test('survives an outage, and ends with a permanent error', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     const [latest, all] = both(configs, b);
     await configs.stage.advance(100);
@@ -215,7 +215,7 @@ describe('a watch', () => {
 
   test('can start during an outage', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     await configs.stage.run(configs.of(b).get());
     await configs.publishes(configs.of(a), 2);
@@ -230,7 +230,7 @@ describe('a watch', () => {
   test('continues if another listener of the document throws', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     const limits = configs.of(b, { pollMs: 1_000 });
     const mistake = new Error('a mistake of the caller');
@@ -251,7 +251,7 @@ describe('a watch', () => {
 
   test('survives an outage that begins between reading the head and the version', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);
     const [latest, all] = both(configs, b);
     await configs.stage.advance(100);
@@ -268,7 +268,7 @@ describe('a watch', () => {
 
   test('reports missing versions, even if the newest one is invalid', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     const writer = configs.of(a, { versions: 10 });
     await configs.publishes(writer, 1);
     const early = every(configs, b);
@@ -306,12 +306,12 @@ describe('a watch', () => {
 
   test('is reset if the document was recreated', async () => {
     const configs = new Configs();
-    const [a, b] = await configs.stage.actors('a', 'b');
+    const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1, 2, 3);
     const listener = every(configs, b);
     await configs.stage.advance(100);
     await configs.removeRows('');
-    const another = configs.stage.actor('c');
+    const another = configs.stage.process('c');
     await configs.publishes(configs.of(another), 9);
     await configs.stage.advance(20_000);
     expect(listener.words).toEqual(['snapshot 3', 'reset 1']);

@@ -4,7 +4,8 @@ import { VirtualTable } from '../../../lib/testing/index.ts';
 import { aborted } from '../../../lib/util/abort.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage, LOST, type Process, RESPONSE_LOST } from '../hold/stage.ts';
+import type { Process } from '../../support/simulated-process.ts';
+import { Stage } from '../../support/stage.ts';
 
 /** Campaigns with the label of the process as its value. */
 function campaign({ holdfast, label }: Process): Promise<Leadership> {
@@ -13,7 +14,7 @@ function campaign({ holdfast, label }: Process): Promise<Leadership> {
 
 /** Lets the first process lead, and the others wait in order. */
 async function elect(...labels: readonly string[]) {
-  const stage = new HoldStage();
+  const stage = new Stage();
   const processes = labels.map((label) => stage.process(label));
   const campaigns = [];
   for (const process of processes) {
@@ -52,7 +53,7 @@ guarantee(
   'the next leader starts only after the work of the last one has ended',
   { without: 'leader-resigns-while-body-runs' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const events: string[] = [];
     const lead = ({ holdfast, clock, label }: Process) =>
       holdfast.election('it').lead(label, async () => {
@@ -68,7 +69,7 @@ guarantee(
 
 describe('leading', () => {
   test('throws what its body throws', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const failure = new Error('of the body');
     const { holdfast } = stage.process('a');
     const leading = holdfast.election('it').lead('a', () => Promise.reject(failure));
@@ -76,7 +77,7 @@ describe('leading', () => {
   });
 
   test('starts again after a loss, with a new term', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const terms: number[] = [];
     const leading = a.holdfast.election('it').lead('a', async ({ term, signal }) => {
@@ -93,7 +94,7 @@ describe('leading', () => {
   });
 
   test('starts again after an outage, however long it was', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     let begun = 0;
     const leading = a.holdfast.election('it').lead('a', async ({ signal }) => {
@@ -110,7 +111,7 @@ describe('leading', () => {
   });
 
   test('goes on waiting for its first turn through an outage, however long it is', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const leadership = await stage.run(campaign(a));
     const leading = b.holdfast.election('it').lead('b', () => 'done');
@@ -123,7 +124,7 @@ describe('leading', () => {
   });
 
   test('fails when the table has never responded', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     a.isCutOff = () => true;
     const leading = a.holdfast.election('it').lead('a', () => 'done');
@@ -133,7 +134,7 @@ describe('leading', () => {
   describe.each(['signal', 'close'] as const)('ends quietly with: %s', (end) => {
     /** Ends the second process while it waits, while it leads, or before it asks. */
     async function endWhile(moment: 'waiting' | 'leading' | 'idle', error?: Error) {
-      const stage = new HoldStage();
+      const stage = new Stage();
       const [a, b] = [stage.process('a'), stage.process('b')];
       const controller = new AbortController();
       const stop = () => {
@@ -169,7 +170,7 @@ describe('leading', () => {
   });
 
   test.each(['signal', 'close'] as const)('lets its body end with: %s', async (end) => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const { holdfast } = stage.process('a');
     const controller = new AbortController();
     const { signal } = controller;
@@ -200,7 +201,7 @@ describe('a proclamation', () => {
   test('does not replace a later one if it arrives late', async () => {
     const { stage, processes, leadership } = await elect('a');
     const [a] = processes as [Process];
-    a.next('proclaimed', { arrivesAfterMs: 1_500, hasResponse: true });
+    a.next('proclaimed', { kind: 'delay', byMs: 1_500 });
     const both = [leadership.proclaim('first'), leadership.proclaim('second')];
     await stage.run(Promise.all(both));
     await stage.advance(3_000);
@@ -258,11 +259,11 @@ describe('a transfer', () => {
   });
 
   test.each([
-    ['is lost', LOST],
-    ['has no response', RESPONSE_LOST],
-  ])('elects its candidate even if the request %s', async (_, fate) => {
+    ['is lost', { kind: 'drop' }],
+    ['has no response', { kind: 'lose-answer' }],
+  ] as const)('elects its candidate even if the request %s', async (_, fault) => {
     const { stage, processes, campaigns, leadership } = await elect('a', 'b', 'c');
-    processes[0]?.next('released', fate);
+    processes[0]?.next('released', fault);
     expect(await stage.run(leadership.transferTo('c'))).toEqual({ outcome: 'released' });
     expect((await stage.run(campaigns[2] as Promise<Leadership>)).value).toBe('c');
   });
@@ -270,7 +271,7 @@ describe('a transfer', () => {
 
 describe('the leader', () => {
   test('is undefined at first, after a resignation, and after a death', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const leader = () => stage.run(b.holdfast.election('it').leader());
     expect(await leader()).toBeUndefined();

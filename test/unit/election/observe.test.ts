@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { Leader, ObserveOptions } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage, type Process } from '../hold/stage.ts';
+import type { Process } from '../../support/simulated-process.ts';
+import { Stage } from '../../support/stage.ts';
 
 /** Collects the events of an observer. */
 class Observation {
@@ -29,14 +30,14 @@ guarantee(
   'an observer does not report an old leader that a lagging replica still shows',
   { without: 'observer-goes-back' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
     const leadership = await stage.run(a.holdfast.election('it').campaign('old'));
     const observation = new Observation(b);
     await stage.advance(1_000);
     await stage.run(leadership.proclaim('new'));
     await stage.advance(1_000);
-    b.lagMs = 1_500;
+    b.network.onEvery({ kind: 'stale', ageMs: 1_500 });
     await stage.advance(1_000);
     return observation.changes.join() === 'old,new';
   },
@@ -44,7 +45,7 @@ guarantee(
 
 describe('an observer', () => {
   test('reports the current leader, then every change once', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b, c] = [stage.process('a'), stage.process('b'), stage.process('c')];
     const observation = new Observation(c);
     await stage.advance(500);
@@ -64,7 +65,7 @@ describe('an observer', () => {
   });
 
   test('survives an outage, and polls less often meanwhile', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const observation = new Observation(b);
     await stage.advance(1_000);
@@ -79,7 +80,7 @@ describe('an observer', () => {
   });
 
   test('ends when its signal aborts or its instance closes', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const abort = new AbortController();
     const observations = [new Observation(a, { signal: abort.signal }), new Observation(b)];

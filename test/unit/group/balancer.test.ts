@@ -13,7 +13,7 @@ class Scene {
 
   constructor(members: readonly GroupMember[], options: BalancerOptions = {}) {
     this.#members = members;
-    const { holdfast } = this.stage.actor('a');
+    const { holdfast } = this.stage.process('a');
     this.balancer = new Balancer('it', () => this.#members, runtimeOf(holdfast), options);
   }
 
@@ -112,7 +112,7 @@ describe('a balancer', () => {
   test('explains why no member can be picked', () => {
     const nobody = { code: 'no-member', message: expect.stringContaining('no member') };
     expect(() => new Scene([]).balancer.pick()).toThrow(expect.objectContaining(nobody));
-    const { holdfast } = new Stage().actor('a');
+    const { holdfast } = new Stage().process('a');
     const unknown = new Balancer('it', () => undefined, runtimeOf(holdfast), {});
     expect(() => unknown.pick()).toThrow(/its members are unknown/);
     expect(() => unknown.owner('key')).toThrow(/its members are unknown/);

@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import type { Actor } from '../../support/actor.ts';
 import { GroupStage, LEASE_MS, SWEEP_MS } from '../../support/groups.ts';
+import type { Process } from '../../support/simulated-process.ts';
 
 const WATCHERS = 50;
 
 describe('what a group costs', () => {
   test('two writes to update a member, whatever its metadata', async () => {
     const stage = new GroupStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const id = 'i'.repeat(128);
     const meta = { text: 'm'.repeat(490) };
     const membership = await stage.enters(a, { id, address: 'x'.repeat(128), zone: 'z', meta });
@@ -19,7 +19,7 @@ describe('what a group costs', () => {
 
   test('one write per heartbeat, three heartbeats per lease', async () => {
     const stage = new GroupStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.enters(a);
     await stage.advance(LEASE_MS);
     stage.ledger.clear();
@@ -34,7 +34,7 @@ describe('what a group costs', () => {
 
   test('half a read unit per poll, and nothing without watchers', async () => {
     const stage = new GroupStage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     stage.watches(a);
     await stage.advance(3 * SWEEP_MS);
     stage.ledger.clear();
@@ -49,8 +49,8 @@ describe('what a group costs', () => {
   test('one sweep per interval for all watchers together', async () => {
     const stage = new GroupStage();
     const labels = Array.from({ length: WATCHERS }, (_, index) => `w${index}`);
-    const watchers: readonly Actor[] = await stage.actors(...labels);
-    const [a] = await stage.actors('a');
+    const watchers: readonly Process[] = await stage.processes(...labels);
+    const [a] = await stage.processes('a');
     await stage.enters(a);
     for (const watcher of watchers) stage.watches(watcher);
     await stage.advance(5 * SWEEP_MS);

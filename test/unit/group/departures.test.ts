@@ -3,17 +3,17 @@ import { group } from '../../../lib/group/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { GroupStage, LEASE_MS, SWEEP_MS } from '../../support/groups.ts';
-import { readOnly } from '../../support/read-only.ts';
+import { denyWrites } from '../../support/read-only.ts';
 
 const readerOn = (stage: GroupStage, label: string) =>
-  stage.actor(label, { engine: readOnly(stage.engine) });
+  stage.process(label, { atTable: denyWrites });
 
 /** Joins members that have sent a heartbeat. */
 async function settle(stage: GroupStage, ...labels: string[]) {
-  const actors = await stage.actors(...labels);
-  for (const actor of actors) await stage.enters(actor);
+  const processes = await stage.processes(...labels);
+  for (const process of processes) await stage.enters(process);
   await stage.advance(LEASE_MS);
-  return actors;
+  return processes;
 }
 
 async function deleteMembers(stage: GroupStage): Promise<void> {
@@ -33,7 +33,7 @@ guarantee(
     expect(await stage.sees(warm)).toHaveLength(4);
     for (const each of dying) each.die();
     await stage.advance(LEASE_MS + SWEEP_MS + 4_000);
-    for (const each of [warm, readerOn(stage, 'cold'), stage.actor('writer')]) {
+    for (const each of [warm, readerOn(stage, 'cold'), stage.process('writer')]) {
       if (`${await stage.sees(each)}` !== 'a') return false;
     }
     return `${told.words.toSorted()}` === 'expired b,expired c,expired d,snapshot';
@@ -70,7 +70,7 @@ guarantee(
       [15_000, 16_700],
     ] as const) {
       const stage = new GroupStage(library);
-      const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+      const [a, b, watcher] = await stage.processes('a', 'b', 'w');
       stage.watches(watcher);
       a.network.onNextWrite({ kind: 'duplicate', afterMs });
       const membership = await stage.enters(a);
@@ -90,7 +90,7 @@ guarantee(
   async (library) => {
     const stage = new GroupStage(library);
     const [a] = await settle(stage, 'a');
-    const told = stage.watches(stage.actor('w'));
+    const told = stage.watches(stage.process('w'));
     await stage.advance(SWEEP_MS);
     a?.die();
     await deleteMembers(stage);
@@ -109,7 +109,7 @@ guarantee(
     await stage.advance(500);
     a?.die();
     await deleteMembers(stage);
-    stage.watches(stage.actor('sweeper'));
+    stage.watches(stage.process('sweeper'));
     await stage.advance(62_000);
     return told.words.includes('left a');
   },
@@ -121,7 +121,7 @@ guarantee(
   async (library) => {
     const stage = new GroupStage(library);
     const [a] = await settle(stage, 'a');
-    const sandbox = stage.actor('function', { mode: 'lambda' });
+    const sandbox = stage.process('function', { mode: 'lambda' });
     const { asOf } = await stage.run(stage.group(sandbox).view());
     sandbox.clock.suspend();
     a?.die();

@@ -10,7 +10,7 @@ guarantee(
   { without: 'group-kill-unconditional' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const told = new Told(stage.group(watcher, { sweepMs: 5 * LEASE_MS }).watch());
     await stage.enters(a);
     await stage.advance(15 * LEASE_MS);
@@ -23,7 +23,7 @@ guarantee(
   { without: 'group-end-untold' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     const told = stage.watches(watcher);
     await stage.enters(b);
     const membership = await stage.enters(a);
@@ -41,7 +41,7 @@ guarantee(
   { without: 'group-dead-deleted-at-once' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const told = stage.watches(watcher);
     a.network.onNextWrite({ kind: 'duplicate', afterMs: 60_000 }, isJoin);
     await stage.enters(a, { leaseMs: 30_000 });
@@ -57,7 +57,7 @@ guarantee(
   { without: 'group-left-row-deleted' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const told = stage.watches(watcher);
     a.network.onNextWrite({ kind: 'delay', byMs: 10_000 }, isJoin);
     const membership = await stage.enters(a, { leaseMs: 30_000 });
@@ -73,7 +73,7 @@ guarantee(
   { without: 'group-change-given-up' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const told = stage.watches(watcher);
     const membership = await stage.enters(a, { leaseMs: 60_000 });
     a.network.isolate();
@@ -93,7 +93,7 @@ guarantee(
   { without: ['group-older-not-told', 'group-believes-itself-in'] },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const older = await stage.enters(a, { id: 'same' });
     const newer = await stage.enters(b, { id: 'same' });
     const updating = older.update({ weight: 2 }).then(
@@ -111,7 +111,7 @@ guarantee(
   { without: 'group-joins-unseen' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const both = await Promise.all([a, b].map((each) => stage.enters(each, { id: 'same' })));
     await stage.advance(2 * LEASE_MS);
     return both.filter(({ state }) => state === 'joined').length === 1;
@@ -123,7 +123,7 @@ guarantee(
   { without: 'group-older-takes-it-back' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const older = await stage.enters(a, { id: 'same' });
     const { signal } = older;
     a.clock.pause();
@@ -141,7 +141,7 @@ guarantee(
   { without: 'group-view-of-newer-head' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     const told = new Told(stage.group(watcher, { pollMs: 200, sweepMs: 60_000 }).watch());
     await stage.advance(2_000);
     // A response with the members before b joined, delayed for longer than a poll.
@@ -160,7 +160,7 @@ guarantee(
   { without: 'group-sick-observer-believed' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const told = stage.watches(watcher);
     await stage.enters(a);
     await stage.advance(3 * SWEEP_MS);
@@ -180,7 +180,7 @@ guarantee(
   { without: 'group-swept-in-the-future' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, first, second] = await stage.actors('a', 'w1', 'w2');
+    const [a, first, second] = await stage.processes('a', 'w1', 'w2');
     stage.watches(first);
     await stage.enters(a);
     await stage.advance(SWEEP_MS);
@@ -202,7 +202,7 @@ guarantee(
   { without: 'group-restored-unnoticed' },
   async (library) => {
     const stage = new GroupStage(library);
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     const told = stage.watches(watcher);
     for (const each of [a, b]) await stage.enters(each);
     await stage.advance(3 * SWEEP_MS);

@@ -11,9 +11,9 @@ const collectGarbage = runInNewContext('gc') as () => void;
 
 describe('a group in Lambda mode', () => {
   const begin = (stage: GroupStage, label: string) => {
-    const actor = stage.actor(label, { mode: 'lambda' });
-    actor.holdfast.beginInvocation({ getRemainingTimeInMillis: () => 10_000 });
-    return actor;
+    const process = stage.process(label, { mode: 'lambda' });
+    process.holdfast.beginInvocation({ getRemainingTimeInMillis: () => 10_000 });
+    return process;
   };
 
   test('has a member until the end of the invocation, without a heartbeat', async () => {
@@ -68,7 +68,7 @@ describe('a group in Lambda mode', () => {
 
   test('reads the members at each call, and removes dead ones', async () => {
     const stage = new GroupStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.enters(a);
     const b = begin(stage, 'b');
     expect(await stage.sees(b)).toEqual(['a']);

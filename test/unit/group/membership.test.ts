@@ -5,7 +5,7 @@ import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../support/groups.ts';
 describe('a group', () => {
   test('shows its members, and reports joins, changes and departures in order', async () => {
     const stage = new GroupStage();
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     const told = stage.watches(watcher);
     await stage.advance(100);
     const first = await stage.enters(a, { address: 'a:1', zone: 'east', meta: { disk: 1 } });
@@ -27,7 +27,7 @@ describe('a group', () => {
     'reports a death within the lease, plus 2 s for clocks and 1 s for polls: %i',
     async (phaseMs) => {
       const stage = new GroupStage();
-      const [a, b, one, other] = await stage.actors('a', 'b', 'one', 'other');
+      const [a, b, one, other] = await stage.processes('a', 'b', 'one', 'other');
       const watchers = [one, other].map((each) => {
         return new Told(stage.group(each, { pollMs: 300 }).watch());
       });
@@ -48,7 +48,7 @@ describe('a group', () => {
 describe('many deaths at once', () => {
   test('are reported after a second sweep confirms them, except for the first one', async () => {
     const stage = new GroupStage();
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     const told = stage.watches(watcher);
     for (let index = 0; index < 10; index += 1) await stage.enters(a, { id: `a-${index}` });
     await stage.enters(b);
@@ -67,7 +67,7 @@ describe('many deaths at once', () => {
 describe('a membership', () => {
   test('joins again, as a new incarnation, if its process was paused for too long', async () => {
     const stage = new GroupStage();
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const told = stage.watches(watcher);
     await stage.advance(100);
     const membership = await stage.enters(a);
@@ -87,7 +87,7 @@ describe('a membership', () => {
 
   test('shares its heartbeat with holds, even after it has left', async () => {
     const stage = new GroupStage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const membership = await stage.enters(a);
     const lock = locks(a.holdfast, ['it']);
     const hold = await stage.run(lock.acquire({ leaseMs: LEASE_MS }));
@@ -109,7 +109,7 @@ describe('a membership', () => {
 
   test('publishes changes made during a loss once it is back', async () => {
     const stage = new GroupStage();
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const membership = await stage.enters(a);
     a.network.isolate();
     await stage.until(() => membership.signal.aborted);
@@ -125,7 +125,7 @@ describe('a membership', () => {
 
   test('can drain and leave during an outage, without waiting for its end', async () => {
     const stage = new GroupStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const membership = await stage.enters(a);
     a.network.isolate();
     await stage.until(() => membership.state === 'rejoining');
@@ -135,7 +135,7 @@ describe('a membership', () => {
 
   test('is shown as draining before it leaves', async () => {
     const stage = new GroupStage();
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const told = stage.watches(watcher);
     await stage.advance(100);
     const membership = await stage.enters(a);
@@ -150,7 +150,7 @@ describe('a membership', () => {
 
   test('leaves when its block ends, and when its instance closes', async () => {
     const stage = new GroupStage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     {
       const membership = await stage.enters(a);
       await stage.run(membership[Symbol.asyncDispose]());
@@ -169,7 +169,7 @@ describe('a membership', () => {
 
   test('does not remain if the instance closes during the join', async () => {
     const stage = new GroupStage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const joining = stage.group(a).join({ id: 'a', leaseMs: LEASE_MS });
     const outcome = expect(joining).rejects.toMatchObject({ code: 'closed' });
     await stage.until(() => stage.memberRows().length === 1);
@@ -181,7 +181,7 @@ describe('a membership', () => {
   test('is created even if responses to its join are lost', async () => {
     for (let lost = 1; lost <= 3; lost += 1) {
       const stage = new GroupStage();
-      const [a, watcher] = await stage.actors('a', 'w');
+      const [a, watcher] = await stage.processes('a', 'w');
       let writes = 0;
       a.network.onNextWrite({ kind: 'lose-answer' }, () => {
         writes += 1;
@@ -193,7 +193,7 @@ describe('a membership', () => {
   });
 
   test('is refused with metadata that is too large for a row', async () => {
-    const [{ holdfast }] = await new GroupStage().actors('a');
+    const [{ holdfast }] = await new GroupStage().processes('a');
     const it = new GroupStage().group({ holdfast } as never);
     const wrong = [
       { id: '' },
@@ -214,7 +214,7 @@ describe('a membership', () => {
 
   test('may have 512 bytes of JSON as metadata, even if DynamoDB counts more', async () => {
     const stage = new GroupStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const meta = { ab: Array.from({ length: 252 }, () => 1) };
     expect(JSON.stringify(meta)).toHaveLength(512);
     await stage.run(stage.group(a).join({ meta }));
@@ -223,7 +223,7 @@ describe('a membership', () => {
 
   test('is validated by the schema of its group', async () => {
     const stage = new GroupStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const schema = {
       '~standard': {
         version: 1,
@@ -245,7 +245,7 @@ describe('a membership', () => {
 
   test('refuses metadata if the schema throws', async () => {
     const stage = new GroupStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const validate = () => {
       throw new TypeError('no such thing');
     };

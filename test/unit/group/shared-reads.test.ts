@@ -6,14 +6,14 @@ import { SharedPoll } from '../../../lib/watch/shared-poll.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { GroupStage } from '../../support/groups.ts';
-import { readOnly } from '../../support/read-only.ts';
+import { denyWrites } from '../../support/read-only.ts';
 
 const LONG = { leaseMs: 3_600_000 };
 
 /** A group that one process has read, which fills the cache if the group is large. */
 async function groupOf(size: number, library?: Library) {
   const stage = new GroupStage(library);
-  const host = stage.actor('host');
+  const host = stage.process('host');
   const join = (id: string) => stage.group(host).join({ id, ...LONG });
   await stage.run(Promise.all(Array.from({ length: size }, (_, index) => join(`m${index}`))));
   const view = await stage.run(stage.group(host).view());
@@ -23,8 +23,12 @@ async function groupOf(size: number, library?: Library) {
 
 test('a read-only process gets the same view from the cache, without a query', async () => {
   const { stage, view, cacheRows } = await groupOf(LARGE_GROUP);
-  const query = () => Promise.reject(new Error('it has queried the group'));
-  const reader = stage.actor('reader', { engine: { ...readOnly(stage.engine), query } });
+  const reader = stage.process('reader', {
+    atTable: (call, next) =>
+      call.operation === 'query'
+        ? Promise.reject(new Error('it has queried the group'))
+        : denyWrites(call, next),
+  });
   expect((await stage.run(stage.group(reader).view())).members).toStrictEqual(view.members);
   const attributes = cacheRows().map((row) => `${Object.keys(row).sort()}`);
   expect(attributes).toEqual(Array(3).fill('data,etag,pk,sk,ttl'));
@@ -34,7 +38,7 @@ test('a small group writes no cache row, however often it has changed', async ()
   const { stage, host, cacheRows } = await groupOf(LARGE_GROUP - 2);
   const membership = await stage.enters(host);
   for (const weight of [2, 3, 4]) await stage.run(membership.update({ weight }));
-  expect(await stage.sees(stage.actor('cold'))).toHaveLength(LARGE_GROUP - 1);
+  expect(await stage.sees(stage.process('cold'))).toHaveLength(LARGE_GROUP - 1);
   expect(cacheRows()).toEqual([]);
 });
 
@@ -46,10 +50,10 @@ guarantee(
     const backup = stage.head();
     const [pk, sk] = [`${backup?.pk}`, `${backup?.sk}`];
     const { incarnation } = await stage.enters(host, LONG);
-    const showsJoin = (await stage.sees(stage.actor('first'))).includes('host');
+    const showsJoin = (await stage.sees(stage.process('first'))).includes('host');
     await stage.table.write({ kind: 'put', item: { ...backup, pk, sk } });
     await stage.table.write({ kind: 'delete', key: { pk, sk: `member#host#${incarnation}` } });
-    return showsJoin && !(await stage.sees(stage.actor('second'))).includes('host');
+    return showsJoin && !(await stage.sees(stage.process('second'))).includes('host');
   },
 );
 
@@ -58,7 +62,7 @@ guarantee(
   { without: 'group-snapshot-goes-back' },
   async (library) => {
     const { stage, host } = await groupOf(LARGE_GROUP - 1, library);
-    const [reader, late] = await stage.actors('reader', 'late');
+    const [reader, late] = await stage.processes('reader', 'late');
     // The reader has the head, but its query arrives only after a snapshot and another join.
     reader.network.onNextQuery({ kind: 'delay', byMs: 700 });
     const slow = stage.group(reader).view();
@@ -84,9 +88,9 @@ guarantee(
     await stage.run(Promise.all(names.map(publish)));
     const watched: { readonly version: number | undefined }[] = [];
     for (let number = 0; number < 8; number += 1) {
-      const actor = stage.actor(`p${number}`);
-      await stage.run(stage.group(actor, { pollMs: 5_000, sweepMs: 60_000 }).follow());
-      const documents = names.map((name) => library.config(actor.holdfast, name));
+      const process = stage.process(`p${number}`);
+      await stage.run(stage.group(process, { pollMs: 5_000, sweepMs: 60_000 }).follow());
+      const documents = names.map((name) => library.config(process.holdfast, name));
       await stage.run(Promise.all(documents.map((each) => each.ready())));
       watched.push(...documents.slice(0, 1));
       await stage.advance(500);

@@ -6,7 +6,7 @@ import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../support/groups.ts';
 describe('watching a group', () => {
   test('the date of a view never goes back, although the wall clock jumps', async () => {
     const stage = new GroupStage();
-    const [follower] = await stage.actors('f');
+    const [follower] = await stage.processes('f');
     const group = stage.group(follower);
     await stage.run(group.follow());
     const dates: number[] = [];
@@ -22,7 +22,7 @@ describe('watching a group', () => {
 
   test('starts with a snapshot, even of an empty group, and ends with its signal', async () => {
     const stage = new GroupStage();
-    const [watcher] = await stage.actors('w');
+    const [watcher] = await stage.processes('w');
     const stop = new AbortController();
     const told = new Told(stage.group(watcher).watch({ signal: stop.signal }));
     await stage.advance(2_000);
@@ -38,7 +38,7 @@ describe('watching a group', () => {
 
   test('resumes from a cursor if nothing has changed, and resets otherwise', async () => {
     const stage = new GroupStage();
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     await stage.enters(a);
     const first = stage.watches(watcher);
     await stage.advance(1_500);
@@ -58,7 +58,7 @@ describe('watching a group', () => {
 
   test('does not accept the cursor of another group', async () => {
     const stage = new GroupStage();
-    const [watcher] = await stage.actors('w');
+    const [watcher] = await stage.processes('w');
     const told = stage.watches(watcher, '1.0.default#other');
     await stage.advance(1_500);
     expect(told.error).toMatchObject({ code: 'invalid-argument', argument: 'cursor' });
@@ -66,7 +66,7 @@ describe('watching a group', () => {
 
   test('resets if the group has an older revision than before', async () => {
     const stage = new GroupStage();
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     const membership = await stage.enters(a);
     for (const weight of [2, 3, 4]) await stage.run(membership.update({ weight }));
     const told = stage.watches(watcher);
@@ -83,7 +83,7 @@ describe('watching a group', () => {
 
   test('has a frozen view that says if it is stale', async () => {
     const stage = new GroupStage();
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     await stage.enters(a, { meta: { list: [1] } });
     const following = await stage.run(stage.group(watcher).follow());
     const view = stage.group(watcher).current;
@@ -106,7 +106,7 @@ describe('watching a group', () => {
 
   test('reads the members of a restored table, even if the first read fails', async () => {
     const stage = new GroupStage();
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     const told = stage.watches(watcher);
     for (const each of [a, b]) await stage.enters(each);
     await stage.advance(SWEEP_MS);
@@ -123,7 +123,7 @@ describe('watching a group', () => {
 
   test('marks a view as stale if only the members cannot be read', async () => {
     const stage = new GroupStage();
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     await stage.enters(a);
     const group = stage.group(watcher);
     await stage.run(group.follow());
@@ -137,7 +137,7 @@ describe('watching a group', () => {
 
   test('does not start with a view from hours ago', async () => {
     const stage = new GroupStage();
-    const [a, watcher] = await stage.actors('a', 'w');
+    const [a, watcher] = await stage.processes('a', 'w');
     await stage.enters(a);
     expect(await stage.sees(watcher)).toEqual(['a']);
     a.die();
@@ -148,14 +148,14 @@ describe('watching a group', () => {
 
   test('fails at once if the table is missing', async () => {
     const stage = new GroupStage();
-    const [watcher] = await stage.actors('w');
+    const [watcher] = await stage.processes('w');
     watcher.failing = { reason: 'table-missing', retryable: false, message: 'no' };
     const waiting = stage.run(stage.group(watcher).atLeast(1, { timeoutMs: 60_000 }));
     await expect(waiting).rejects.toMatchObject({ code: 'table-missing' });
   });
 
   test('is evicted from memory after a thousand other unwatched groups', async () => {
-    const [{ holdfast }] = await new GroupStage().actors('a');
+    const [{ holdfast }] = await new GroupStage().processes('a');
     const pace = { pollMs: 1_000, sweepMs: 1_000 };
     const roster = (name: string) => rosterOf(runtimeOf(holdfast), name, pace);
     const first = roster('first');
@@ -166,7 +166,7 @@ describe('watching a group', () => {
 
   test('is not needed to remove dead members: a single view does it', async () => {
     const stage = new GroupStage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.enters(a);
     a.die();
     await stage.advance(20_000);
@@ -178,7 +178,7 @@ describe('watching a group', () => {
 
   test('waits for enough active members, and reports their number on a timeout', async () => {
     const stage = new GroupStage();
-    const [a, b, watcher] = await stage.actors('a', 'b', 'w');
+    const [a, b, watcher] = await stage.processes('a', 'b', 'w');
     const waiting = stage.group(watcher).atLeast(2, { timeoutMs: 60_000 });
     const first = await stage.enters(a);
     void first.drain(10_000);
@@ -198,7 +198,7 @@ describe('watching a group', () => {
 
   test('ends when the instance closes', async () => {
     const stage = new GroupStage();
-    const [watcher] = await stage.actors('w');
+    const [watcher] = await stage.processes('w');
     const told = stage.watches(watcher);
     const waiting = stage.group(watcher).atLeast(1);
     const outcome = expect(waiting).rejects.toMatchObject({ code: 'closed' });

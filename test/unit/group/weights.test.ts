@@ -33,7 +33,7 @@ function retriesOf(balancer: Balancer, attempts: number): string[] {
 }
 
 test('a balancer follows weights, and retries reach every member, in random groups', () => {
-  const runtime = runtimeOf(new GroupStage().actor('a').holdfast);
+  const runtime = runtimeOf(new GroupStage().process('a').holdfast);
   for (let seed = 1; seed <= 60; seed += 1) {
     const random = new SeededRandom(seed);
     const others = Array.from({ length: random.integer(1, 8) }, (_, index) =>
@@ -67,12 +67,12 @@ guarantee(
   { without: ['balancer-prefers-the-idle-canary', 'balancer-stays-in-a-failed-zone'] },
   async (library) => {
     const stage = new GroupStage(library);
-    const actor = stage.actor('a');
-    await stage.enters(actor, { id: 'main', zone: 'east', weight: 100 });
-    await stage.enters(actor, { id: 'canary', zone: 'east' });
-    await stage.enters(actor, { id: 'far', zone: 'west' });
-    await stage.sees(actor);
-    const balancer = stage.group(actor).balancer({ zone: 'east' });
+    const process = stage.process('a');
+    await stage.enters(process, { id: 'main', zone: 'east', weight: 100 });
+    await stage.enters(process, { id: 'canary', zone: 'east' });
+    await stage.enters(process, { id: 'far', zone: 'west' });
+    await stage.sees(process);
+    const balancer = stage.group(process).balancer({ zone: 'east' });
     const canary = trafficOf(balancer, 10).get('canary') ?? 0;
     return canary > 0.005 && canary < 0.015 && retriesOf(balancer, 3).includes('far');
   },

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Lock } from '../../../lib/locks/lock.ts';
 import { sleep } from '../../../lib/util/clock.ts';
-import { HoldStage, LEASE_MS } from './stage.ts';
+import { HoldStage, LEASE_MS } from '../../support/holds.ts';
 
 describe('closing', () => {
   test('aborts bodies, renews their holds until they end, and releases them', async () => {
@@ -92,7 +92,7 @@ describe('a body under a hold', () => {
 describe('without background work', () => {
   test('a hold lasts for its original lease, and starts no timer', async () => {
     const stage = new HoldStage();
-    const a = stage.process('a', { renews: false });
+    const a = stage.process('a', { mode: 'lambda' });
     const hold = await stage.run(a.queue({ leaseMs: 20_000 }).acquire());
     expect(stage.clock.pendingTimers).toBe(0);
     await stage.advance(17_000);
@@ -103,7 +103,7 @@ describe('without background work', () => {
 
   test('a hold that was handed over gets a full lease', async () => {
     const stage = new HoldStage();
-    const [a, b] = [stage.process('a'), stage.process('b', { renews: false })];
+    const [a, b] = [stage.process('a'), stage.process('b', { mode: 'lambda' })];
     const hold = await stage.run(a.queue().acquire());
     const next = b.queue({ leaseMs: 20_000 }).acquire();
     await stage.advance(200);
@@ -114,7 +114,7 @@ describe('without background work', () => {
 
   test('all holds have ended when the next invocation begins', async () => {
     const stage = new HoldStage();
-    const a = stage.process('a', { renews: false });
+    const a = stage.process('a', { mode: 'lambda' });
     const hold = await stage.run(a.queue().acquire());
     a.holds.client.invocations.begin({ getRemainingTimeInMillis: () => 60_000 });
     expect(hold.remainingMs()).toBe(0);

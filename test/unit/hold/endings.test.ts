@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { endings, locks } from '../../../lib/api/recipes.ts';
 import { slots } from '../../../lib/naming/index.ts';
+import type { ScriptedFault } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
-import { HoldStage, LEASE_MS, LOST, RESPONSE_LOST } from './stage.ts';
+import { HoldStage, LEASE_MS } from '../../support/holds.ts';
 
 const DAY_MS = 86_400_000;
 const LEASE = { leaseMs: LEASE_MS };
@@ -71,7 +72,7 @@ test('a takeover of several locks at once is recorded', async () => {
 
 test('a takeover does not wait for its record, but closing does', async () => {
   const { stage, read, next } = await abandoned();
-  next.next('ending', LOST);
+  next.next('ending', { kind: 'drop' });
   await stage.run(next.holdfast.lock('it').using(() => {}));
   expect(next.count('ending')).toBe(1);
   await stage.run(next.holdfast.close());
@@ -80,10 +81,10 @@ test('a takeover does not wait for its record, but closing does', async () => {
 });
 
 /** Lists the records after a takeover that got no response, and a rival's attempt. */
-async function raceForTakeover(library: Library, fate: typeof LOST): Promise<string> {
+async function raceForTakeover(library: Library, fault: ScriptedFault): Promise<string> {
   const { stage, read, next } = await abandoned(library);
-  next.next('taken', { arrivesAfterMs: 0, hasResponse: true });
-  next.next('taken', fate);
+  next.next('taken', { kind: 'delay', byMs: 0 });
+  next.next('taken', fault);
   const attempt = next.holdfast.lock('it').tryAcquire();
   await stage.clock.advance(100);
   await stage.run(stage.process('rival').holdfast.lock('it').tryAcquire());
@@ -94,13 +95,13 @@ async function raceForTakeover(library: Library, fate: typeof LOST): Promise<str
 guarantee(
   'a takeover whose response was lost is recorded as unconfirmed',
   { without: 'takeover-unrecorded' },
-  async (library) => (await raceForTakeover(library, RESPONSE_LOST)) === 'next false',
+  async (library) => (await raceForTakeover(library, { kind: 'lose-answer' })) === 'next false',
 );
 
 guarantee(
   'a takeover whose request was lost leaves the record of the winner',
   { without: 'ending-claimed-by-loser' },
-  async (library) => (await raceForTakeover(library, LOST)) === 'rival true',
+  async (library) => (await raceForTakeover(library, { kind: 'drop' })) === 'rival true',
 );
 
 test('endings are told apart by kind and part', async () => {

@@ -3,8 +3,8 @@ import { fenceInput } from '../../../lib/hold/fence.ts';
 import { type Hold, Holdfast, InvalidArgumentError } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { HoldStage } from '../../support/holds.ts';
 import { FenceTable } from './fence-table.ts';
-import { HoldStage } from './stage.ts';
 
 let table: FenceTable;
 beforeAll(async () => {

@@ -7,10 +7,10 @@ const MINUTES = 10;
 /** Write units per second of processes that are in one group and hold three locks each. */
 async function unitsPerSecond(size: number): Promise<number> {
   const stage = new GroupStage();
-  const actors = await stage.actors(...Array.from({ length: size }, (_, at) => `p${at}`));
-  for (const actor of actors) {
-    await stage.enters(actor, { leaseMs: LEASE_MS });
-    const locks = ['a', 'b', 'c'].map((name) => actor.holdfast.lock(`${actor.label}/${name}`));
+  const processes = await stage.processes(...Array.from({ length: size }, (_, at) => `p${at}`));
+  for (const process of processes) {
+    await stage.enters(process, { leaseMs: LEASE_MS });
+    const locks = ['a', 'b', 'c'].map((name) => process.holdfast.lock(`${process.label}/${name}`));
     await stage.run(Promise.all(locks.map((lock) => lock.acquire())));
   }
   // Wait until all locks are bound to the members' heartbeats.

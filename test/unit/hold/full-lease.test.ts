@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { handOver, proposeToken } from '../../../lib/hold/rows.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage, type Process } from './stage.ts';
+import { type HoldProcess, HoldStage } from '../../support/holds.ts';
 
 /** Holds the lock for a while, and returns the part of the lease that the hold began with. */
-async function use(process: Process, leaseMs: number, workMs: number): Promise<number> {
+async function use(process: HoldProcess, leaseMs: number, workMs: number): Promise<number> {
   const hold = await process.queue({ leaseMs }).acquire();
   const part = hold.remainingMs() / leaseMs;
   await sleep(process.clock, workMs);
@@ -50,7 +50,7 @@ for (const renews of [true, false]) {
     { without: 'used-lease-passed-on' },
     async (library) => {
       const stage = new HoldStage(library);
-      const process = stage.process('a', { renews });
+      const process = stage.process('a', { mode: renews ? 'service' : 'lambda' });
       const parts = await stage.run(
         Promise.all([1, 2, 3, 4].map(() => use(process, 10_000, 3_000))),
       );

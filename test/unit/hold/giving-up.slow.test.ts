@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { locks } from '../../../lib/api/recipes.ts';
 import { guarantee } from '../../mutation/control.ts';
+import { HoldStage } from '../../support/holds.ts';
 import { impatient } from './impatient.ts';
-import { HoldStage } from './stage.ts';
 
 describe('among callers that time out', () => {
   guarantee('the lock stays in use', { without: 'timeouts-teach-no-rate' }, async (library) => {
@@ -53,7 +53,7 @@ guarantee(
     for (const timeoutMs of [3, 12, 17, 22, 500]) {
       const stage = new HoldStage(library);
       await stage.run(stage.process('holder').queue().acquire());
-      const frozen = stage.process('frozen', { renews: false });
+      const frozen = stage.process('frozen', { mode: 'lambda' });
       await stage.run(
         frozen
           .queue()
@@ -77,7 +77,7 @@ test('several locks are acquired even if the queue of the last one takes minutes
 
 test('a function without the wrapper holds none of several locks when its call fails', async () => {
   const stage = new HoldStage();
-  const frozen = stage.process('frozen', { renews: false });
+  const frozen = stage.process('frozen', { mode: 'lambda' });
   const call = locks(frozen.holdfast, ['it', 'other']).acquire({ leaseMs: 60_000, timeoutMs: 3 });
   await stage.run(call.catch(() => frozen.die()));
   await stage.advance(100);

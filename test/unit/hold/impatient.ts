@@ -1,5 +1,5 @@
 import { sleep } from '../../../lib/util/clock.ts';
-import type { HoldStage } from './stage.ts';
+import type { HoldStage } from '../../support/holds.ts';
 
 /** Starts processes that ask again whenever they are done or time out. Counts their grants. */
 export function impatient(

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage, LEASE_MS, LOST, RESPONSE_LOST } from './stage.ts';
+import { HoldStage, LEASE_MS } from '../../support/holds.ts';
 
 describe('a hold', () => {
   test('costs one write to take and one to release, even the first of a process', async () => {
@@ -69,8 +69,8 @@ describe('a hold', () => {
   test('is not lost if a proxy repeats requests', async () => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
-    a.isRepeating = true;
-    b.isRepeating = true;
+    a.network.onEvery({ kind: 'resend' });
+    b.network.onEvery({ kind: 'resend' });
     const hold = await stage.run(a.queue().acquire());
     const next = b.queue().acquire();
     await stage.advance(20_000);
@@ -103,8 +103,8 @@ describe('a hold', () => {
     const hold = await stage.run(stage.process('a').queue().acquire());
     const { id, token } = stage.row().holders[0] ?? { id: '', token: 0 };
     expect(hold.guard().ConditionCheck).toEqual({
-      TableName: 'table',
-      Key: { pk: 'stage#lock#it', sk: 'hold#lock' },
+      TableName: 'memory',
+      Key: { pk: 'default#lock#it', sk: 'hold#lock' },
       ConditionExpression: '#held.#token = :token',
       ExpressionAttributeNames: { '#held': `held:${id}`, '#token': 'token' },
       ExpressionAttributeValues: { ':token': token },
@@ -149,13 +149,13 @@ describe('a hold', () => {
 
 describe('a release', () => {
   test.each([
-    ['without a response', RESPONSE_LOST],
-    ['that never arrived', LOST],
-  ])('%s is repeated', async (_, fate) => {
+    ['without a response', { kind: 'lose-answer' }],
+    ['that never arrived', { kind: 'drop' }],
+  ] as const)('%s is repeated', async (_, fault) => {
     const stage = new HoldStage();
     const a = stage.process('a');
     const hold = await stage.run(a.queue().acquire());
-    a.next('released', fate);
+    a.next('released', fault);
     expect(await stage.run(hold.release())).toEqual({ outcome: 'released' });
     expect(stage.row().free).toBe(1);
   });
@@ -179,7 +179,7 @@ describe('a release', () => {
     a.isCutOff = (name) => name === 'bound';
     while (hold.remainingMs() > 0) await stage.advance(100);
     expect(hold.ended).toMatchObject({ reason: 'not-renewed' });
-    a.next('released', RESPONSE_LOST);
+    a.next('released', { kind: 'lose-answer' });
     expect(await stage.run(hold.release())).toMatchObject({ outcome: 'unknown' });
     expect(a.count('released')).toBe(2);
   });

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import { locks } from '../../../lib/api/recipes.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { Call } from '../../support/call.ts';
-import { HoldStage, LOST, type Process, RESPONSE_LOST } from './stage.ts';
+import { type HoldProcess, HoldStage } from '../../support/holds.ts';
 
-const lockOf = ({ holdfast }: Process) => holdfast.lock('it');
+const lockOf = ({ holdfast }: HoldProcess) => holdfast.lock('it');
 
-async function end(operator: Process, immediate = false): Promise<void> {
+async function end(operator: HoldProcess, immediate = false): Promise<void> {
   const [holder] = (await lockOf(operator).explain()).holders;
   await lockOf(operator).end(holder?.id ?? '', { immediate });
 }
@@ -45,7 +45,7 @@ describe('an end by an operator', () => {
 
   test("frees a hold at once if its holder can't be told", async () => {
     const stage = new HoldStage();
-    const lock = lockOf(stage.process('a', { renews: false }));
+    const lock = lockOf(stage.process('a', { mode: 'lambda' }));
     const hold = await stage.run(lock.acquire({ leaseMs: 900_000 }));
     await stage.run(end(stage.process('b')));
     expect(stage.holders()).toEqual([]);
@@ -54,9 +54,10 @@ describe('an end by an operator', () => {
 });
 
 describe.each([[['it']], [['it', 'other']]])('using the locks %j', (names) => {
-  const use = (process: Process, body: () => unknown) => locks(process.holdfast, names).using(body);
+  const use = (process: HoldProcess, body: () => unknown) =>
+    locks(process.holdfast, names).using(body);
 
-  test.each<[string, (stage: HoldStage, other: Process) => unknown]>([
+  test.each<[string, (stage: HoldStage, other: HoldProcess) => unknown]>([
     ['deleted', deleteRow],
     [
       'recreated',
@@ -77,8 +78,8 @@ describe.each([[['it']], [['it', 'other']]])('using the locks %j', (names) => {
   test('succeeds if the release is repeated after another process has had a turn', async () => {
     const stage = new HoldStage();
     const a = stage.process('a');
-    a.isRepeating = true;
-    a.next('released', RESPONSE_LOST);
+    a.network.onEvery({ kind: 'resend' });
+    a.next('released', { kind: 'resend', losesAnswer: true });
     const work = use(a, () => 'done');
     await stage.advance(100);
     await stage.run(lockOf(stage.process('b')).using(() => undefined));
@@ -120,7 +121,7 @@ guarantee(
     const a = stage.process('a');
     await stage.run(a.queue({ name: 'other' }).acquire());
     await stage.next(a, 'bound');
-    a.next('bound', RESPONSE_LOST);
+    a.next('bound', { kind: 'lose-answer' });
     a.isCutOff = (name) => name === 'bound';
     const { signal } = await stage.run(a.queue().acquire());
     await stage.clock.advance(8_000);
@@ -153,7 +154,7 @@ guarantee(
     await stage.run(first.release());
     await stage.clock.advance(3_400);
     const { signal } = await stage.run(a.queue().acquire());
-    a.next('beat', LOST);
+    a.next('beat', { kind: 'drop' });
     await stage.clock.advance(20_000);
     return !signal.aborted;
   },
@@ -164,7 +165,7 @@ guarantee(
   { without: ['expiry-unwatched', 'guess-outlived'] },
   async (library) => {
     const stage = new HoldStage(library);
-    const lock = lockOf(stage.process('a', { renews: false }));
+    const lock = lockOf(stage.process('a', { mode: 'lambda' }));
     const { signal } = await stage.run(lock.acquire({ leaseMs: 5_000 }));
     await stage.clock.advance(4_990);
     return signal.aborted;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { sleep } from '../../../lib/util/clock.ts';
-import { HoldStage, type Process } from './stage.ts';
+import { type HoldProcess, HoldStage } from '../../support/holds.ts';
 
 /** Lets processes compete for the same resource, and returns statistics. */
 async function crowd(count: number, workMs: number, { limit = 1, slowStartMs = 0 } = {}) {
@@ -11,9 +11,9 @@ async function crowd(count: number, workMs: number, { limit = 1, slowStartMs = 0
     stage.travelMs = usualMs;
   });
   const turns = Array.from({ length: count }, () => 0);
-  const processes: Process[] = [];
+  const processes: HoldProcess[] = [];
   let longestMs = 0;
-  const use = async (process: Process, index: number) => {
+  const use = async (process: HoldProcess, index: number) => {
     await sleep(process.clock, index);
     while (stage.clock.monotonicMs() < 5_000) {
       const beganMs = stage.clock.monotonicMs();

@@ -3,7 +3,7 @@ import { decodePresence, encodePresence } from '../../../lib/hold/presence.ts';
 import { canonicalNumber } from '../../../lib/table/memory/decimal.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage } from './stage.ts';
+import { HoldStage } from '../../support/holds.ts';
 
 test('a presence survives storage, and leaves the order as the previous release reads it', () => {
   const random = new SeededRandom(1);
@@ -97,7 +97,7 @@ guarantee(
     const stage = new HoldStage(library);
     await stage.run(stage.process('holder').queue().acquire());
     const waiter = stage.process('waiter');
-    waiter.next('checked-in', { arrivesAfterMs: 10_000, hasResponse: false });
+    waiter.next('checked-in', { kind: 'delay', byMs: 10_000, losesAnswer: true });
     await expect(stage.run(waiter.queue().acquire({ timeoutMs: 25_000 }))).rejects.toThrow();
     await stage.clock.advance(10_000);
     return stage.row().queue.length === 0;

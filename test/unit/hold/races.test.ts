@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { semaphore } from '../../../lib/api/recipes.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage } from './stage.ts';
+import { HoldStage } from '../../support/holds.ts';
 
 describe('a write that keeps losing races', () => {
   test.each(['acquire', 'tryAcquire'] as const)(

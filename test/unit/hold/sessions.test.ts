@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import type { Hold } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage, LOST } from './stage.ts';
+import { HoldStage } from '../../support/holds.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 
@@ -47,18 +48,24 @@ guarantee(
     await stage.next(a, 'beat');
     // The session is ended while the first bind to it is under way.
     a.isCutOff = (name) => name === 'bound';
-    a.next('bound', { arrivesAfterMs: 9_000, hasResponse: false });
+    a.next('bound', { kind: 'delay', byMs: 9_000, losesAnswer: true });
     await stage.advance(1_000);
-    stage.watch(a.queue().acquire());
+    const holds: Hold[] = [];
+    const keep = (hold: Hold) => holds.push(hold);
+    void a.queue().acquire().then(keep);
     await stage.next(a, 'bound');
     const address = a.holds.client.sessionAddressOf(stage.row('earlier').holders[0]?.session ?? '');
     const now = stage.clock.wallMs();
     stage.tables.write(library.sessionRows.endSession(address, now + DAY_MS, now));
     await stage.next(a, 'beat');
     a.isCutOff = () => false;
-    stage.watch(stage.process('b').queue().acquire());
-    await stage.advance(30_000);
-    return stage.holdersMax === 1;
+    void stage.process('b').queue().acquire().then(keep);
+    let holdersMax = 0;
+    for (let passedMs = 0; passedMs < 30_000; passedMs += 20) {
+      await stage.advance(20);
+      holdersMax = Math.max(holdersMax, holds.filter((hold) => hold.remainingMs() > 0).length);
+    }
+    return holdersMax === 1;
   },
 );
 
@@ -87,7 +94,7 @@ guarantee(
     await stage.run(a.queue({ name: 'other' }).acquire());
     const hold = await stage.run(a.queue().acquire());
     await stage.advance(10_000);
-    a.next('released', LOST);
+    a.next('released', { kind: 'drop' });
     void hold.release();
     await stage.advance(10_000);
     return stage.row().free === 1;

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { runWith } from '../../../lib/hold/body.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage, LEASE_MS } from './stage.ts';
+import { HoldStage, LEASE_MS } from '../../support/holds.ts';
 
 describe('callers of one process', () => {
   test('pass a lock on without a request, each with a larger token', async () => {
@@ -155,7 +155,7 @@ guarantee(
   async (library) => {
     const stage = new HoldStage(library);
     const a = stage.process('a');
-    a.next('taken', { arrivesAfterMs: 1_500, hasResponse: false });
+    a.next('taken', { kind: 'delay', byMs: 1_500, losesAnswer: true });
     void a
       .queue()
       .acquire({ timeoutMs: 500 })

@@ -2,11 +2,11 @@ import { expect, test } from 'vitest';
 import type { Attributes } from '../../../lib/table/attribute.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage } from './stage.ts';
+import { HoldStage } from '../../support/holds.ts';
 
 const COUNTER = {
-  table: 'table',
-  key: { pk: { S: 'stage#tickets#lock#it' }, sk: { S: 'tickets#' } },
+  table: 'memory',
+  key: { pk: { S: 'default#tickets#lock#it' }, sk: { S: 'tickets#' } },
 };
 
 /** Lets contenders arrive faster than they are served. Resolves when all have been. */
@@ -16,7 +16,7 @@ async function crowd(stage: HoldStage, size: number, apartMs = 8, lagMs = 0) {
   const contend = async (number: number) => {
     await sleep(stage.clock, apartMs * number);
     const process = stage.process(`p${number}`);
-    process.lagMs = lagMs;
+    if (lagMs > 0) process.network.onEvery({ kind: 'stale', ageMs: lagMs });
     const hold = await process.queue().acquire();
     served.push(number);
     longestQueue = Math.max(longestQueue, stage.row().queue.length);
@@ -92,7 +92,7 @@ test.each([
 );
 
 async function msToServeWith(stage: HoldStage, counter: Attributes): Promise<number> {
-  stage.tables.write({ kind: 'put', table: 'table', item: { ...COUNTER.key, ...counter } });
+  stage.tables.write({ kind: 'put', table: 'memory', item: { ...COUNTER.key, ...counter } });
   await stage.run(crowd(stage, 18, 0));
   return stage.clock.monotonicMs();
 }

@@ -1,5 +1,5 @@
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage, LEASE_MS } from './stage.ts';
+import { HoldStage, LEASE_MS } from '../../support/holds.ts';
 
 const WRONG_MS = 14 * 60_000;
 const DAY_MS = 24 * 60 * 60_000;

@@ -1,15 +1,16 @@
 import { type Job, type ScheduleOptions, schedule } from '../../../lib/api/once.ts';
 import type { ClientClockOptions } from '../../../lib/testing/client-clock.ts';
+import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import type { Library } from '../../mutation/load.ts';
-import { HoldStage } from '../hold/stage.ts';
+import { Stage } from '../../support/stage.ts';
 
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
 
 /** Instances that share a scheduled job, with a record of each run. Time starts at 17:46:40. */
 export class Fleet {
-  readonly stage: HoldStage;
+  readonly stage: Stage;
   readonly runs: { readonly by: string; readonly at: string; readonly dueAt: string }[] = [];
   readonly #schedule: typeof schedule;
   /** Expression of the instances that start from now on. */
@@ -18,7 +19,7 @@ export class Fleet {
   readonly #lastsMs: number;
 
   constructor(cron: string, options: ScheduleOptions = {}, lastsMs = 1_000, library?: Library) {
-    this.stage = new HoldStage(library);
+    this.stage = new Stage(library);
     this.#schedule = library?.schedule ?? schedule;
     this.cron = cron;
     this.#options = options;
@@ -27,7 +28,9 @@ export class Fleet {
 
   /** Starts an instance. */
   start(label: string, job?: Job, clock: ClientClockOptions = {}) {
-    const process = this.stage.process(label, clock);
+    // The scenarios of standbys depend on the ranks that these seeds draw.
+    const random = new SeededRandom(`the instance of ${label}`);
+    const process = this.stage.process(label, { ...clock, random });
     const work: Job = async (hold, dueAt) => {
       this.runs.push({ by: label, at: this.#text(), dueAt: timeOf(dueAt) });
       await sleep(process.clock, this.#lastsMs);

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { once, onSchedule, partitions, quota, schedule } from '../../../lib/api/once.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage } from '../hold/stage.ts';
+import { Stage } from '../../support/stage.ts';
 
 test('what works in the background tells a Lambda function what to use instead', async () => {
-  const { holdfast } = new HoldStage().process('a', { renews: false });
+  const { holdfast } = new Stage().process('a', { mode: 'lambda' });
   const attempts = [
     () => schedule(holdfast, 'it', '0 3 * * *', () => undefined),
     () => partitions(holdfast, 'it', () => undefined, { count: 1 }),
@@ -28,11 +28,11 @@ test.each([
   ['writes that fail', 'store-unavailable', (name: string) => name !== 'read'],
 ])('onSchedule stops waiting for %s before the deadline', async (_, code, isCutOff) => {
   for (const isWrapped of [false, true]) {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const key = code === 'acquire-timeout' ? 'arn noon' : 'another key';
     void once(stage.process('a').holdfast, key, () => new Promise(() => {}));
     await stage.advance(100);
-    const b = stage.process('b', { renews: false });
+    const b = stage.process('b', { mode: 'lambda' });
     b.isCutOff = isCutOff;
     const plain = onSchedule(b.holdfast, () => 1);
     const handler = isWrapped ? b.holdfast.handler(plain) : plain;
@@ -42,9 +42,9 @@ test.each([
 });
 
 test('a wrapped onSchedule passes the context on, and is taken over after a crash', async () => {
-  const stage = new HoldStage();
+  const stage = new Stage();
   const invoke = (label: string) => {
-    const { holdfast, clock } = stage.process(label, { renews: false });
+    const { holdfast, clock } = stage.process(label, { mode: 'lambda' });
     const handler = onSchedule(holdfast, (_event, _hold, context) =>
       sleep(clock, 1_000).then(() => context),
     );
@@ -61,10 +61,10 @@ guarantee(
   'once: overlapping invocations wait until their own deadlines',
   { without: 'once-shares-across-invocations' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     void library.once(stage.process('a').holdfast, 'it', () => sleep(stage.clock, 5_000));
     await stage.advance(100);
-    const { holdfast } = stage.process('b', { renews: false });
+    const { holdfast } = stage.process('b', { mode: 'lambda' });
     const handler = holdfast.handler(() => library.once(holdfast, 'it', () => 1));
     const calls = [2_000, 9_000].map((ms) => handler(EVENT, contextWith(ms)));
     const ends = await stage.run(Promise.allSettled(calls));

@@ -2,8 +2,9 @@ import { describe, expect, test, vi } from 'vitest';
 import { type OnceOptions, once } from '../../../lib/api/once.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
+import type { Process } from '../../support/simulated-process.ts';
+import { Stage } from '../../support/stage.ts';
 import { captureWarnings } from '../../support/warnings.ts';
-import { HoldStage, type Process } from '../hold/stage.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -18,7 +19,7 @@ function call(process: Process, options: OnceOptions = {}, run = once): Promise<
 
 describe('once', () => {
   test('one caller runs the function, and all others get its result while it is kept', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b, c] = [stage.process('a'), stage.process('b'), stage.process('c')];
     const keep = { keepMs: MINUTE_MS };
     const early = [a, b, b, c].map((process) => call(process, keep));
@@ -31,7 +32,7 @@ describe('once', () => {
   });
 
   test('costs two reads and three writes to run, and one read afterwards', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     await stage.run(Promise.all([call(a), call(a)]));
     expect(a.sent).toEqual(['read', 'taken', 'read', 'other', 'released']);
@@ -41,7 +42,7 @@ describe('once', () => {
   });
 
   test('waiting writes nothing, and polls less and less often', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const slow = once(a.holdfast, 'it', () => sleep(a.clock, 10 * MINUTE_MS));
     await stage.advance(100);
@@ -52,7 +53,7 @@ describe('once', () => {
   });
 
   test('with keepMs 0, only calls made before the end get the result', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const first = call(a, { keepMs: 0 });
     await stage.advance(500);
@@ -61,7 +62,7 @@ describe('once', () => {
   });
 
   test('another caller runs if the runner dies', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     void call(a);
     await stage.advance(500);
@@ -72,7 +73,7 @@ describe('once', () => {
   });
 
   test('a runner that was cut off gets the result of its successor', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const work = () => sleep(a.clock, 20_000).then(() => 'late');
     const first = once(a.holdfast, 'it', work);
@@ -84,7 +85,7 @@ describe('once', () => {
   });
 
   test('all waiters get the error, and the next call tries again', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const failure = new TypeError('no luck');
     const fail = async () => {
@@ -100,7 +101,7 @@ describe('once', () => {
   });
 
   test('waiters get the beginning of a long error message', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const fail = async () => {
       await sleep(a.clock, 1_000);
@@ -113,7 +114,7 @@ describe('once', () => {
   });
 
   test('another caller runs if the instance of the runner closes', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const first = once(a.holdfast, 'it', async ({ signal }) => {
       await sleep(a.clock, 5_000, signal);
@@ -128,7 +129,7 @@ describe('once', () => {
   });
 
   test('a caller can stop waiting while the function goes on', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const controller = new AbortController();
     const first = call(a, { signal: controller.signal });
@@ -139,7 +140,7 @@ describe('once', () => {
   });
 
   test('a function that waits for its own result gets an error', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const circle = once(a.holdfast, 'it', () => call(a));
     await expect(stage.run(circle)).rejects.toMatchObject({ code: 'already-held' });
@@ -150,7 +151,7 @@ describe('once', () => {
     ['a date', new Date(0), '1970-01-01T00:00:00.000Z'],
     ['300 KB', 'x'.repeat(300 * 1_024 - 2), 'x'.repeat(300 * 1_024 - 2)],
   ])('every caller gets the JSON form of %s', async (_, value, expected) => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     for (const label of ['a', 'b']) {
       const result = once<unknown>(stage.process(label).holdfast, 'it', () => value);
       expect(await stage.run(result)).toEqual(expected);
@@ -163,7 +164,7 @@ describe('once', () => {
   ])(
     'tells every caller that needs it that a result of %s is not stored',
     async (_, value, message) => {
-      const stage = new HoldStage();
+      const stage = new Stage();
       const work = vi.fn(() => value);
       for (const label of 'ab') {
         const { holdfast } = stage.process(label);
@@ -177,13 +178,13 @@ describe('once', () => {
 
   test('warns if JSON loses a part of the result', async () => {
     const warnings = captureWarnings();
-    const stage = new HoldStage();
+    const stage = new Stage();
     await stage.run(once(stage.process('a').holdfast, 'it', () => [new Set('a'), new Set('b')]));
     expect(warnings).toEqual([expect.stringContaining('result[] is an instance of Set')]);
   });
 
   test('compares fingerprints by content, if both calls have one', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const send = (label: string, fingerprint: unknown) =>
       stage.run(call(stage.process(label), { fingerprint }));
     expect(await send('a', { sum: 1, to: { id: 2, bank: 3 } })).toBe('a');
@@ -195,7 +196,7 @@ describe('once', () => {
   });
 
   test("runs a corrected payload instead of sharing the wrong one's error", async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const fail = () => sleep(a.clock, 1_000).then(() => Promise.reject(Object.create(null)));
     once(a.holdfast, 'it', fail, { fingerprint: 'wrong' }).catch(() => {});
@@ -204,7 +205,7 @@ describe('once', () => {
   });
 
   test("timeoutMs limits the wait for another's run, but not the own run", async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const first = call(stage.process('a'), { timeoutMs: 0 });
     await stage.advance(100);
     const second = stage.run(call(stage.process('b'), { timeoutMs: 0 }));
@@ -221,7 +222,7 @@ describe('once', () => {
     ['fingerprint', 'it', () => 1, { fingerprint: new Map() }],
     ['signal', 'it', () => 1, { signal: 1 }],
   ])('refuses a wrong %s', async (argument, key, fn, options) => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const wrong = once(stage.process('a').holdfast, key, fn as () => number, options as object);
     await expect(stage.run(wrong)).rejects.toMatchObject({ code: 'invalid-argument', argument });
   });
@@ -231,9 +232,9 @@ guarantee(
   'once: a run that ended just before a caller got its turn is not repeated',
   { without: 'once-no-second-read' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
-    b.next('taken', { arrivesAfterMs: 900, hasResponse: true });
+    b.next('taken', { kind: 'delay', byMs: 900 });
     const late = call(b, {}, library.once);
     await stage.advance(50);
     const quick = library.once(a.holdfast, 'it', () => 'a');
@@ -245,7 +246,7 @@ guarantee(
   'once: a process that lost its turn before the start does not run',
   { without: 'once-begun-after-a-loss' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
     const begun: string[] = [];
     const work = (process: Process) => {
@@ -270,9 +271,9 @@ guarantee(
   'once: a late result of a dead runner does not replace that of its successor',
   { without: 'once-result-unfenced' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
-    a.next('other', { arrivesAfterMs: MINUTE_MS, hasResponse: false });
+    a.next('other', { kind: 'delay', byMs: MINUTE_MS, losesAnswer: true });
     void call(a, {}, library.once);
     await stage.advance(1_500);
     a.die();
@@ -290,7 +291,7 @@ for (const [order, secondMs, without] of [
     `once: a success is final, although a second run fails ${order}`,
     { without },
     async (library) => {
-      const stage = new HoldStage(library);
+      const stage = new Stage(library);
       const [a, b] = [stage.process('a'), stage.process('b')];
       const first = library.once(a.holdfast, 'it', () => sleep(a.clock, 30_000).then(() => 'a'));
       await stage.advance(500);
@@ -307,12 +308,12 @@ guarantee(
   'finished work is finished, whatever it returns, through every entry point',
   { without: 'unstorable-result-is-a-failure' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const { holdfast } = stage.process('a');
     const circular: unknown[] = [];
     circular.push(circular);
     const work = vi.fn(() => circular);
-    const handler = library.onSchedule(stage.process('b', { renews: false }).holdfast, work);
+    const handler = library.onSchedule(stage.process('b', { mode: 'lambda' }).holdfast, work);
     const calls = () => [
       library.once(holdfast, 'it', work, { ignoreResult: true }),
       handler({ schedule: 'arn', time: 'noon' }, { getRemainingTimeInMillis: () => 9_000 }),
@@ -333,7 +334,7 @@ guarantee(
   'once: of two payloads with one key in one process, one is refused',
   { without: 'once-shares-across-payloads' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const a = stage.process('a');
     const calls = [1, 2].map((fingerprint) =>
       call(a, { fingerprint }, library.once).catch(({ code }) => code),

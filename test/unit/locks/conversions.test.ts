@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
 import type { Hold } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
+import { type HoldProcess, HoldStage } from '../../support/holds.ts';
 import type { RequestName } from '../../support/request-name.ts';
-import { HoldStage, type Process, RESPONSE_LOST } from '../hold/stage.ts';
 
 const HOUR = { leaseMs: 3_600_000 };
 const UNAVAILABLE = { code: 'store-unavailable' };
@@ -11,9 +11,14 @@ const LATE_MS = 40_000;
 const never = () => expect.fail('the call has succeeded');
 
 /** The next such write arrives after its caller has given up, and an outage begins with it. */
-function delayPastOutage(stage: HoldStage, process: Process, name: RequestName, outageMs = 10_000) {
+function delayPastOutage(
+  stage: HoldStage,
+  process: HoldProcess,
+  name: RequestName,
+  outageMs = 10_000,
+) {
   const endMs = stage.clock.monotonicMs() + outageMs;
-  process.next(name, { arrivesAfterMs: LATE_MS, hasResponse: false });
+  process.next(name, { kind: 'delay', byMs: LATE_MS, losesAnswer: true });
   const sent = process.count(name);
   process.isCutOff = () => process.count(name) > sent && stage.clock.monotonicMs() < endMs;
 }
@@ -47,7 +52,7 @@ describe('a write that arrives after its call has failed', () => {
     async (library) => {
       const stage = new HoldStage(library);
       const [a, b] = [stage.process('a'), stage.process('b')];
-      const open = ({ holdfast }: Process) => library.semaphore(holdfast, 'it', { permits: 2 });
+      const open = ({ holdfast }: HoldProcess) => library.semaphore(holdfast, 'it', { permits: 2 });
       await stage.run(open(a).resize(3));
       delayPastOutage(stage, a, 'resized');
       await expect(stage.run(open(a).resize(20))).rejects.toMatchObject(UNAVAILABLE);
@@ -155,7 +160,7 @@ describe('while the instance closes', () => {
     const stage = new HoldStage();
     const a = stage.process('a');
     const hold = await stage.run(a.holdfast.lock('it').acquire());
-    a.next('exported', RESPONSE_LOST);
+    a.next('exported', { kind: 'lose-answer' });
     const work = [a.holdfast.close(), recipes.exportHold(hold)];
     expect(await stage.run(Promise.race(work))).toMatchObject({ lock: 'it' });
   });
@@ -185,7 +190,7 @@ describe('after a failed conversion', () => {
         const hold = await stage.run<recipes.ReadHold | recipes.WriteHold>(
           call === 'downgrade' ? lock.write.acquire(HOUR) : lock.read.acquire(HOUR),
         );
-        a.next('converted', RESPONSE_LOST);
+        a.next('converted', { kind: 'lose-answer' });
         a.isCutOff = () => a.count('converted') > 0 && stage.clock.monotonicMs() < 20_000;
         const reading = await stage.run<Hold>(
           'downgrade' in hold ? hold.downgrade() : hold.tryUpgrade().then(never, () => hold),
@@ -230,7 +235,7 @@ describe('after a failed conversion', () => {
     const stage = new HoldStage();
     const a = stage.process('a');
     const hold = await stage.run(a.holdfast.lock('it').acquire());
-    a.next('exported', RESPONSE_LOST);
+    a.next('exported', { kind: 'lose-answer' });
     a.isCutOff = () => a.count('exported') > 0 && stage.clock.monotonicMs() < outageMs;
     await expect(stage.run(recipes.exportHold(hold, HOUR))).rejects.toMatchObject(UNAVAILABLE);
     expect(await stage.run(hold.release())).toMatchObject({ outcome });

@@ -9,7 +9,7 @@ import {
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { ids, names, sequence, slots } from '../../../lib/naming/index.ts';
-import type { Actor } from '../../support/actor.ts';
+import type { Process } from '../../support/simulated-process.ts';
 import { Stage } from '../../support/stage.ts';
 
 /** A name that contains the separators and words used in keys. */
@@ -17,20 +17,20 @@ const NAME = 'it#lock#slot#00000';
 
 /** For each kind of resource, a use that leaves rows behind. */
 const KINDS = {
-  lock: ({ holdfast }: Actor) => holdfast.lock(NAME).acquire(),
-  election: ({ holdfast }: Actor) => holdfast.election(NAME).campaign('here'),
-  semaphore: ({ holdfast }: Actor) => semaphore(holdfast, NAME, { permits: 2 }).acquire(),
-  'read-write-lock': ({ holdfast }: Actor) => readWriteLock(holdfast, NAME).write.acquire(),
-  latch: ({ holdfast }: Actor) => latch(holdfast, NAME, { count: 2 }).countDown('one'),
-  barrier: ({ holdfast }: Actor) => gone(barrier(holdfast, NAME, { parties: 2 }).arrive(GOING)),
-  'double barrier': ({ holdfast }: Actor) =>
+  lock: ({ holdfast }: Process) => holdfast.lock(NAME).acquire(),
+  election: ({ holdfast }: Process) => holdfast.election(NAME).campaign('here'),
+  semaphore: ({ holdfast }: Process) => semaphore(holdfast, NAME, { permits: 2 }).acquire(),
+  'read-write-lock': ({ holdfast }: Process) => readWriteLock(holdfast, NAME).write.acquire(),
+  latch: ({ holdfast }: Process) => latch(holdfast, NAME, { count: 2 }).countDown('one'),
+  barrier: ({ holdfast }: Process) => gone(barrier(holdfast, NAME, { parties: 2 }).arrive(GOING)),
+  'double barrier': ({ holdfast }: Process) =>
     gone(doubleBarrier(holdfast, NAME, { parties: 2 }).enter(GOING)),
-  sequence: ({ holdfast }: Actor) => sequence(holdfast, NAME).take(1),
-  slots: ({ holdfast }: Actor) => slots(holdfast, NAME, { size: 2 }).acquire(),
-  ids: ({ holdfast }: Actor) => ids(holdfast, NAME).ready(),
-  names: ({ holdfast }: Actor) => names(holdfast, NAME).claim('lock', { owner: 'a' }),
-  group: ({ holdfast }: Actor) => group(holdfast, NAME).join({ id: 'lock' }),
-  config: ({ holdfast }: Actor) => config<string>(holdfast, NAME).publish('here'),
+  sequence: ({ holdfast }: Process) => sequence(holdfast, NAME).take(1),
+  slots: ({ holdfast }: Process) => slots(holdfast, NAME, { size: 2 }).acquire(),
+  ids: ({ holdfast }: Process) => ids(holdfast, NAME).ready(),
+  names: ({ holdfast }: Process) => names(holdfast, NAME).claim('lock', { owner: 'a' }),
+  group: ({ holdfast }: Process) => group(holdfast, NAME).join({ id: 'lock' }),
+  config: ({ holdfast }: Process) => config<string>(holdfast, NAME).publish('here'),
 } as const;
 
 const GOING = { id: 'one', timeoutMs: 100 };
@@ -51,7 +51,7 @@ const PAIRS = (Object.keys(KINDS) as Kind[]).flatMap((first) =>
 describe('two kinds of resources with the same name', () => {
   test.each(PAIRS)('do not affect each other: %s, then %s', async (first, second) => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(KINDS[first](a) as Promise<unknown>, 10_000);
     const before = stage.table.snapshot();
     await stage.run(KINDS[second](b) as Promise<unknown>, 10_000);

@@ -5,11 +5,11 @@ import type { Failure } from '../../../lib/table/engine.ts';
 import { MemoryEngine, VirtualClock } from '../../../lib/testing/index.ts';
 import { aborted } from '../../../lib/util/abort.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage } from '../hold/stage.ts';
+import { Stage } from '../../support/stage.ts';
 
 describe('a lock', () => {
   test('costs one write to take and one to release, also the first of a process', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const { holdfast, sent } = stage.process('a');
     for (let round = 0; round < 3; round += 1) {
       await stage.run(holdfast.lock('it').using(() => undefined));
@@ -18,7 +18,7 @@ describe('a lock', () => {
   });
 
   test('names the holder when a try fails, in one request', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b, c] = [stage.process('a'), stage.process('b'), stage.process('c')];
     const { token } = await stage.run(a.holdfast.lock('it').acquire());
     void b.holdfast.lock('it').acquire();
@@ -30,7 +30,7 @@ describe('a lock', () => {
   });
 
   test('can be taken from its holder by an operator', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const hold = await stage.run(a.holdfast.lock('it').acquire());
     await stage.advance(10_000);
@@ -44,7 +44,7 @@ describe('a lock', () => {
 
 describe('using a lock', () => {
   test('throws what the body throws, even during an outage', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const failure = new Error('of the body');
     const using = a.holdfast.lock('it').using(() => {
@@ -55,7 +55,7 @@ describe('using a lock', () => {
   });
 
   test('throws if the hold was lost, even if the body succeeded', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const using = a.holdfast.lock('it').using(async ({ signal }) => {
       a.isCutOff = () => true;
@@ -67,7 +67,7 @@ describe('using a lock', () => {
   });
 
   test('releases at the end of an `await using` block, and keeps its error', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const { holdfast, sent } = stage.process('a');
     const failure = new Error('of the block');
     const block = async () => {
@@ -124,8 +124,8 @@ describe('in Lambda', () => {
   test.each([3_000, 30_000, 15 * 60_000])(
     'a hold lasts until the end of an invocation with %i ms left, and not much longer',
     async (leftMs) => {
-      const stage = new HoldStage();
-      const { holdfast } = stage.process('a', { renews: false });
+      const stage = new Stage();
+      const { holdfast } = stage.process('a', { mode: 'lambda' });
       holdfast.beginInvocation(invocation(leftMs));
       const hold = await stage.run(holdfast.lock('it').acquire());
       expect(stage.clock.pendingTimers).toBe(0);
@@ -136,8 +136,8 @@ describe('in Lambda', () => {
   );
 
   test('a hold left by an invocation is lost when the next one begins', async () => {
-    const stage = new HoldStage();
-    const { holdfast, clock } = stage.process('a', { renews: false });
+    const stage = new Stage();
+    const { holdfast, clock } = stage.process('a', { mode: 'lambda' });
     holdfast.beginInvocation(invocation(60_000));
     const hold = await stage.run(holdfast.lock('it').acquire());
     // Frozen, but not until the end of the hold.
@@ -150,8 +150,8 @@ describe('in Lambda', () => {
   });
 
   test('acquire needs a lease or an earlier call of beginInvocation', async () => {
-    const stage = new HoldStage();
-    const { holdfast, sent } = stage.process('a', { renews: false });
+    const stage = new Stage();
+    const { holdfast, sent } = stage.process('a', { mode: 'lambda' });
     const error = await stage.run(
       holdfast
         .lock('it')
@@ -169,8 +169,8 @@ describe('in Lambda', () => {
     'a call that fails for want of a lease leaves nothing behind, and the next one succeeds',
     { without: 'refused-caller-stays-queued' },
     async (library) => {
-      const stage = new HoldStage(library);
-      const { holdfast } = stage.process('a', { renews: false });
+      const stage = new Stage(library);
+      const { holdfast } = stage.process('a', { mode: 'lambda' });
       const { signal } = new AbortController();
       await holdfast
         .lock('it')

@@ -4,15 +4,16 @@ import type { AcquireOptions } from '../../../lib/hold/holdable.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { Call } from '../../support/call.ts';
-import { HoldStage, type Process, RESPONSE_LOST } from '../hold/stage.ts';
+import { type HoldProcess, HoldStage } from '../../support/holds.ts';
+import { withoutTransactions } from '../../support/transactions.ts';
 
 const NAMES = ['x', 'y', 'z'];
 
-function locksOf(process: Process, names = NAMES, library: Pick<Library, 'locks'> = recipes) {
+function locksOf(process: HoldProcess, names = NAMES, library: Pick<Library, 'locks'> = recipes) {
   return library.locks(process.holdfast, names);
 }
 
-function lockOf(process: Process, name: string, options?: AcquireOptions) {
+function lockOf(process: HoldProcess, name: string, options?: AcquireOptions) {
   return process.queue({ name }).acquire(options);
 }
 
@@ -22,12 +23,8 @@ function holders(stage: HoldStage): readonly string[] {
 }
 
 /** Processes on a table without transactions. */
-function lacking(stage: HoldStage, ...labels: readonly string[]): readonly Process[] {
-  return labels.map((label) => {
-    const process = stage.process(label);
-    process.lacksTransactions = true;
-    return process;
-  });
+function lacking(stage: HoldStage, ...labels: readonly string[]): readonly HoldProcess[] {
+  return labels.map((label) => stage.process(label, { atTable: withoutTransactions }));
 }
 
 describe('several locks', () => {
@@ -60,12 +57,16 @@ describe('several locks', () => {
   test('are requested again with the same token while it is in progress', async () => {
     const stage = new HoldStage();
     const a = stage.process('a');
-    a.next('together', RESPONSE_LOST);
+    a.next('together', { kind: 'lose-answer' });
     const acquiring = locksOf(a).acquire();
     await stage.advance(20);
-    a.isInProgress = true;
+    // DynamoDB's response to a copy of a transaction that is still in progress.
+    const inProgress = a.network.onEvery(
+      { kind: 'reject', reason: 'conflict' },
+      ({ operation }) => operation === 'transactWrite',
+    );
     await stage.advance(3_000);
-    a.isInProgress = false;
+    inProgress.end();
     const hold = await stage.run(acquiring);
     expect(hold.signal.aborted).toBe(false);
     expect(a.count('together')).toBeGreaterThan(6);
@@ -77,7 +78,7 @@ describe('several locks', () => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     await stage.run(lockOf(b, 'y'));
-    a.next('together', { arrivesAfterMs: 900, hasResponse: true });
+    a.next('together', { kind: 'delay', byMs: 900 });
     const sinceMs = stage.clock.monotonicMs();
     const acquiring = locksOf(a).acquire({ timeoutMs: 1_000 });
     await expect(stage.run(acquiring)).rejects.toMatchObject({ code: 'acquire-timeout' });
@@ -144,7 +145,7 @@ describe('several locks', () => {
 
   test('are taken one by one on a table without transactions', async () => {
     const stage = new HoldStage();
-    const [a] = lacking(stage, 'a') as [Process];
+    const [a] = lacking(stage, 'a') as [HoldProcess];
     const hold = await stage.run(locksOf(a).acquire());
     await stage.run(hold.release());
     await stage.run(locksOf(a).acquire());
@@ -187,7 +188,7 @@ guarantee(
   async (library) => {
     const stage = new HoldStage(library);
     const a = stage.process('a');
-    a.next('together', RESPONSE_LOST);
+    a.next('together', { kind: 'lose-answer' });
     const call = new Call(locksOf(a, NAMES, library).acquire());
     await stage.advance(3_000);
     return call.result !== undefined;
@@ -200,7 +201,7 @@ guarantee(
   async (library) => {
     const stage = new HoldStage(library);
     const a = stage.process('a');
-    a.next('together', RESPONSE_LOST);
+    a.next('together', { kind: 'lose-answer' });
     const call = new Call(locksOf(a, NAMES, library).acquire({ leaseMs: 3_000 }));
     await stage.advance(100);
     a.isCutOff = () => true;
@@ -216,7 +217,7 @@ guarantee(
   { without: 'locks-try-keeps-part' },
   async (library) => {
     const stage = new HoldStage(library);
-    const [a, b] = lacking(stage, 'a', 'b') as [Process, Process];
+    const [a, b] = lacking(stage, 'a', 'b') as [HoldProcess, HoldProcess];
     await stage.run(lockOf(b, 'z'));
     const result = await stage.run(locksOf(a, NAMES, library).tryAcquire());
     if (result.acquired || result.name !== 'z') throw new Error('z is not free');
@@ -229,7 +230,7 @@ guarantee(
   { without: 'locks-in-the-callers-order' },
   async (library) => {
     const stage = new HoldStage(library);
-    const [a, b] = lacking(stage, 'a', 'b') as [Process, Process];
+    const [a, b] = lacking(stage, 'a', 'b') as [HoldProcess, HoldProcess];
     const both = [
       new Call(locksOf(a, ['x', 'y'], library).using(() => stage.clock.monotonicMs())),
       new Call(locksOf(b, ['y', 'x'], library).using(() => stage.clock.monotonicMs())),
@@ -262,7 +263,7 @@ guarantee(
   { without: 'locks-granted-without-a-part' },
   async (library) => {
     const stage = new HoldStage(library);
-    const [a, b] = [stage.process('a', { renews: false }), stage.process('b')];
+    const [a, b] = [stage.process('a', { mode: 'lambda' }), stage.process('b')];
     const last = await stage.run(lockOf(b, 'y'));
     const acquiring = locksOf(a, ['x', 'y'], library).acquire({ leaseMs: 6_000 });
     await stage.advance(500);

@@ -10,7 +10,7 @@ import { Stage } from '../../support/stage.ts';
 const MISUSES = [...SHARED_MISUSES, ...NAMED_MISUSES];
 
 async function sceneOf(stage: Stage): Promise<Scene> {
-  const [a, b] = await stage.actors('a', 'b');
+  const [a, b] = await stage.processes('a', 'b');
   return { stage, a, b, run: (work) => stage.run(work, 10_000) };
 }
 

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
 import type { Hold } from '../../../lib/hold/hold.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { HoldStage, type Process, RESPONSE_LOST } from '../hold/stage.ts';
+import { type HoldProcess, HoldStage } from '../../support/holds.ts';
 
 type Portable = Pick<typeof recipes, 'adopt' | 'exportHold'>;
 
@@ -16,7 +16,7 @@ async function send(
   return JSON.parse(JSON.stringify(await stage.run(library.exportHold(hold, { leaseMs }))));
 }
 
-async function isFree(stage: HoldStage, process: Process): Promise<boolean> {
+async function isFree(stage: HoldStage, process: HoldProcess): Promise<boolean> {
   return (await stage.run(process.queue().tryAcquire())).acquired;
 }
 
@@ -64,9 +64,9 @@ describe('a portable hold', () => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const hold = await stage.run(a.queue().acquire());
-    a.next('exported', RESPONSE_LOST);
+    a.next('exported', { kind: 'lose-answer' });
     const exported = await send(stage, hold);
-    b.next('adopted', RESPONSE_LOST);
+    b.next('adopted', { kind: 'lose-answer' });
     const adopted = await stage.run(recipes.adopt(b.holdfast, exported));
     expect(adopted.remainingMs()).toBeGreaterThan(0);
     expect(stage.row().holders).toMatchObject([{ token: adopted.token }]);
@@ -110,8 +110,8 @@ guarantee(
     const other = await stage.run(a.queue({ name: 'other' }).acquire());
     const hold = await stage.run(a.queue().acquire());
     // A late copy of the request that bound the hold arrives after the export.
-    a.next('bound', { arrivesAfterMs: 500, hasResponse: false });
-    a.next('bound', { arrivesAfterMs: 500, hasResponse: false });
+    a.next('bound', { kind: 'delay', byMs: 500, losesAnswer: true });
+    a.next('bound', { kind: 'delay', byMs: 500, losesAnswer: true });
     await stage.next(a, 'bound');
     await send(stage, hold, 5_000, library);
     await stage.advance(10_000);

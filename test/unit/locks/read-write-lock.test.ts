@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { readWriteLock } from '../../../lib/api/recipes.ts';
-import { HoldStage, LOST, type Process, RESPONSE_LOST } from '../hold/stage.ts';
+import type { Process } from '../../support/simulated-process.ts';
+import { Stage } from '../../support/stage.ts';
 
 function lockOf({ holdfast }: Process) {
   return readWriteLock(holdfast, 'it');
@@ -8,7 +9,7 @@ function lockOf({ holdfast }: Process) {
 
 describe('a read-write lock', () => {
   test('allows many readers or one writer, and lets waiting readers in together', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b, c] = [stage.process('a'), stage.process('b'), stage.process('c')];
     const writing = await stage.run(lockOf(a).write.acquire());
     const reads = [lockOf(b).read.acquire(), lockOf(c).read.acquire()];
@@ -22,7 +23,7 @@ describe('a read-write lock', () => {
   });
 
   test('does not let later readers overtake a waiting writer', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b, c] = [stage.process('a'), stage.process('b'), stage.process('c')];
     const reading = await stage.run(lockOf(a).read.acquire());
     void lockOf(b).write.acquire();
@@ -33,20 +34,20 @@ describe('a read-write lock', () => {
   });
 
   test.each([
-    ['has a response', { arrivesAfterMs: 0, hasResponse: true }],
-    ['is lost', LOST],
-    ['has no response', RESPONSE_LOST],
-  ])('converts a hold once even if the request %s', async (_, fate) => {
-    const stage = new HoldStage();
+    ['has a response', { kind: 'delay', byMs: 0 }],
+    ['is lost', { kind: 'drop' }],
+    ['has no response', { kind: 'lose-answer' }],
+  ] as const)('converts a hold once even if the request %s', async (_, fault) => {
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const writing = await stage.run(lockOf(a).write.acquire());
-    a.next('converted', fate);
+    a.next('converted', fault);
     const reading = await stage.run(writing.downgrade());
     expect(writing.ended).toMatchObject({ reason: 'converted' });
     const other = await stage.run(lockOf(b).read.acquire());
     expect(await stage.run(reading.tryUpgrade())).toBeUndefined();
     await stage.run(other.release());
-    a.next('converted', fate);
+    a.next('converted', fault);
     const again = await stage.run(reading.tryUpgrade());
     expect(again?.token).toBeGreaterThan(writing.token);
     expect((await stage.run(lockOf(b).read.tryAcquire())).acquired).toBe(false);
@@ -55,7 +56,7 @@ describe('a read-write lock', () => {
   });
 
   test('does not convert a released hold', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const writing = await stage.run(lockOf(a).write.acquire());
     await stage.run(writing.release());

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { semaphore } from '../../../lib/api/recipes.ts';
 import { guarantee } from '../../mutation/control.ts';
+import { type HoldProcess, HoldStage } from '../../support/holds.ts';
 import { captureWarnings } from '../../support/warnings.ts';
-import { HoldStage, type Process } from '../hold/stage.ts';
 
-function permitsOf({ holdfast }: Process, permits = 2) {
+function permitsOf({ holdfast }: HoldProcess, permits = 2) {
   return semaphore(holdfast, 'it', { permits });
 }
 
@@ -12,10 +12,10 @@ describe('a semaphore', () => {
   test('never exceeds its permits, and grants them in order of arrival', async () => {
     const stage = new HoldStage();
     const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((label) => stage.process(label)) as [
-      Process,
-      Process,
-      Process,
-      Process,
+      HoldProcess,
+      HoldProcess,
+      HoldProcess,
+      HoldProcess,
     ];
     const both = await stage.run(permitsOf(a).acquire({ permits: 2 }));
     const granted: string[] = [];

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import * as naming from '../../../lib/naming/index.ts';
-import { HoldStage, type Process } from '../hold/stage.ts';
+import { type HoldProcess, HoldStage } from '../../support/holds.ts';
 
-function slotsOf(process: Process, size = 2) {
+function slotsOf(process: HoldProcess, size = 2) {
   return naming.slots(process.holdfast, 'it', { size });
 }
 

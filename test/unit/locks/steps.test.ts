@@ -4,7 +4,7 @@ import { slots } from '../../../lib/naming/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
-import { HoldStage, RESPONSE_LOST } from '../hold/stage.ts';
+import { HoldStage } from '../../support/holds.ts';
 
 const REPEATABLE = { repeatable: true };
 
@@ -107,7 +107,7 @@ guarantee(
     const stage = new HoldStage(library);
     const a = stage.process('a');
     const hold = await stage.run(a.queue({ leaseMs: 60_000 }).acquire());
-    a.next('exported', RESPONSE_LOST);
+    a.next('exported', { kind: 'lose-answer' });
     void library.exportHold(hold, { leaseMs: 3_000 });
     await stage.next(a, 'exported');
     return hold.remainingMs() === 0;

@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import type { Holdfast } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { HoldStage } from '../hold/stage.ts';
+import { Stage } from '../../support/stage.ts';
 
 /** Lets processes ask for a slot at the same moment. Returns their numbers, or codes of errors. */
 async function burst(library: Library, callers: number, size: number) {
-  const stage = new HoldStage(library);
+  const stage = new Stage(library);
   const processes = Array.from({ length: callers }, (_, index) => stage.process(`p${index}`));
   const calls = processes.map(({ holdfast }) =>
     library

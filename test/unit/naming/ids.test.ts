@@ -2,15 +2,15 @@ import { describe, expect, test } from 'vitest';
 import { decodeId, layoutOf, textOfId } from '../../../lib/naming/id-layout.ts';
 import * as naming from '../../../lib/naming/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import type { Actor } from '../../support/actor.ts';
+import type { Process } from '../../support/simulated-process.ts';
 import { Stage } from '../../support/stage.ts';
 
 type Naming = Pick<typeof naming, 'ids'>;
 const AWAY = { reason: 'unavailable', retryable: true, message: 'away' } as const;
 
 /** Ids with room for two processes, and for 2,048 in each millisecond. */
-function idsOf(actor: Actor, library: Naming = naming, reserveMs = 1_000) {
-  return library.ids(actor.holdfast, 'it', { as: 'number', slotBits: 1, reserveMs });
+function idsOf(process: Process, library: Naming = naming, reserveMs = 1_000) {
+  return library.ids(process.holdfast, 'it', { as: 'number', slotBits: 1, reserveMs });
 }
 
 /** Issues ids until the reservation is used up, or `most` are issued. */
@@ -25,8 +25,8 @@ function issue(ids: { next(): number }, most: number): number[] {
 }
 
 /** Waits until the process gets a slot. */
-async function takeOver(stage: Stage, actor: Actor, library: Naming): Promise<void> {
-  const begin = () => idsOf(actor, library).ready();
+async function takeOver(stage: Stage, process: Process, library: Naming): Promise<void> {
+  const begin = () => idsOf(process, library).ready();
   const isFull = () =>
     stage.run(begin()).then(
       () => false,
@@ -40,7 +40,7 @@ guarantee(
   { without: 'ids-reserved-again' },
   async (library) => {
     const stage = new Stage(library);
-    const [a, b, c] = await stage.actors('a', 'b', 'c');
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
     await stage.run(Promise.all([idsOf(a, library).ready(), idsOf(b, library).ready()]));
     const ids = idsOf(a, library);
     let last = 0;
@@ -56,7 +56,7 @@ guarantee(
   { without: 'ids-released-unused' },
   async (library) => {
     const stage = new Stage(library);
-    const [a, b, c, d] = await stage.actors('a', 'b', 'c', 'd');
+    const [a, b, c, d] = await stage.processes('a', 'b', 'c', 'd');
     await stage.run(Promise.all([idsOf(a, library).ready(), idsOf(b, library).ready()]));
     const last = issue(idsOf(a, library), 1_000_000).at(-1) ?? 0;
     await stage.run(a.holdfast.close());
@@ -72,7 +72,7 @@ guarantee(
   { without: 'ids-by-the-clock' },
   async (library) => {
     const stage = new Stage(library);
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.run(idsOf(a, library).ready());
     a.network.isolate();
     await stage.advance(5_000);
@@ -86,14 +86,14 @@ guarantee(
   async (library) => {
     const stage = new Stage(library);
     for (let round = 0; round < 8; round += 1) {
-      const actors = await stage.actors(`a${round}`, `b${round}`);
-      await stage.run(Promise.all(actors.map((actor) => idsOf(actor, library).ready())));
-      const slots = actors.map((actor) => {
-        const ids = idsOf(actor, library);
+      const processes = await stage.processes(`a${round}`, `b${round}`);
+      await stage.run(Promise.all(processes.map((process) => idsOf(process, library).ready())));
+      const slots = processes.map((process) => {
+        const ids = idsOf(process, library);
         return ids.decode(ids.next()).slot;
       });
       if (slots[0] === slots[1]) return false;
-      await stage.run(Promise.all(actors.map(({ holdfast }) => holdfast.close())));
+      await stage.run(Promise.all(processes.map(({ holdfast }) => holdfast.close())));
       await stage.advance(2_000);
     }
     return true;
@@ -105,7 +105,7 @@ guarantee(
   { without: 'ids-released-by-a-copy' },
   async (library) => {
     const stage = new Stage(library);
-    const [a, b, c] = await stage.actors('a', 'b', 'c');
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
     await stage.run(Promise.all([idsOf(a, library).ready(), idsOf(b, library).ready()]));
     a.network.onNextWrite({ kind: 'duplicate', afterMs: 5_000 });
     await stage.run(a.holdfast.close());
@@ -121,7 +121,7 @@ guarantee(
 describe('ids', () => {
   test('increase even if the layout has too few for the load, and cost no request', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.run(idsOf(a).ready());
     stage.ledger.clear();
     const issued = issue(idsOf(a), 100_000);
@@ -132,7 +132,7 @@ describe('ids', () => {
 
   test('carry the time of the table for hours, whatever the wall clock says', async () => {
     const stage = new Stage();
-    const a = stage.actor('a', { wallOffsetMs: -7 * 3_600_000 });
+    const a = stage.process('a', { wallOffsetMs: -7 * 3_600_000 });
     const ids = naming.ids(a.holdfast, 'it');
     await stage.run(ids.ready());
     await stage.advance(3_600_000);
@@ -145,7 +145,7 @@ describe('ids', () => {
 
   test('are issued during an outage until the reservation is used up', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const ids = idsOf(a, naming, 60_000);
     expect(() => ids.next()).toThrow(expect.objectContaining({ code: 'ids-exhausted' }));
     await stage.run(ids.ready());
@@ -164,7 +164,7 @@ describe('ids', () => {
     'are reserved once after: %s',
     async (kind) => {
       const stage = new Stage();
-      const [a] = await stage.actors('a');
+      const [a] = await stage.processes('a');
       const isReservation = (request: object) => JSON.stringify(request).includes('"until"');
       const scripted = a.network.onNextWrite({ kind }, isReservation);
       await stage.run(idsOf(a).ready(), 20_000);
@@ -175,7 +175,7 @@ describe('ids', () => {
 
   test('free their slot when the instance closes', async () => {
     const stage = new Stage();
-    const [a, b, c] = await stage.actors('a', 'b', 'c');
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
     const ids = idsOf(a, naming, 60_000);
     await stage.run(Promise.all([ids.ready(), idsOf(b, naming, 60_000).ready()]));
     const full = { code: 'slots-full', message: expect.stringMatching(/2 processes .*[ab].*[ab]/) };
@@ -190,7 +190,7 @@ describe('ids', () => {
 
   test('of one name always have the same layout', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(idsOf(a).ready());
     const before = stage.table.snapshot();
     const mismatch = { code: 'layout-mismatch' };
@@ -200,7 +200,7 @@ describe('ids', () => {
 
   test('are available as bigint, number or text, which sort alike', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const texts = naming.ids(a.holdfast, 'texts', { as: 'string' });
     const numbers = naming.ids(a.holdfast, 'numbers', { as: 'number' });
     await stage.run(Promise.all([texts.ready(), numbers.ready()]));
@@ -215,7 +215,7 @@ describe('ids', () => {
 
   test('refuse invalid options before any request', async () => {
     const stage = new Stage();
-    const [{ holdfast }] = await stage.actors('a');
+    const [{ holdfast }] = await stage.processes('a');
     const make = (options: object) => () => naming.ids(holdfast, 'x', options);
     expect(make({ as: 'number', slotBits: 9 })).toThrow(/slotBits: .*1 to 8/);
     expect(make({ slotBits: 17 })).toThrow(/slotBits: .*1 to 16/);

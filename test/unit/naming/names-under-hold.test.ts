@@ -5,7 +5,8 @@ import * as naming from '../../../lib/naming/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { Call } from '../../support/call.ts';
-import { HoldStage, type Process } from '../hold/stage.ts';
+import type { Process } from '../../support/simulated-process.ts';
+import { Stage } from '../../support/stage.ts';
 
 const TAKEN = { code: 'name-taken' };
 
@@ -14,13 +15,13 @@ function namesOf(process: Process, library: Pick<Library, 'names'> = naming) {
 }
 
 /** Acquires a lock to claim names under. */
-function holdOf(stage: HoldStage, process: Process): Promise<Hold> {
+function holdOf(stage: Stage, process: Process): Promise<Hold> {
   return stage.run(process.holdfast.lock('it').acquire());
 }
 
 describe('names under a hold', () => {
   test('are claimed like others, and cost nothing while they are kept', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const under = await holdOf(stage, a);
     a.sent.length = 0;
@@ -34,7 +35,7 @@ describe('names under a hold', () => {
   });
 
   test.each(['release', 'die'] as const)('are free for others after: %s', async (how) => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const under = await holdOf(stage, a);
     await stage.run(namesOf(a).claim('Web', { owner: 'a', under }));
@@ -47,7 +48,7 @@ describe('names under a hold', () => {
   });
 
   test('outlive it if they are claimed again without a hold', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const under = await holdOf(stage, a);
     await stage.run(namesOf(a).claim('Web', { owner: 'a', under }));
@@ -58,10 +59,10 @@ describe('names under a hold', () => {
   });
 
   test('are refused under a hold that has ended or is of another instance', async () => {
-    const stage = new HoldStage();
+    const stage = new Stage();
     const a = stage.process('a');
     const under = await holdOf(stage, a);
-    const parts = { engine: a.engine, table: 'table', clock: a.clock, namespace: 'elsewhere' };
+    const parts = { engine: a.engine, table: 'memory', clock: a.clock, namespace: 'elsewhere' };
     const elsewhere = naming.names(new Holdfast(parts), 'hosts');
     await expect(elsewhere.claim('Web', { owner: 'a', under })).rejects.toThrow(/same instance/);
     await stage.run(under.release());
@@ -74,7 +75,7 @@ guarantee(
   'names under a hold: nobody else can claim them while it lasts',
   { without: 'names-taken-from-a-living-holder' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
     const under = await holdOf(stage, a);
     await stage.run(namesOf(a, library).claim('Web', { owner: 'a', under }));
@@ -89,7 +90,7 @@ guarantee(
   "names under a hold: that ends before the response comes, they are nobody's",
   { without: 'names-kept-under-an-ended-hold' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const a = stage.process('a');
     const under = await holdOf(stage, a);
     const call = new Call(namesOf(a, library).claim('Web', { owner: 'a', under }));
@@ -105,7 +106,7 @@ guarantee(
   'names under a hold: they do not pass to the next holder in the same process',
   { without: 'names-passed-on-with-their-hold' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
     const under = await holdOf(stage, a);
     await stage.run(namesOf(a, library).claim('Web', { owner: 'a', under }));

@@ -2,13 +2,13 @@ import { describe, expect, test } from 'vitest';
 import * as naming from '../../../lib/naming/index.ts';
 import { formOf } from '../../../lib/naming/names.ts';
 import { guarantee } from '../../mutation/control.ts';
-import type { Actor } from '../../support/actor.ts';
+import type { Process } from '../../support/simulated-process.ts';
 import { Stage } from '../../support/stage.ts';
 
 type Naming = Pick<typeof naming, 'names'>;
 
-function namesOf(actor: Actor, library: Naming = naming) {
-  return library.names(actor.holdfast, 'users');
+function namesOf(process: Process, library: Naming = naming) {
+  return library.names(process.holdfast, 'users');
 }
 
 const TAKEN = { code: 'name-taken' };
@@ -18,9 +18,9 @@ guarantee(
   { without: 'names-written-unseen' },
   async (library) => {
     const stage = new Stage(library);
-    const actors = await stage.actors('a', 'b');
-    const claims = actors.map((actor) =>
-      namesOf(actor, library).claim('Ada', { owner: actor.label }),
+    const processes = await stage.processes('a', 'b');
+    const claims = processes.map((process) =>
+      namesOf(process, library).claim('Ada', { owner: process.label }),
     );
     const results = await stage.run(Promise.allSettled(claims));
     return results.filter(({ status }) => status === 'fulfilled').length === 1;
@@ -32,7 +32,7 @@ guarantee(
   { without: 'names-written-unseen' },
   async (library) => {
     const stage = new Stage(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(namesOf(a, library).claim('Ada', { owner: 'a' }));
     a.network.onNextWrite({ kind: 'duplicate', afterMs: 500 });
     await stage.run(namesOf(a, library).release('Ada', { owner: 'a' }));
@@ -47,7 +47,7 @@ guarantee(
   { without: 'names-written-unseen' },
   async (library) => {
     const stage = new Stage(library);
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     a.network.onNextWrite({ kind: 'duplicate', afterMs: 500 });
     await stage.run(namesOf(a, library).claim('Ada', { owner: 'a' }));
     await stage.run(namesOf(a, library).release('Ada', { owner: 'a' }));
@@ -61,7 +61,7 @@ guarantee(
   { without: 'names-overtaken-is-refused' },
   async (library) => {
     const stage = new Stage(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(namesOf(a, library).claim('Ada', { owner: 'a' }));
     const lost = a.network.onNextWrite({ kind: 'lose-answer' });
     const release = namesOf(a, library)
@@ -80,7 +80,7 @@ guarantee(
 describe('names', () => {
   test('are the same in every spelling, and shown as they were claimed', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(namesOf(a).claim(' Straße  1', { owner: 'a', meta: { role: 'x' } }));
     const found = await stage.run(namesOf(b).resolve('STRASSE 1'));
     expect(found).toMatchObject({ name: 'Straße  1', form: 'strasse 1', owner: 'a' });
@@ -94,7 +94,7 @@ describe('names', () => {
     'are claimed once and released once after: %s',
     async (kind) => {
       const stage = new Stage();
-      const [a] = await stage.actors('a');
+      const [a] = await stage.processes('a');
       a.network.onNextWrite({ kind });
       const entry = await stage.run(namesOf(a).claim('Ada', { owner: 'a' }), 20_000);
       expect(entry).toMatchObject({ name: 'Ada', owner: 'a' });
@@ -106,7 +106,7 @@ describe('names', () => {
 
   test('are reserved for their owner for a time after a release', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(namesOf(a).claim('Ada', { owner: 'a' }));
     await stage.run(namesOf(a).release('Ada', { owner: 'a', holdMs: 60_000 }));
     expect(await stage.run(namesOf(b).resolve('Ada'))).toBeUndefined();
@@ -120,7 +120,7 @@ describe('names', () => {
 
   test('with a lease are free after it, unless they are claimed again', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const terms = { owner: 'a', leaseMs: 10_000 };
     await stage.run(namesOf(a).claim('host', terms));
     await stage.advance(8_000);
@@ -134,7 +134,7 @@ describe('names', () => {
 
   test('are listed in order', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const names = namesOf(a);
     for (const name of ['bob', 'Ann', 'al']) await stage.run(names.claim(name, { owner: 'x' }));
     const list = async (prefix?: string) =>
@@ -147,7 +147,7 @@ describe('names', () => {
 
   test('never collide with other rows, whatever characters they contain', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const odd = ['#', 'lock#x', '=', '__proto__', 'constructor', 'a#b', '../x'];
     for (const name of odd) await stage.run(namesOf(a).claim(name, { owner: 'a' }));
     const rows = stage.table.snapshot();
@@ -157,7 +157,7 @@ describe('names', () => {
 
   test('are refused before any request if they are invalid', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const names = namesOf(a);
     const unseen = ['a\u0000b', 'a\u202eb', '\u200b', '\u3164', '\u2800', '\ufe0f', '\ud800'];
     const wrong = ['', '  ', 'x'.repeat(513), ...unseen];

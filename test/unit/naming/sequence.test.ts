@@ -2,11 +2,11 @@ import { describe, expect, test } from 'vitest';
 import * as naming from '../../../lib/naming/index.ts';
 import { nextBlockSize } from '../../../lib/naming/sequence.ts';
 import { guarantee } from '../../mutation/control.ts';
-import type { Actor } from '../../support/actor.ts';
+import type { Process } from '../../support/simulated-process.ts';
 import { Stage } from '../../support/stage.ts';
 
-function sequenceOf(actor: Actor, library: Pick<typeof naming, 'sequence'> = naming) {
-  return library.sequence(actor.holdfast, 'it');
+function sequenceOf(process: Process, library: Pick<typeof naming, 'sequence'> = naming) {
+  return library.sequence(process.holdfast, 'it');
 }
 
 function isRising(numbers: readonly number[]): boolean {
@@ -18,10 +18,10 @@ guarantee(
   { without: 'sequence-blocks-in-a-row' },
   async (library) => {
     const stage = new Stage(library);
-    const actors = await stage.actors('a', 'b');
+    const processes = await stage.processes('a', 'b');
     const numbers: number[] = [];
-    for (const actor of [...actors, ...actors]) {
-      numbers.push(...(await stage.run(sequenceOf(actor, library).take(10))));
+    for (const process of [...processes, ...processes]) {
+      numbers.push(...(await stage.run(sequenceOf(process, library).take(10))));
     }
     return new Set(numbers).size === 40;
   },
@@ -32,7 +32,7 @@ guarantee(
   { without: 'sequence-beyond-exact-numbers' },
   async (library) => {
     const stage = new Stage(library);
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const next = Number.MAX_SAFE_INTEGER - 2;
     const item = {
       pk: { S: 'default#sequence#it' },
@@ -48,7 +48,7 @@ guarantee(
 describe('a sequence', () => {
   test('continues with larger numbers after it was evicted from memory', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const it = sequenceOf(a);
     expect(await stage.run(it.next())).toBe(1);
     for (let index = 0; index < 1_000; index += 1) {
@@ -62,7 +62,7 @@ describe('a sequence', () => {
     'gives each number once after: %s',
     async (kind) => {
       const stage = new Stage();
-      const [a, b] = await stage.actors('a', 'b');
+      const [a, b] = await stage.processes('a', 'b');
       a.network.onNextWrite(kind === 'duplicate' ? { kind, afterMs: 100 } : { kind });
       const numbers = await stage.run(sequenceOf(a).take(15), 20_000);
       await stage.advance(200);
@@ -73,7 +73,7 @@ describe('a sequence', () => {
 
   test('increases within an instance, even for concurrent calls', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const seen: number[] = [];
     const asking = Array.from({ length: 40 }, async () => seen.push(await sequenceOf(a).next()));
     await stage.run(Promise.all(asking));
@@ -82,7 +82,7 @@ describe('a sequence', () => {
 
   test('costs one write per block, and loses at most one block with its process', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.run(sequenceOf(a).take(7));
     await stage.run(sequenceOf(a).take(3));
     expect(stage.ledger.bill('a')).toEqual({ requests: 1, readUnits: 0, writeUnits: 1 });
@@ -93,7 +93,7 @@ describe('a sequence', () => {
 
   test('continues after an outage that it has reported', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     a.failing = { reason: 'unavailable', retryable: true, message: 'away' };
     const call = sequenceOf(a).next();
     await expect(stage.run(call, 60_000)).rejects.toMatchObject({ code: 'store-unavailable' });
@@ -105,7 +105,7 @@ describe('a sequence', () => {
 
   test('says what is wrong with an argument', async () => {
     const stage = new Stage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     expect(() => naming.sequence(a.holdfast, '')).toThrow(/non-empty/);
     await expect(sequenceOf(a).take(0)).rejects.toThrow(/count: .* from 1 to 100000, got 0/);
     await expect(sequenceOf(a).take(1.5)).rejects.toThrow(/got 1.5/);
@@ -126,7 +126,7 @@ describe('a sequence with a start', () => {
   test('continues an existing numbering, and never goes back to it', async () => {
     const stage = new Stage();
     const numbers: number[] = [];
-    for (const { holdfast } of await stage.actors('a', 'b')) {
+    for (const { holdfast } of await stage.processes('a', 'b')) {
       numbers.push(await stage.run(naming.sequence(holdfast, 'it', { start: 48_001 }).next()));
     }
     expect(numbers).toEqual([48_001, 48_011]);
@@ -134,9 +134,9 @@ describe('a sequence with a start', () => {
 
   test.each([5, 11, 25, 48_001])('jumps to %i if it was used without one', async (start) => {
     const stage = new Stage();
-    const [actor] = await stage.actors('a');
-    await stage.run(sequenceOf(actor).next());
-    const numbers = naming.sequence(actor.holdfast, 'it', { start });
+    const [process] = await stage.processes('a');
+    await stage.run(sequenceOf(process).next());
+    const numbers = naming.sequence(process.holdfast, 'it', { start });
     expect(await stage.run(numbers.take(2))).toEqual([start, start + 1]);
   });
 });

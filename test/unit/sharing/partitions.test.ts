@@ -6,13 +6,13 @@ import { aborted } from '../../../lib/util/abort.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
-import { HoldStage } from '../hold/stage.ts';
+import { Stage } from '../../support/stage.ts';
 
 const MINUTE_MS = 60_000;
 
 /** Members that share partitions, with the partitions that each believes it owns. */
 class Fleet {
-  readonly stage: HoldStage;
+  readonly stage: Stage;
   readonly count: number;
   readonly #shares = new Map<string, Set<number>>();
   /** Largest number of members that believed they owned the same partition at the same time. */
@@ -23,7 +23,7 @@ class Fleet {
 
   constructor(count: number, library?: Library) {
     this.count = count;
-    this.stage = new HoldStage(library);
+    this.stage = new Stage(library);
     this.#partitions = library?.partitions ?? partitions;
   }
 
@@ -195,7 +195,7 @@ describe('partitions', () => {
   });
 
   test('refuse a wrong count', async () => {
-    const { holdfast } = new HoldStage().process('a');
+    const { holdfast } = new Stage().process('a');
     const wrong = partitions(holdfast, 'it', () => undefined, { count: 0 });
     await expect(wrong).rejects.toThrow(/count: .* 1 to 10000/);
   });
@@ -211,9 +211,9 @@ guarantee(
     await c.leave();
     await fleet.pass(5_000);
     const { starts } = fleet;
-    a.process.lagMs = 8_000;
+    const lag = a.process.network.onEvery({ kind: 'stale', ageMs: 8_000 });
     await fleet.pass(2_000);
-    a.process.lagMs = 0;
+    lag.end();
     await fleet.pass(5_000);
     return fleet.starts === starts;
   },
@@ -246,7 +246,7 @@ guarantee(
   'partitions: with onError, failing work restarts with backoff and all other work goes on',
   { without: 'partitions-fail-together' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const running: AbortSignal[] = [];
     const reported: number[] = [];
     const work: PartitionWork = ({ signal }, partition) => {
@@ -267,7 +267,7 @@ guarantee(
   'partitions: many small sets are spread evenly',
   { without: 'partitions-to-the-first-members' },
   async (library) => {
-    const stage = new HoldStage(library);
+    const stage = new Stage(library);
     const workers = ['a', 'b', 'c', 'd', 'e'].map((label) => {
       const { holdfast } = stage.process(label);
       const signals: AbortSignal[] = [];

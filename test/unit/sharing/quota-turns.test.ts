@@ -4,13 +4,13 @@ import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { checkBudget, type Use } from '../../simulation/checkers/budget.ts';
-import { HoldStage } from '../hold/stage.ts';
+import { Stage } from '../../support/stage.ts';
 
 const TOKENS = { limit: 100_000, perMs: 10_000 };
 
 /** Starts a process for each call size, which asks for the next call as soon as one is served. */
 function saturate(library: Library, options: QuotaOptions, sizes: readonly number[]) {
-  const stage = new HoldStage(library);
+  const stage = new Stage(library);
   const uses: (Use & { readonly by: number })[] = [];
   const processes = sizes.map((units, by) => {
     const process = stage.process(`p${by}`);

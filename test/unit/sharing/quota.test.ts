@@ -1,29 +1,32 @@
 import { describe, expect, test } from 'vitest';
 import { type QuotaOptions, quota } from '../../../lib/api/once.ts';
+import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
-import { HoldStage } from '../hold/stage.ts';
+import { Stage } from '../../support/stage.ts';
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60_000;
 
 /** Processes that use a quota, with a record of each use. */
 class Users {
-  readonly stage: HoldStage;
+  readonly stage: Stage;
   readonly uses: { readonly atMs: number; readonly by: string }[] = [];
   readonly #options: QuotaOptions;
   readonly #quota: typeof quota;
 
   constructor(options: QuotaOptions, library?: Library) {
-    this.stage = new HoldStage(library);
+    this.stage = new Stage(library);
     this.#quota = library?.quota ?? quota;
     this.#options = options;
   }
 
   /** Starts a process that keeps `calls` calls running or waiting. */
   start(label: string, calls: number, pauseMs = 0) {
-    const process = this.stage.process(label);
+    // The scenario of a late request depends on the pauses that these seeds draw.
+    const random = new SeededRandom(`the instance of ${label}`);
+    const process = this.stage.process(label, { random });
     const budget = this.#quota(process.holdfast, 'it', this.#options);
     const work = async () => {
       while (true) {
@@ -138,7 +141,7 @@ describe('a quota', () => {
     ['concurrency', { limit: 1, perMs: 1_000, concurrency: 0 }],
     ['options', { limit: 1, perMs: 1_000, per: 1 }],
   ])('refuses wrong options: %s', (argument, options) => {
-    const { holdfast } = new HoldStage().process('a');
+    const { holdfast } = new Stage().process('a');
     const wrong = () => quota(holdfast, 'it', options);
     expect(wrong).toThrow(expect.objectContaining({ argument }));
   });
@@ -212,7 +215,7 @@ guarantee(
     await clock.advance(5 * SECOND_MS);
     // Demand drops, and rises again before the request that returns units arrives.
     isBusy = false;
-    process.next('converted', { arrivesAfterMs: 8 * SECOND_MS, hasResponse: false });
+    process.next('converted', { kind: 'delay', byMs: 8 * SECOND_MS, losesAnswer: true });
     const converted = process.count('converted');
     while (process.count('converted') === converted) await clock.advance(10);
     isBusy = true;

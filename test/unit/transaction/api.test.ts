@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { Interceptor } from '../../../lib/testing/index.ts';
 import { ExactNumber, type PlainItem, type Transaction } from '../../../lib/transaction/index.ts';
 import {
   busy,
@@ -6,10 +7,9 @@ import {
   endingOf,
   keyOf,
   lost,
-  type Network,
-  Stage,
+  TransactionStage,
   unsupported,
-} from './stage.ts';
+} from '../../support/transactions.ts';
 
 const key = { id: 'a' };
 const put = (tx: Transaction) => tx.put('items', { id: 'a', value: 1 });
@@ -33,7 +33,7 @@ describe('the function of a transaction', () => {
       { ...key, value: 3 },
     ],
   ])('reads its own writes, and commits the same: %s', async (_, work, expected) => {
-    const shop = new Stage().client();
+    const shop = new TransactionStage().client();
     await shop.transact((tx) => tx.put('items', { ...key, value: 1, color: 'red' }));
     const { value } = await shop.transact(async (tx) => {
       await work(tx);
@@ -43,7 +43,7 @@ describe('the function of a transaction', () => {
   });
 
   test('reads every type of value as it was written', async () => {
-    const shop = new Stage().client();
+    const shop = new TransactionStage().client();
     const item = {
       ...key,
       many: new Set(['x', 'y']),
@@ -58,17 +58,17 @@ describe('the function of a transaction', () => {
 
   test('cannot use the transaction after it has returned', async () => {
     let late: Transaction | undefined;
-    await new Stage().client().transact((tx) => {
+    await new TransactionStage().client().transact((tx) => {
       late = tx;
     });
     expect(() => late?.put('items', key)).toThrow('has returned');
   });
 
   test('has its onCommit callback called once, after the commit', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const called: number[] = [];
     let attempts = 0;
-    const network: Network = async ({ operation }, serve) => {
+    const network: Interceptor = async ({ operation }, serve) => {
       return operation === 'transactWrite' && attempts === 1 ? busy : serve();
     };
     const work = stage.client(network).transact((tx) => {
@@ -82,7 +82,7 @@ describe('the function of a transaction', () => {
   });
 
   test('fails if it inserts an existing item, whatever it throws later', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const shop = stage.client();
     await shop.transact(put);
     const insert = (tx: Transaction) => tx.insert('items', key);
@@ -97,7 +97,7 @@ describe('the function of a transaction', () => {
 
 describe('a transaction under a key', () => {
   test('takes effect once, and each call returns what it returned', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const order = () =>
       stage.client().transact(
         async (tx) => {
@@ -110,11 +110,11 @@ describe('a transaction under a key', () => {
     const all = await stage.clock.run(Promise.all([order(), order(), order()]));
     expect(all.map(({ value }) => value)).toEqual(Array(3).fill({ number: 7 }));
     expect(all.filter(({ isReplay }) => isReplay)).toHaveLength(2);
-    expect(stage.valueOf('a')).toBe('1');
+    expect(stage.storedValue('a')).toBe('1');
   });
 
   test('can run again after an error', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const fail = () => {
       throw new Error('sold out');
     };
@@ -125,15 +125,15 @@ describe('a transaction under a key', () => {
 
 describe('the outcome of a transaction', () => {
   test('can be looked up by its key for a day', async () => {
-    const shop = new Stage().client();
+    const shop = new TransactionStage().client();
     const { id } = await shop.transact(() => 7, { key: 'k' });
     expect(await shop.outcome('k')).toEqual({ value: 7, id, attempts: 1, isReplay: true });
   });
 
   test('is final: late requests have no effect after it was looked up', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     let arrive = async (): Promise<unknown> => undefined;
-    const dies: Network = ({ operation }, serve) => {
+    const dies: Interceptor = ({ operation }, serve) => {
       if (operation !== 'transactWrite') return serve();
       arrive = serve;
       return new Promise(() => {});
@@ -144,13 +144,13 @@ describe('the outcome of a transaction', () => {
       await stage.clock.settle();
       expect(await stage.client().outcome('k')).toBeUndefined();
       await arrive();
-      expect(stage.valueOf('a')).toBeUndefined();
+      expect(stage.storedValue('a')).toBeUndefined();
     }
   });
 
   test('can be looked up after the table did not respond', async () => {
-    const stage = new Stage();
-    const silent: Network = async (_, serve) => {
+    const stage = new TransactionStage();
+    const silent: Interceptor = async (_, serve) => {
       await serve();
       return lost;
     };
@@ -192,13 +192,13 @@ describe('a transaction that DynamoDB would refuse', () => {
       /at most 4,096: read the item first/,
     ],
   ])('fails with the reason before anything is sent: %s', async (_, body, reason) => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     await expect(stage.client().transact(body)).rejects.toThrow(reason);
-    expect(stage.spent.requests).toBe(0);
+    expect(stage.ledger.bill().requests).toBe(0);
   });
 
   test('may have any number of attributes if it has read the item', async () => {
-    const shop = new Stage().client();
+    const shop = new TransactionStage().client();
     await shop.transact(put);
     await shop.transact(async (tx) => {
       await tx.get('items', key);
@@ -208,7 +208,7 @@ describe('a transaction that DynamoDB would refuse', () => {
   });
 
   test("fails with the service's reason otherwise", async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const statement = { kind: 'delete', table: 'items', key: { wrong: { S: 'a' } } } as const;
     await expect(stage.client().transact((tx) => tx.add(statement))).rejects.toThrow(
       /DynamoDB refused the transaction: ValidationException/,
@@ -216,7 +216,7 @@ describe('a transaction that DynamoDB would refuse', () => {
   });
 
   test('includes all but single updates on a table without transactions', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     stage.write({ ...keyOf('a'), value: { N: '1' } });
     const shop = stage.client(async ({ operation }, serve) => {
       return operation.startsWith('transact') ? unsupported : serve();
@@ -226,17 +226,17 @@ describe('a transaction that DynamoDB would refuse', () => {
       await tx.get('items', key);
       tx.update('items', key, { set: { value: 2 } });
     });
-    expect(stage.valueOf('a')).toBe('2');
+    expect(stage.storedValue('a')).toBe('2');
   });
 });
 
 describe('a transaction with contention', () => {
-  const always: Network = async (request, serve) => {
+  const always: Interceptor = async (request, serve) => {
     return request.operation === 'transactWrite' ? busyWith(request) : serve();
   };
 
   test('gives up after its maximum number of attempts', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const work = stage.client(always).transact(put, { maxAttempts: 3 });
     await expect(stage.clock.run(work)).rejects.toThrow(
       '3 attempts, the last time at items {"id":"a"}',
@@ -244,7 +244,7 @@ describe('a transaction with contention', () => {
   });
 
   test('waits less and less between attempts', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     Object.assign(stage.random, { fraction: () => 1 });
     const starts: number[] = [];
     const body = (tx: Transaction) => {
@@ -264,22 +264,22 @@ describe('a transaction with contention', () => {
     ['its time is up', { timeoutMs: 1_000 }, 'transaction-timeout'],
     ['its caller gives up', { signal: AbortSignal.abort(new Error('enough')) }, 'enough'],
   ])('ends when %s', async (_, options, code) => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const work = stage.client(always).transact(put, options);
     expect(await stage.clock.run(endingOf(work))).toBe(code);
   });
 
   test('ends after its timeout, whatever its function waits for', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const work = stage.client().transact(() => new Promise(() => {}), { timeoutMs: 1_000 });
     expect(await stage.clock.run(endingOf(work))).toBe('transaction-timeout');
   });
 
   test('can finish while the instance closes, like work under a hold', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     let isBusy = true;
-    const network: Network = (request, serve) => (isBusy ? always(request, serve) : serve());
+    const network: Interceptor = (request, serve) => (isBusy ? always(request, serve) : serve());
     const shop = stage.client(network, holdfast);
     const work = shop.transact(put);
     const hopeless = endingOf(stage.client(always, holdfast).transact(put));

@@ -3,13 +3,13 @@ import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
 import { names, sequence } from '../../../lib/naming/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { endingOf, lost, Stage } from './stage.ts';
+import { endingOf, lost, TransactionStage } from '../../support/transactions.ts';
 
 const place = { id: 'order', value: 1 };
 
 describe('a transaction under a guard', () => {
   test('commits while the hold lasts, and fails once it is lost', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const shop = stage.client(undefined, holdfast);
     const lock = holdfast.lock('album');
@@ -23,14 +23,14 @@ describe('a transaction under a guard', () => {
     await hold.release();
     const next = await stage.clock.run(lock.acquire());
     expect(await endingOf(write(2))).toBe('hold-ended');
-    expect(stage.valueOf('a')).toBe('1');
+    expect(stage.storedValue('a')).toBe('1');
     await next.release();
   });
 });
 
 describe('a hold that is released by a transaction', () => {
   test('ends together with the write', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const lock = holdfast.lock('album');
     const hold = await stage.clock.run(lock.acquire());
@@ -44,7 +44,7 @@ describe('a hold that is released by a transaction', () => {
   });
 
   test('is handed over to the next waiter', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const hold = await stage.clock.run(holdfast.lock('album').acquire());
     const waiting = stage.holdfast().lock('album').acquire();
@@ -60,7 +60,7 @@ describe('a hold that is released by a transaction', () => {
   });
 
   test('also ends if the transaction fails', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const lock = holdfast.lock('album');
     const hold = await stage.clock.run(lock.acquire());
@@ -73,7 +73,7 @@ describe('a hold that is released by a transaction', () => {
   });
 
   test('is known to be released even if the response was lost', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const hold = await stage.clock.run(holdfast.lock('album').acquire());
     let isFirst = true;
@@ -91,7 +91,7 @@ describe('a hold that is released by a transaction', () => {
   });
 
   test('needs no additional guard', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const hold = await stage.clock.run(holdfast.lock('album').acquire());
     const work = stage.client(undefined, holdfast).transact((tx) => {
@@ -104,7 +104,7 @@ describe('a hold that is released by a transaction', () => {
 
 describe('numbers of a sequence in transactions', () => {
   test('have no gaps, whatever fails', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const shop = stage.client(undefined, holdfast);
     const invoices = sequence(holdfast, 'invoices');
@@ -124,7 +124,7 @@ describe('numbers of a sequence in transactions', () => {
   });
 
   test('are not lost with a response, even if the transaction does nothing else', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const invoices = sequence(holdfast, 'invoices');
     const take = (shop = stage.client(undefined, holdfast)) =>
@@ -145,7 +145,7 @@ describe('numbers of a sequence in transactions', () => {
     'are never given out twice',
     { without: 'sequence-number-taken-meanwhile' },
     async (library) => {
-      const stage = new Stage(library);
+      const stage = new TransactionStage(library);
       const take = async (meanwhile = async () => {}) => {
         const holdfast = stage.holdfast();
         const { value } = await stage.client(undefined, holdfast).transact(async (tx) => {
@@ -165,13 +165,13 @@ describe('numbers of a sequence in transactions', () => {
   );
 
   test('cost 1 read unit and 2 write units', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const invoices = sequence(holdfast, 'invoices');
     await stage.client(undefined, holdfast).transact(async (tx) => {
       await tx.insert('items', { ...place, id: `invoice-${await tx.next(invoices)}` });
     });
-    expect(stage.spent).toEqual({ requests: 2, readUnits: 1, writeUnits: 6 });
+    expect(stage.ledger.bill()).toEqual({ requests: 2, readUnits: 1, writeUnits: 6 });
   });
 });
 
@@ -180,7 +180,7 @@ describe('a name that a transaction claims', () => {
     'has one owner, and is written together with everything else',
     { without: 'names-written-unseen' },
     async (library) => {
-      const stage = new Stage(library);
+      const stage = new TransactionStage(library);
       const signUp = async (id: string, meanwhile = async () => {}) => {
         const holdfast = stage.holdfast();
         const users = library.names(holdfast, 'users');
@@ -193,29 +193,29 @@ describe('a name that a transaction claims', () => {
         return endingOf(work);
       };
       const faster = async () => {
-        if (stage.valueOf('b') === undefined) await signUp('b');
+        if (stage.storedValue('b') === undefined) await signUp('b');
       };
       const ending = await stage.clock.run(signUp('a', faster));
-      return ending === 'name-taken' && stage.valueOf('a') === undefined;
+      return ending === 'name-taken' && stage.storedValue('a') === undefined;
     },
   );
 
   test('costs 1 read unit and 2 write units, and is found by everybody', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const users = names(holdfast, 'users');
     await stage.client(undefined, holdfast).transact(async (tx) => {
       await tx.claim(users, 'Zoë', { owner: 'a', meta: 1 });
       await tx.insert('items', place);
     });
-    expect(stage.spent).toEqual({ requests: 2, readUnits: 1, writeUnits: 6 });
+    expect(stage.ledger.bill()).toEqual({ requests: 2, readUnits: 1, writeUnits: 6 });
     expect(await users.resolve('ZOË')).toMatchObject({ name: 'Zoë', owner: 'a', meta: 1 });
   });
 });
 
 describe('a document that a transaction publishes', () => {
   test('has a version for each commit, and none for a failure', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const shop = stage.client(undefined, holdfast);
     const prices = config<number>(holdfast, 'prices');
@@ -242,7 +242,7 @@ describe('a document that a transaction publishes', () => {
   });
 
   test('is validated as in publish(), and costs 1 read unit and 4 write units', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const holdfast = stage.holdfast();
     const shop = stage.client(undefined, holdfast);
     const prices = config(holdfast, 'prices', { schema: z.number() });
@@ -250,12 +250,12 @@ describe('a document that a transaction publishes', () => {
     expect(await endingOf(late)).toBe('config-conflict');
     const wrong = shop.transact((tx) => tx.publish(prices, 'a' as never));
     expect(await endingOf(wrong)).toBe('config-invalid');
-    Object.assign(stage.spent, { requests: 0, readUnits: 0, writeUnits: 0 });
+    stage.ledger.clear();
     await shop.transact(async (tx) => {
       await tx.insert('items', place);
       await tx.publish(prices, 1);
     });
     // The item and the marker take 2 write units each.
-    expect(stage.spent).toEqual({ requests: 2, readUnits: 1, writeUnits: 4 + 4 });
+    expect(stage.ledger.bill()).toEqual({ requests: 2, readUnits: 1, writeUnits: 4 + 4 });
   });
 });

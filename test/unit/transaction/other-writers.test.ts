@@ -1,16 +1,24 @@
 import { describe, expect, test } from 'vitest';
 import type { Hold } from '../../../lib/index.ts';
 import { decodeItem, encodeItem } from '../../../lib/table/codec.ts';
+import type { Interceptor } from '../../../lib/testing/index.ts';
 import type { PlainItem, Transaction } from '../../../lib/transaction/index.ts';
 import { guarantee } from '../../mutation/control.ts';
+import {
+  endingOf,
+  interrupted,
+  keyOf,
+  statementsOf,
+  TransactionStage,
+} from '../../support/transactions.ts';
 import { captureWarnings } from '../../support/warnings.ts';
-import { endingOf, interrupted, keyOf, type Network, Stage } from './stage.ts';
 
 const key = { id: 'a' };
-const storedIn = ({ engine }: Stage) => engine.tables.peek({ table: 'items', key: keyOf('a') });
+const storedIn = ({ engine }: TransactionStage) =>
+  engine.tables.peek({ table: 'items', key: keyOf('a') });
 
 /** Adds 10 to an attribute, as code that knows nothing of transactions. */
-async function addTen(stage: Stage, name: string, hold?: Hold, attribute = 'fence') {
+async function addTen(stage: TransactionStage, name: string, hold?: Hold, attribute = 'fence') {
   const plain = {
     TableName: 'items',
     Key: keyOf('a'),
@@ -33,7 +41,11 @@ async function addTen(stage: Stage, name: string, hold?: Hold, attribute = 'fenc
 }
 
 /** Reads the item, lets `between` happen, and puts the item back with changes. */
-async function change(stage: Stage, between: () => unknown, by: (item: PlainItem) => PlainItem) {
+async function change(
+  stage: TransactionStage,
+  between: () => unknown,
+  by: (item: PlainItem) => PlainItem,
+) {
   const body = interrupted(between, async (tx, pause) => {
     const item = (await tx.get('items', key)) ?? {};
     await pause();
@@ -43,12 +55,12 @@ async function change(stage: Stage, between: () => unknown, by: (item: PlainItem
   return decodeItem(storedIn(stage) ?? {});
 }
 
-async function given(stage: Stage, item: PlainItem = {}): Promise<Stage> {
+async function given(stage: TransactionStage, item: PlainItem = {}): Promise<TransactionStage> {
   await stage.client().transact((tx) => tx.put('items', { ...key, ...item }));
   return stage;
 }
 
-async function twoHolders(stage: Stage): Promise<readonly [stale: Hold, current: Hold]> {
+async function twoHolders(stage: TransactionStage): Promise<readonly [stale: Hold, current: Hold]> {
   const lock = stage.holdfast().lock('a');
   const stale = await lock.acquire();
   await stale.release();
@@ -65,13 +77,13 @@ describe.each<[string, PlainItem]>([
   ['of a large item', { text: 'x'.repeat(390_000), value: 0 }],
 ])('a foreign update of an attribute %s', (_, item) => {
   guarantee('is not lost', { without: 'transaction-values-not-compared' }, async (library) => {
-    const stage = await given(new Stage(library), item);
+    const stage = await given(new TransactionStage(library), item);
     return (await change(stage, () => addTen(stage, 'value'), increment)).value === 11;
   });
 });
 
 test.each(['added', 'n499'])('a put leaves a foreign update of %s alone', async (name) => {
-  const stage = await given(new Stage(), WIDE);
+  const stage = await given(new TransactionStage(), WIDE);
   expect(await change(stage, () => addTen(stage, name), increment)).toMatchObject({
     value: 1,
     [name]: 10,
@@ -79,43 +91,44 @@ test.each(['added', 'n499'])('a put leaves a foreign update of %s alone', async 
 });
 
 test('the values that were read never make a transaction too large', async () => {
-  const stage = new Stage();
+  const stage = new TransactionStage();
   const ids = [...'abcdefgh'];
   for (const id of ids) stage.write(encodeItem({ id, text: 'x'.repeat(390_000) }));
   await stage.client().transact(async (tx) => {
     await tx.getAll(ids.map((id) => ['items', { id }]));
     for (const id of ids) tx.put('items', { id, text: 'y'.repeat(390_000), value: 1 });
   });
-  expect(stage.valueOf('h')).toBe('1');
+  expect(stage.storedValue('h')).toBe('1');
 });
 
 test('an emulator that cannot compare lists still commits', async () => {
-  const stage = await given(new Stage(), { list: [1] });
-  const network: Network = async ({ statements: [first] }, serve) => {
+  const stage = await given(new TransactionStage(), { list: [1] });
+  const network: Interceptor = async (call, serve) => {
+    const [first] = statementsOf(call);
     if (!Object.values(first?.values ?? {}).some((value) => 'L' in value)) return serve();
     return { kind: 'cancelled', reasons: [{ kind: 'refused', item: storedIn(stage) }] };
   };
   const body = async (tx: Transaction) =>
     tx.put('items', { ...(await tx.get('items', key)), value: 1 });
   await stage.client(network).transact(body, { maxAttempts: 1 });
-  expect(stage.valueOf('a')).toBe('1');
+  expect(stage.storedValue('a')).toBe('1');
 });
 
 test('one attempt is enough for an item without a version', async () => {
-  const stage = new Stage();
+  const stage = new TransactionStage();
   stage.write(keyOf('a'));
   const once = (body: (tx: Transaction) => unknown) =>
     endingOf(stage.client().transact(body, { maxAttempts: 1 }));
   expect(await once((tx) => tx.insert('items', key))).toBe('check-failed');
   await once(async (tx) => tx.put('items', { ...(await tx.get('items', key)), value: 1 }));
-  expect(stage.valueOf('a')).toBe('1');
+  expect(stage.storedValue('a')).toBe('1');
 });
 
 guarantee(
   'a transaction notices an attribute that a fenced write adds',
   { without: 'transaction-misses-fenced-write' },
   async (library) => {
-    const stage = await given(new Stage(library));
+    const stage = await given(new TransactionStage(library));
     const [, hold] = await twoHolders(stage);
     await addTen(stage, 'value', hold);
     const copy = ({ bonus = 0 }: PlainItem) => ({ value: bonus });
@@ -133,7 +146,7 @@ describe.each<[string, (tx: Transaction, stale: Hold) => unknown]>([
     'a stale holder is still refused',
     { without: 'transaction-erases-fence' },
     async (library) => {
-      const stage = await given(new Stage(library));
+      const stage = await given(new TransactionStage(library));
       const [stale, current] = await twoHolders(stage);
       await addTen(stage, 'value', current);
       await stage.client().transact((tx) => write(tx, stale), { maxAttempts: 1 });
@@ -144,7 +157,7 @@ describe.each<[string, (tx: Transaction, stale: Hold) => unknown]>([
 
 test('a put keeps fences in other attributes, but no data that is called fence', async () => {
   const warnings = captureWarnings();
-  const stage = new Stage();
+  const stage = new TransactionStage();
   const [, hold] = await twoHolders(stage);
   await given(stage, { declared: hold.token, fence: 12 });
   await addTen(stage, 'value', hold, 'undeclared');
@@ -160,7 +173,7 @@ test('a put keeps fences in other attributes, but no data that is called fence',
 });
 
 test('a fence drops a copied version, and leaves one that the caller maintains', async () => {
-  const stage = await given(new Stage());
+  const stage = await given(new TransactionStage());
   const [, hold] = await twoHolders(stage);
   expect(hold.fence({ TableName: 'items', Item: storedIn(stage) }).Item).not.toHaveProperty('_v');
   expect(hold.fence({ TableName: 'items', Item: { ...key, _v: 2 } }).Item).toHaveProperty('_v', 2);
@@ -173,7 +186,7 @@ test('a fence drops a copied version, and leaves one that the caller maintains',
 });
 
 test('a fence leaves `_v` alone in a table that transactions do not use', async () => {
-  const [, hold] = await twoHolders(await given(new Stage()));
+  const [, hold] = await twoHolders(await given(new TransactionStage()));
   const Item = { ...key, _v: '2026-01-01T10:00' };
   expect(hold.fence({ TableName: 'other', Item }).Item).toEqual({ ...Item, fence: hold.token });
   const update = hold.fence({ TableName: 'other', Key: key, UpdateExpression: 'SET a = b' });
@@ -181,7 +194,7 @@ test('a fence leaves `_v` alone in a table that transactions do not use', async 
 });
 
 test('a transaction notices a new fence, even if the version stays', async () => {
-  const stage = await given(new Stage());
+  const stage = await given(new TransactionStage());
   const [, { token }] = await twoHolders(stage);
   const fill = () => stage.write({ ...storedIn(stage), ...encodeItem({ fence: token, value: 1 }) });
   const deleteIfEmpty = interrupted(fill, async (tx, pause) => {
@@ -190,5 +203,5 @@ test('a transaction notices a new fence, even if the version stays', async () =>
     if (item?.value === undefined) tx.delete('items', key);
   });
   await stage.clock.run(stage.client().transact(deleteIfEmpty));
-  expect(stage.valueOf('a')).toBe('1');
+  expect(stage.storedValue('a')).toBe('1');
 });

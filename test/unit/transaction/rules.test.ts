@@ -1,10 +1,19 @@
 import { expect } from 'vitest';
+import type { Interceptor } from '../../../lib/testing/index.ts';
 import type { Transaction } from '../../../lib/transaction/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { busy, endingOf, interrupted, lost, type Network, Stage, unsupported } from './stage.ts';
+import {
+  busy,
+  endingOf,
+  interrupted,
+  lost,
+  statementsOf,
+  TransactionStage,
+  unsupported,
+} from '../../support/transactions.ts';
 
 /** Delays the first commits of a client, which sees conflicts instead. */
-function delayed(commits: number): { network: Network; arrive: () => Promise<unknown> } {
+function delayed(commits: number): { network: Interceptor; arrive: () => Promise<unknown> } {
   const held: (() => Promise<unknown>)[] = [];
   return {
     network: async ({ operation }, serve) => {
@@ -16,7 +25,7 @@ function delayed(commits: number): { network: Network; arrive: () => Promise<unk
   };
 }
 
-async function given(stage: Stage, ...ids: readonly string[]): Promise<void> {
+async function given(stage: TransactionStage, ...ids: readonly string[]): Promise<void> {
   await stage.client().transact((tx) => {
     for (const id of ids) tx.put('items', { id, value: 100 });
   });
@@ -36,7 +45,7 @@ guarantee(
   'an item that was deleted and created again does not count as unchanged',
   { without: 'transaction-counts-versions' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     await given(stage, 'a');
     const recreate = async () => {
       await stage.client().transact((tx) => tx.delete('items', { id: 'a' }));
@@ -46,7 +55,7 @@ guarantee(
     };
     const body = interrupted(recreate, (tx, pause) => add(tx, 'a', 1, pause));
     await stage.clock.run(stage.client().transact(body));
-    return stage.valueOf('a') === '501';
+    return stage.storedValue('a') === '501';
   },
 );
 
@@ -54,7 +63,7 @@ guarantee(
   'a copy of a request that arrives after the end has no effect',
   { without: 'transaction-marker-overwritten' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     let again = async (): Promise<unknown> => undefined;
     const client = stage.client((_, serve) => {
       again = serve;
@@ -65,7 +74,7 @@ guarantee(
     // DynamoDB itself ignores a copy for ten minutes, by its request token.
     await stage.clock.advance(14 * 60_000);
     await again();
-    return stage.valueOf('order') === undefined;
+    return stage.storedValue('order') === undefined;
   },
 );
 
@@ -73,7 +82,7 @@ guarantee(
   'only one attempt of a call takes effect',
   { without: 'transaction-marker-per-attempt' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     const { network, arrive } = delayed(3);
     let number = 0;
     const place = (tx: Transaction) => {
@@ -83,7 +92,7 @@ guarantee(
     const { attempts } = await stage.clock.run(stage.client(network).transact(place));
     await arrive();
     expect(attempts).toBe(2);
-    return stage.valueOf('order-1') === undefined && stage.valueOf('order-2') === '2';
+    return stage.storedValue('order-1') === undefined && stage.storedValue('order-2') === '2';
   },
 );
 
@@ -91,7 +100,7 @@ guarantee(
   'only one attempt takes effect, even if a later one only updates one item',
   { without: 'transaction-lone-write-without-marker' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     await given(stage, 'a', 'b', 'c');
     const { network, arrive } = delayed(3);
     let isFirst = true;
@@ -102,7 +111,7 @@ guarantee(
     };
     await stage.clock.run(stage.client(network).transact(body));
     await arrive();
-    return ['a', 'b', 'c'].map((id) => stage.valueOf(id)).join() === '100,100,101';
+    return ['a', 'b', 'c'].map((id) => stage.storedValue(id)).join() === '100,100,101';
   },
 );
 
@@ -110,7 +119,7 @@ guarantee(
   'nothing takes effect after an error',
   { without: 'transaction-error-before-closing' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     const { network, arrive } = delayed(3);
     let isOpen = true;
     const order = async (tx: Transaction) => {
@@ -121,7 +130,7 @@ guarantee(
     const ending = await stage.clock.run(endingOf(stage.client(network).transact(order)));
     await arrive();
     expect(ending).toBe('sold out');
-    return stage.valueOf('order') === undefined;
+    return stage.storedValue('order') === undefined;
   },
 );
 
@@ -129,9 +138,9 @@ guarantee(
   'nothing takes effect after an error with a key, not even requests of dead processes',
   { without: 'transaction-key-left-open' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     const { network, arrive } = delayed(1);
-    const dies: Network = (request, serve) => {
+    const dies: Interceptor = (request, serve) => {
       void network(request, serve);
       return request.operation === 'transactWrite' ? new Promise(() => {}) : serve();
     };
@@ -143,7 +152,7 @@ guarantee(
     };
     expect(await endingOf(stage.client().transact(fail, { key: 'k' }))).toBe('closed on Sundays');
     await arrive();
-    return stage.valueOf('order') === undefined;
+    return stage.storedValue('order') === undefined;
   },
 );
 
@@ -151,7 +160,7 @@ guarantee(
   'results and errors are based on a consistent snapshot of the items',
   { without: 'transaction-reads-not-validated' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     await given(stage, 'a', 'b');
     const transfer = () =>
       stage.client().transact(async (tx) => {
@@ -178,7 +187,7 @@ guarantee(
   'results are based on the latest transaction, even for a single item',
   { without: 'transaction-single-read-believed' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     await given(stage, 'a');
     let isApplying = true;
     const client = stage.client(async ({ operation }, serve) => {
@@ -198,18 +207,18 @@ guarantee(
   'the update of a single item counts once if its request arrives twice',
   { without: 'transaction-lone-write-without-marker' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     await given(stage, 'a');
     let isFirst = true;
-    const client = stage.client(async ({ statements }, serve) => {
-      if (statements.length === 0 || !isFirst) return serve();
+    const client = stage.client(async (call, serve) => {
+      if (statementsOf(call).length === 0 || !isFirst) return serve();
       isFirst = false;
       await serve();
       await stage.client().transact((tx) => add(tx, 'a', 10));
       return serve();
     });
     await stage.clock.run(client.transact((tx) => add(tx, 'a', 1)));
-    return stage.valueOf('a') === '111';
+    return stage.storedValue('a') === '111';
   },
 );
 
@@ -217,7 +226,7 @@ guarantee(
   'on a table without transactions, an update with a lost response does not count twice',
   { without: 'transaction-lost-response-is-refusal' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     await given(stage, 'a');
     let isFirst = true;
     const client = stage.client(async ({ operation }, serve) => {
@@ -229,7 +238,7 @@ guarantee(
       return lost;
     });
     const ending = await stage.clock.run(endingOf(client.transact((tx) => add(tx, 'a', 1))));
-    return ending === 'outcome-unknown' && stage.valueOf('a') === '111';
+    return ending === 'outcome-unknown' && stage.storedValue('a') === '111';
   },
 );
 
@@ -237,7 +246,7 @@ guarantee(
   'an item that no transaction has written keeps additions by others',
   { without: 'transaction-unversioned-not-compared' },
   async (library) => {
-    const stage = new Stage(library);
+    const stage = new TransactionStage(library);
     stage.write({ id: { S: 'a' }, value: { N: '1' } });
     const addCoupon = () => stage.write({ id: { S: 'a' }, value: { N: '1' }, coupon: { S: 'x' } });
     const body = interrupted(addCoupon, async (tx, pause) => {

@@ -4,8 +4,14 @@ import { names, sequence } from '../../../lib/naming/index.ts';
 import { ExactNumber, type Transaction } from '../../../lib/transaction/index.ts';
 import { decodeResult, encodeResult } from '../../../lib/transaction/result.ts';
 import { sleep } from '../../../lib/util/clock.ts';
+import {
+  busyWith,
+  endingOf,
+  interrupted,
+  keyOf,
+  TransactionStage,
+} from '../../support/transactions.ts';
 import { captureWarnings } from '../../support/warnings.ts';
-import { busyWith, endingOf, interrupted, keyOf, Stage } from './stage.ts';
 
 const key = { id: 'a' };
 
@@ -15,7 +21,7 @@ test('an item may be typed by an interface, and be written back whole', async ()
     value: number;
     note?: string | undefined;
   }
-  const shop = new Stage().client();
+  const shop = new TransactionStage().client();
   const stock: Stock = { ...key, value: 3, note: undefined };
   await shop.transact((tx) => tx.put('items', stock));
   await shop.transact(async (tx) => {
@@ -30,7 +36,7 @@ test('an item may be typed by an interface, and be written back whole', async ()
 
 test('onCommit is awaited, and its errors are reported apart from the result', async () => {
   const warnings = captureWarnings();
-  const stage = new Stage();
+  const stage = new TransactionStage();
   const error = new Error('the mail server is down');
   const sent: string[] = [];
   const work = stage.client().transact((tx) => {
@@ -44,7 +50,7 @@ test('onCommit is awaited, and its errors are reported apart from the result', a
 });
 
 test('a transaction in Lambda gives up before the deadline', async () => {
-  const stage = new Stage();
+  const stage = new TransactionStage();
   const holdfast = stage.holdfast();
   const shop = stage.client(
     async (request, serve) => (request.operation === 'transactWrite' ? busyWith(request) : serve()),
@@ -59,7 +65,7 @@ test('a transaction in Lambda gives up before the deadline', async () => {
 
 describe('the result under a key', () => {
   test('is the same for every call, with plain JSON beside it', async () => {
-    const shop = new Stage().client();
+    const shop = new TransactionStage().client();
     const result = [
       new Set(['x']),
       new Date(0),
@@ -97,7 +103,7 @@ describe('the result under a key', () => {
       }
     }
     const user = { name: 'Zoë', password: 'secret', toJSON: () => ({ name: 'Zoë' }) };
-    const shop = new Stage().client();
+    const shop = new TransactionStage().client();
     const call = async () => (await shop.transact(() => [new Order(), user], { key: 'k' })).value;
     expect((await call())[0]).toBeInstanceOf(Order);
     expect(await call()).toStrictEqual([{ at: new Date(0), year: 1970 }, { name: 'Zoë' }]);
@@ -114,7 +120,7 @@ describe('the result under a key', () => {
   });
 
   test('is refused before the commit if it would lose data', async () => {
-    const shop = new Stage().client();
+    const shop = new TransactionStage().client();
     const body = (tx: Transaction) => {
       tx.put('items', key);
       return { link: /example/ };
@@ -138,7 +144,7 @@ describe('an added element of TransactItems', () => {
   });
 
   test('fails the transaction if its condition is false, unless a read was outdated', async () => {
-    const stage = new Stage();
+    const stage = new TransactionStage();
     const shop = stage.client();
     await shop.transact((tx) => tx.put('items', { ...key, value: 1 }));
     expect(await endingOf(shop.transact((tx) => tx.add(set(7, 8))))).toBe('check-failed');
@@ -149,7 +155,7 @@ describe('an added element of TransactItems', () => {
       tx.add(set(value, Number(value) + 1));
     });
     await stage.clock.run(shop.transact(body));
-    expect(stage.valueOf('a')).toBe('11');
+    expect(stage.storedValue('a')).toBe('11');
   });
 
   test.each([
@@ -157,12 +163,14 @@ describe('an added element of TransactItems', () => {
     [{ Delete: { TableName: 'items' } }, 'Delete.Key: '],
     [set(new Date(), 1), 'Update.ExpressionAttributeValues.:from: '],
   ])('is refused if it is malformed: %#', async (element, message) => {
-    await expect(new Stage().client().transact((tx) => tx.add(element))).rejects.toThrow(message);
+    await expect(new TransactionStage().client().transact((tx) => tx.add(element))).rejects.toThrow(
+      message,
+    );
   });
 });
 
 test('a rename happens completely or not at all', async () => {
-  const stage = new Stage();
+  const stage = new TransactionStage();
   const users = names(stage.holdfast(), 'users');
   await users.claim('zoe', { owner: '1' });
   await users.claim('max', { owner: '2' });
@@ -182,7 +190,7 @@ test('a rename happens completely or not at all', async () => {
 });
 
 test('numbers without gaps respect the start of their sequence', async () => {
-  const stage = new Stage();
+  const stage = new TransactionStage();
   const taken: number[] = [];
   for (const start of [100, 100, 500]) {
     const invoices = sequence(stage.holdfast(), 'invoices', { start });
@@ -200,7 +208,8 @@ test('no part of an item is dropped silently', async () => {
       return sum <= this.#balance;
     }
   }
-  const put = (item: object) => new Stage().client().transact((tx) => tx.put('items', item));
+  const put = (item: object) =>
+    new TransactionStage().client().transact((tx) => tx.put('items', item));
   await expect(put({ ...key, _v: 3 })).rejects.toThrow(/^item._v: /);
   await put(new Account());
   expect(warnings).toEqual([expect.stringContaining('Account: its private fields')]);
@@ -208,12 +217,12 @@ test('no part of an item is dropped silently', async () => {
 
 test("without Holdfast's own table, only a one-item update works, with a warning", async () => {
   const warnings = captureWarnings();
-  const stage = new Stage();
+  const stage = new TransactionStage();
   const { engine, clock, library } = stage;
   const shop = stage.client(undefined, new library.Holdfast({ engine, clock, table: 'missing' }));
   stage.write(keyOf('a'));
   await shop.transact(async (tx) => tx.put('items', { ...(await tx.get('items', key)), value: 1 }));
   expect(await endingOf(shop.transact((tx) => tx.put('items', key)))).toBe('table-missing');
-  expect(stage.valueOf('a')).toBe('1');
+  expect(stage.storedValue('a')).toBe('1');
   expect(warnings).toEqual([expect.stringContaining("table 'missing'")]);
 });

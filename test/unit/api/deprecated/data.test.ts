@@ -16,7 +16,7 @@ describe('the deprecated names of naming', () => {
   it(
     'rename, list and watch names',
     staged(async (stage) => {
-      const users = names(stage.actor('a').holdfast, 'it');
+      const users = names(stage.process('a').holdfast, 'it');
       await users.claim('old', { owner: 'o', meta: 7 });
       const changes = users.watch();
       expect((await changes.next()).value).toMatchObject({ kind: 'claimed' });
@@ -34,7 +34,7 @@ describe('the deprecated names of naming', () => {
   it(
     'take numbers without gaps',
     staged(async (stage) => {
-      const { holdfast } = stage.actor('a');
+      const { holdfast } = stage.process('a');
       const tickets = sequence(holdfast, 'it', { blockMax: 1 });
       await tickets.next();
       expect(
@@ -46,7 +46,7 @@ describe('the deprecated names of naming', () => {
   it(
     'close ids, and refuse those that do not fit their bits',
     staged(async (stage) => {
-      const { holdfast } = stage.actor('a');
+      const { holdfast } = stage.process('a');
       const orders = ids(holdfast, 'it');
       await orders.ready();
       const first = orders.next();
@@ -69,7 +69,7 @@ describe('the deprecated names of config', () => {
   it(
     'patch, search and compact the history',
     staged(async (stage, pause) => {
-      const { holdfast } = stage.actor('a');
+      const { holdfast } = stage.process('a');
       const limits = config(holdfast, 'it');
       await limits.publish({ a: { b: 1, c: 2 }, d: [1] });
       const between = stage.clock.wallMs() + 5_000;
@@ -86,7 +86,7 @@ describe('the deprecated names of config', () => {
   it(
     'roll out by a schedule and a unit',
     staged(async (stage, pause) => {
-      const { holdfast } = stage.actor('a');
+      const { holdfast } = stage.process('a');
       const limits = config(holdfast, 'it');
       await limits.publish(1);
       const schedule = { kind: 'linear', percent: 1, everyMs: 1_000 } as const;
@@ -113,7 +113,7 @@ describe('the deprecated names of config', () => {
   it(
     'roll back a version that the program rejects',
     staged(async (stage, pause) => {
-      const limits = config(stage.actor('a').holdfast, 'it', { report: true });
+      const limits = config(stage.process('a').holdfast, 'it', { report: true });
       for (const value of ['good', 'bad']) await limits.publish(value);
       await limits.ready();
       expect(await limits.converged({ readersMin: 2, timeoutMs: 2_000 })).toMatchObject({
@@ -135,7 +135,7 @@ describe('the deprecated names of config', () => {
   it(
     'limit the staleness',
     staged(async (stage, pause) => {
-      const { holdfast, network } = stage.actor('a');
+      const { holdfast, network } = stage.process('a');
       const limits = config(holdfast, 'it', { maxStaleMs: 30_000 });
       await limits.publish(1);
       await limits.get();

@@ -7,7 +7,7 @@ import { Stage } from '../../../support/stage.ts';
 describe('the deprecated names of holds', () => {
   it('show holders and waiters', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const lock = b.holdfast.lock('it');
     expect(await stage.run(lock.holder())).toBeUndefined();
     const { token } = await stage.run(a.holdfast.lock('it').acquire());
@@ -33,7 +33,7 @@ describe('the deprecated names of holds', () => {
 
   it('revoke a lock, and tell its holder', async () => {
     const stage = new Stage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const hold = await stage.run(a.holdfast.lock('it').acquire());
     expect(await recipes.revoked(hold, AbortSignal.abort())).toBeUndefined();
     expect(await stage.run(recipes.revoke(b.holdfast, 'it'))).toEqual({ holder: 'a' });
@@ -44,9 +44,9 @@ describe('the deprecated names of holds', () => {
 
   it('take nothing from a holder that cannot be told', async () => {
     const stage = new Stage();
-    const { holdfast } = stage.actor('a', { mode: 'lambda' });
+    const { holdfast } = stage.process('a', { mode: 'lambda' });
     await stage.run(holdfast.lock('it').acquire({ leaseMs: 60_000 }));
-    await stage.run(recipes.revoke(stage.actor('b').holdfast, 'it'));
+    await stage.run(recipes.revoke(stage.process('b').holdfast, 'it'));
     expect(await stage.run(holdfast.lock('it').holder())).toMatchObject({ label: 'a' });
   });
 

@@ -33,7 +33,7 @@ describe('deprecated options and handlers', () => {
 
   it('steer a balancer', async () => {
     const stage = new Stage();
-    const servers = group(stage.actor('a').holdfast, 'it');
+    const servers = group(stage.process('a').holdfast, 'it');
     await stage.run(servers.join({ id: 'small', zone: 'near' }));
     await stage.run(servers.join({ id: 'large', weight: 9 }));
     await stage.run(servers.view());
@@ -57,7 +57,7 @@ describe('deprecated options and handlers', () => {
     ['rejoin', 'rejoining'],
   ] as const)('let a lost member %s', async (onLost, state) => {
     const stage = new Stage();
-    const { holdfast, network } = stage.actor('a');
+    const { holdfast, network } = stage.process('a');
     const member = await stage.run(group(holdfast, 'it').join({ onLost }));
     network.isolate();
     await stage.advance(30_000);

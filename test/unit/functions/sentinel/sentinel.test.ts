@@ -6,7 +6,7 @@ import { BOUND_MS, INTERVAL_MS, QUIET_MS, SentinelStage } from '../../../support
 describe('the sentinel', () => {
   test('finds dead members of a group without watchers, and stops when it is empty', async () => {
     const stage = new SentinelStage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const membership = await stage.enters(a);
     await stage.enters(b);
     await stage.advance(60_000);
@@ -25,7 +25,7 @@ describe('the sentinel', () => {
 
   test('restarts with the next join, under a new number', async () => {
     const stage = new SentinelStage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const membership = await stage.enters(a);
     await stage.run(membership.leave());
     await stage.advance(QUIET_MS);
@@ -39,8 +39,8 @@ describe('the sentinel', () => {
 
   test('runs once per group, however many join at once', async () => {
     const stage = new SentinelStage();
-    const actors = await stage.actors('a', 'b', 'c', 'd', 'e');
-    await stage.run(Promise.all(actors.map((actor) => stage.enters(actor))), 60_000);
+    const processes = await stage.processes('a', 'b', 'c', 'd', 'e');
+    await stage.run(Promise.all(processes.map((process) => stage.enters(process))), 60_000);
     await stage.advance(QUIET_MS);
     expect(stage.links).toBe(1);
     expect(stage.served.filter((served) => served === 'begun')).toHaveLength(1);
@@ -48,7 +48,7 @@ describe('the sentinel', () => {
 
   test('leaves the sweep to watchers if there are any', async () => {
     const stage = new SentinelStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.enters(a);
     await stage.run(stage.group(a).follow());
     await stage.advance(60_000);
@@ -58,7 +58,7 @@ describe('the sentinel', () => {
 
   test('needs six requests and a message per interval', async () => {
     const stage = new SentinelStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.enters(a);
     await stage.advance(60_000);
     const before = stage.steps;
@@ -71,7 +71,7 @@ describe('the sentinel', () => {
 describe('a chain', () => {
   test('whose message was lost is restarted by the hourly schedule', async () => {
     const stage = new SentinelStage();
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     await stage.enters(a);
     await stage.enters(b);
     await stage.advance(INTERVAL_MS);
@@ -90,7 +90,7 @@ describe('a chain', () => {
 
   test('is not duplicated if the schedule wrongly restarts it', async () => {
     const stage = new SentinelStage();
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.enters(a);
     await stage.advance(INTERVAL_MS);
     stage.dated = false;
@@ -105,7 +105,7 @@ guarantee(
   { without: ['sentinel-copies-send-on', 'sentinel-turn-taken-by-all'] },
   async (library) => {
     const stage = new SentinelStage(library);
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.enters(a);
     stage.queue.copies = () => 2;
     await stage.advance(3 * INTERVAL_MS);
@@ -120,7 +120,7 @@ guarantee(
   { without: 'sentinel-never-ends' },
   async (library) => {
     const stage = new SentinelStage(library);
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     const membership = await stage.enters(a);
     await stage.run(membership.leave());
     await stage.advance(QUIET_MS);
@@ -133,7 +133,7 @@ guarantee(
   { without: 'sentinel-end-overlooks-joins' },
   async (library) => {
     const stage = new SentinelStage(library);
-    const [a, b] = await stage.actors('a', 'b');
+    const [a, b] = await stage.processes('a', 'b');
     const membership = await stage.enters(a);
     await stage.run(membership.leave());
     let joining: Promise<unknown> | undefined;
@@ -158,7 +158,7 @@ guarantee(
     for (let step = 1; step <= 10; step += 1) {
       const stage = new SentinelStage(library);
       stage.crashAt = (at) => (at === step ? 'before' : undefined);
-      const [a] = await stage.actors('a');
+      const [a] = await stage.processes('a');
       await stage.enters(a);
       await stage.advance(2 * QUIET_MS);
       if (stage.crashes !== 1) throw new Error(`nobody has died at step ${step}`);
@@ -173,7 +173,7 @@ guarantee(
   { without: 'sentinel-halt-unnoticed' },
   async (library) => {
     const stage = new SentinelStage(library);
-    const [a] = await stage.actors('a');
+    const [a] = await stage.processes('a');
     await stage.enters(a);
     stage.queue.loses = (body) => body.includes('link');
     await stage.advance(600_000);

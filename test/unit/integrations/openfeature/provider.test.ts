@@ -7,7 +7,7 @@ import {
   HoldfastProvider,
   type HoldfastProviderOptions,
 } from '../../../../lib/integrations/openfeature/index.ts';
-import type { Actor } from '../../../support/actor.ts';
+import type { Process } from '../../../support/simulated-process.ts';
 import { Stage } from '../../../support/stage.ts';
 import { captureWarnings } from '../../../support/warnings.ts';
 
@@ -16,13 +16,13 @@ afterEach(() => OpenFeature.clearProviders());
 /** Flags in two processes: one reads them through OpenFeature, the other one changes them. */
 class Flags {
   readonly stage = new Stage();
-  readonly reader: Actor;
-  readonly writer = config<HoldfastFlags>(this.stage.actor('writer').holdfast, 'flags');
+  readonly reader: Process;
+  readonly writer = config<HoldfastFlags>(this.stage.process('writer').holdfast, 'flags');
   readonly events: unknown[] = [];
   readonly client = OpenFeature.getClient('flags');
 
   constructor(mode: 'service' | 'lambda' = 'service') {
-    this.reader = this.stage.actor('reader', { mode });
+    this.reader = this.stage.process('reader', { mode });
   }
 
   async serve(

@@ -2,13 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { scheduleControl } from '../../../../lib/api/once.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
-import { RESPONSE_LOST } from '../../hold/stage.ts';
 import { Fleet, HOUR_MS, MINUTE_MS, pass } from '../fleet.ts';
 
 const at = (time: string) => Date.parse(`2030-03-17T${time}Z`);
 
 function operatorOf({ stage }: Fleet) {
-  return scheduleControl(stage.process('operator', { renews: false }).holdfast, 'it');
+  return scheduleControl(stage.process('operator', { mode: 'lambda' }).holdfast, 'it');
 }
 
 describe('the status of a schedule', () => {
@@ -109,7 +108,7 @@ describe('commands for a schedule', () => {
     await pass(fleet, 5_000);
     const process = fleet.stage.process('operator');
     const control = scheduleControl(process.holdfast, 'it');
-    process.next('other', RESPONSE_LOST);
+    process.next('other', { kind: 'lose-answer' });
     await fleet.stage.run(control.runNow({ by: 'ada' }).then(() => control.runNow()));
     await pass(fleet, 2 * MINUTE_MS);
     expect(await fleet.stage.run(control.history())).toMatchObject([{ requestedBy: 'ada' }]);

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { type ScheduleOptions, schedule } from '../../../../lib/api/once.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { Stage } from '../../../support/stage.ts';
 import { captureWarnings } from '../../../support/warnings.ts';
-import { HoldStage } from '../../hold/stage.ts';
 import { Fleet, HOUR_MS, MINUTE_MS, pass } from '../fleet.ts';
 
 /** Polls for commands in ten minutes. */
@@ -152,8 +152,8 @@ describe('a schedule', () => {
       process.die();
       await pass(fleet, HOUR_MS);
       // 1.0.0-rc.1 writes no control row.
-      const key = { pk: { S: 'stage#schedule#it' }, sk: { S: 'control' } };
-      if (!isKnown) fleet.stage.tables.write({ kind: 'delete', table: 'table', key });
+      const key = { pk: { S: 'default#schedule#it' }, sk: { S: 'control' } };
+      if (!isKnown) fleet.stage.tables.write({ kind: 'delete', table: 'memory', key });
       fleet.cron = to;
       fleet.start('b');
       await pass(fleet, MINUTE_MS);
@@ -163,7 +163,7 @@ describe('a schedule', () => {
 
   test('warns of a name that is in use in the same instance, but not after stop()', async () => {
     const warnings = captureWarnings();
-    const stage = new HoldStage();
+    const stage = new Stage();
     const { holdfast } = stage.process('a');
     const start = () => schedule(holdfast, 'twice', '@daily', () => 1);
     await stage.run(start().stop());
@@ -175,7 +175,7 @@ describe('a schedule', () => {
 
   test('warns of an ambiguous expression, unless it has a dialect', () => {
     const warnings = captureWarnings();
-    const { holdfast } = new HoldStage().process('a');
+    const { holdfast } = new Stage().process('a');
     for (const dialect of [undefined, 'standard', 'quartz'] as const) {
       schedule(holdfast, `${dialect}`, '0 0 9 ? * 2', () => 1, { dialect });
     }
@@ -237,7 +237,7 @@ describe('a schedule', () => {
     ['catchUp', '0 3 * * *', { catchUp: 'some' }, /'last', 'all' or 'none'/],
     ['options', '0 3 * * *', { timezone: 'UTC' }, /did you mean 'timeZone'/],
   ])('refuses a wrong %s: %s %o', (argument, cron, options, message) => {
-    const { holdfast } = new HoldStage().process('a');
+    const { holdfast } = new Stage().process('a');
     const wrong = () => schedule(holdfast, 'it', cron, () => 1, options as ScheduleOptions);
     expect(wrong).toThrow(expect.objectContaining({ argument }));
     expect(wrong).toThrow(message);
@@ -267,7 +267,7 @@ guarantee(
     const fleet = new Fleet('*/10 * * * *', {}, 1_000, library);
     const { process } = fleet.start('a');
     await pass(fleet, MINUTE_MS);
-    process.next('other', { arrivesAfterMs: MINUTE_MS, hasResponse: false });
+    process.next('other', { kind: 'delay', byMs: MINUTE_MS, losesAnswer: true });
     await pass(fleet, 20 * MINUTE_MS);
     return new Set(fleet.dueTimes).size === fleet.runs.length;
   },
@@ -279,7 +279,7 @@ guarantee(
   async (library) => {
     const fleet = new Fleet('0 * * * *', {}, MINUTE_MS, library);
     const [{ process: a }, { process: b }] = [fleet.start('a'), fleet.start('b')];
-    b.next('taken', { arrivesAfterMs: 900, hasResponse: true });
+    b.next('taken', { kind: 'delay', byMs: 900 });
     a.isCutOff = (name) => name !== 'taken' && a.count('taken') > 0;
     while (fleet.runs.length === 0) await pass(fleet, 1_000);
     if (fleet.runs[0]?.by !== 'b') throw new Error('b has not taken over');
@@ -295,7 +295,7 @@ guarantee(
   async (library) => {
     const fleet = new Fleet('*/10 * * * *', {}, 100, library);
     const [late] = [fleet.start('a'), fleet.start('b')];
-    late.process.next('taken', { arrivesAfterMs: 990, hasResponse: true });
+    late.process.next('taken', { kind: 'delay', byMs: 990 });
     await pass(fleet, 5 * MINUTE_MS);
     if (late.process.count('released') === 0) throw new Error('a was not late');
     return fleet.runs.length === 1;

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { counterOf } from '../../../../lib/hold/tickets.ts';
 import { overviewOf } from '../../../../tools/admin/overview.ts';
 import { show } from '../../../../tools/cli/held.ts';
-import { HoldStage } from '../../hold/stage.ts';
+import { HoldStage } from '../../../support/holds.ts';
 
 test('waiters that do not fit into the queue are counted, with and without a scan', async () => {
   const stage = new HoldStage();
