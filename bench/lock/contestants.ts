@@ -4,7 +4,7 @@ import { MemoryEngine } from '../../lib/table/memory/engine.ts';
 import { SeededRandom } from '../../lib/testing/seeded-random.ts';
 import type { VirtualClock } from '../../lib/testing/virtual-clock.ts';
 import { sleep } from '../../lib/util/clock.ts';
-import { DelayedEngine } from '../common/delayed-engine.ts';
+import { type DelayedEngine, delayed } from '../common/delayed-engine.ts';
 import { TABLE, TABLES } from '../common/engines.ts';
 
 /** DynamoDB's usual round trip from within its region. */
@@ -30,10 +30,9 @@ export async function contestants(options: ContestOptions): Promise<Contestant[]
   const { size, clock, seed = 0, onWrite } = options;
   const table = new MemoryEngine({ tables: TABLES, clock });
   const all = Array.from({ length: size }, (_, number) => {
-    const engine = new DelayedEngine(table, {
+    const engine = delayed(table, {
       roundTripMs: ROUND_TRIP_MS,
       wait: (delayMs) => sleep(clock, delayMs),
-      nowMs: () => clock.monotonicMs(),
       onWrite,
     });
     const random = new SeededRandom(size * seed + number);

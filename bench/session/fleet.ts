@@ -4,7 +4,7 @@ import type { ClientClock } from '../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../lib/testing/virtual-clock.ts';
 import { sleep } from '../../lib/util/clock.ts';
-import { DelayedEngine } from '../common/delayed-engine.ts';
+import { type DelayedEngine, delayed } from '../common/delayed-engine.ts';
 
 const ROUND_TRIP_MS = 4.5;
 
@@ -24,10 +24,9 @@ export class Fleet {
   /** Starts a process that already knows the table's time. */
   async start(label: string): Promise<Process> {
     const clock = this.clock.clientClock();
-    const engine = new DelayedEngine(this.#table, {
+    const engine = delayed(this.#table, {
       roundTripMs: ROUND_TRIP_MS,
       wait: (delayMs) => sleep(clock, delayMs),
-      nowMs: () => clock.monotonicMs(),
       onWrite: () => this.#writesMs.push(this.clock.monotonicMs()),
     });
     const holdfast = new Holdfast({ engine, clock, label, random: new SeededRandom(label) });

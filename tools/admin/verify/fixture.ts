@@ -1,6 +1,7 @@
 import { Holdfast } from '../../../lib/api/holdfast.ts';
 import { type Attribute, type Attributes, textOfAttributes } from '../../../lib/table/attribute.ts';
 import type { Engine, Statement, WriteStatement } from '../../../lib/table/engine.ts';
+import { intercept } from '../../../lib/testing/intercept.ts';
 import { type Clock, sleep } from '../../../lib/util/clock.ts';
 import type { Random } from '../../../lib/util/random.ts';
 import type { Replication } from './replication.ts';
@@ -77,22 +78,12 @@ export class Fixture {
   #recording(engine: Engine): Engine {
     // AWS does not document the error with which such a table refuses transactions.
     const isStrong = this.replication.kind === 'strong';
-    return {
-      get: (request, options) => engine.get(request, options),
-      batchGet: (request, options) => engine.batchGet(request, options),
-      query: (request, options) => engine.query(request, options),
-      transactGet: async (items, options) =>
-        isStrong ? NO_TRANSACTIONS : engine.transactGet(items, options),
-      write: (statement, options) => {
-        this.#note(statement);
-        return engine.write(statement, options);
-      },
-      transactWrite: async (statements, options) => {
-        if (isStrong) return NO_TRANSACTIONS;
-        for (const statement of statements) this.#note(statement);
-        return engine.transactWrite(statements, options);
-      },
-    };
+    return intercept(engine, async ({ operation, request }, next) => {
+      if (isStrong && operation.startsWith('transact')) return NO_TRANSACTIONS;
+      if (operation === 'write') this.#note(request);
+      if (operation === 'transactWrite') for (const statement of request) this.#note(statement);
+      return next();
+    });
   }
 
   #note(statement: Statement): void {
