@@ -15,17 +15,19 @@ interface Past {
   readonly images: Image[];
 }
 
-/** Number of versions remembered for each item. */
-const IMAGES_MAX = 32;
-
 /** Remembers earlier versions of items, for reads from a replica that lags behind. */
 export class ItemHistory {
   readonly #tables: Readonly<Record<string, KeyNames>>;
   readonly #clock: Clock;
+  readonly #versionsMax: number;
   readonly #items = new Map<string, Past>();
 
-  /** @param tables key attributes by table, as for a {@link MemoryEngine} */
-  constructor(clock: Clock, tables = MEMORY_TABLES) {
+  /**
+   * @param tables key attributes by table, as for a {@link MemoryEngine}
+   * @param versionsMax number of versions remembered for each item. No read goes back further.
+   */
+  constructor(clock: Clock, tables = MEMORY_TABLES, versionsMax = 32) {
+    this.#versionsMax = versionsMax;
     this.#tables = tables;
     this.#clock = clock;
   }
@@ -40,7 +42,7 @@ export class ItemHistory {
     };
     this.#items.set(name, past);
     past.images.push({ sinceMs: this.#clock.monotonicMs(), item: after });
-    if (past.images.length > IMAGES_MAX) past.images.shift();
+    if (past.images.length > this.#versionsMax) past.images.shift();
   };
 
   /**

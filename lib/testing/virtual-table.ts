@@ -16,6 +16,9 @@ import {
   type VirtualInit,
 } from './virtual-function.ts';
 
+/** Enough for a stale read of a row that a crowd has been changing for seconds. */
+const VERSIONS_MAX = 1_000;
+
 /** Options of a {@link VirtualTable}. */
 export interface VirtualTableOptions extends Pick<MemoryTablesOptions, 'onRequest'> {
   /** Key attributes of your own tables, which exist beside Holdfast's. @default none */
@@ -76,7 +79,7 @@ export class VirtualTable {
   constructor(options: VirtualTableOptions = {}) {
     warnUnknown('VirtualTable', options, ['tables', 'onRequest']);
     const tables = { ...MEMORY_TABLES, ...options.tables };
-    this.#history = new ItemHistory(this.clock, tables);
+    this.#history = new ItemHistory(this.clock, tables, VERSIONS_MAX);
     this.engine = new MemoryEngine({
       tables,
       clock: this.clock,

@@ -43,3 +43,19 @@ it('has further tables beside its own, and reports their requests', async () => 
   expect(operations).toEqual(['put', 'get']);
   await table.clock.run(holdfast.lock('it').acquire());
 });
+
+it('a stale read goes back past a hundred changes', async () => {
+  const table = new VirtualTable();
+  const key = { pk: { S: 'a' }, sk: { S: 'b' } };
+  for (let count = 0; count < 100; count += 1) {
+    await table.engine.write({
+      kind: 'put',
+      table: 'memory',
+      item: { ...key, count: { N: `${count}` } },
+    });
+  }
+  const { network } = table.connect();
+  network.onNext({ kind: 'stale', ageMs: 1_000 });
+  const read = await table.clock.run(network.get({ table: 'memory', key, consistent: false }));
+  expect(read.kind).toBe('missing');
+});
