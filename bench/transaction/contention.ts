@@ -1,4 +1,5 @@
 import { MemoryTables } from '../../lib/table/memory/tables.ts';
+import { ClientClock } from '../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../lib/testing/virtual-clock.ts';
 import { backoffMs } from '../../lib/util/backoff.ts';
@@ -7,9 +8,10 @@ import { ConcurrentEngine } from '../../test/simulation/simulator/transactions/c
 import {
   type Client,
   ITEMS,
+  startProcess,
   TABLES,
-  World,
-} from '../../test/simulation/simulator/transactions/world.ts';
+  WALL_OFFSET_MS,
+} from '../../test/simulation/simulator/transactions/process.ts';
 import { atLeast, atMost, type Figure, type Section } from '../common/report.ts';
 import { median, range } from '../common/statistics.ts';
 import { accountOf, transferByHand, transferByLibrary } from './ways.ts';
@@ -108,7 +110,23 @@ async function contend(transfer: Transfer, seed: number, seconds: number) {
   });
   const never = [0, 0] as const;
   const delays = { way: [2, 8], lateCopy: never, pause: never, rest: never } as const;
-  const world = new World({ clock, engine, random, delays, requestTimeoutMs: 1_000 });
+  const start = (index: number) => {
+    const name = `client-${index}`;
+    const own = random.fork(`${name}/${index + 1}`);
+    const wallOffsetMs = own.between(-WALL_OFFSET_MS, WALL_OFFSET_MS);
+    return startProcess({
+      name,
+      clock: new ClientClock(clock, { wallOffsetMs }),
+      random: own,
+      engine,
+      trueClock: clock,
+      delays,
+      requestTimeoutMs: 1_000,
+      rates: () => ({}),
+      onFault: () => undefined,
+      onCrash: () => undefined,
+    });
+  };
   const waitsMs: number[] = [];
   const endMs = seconds * 1_000;
   const compete = async (client: Client) => {
@@ -118,7 +136,7 @@ async function contend(transfer: Transfer, seed: number, seconds: number) {
       waitsMs.push(clock.monotonicMs() - startMs);
     }
   };
-  const clients = Array.from({ length: CLIENTS }, (_, index) => world.start(`client-${index}`));
+  const clients = Array.from({ length: CLIENTS }, (_, index) => start(index));
   await clock.run(Promise.all(clients.map(compete)));
   const perSecond = (1_000 * waitsMs.length) / clock.monotonicMs();
   return { perSecond, longestS: Math.max(...waitsMs) / 1_000, units: units / waitsMs.length };

@@ -9,7 +9,7 @@ import {
 import { Holdfast } from '../../lib/index.ts';
 import type { Attributes } from '../../lib/table/attribute.ts';
 import { transactions } from '../../lib/transaction/index.ts';
-import { ITEMS } from '../../test/simulation/simulator/transactions/world.ts';
+import { ITEMS } from '../../test/simulation/simulator/transactions/process.ts';
 import { type RunningWireEngine, TABLE, WIRE_ENGINES, withEngine } from '../common/engines.ts';
 import { atMost, type Figure, type Section } from '../common/report.ts';
 import { median, middleHalf } from '../common/statistics.ts';

@@ -1,7 +1,7 @@
 import type { Attributes } from '../../lib/table/attribute.ts';
 import type { Engine, WriteStatement } from '../../lib/table/engine.ts';
 import type { Transactions } from '../../lib/transaction/index.ts';
-import { ITEMS } from '../../test/simulation/simulator/transactions/world.ts';
+import { ITEMS } from '../../test/simulation/simulator/transactions/process.ts';
 
 /** Moves one unit from the first account to the second. */
 export async function transferByLibrary(

@@ -3,7 +3,7 @@ import { WORKLOAD_NAMES } from '../../simulation/simulator/catalogue.ts';
 import { runOptions } from '../../simulation/simulator/failure.ts';
 import { loadRelease } from '../../simulation/simulator/releases.ts';
 import { runSeed } from '../../simulation/simulator/run.ts';
-import { runTransactions } from '../../simulation/simulator/transactions/run.ts';
+import { LONG_RUN_OPERATIONS } from '../../simulation/simulator/transactions/workload.ts';
 import { LATEST_RELEASE } from '../../support/releases.ts';
 
 /** `npm run proof` runs more, and also beside the older releases. */
@@ -21,10 +21,11 @@ async function simulate(workload: string, namespace?: string) {
       oldInstances += 1;
     }
   };
+  const operations = workload === 'transactions' ? LONG_RUN_OPERATIONS : 800;
   const failures = [];
   for (const seed of SEEDS) {
     const { failure } = await runSeed(
-      runOptions({ workload, seed, fleet: LATEST_RELEASE, operations: 800 }),
+      runOptions({ workload, seed, fleet: LATEST_RELEASE, operations }),
     );
     if (failure !== undefined) failures.push({ seed, ...failure });
   }
@@ -36,10 +37,6 @@ async function simulate(workload: string, namespace?: string) {
 describe(`a fleet that is half ${LATEST_RELEASE}`, { timeout: 200_000 }, () => {
   it.each(WORKLOAD_NAMES)('passes the workload %s', async (workload) => {
     expect(await simulate(workload)).toEqual([]);
-  });
-
-  it.each(SEEDS)('passes seed %i of the transactions', async (seed) => {
-    expect((await runTransactions({ seed, steps: 200, previous: release })).failures).toEqual([]);
   });
 
   it('fails if the releases keep a lock in different rows', async () => {

@@ -11,10 +11,9 @@ import { describeFailure, runOptions, runTwice } from '../simulator/failure.ts';
 import type { Fleet } from '../simulator/previous-faults.ts';
 import { runSeed } from '../simulator/run.ts';
 import { count, emptyTally, type Tally } from '../simulator/tally.ts';
-import { runTransactions, sumOf, type TransactionReport } from '../simulator/transactions/run.ts';
 
 /** A piece of work for one process, as plain data. */
-export type Job = SimulateJob | ExploreJob | TransactionJob;
+export type Job = SimulateJob | ExploreJob;
 
 export interface SimulateJob {
   readonly kind: 'simulate';
@@ -35,15 +34,6 @@ export interface ExploreJob {
   readonly world: number;
   /** Maximum number of executions. */
   readonly limit: number;
-}
-
-/** Transactions with random faults. */
-export interface TransactionJob {
-  readonly kind: 'transactions';
-  readonly fromSeed: number;
-  readonly toSeed: number;
-  /** Total number of steps of all clients in a run. */
-  readonly steps: number;
 }
 
 export interface SimulateResult {
@@ -67,12 +57,7 @@ export interface ExploreResult {
   readonly failures: readonly string[];
 }
 
-export interface TransactionJobResult extends TransactionReport {
-  readonly kind: 'transactions';
-  readonly job: TransactionJob;
-}
-
-export type JobResult = SimulateResult | ExploreResult | TransactionJobResult;
+export type JobResult = SimulateResult | ExploreResult;
 
 /** Result of a kind of job. */
 export type ResultOf<Some extends Job> = Extract<JobResult, { readonly kind: Some['kind'] }>;
@@ -83,8 +68,6 @@ export function runJob(job: Job): Promise<JobResult> {
       return simulate(job);
     case 'explore':
       return exploreWorld(job);
-    case 'transactions':
-      return runTransactionJob(job);
   }
 }
 
@@ -143,14 +126,4 @@ async function exploreWorld(job: ExploreJob): Promise<ExploreResult> {
     const nothing = { executions: 0, decisionsMax: 0, complete: false };
     return { ...result, ...nothing, operations, failures: [failure] };
   }
-}
-
-async function runTransactionJob(job: TransactionJob): Promise<TransactionJobResult> {
-  const reports: TransactionReport[] = [];
-  for (let seed = job.fromSeed; seed <= job.toSeed; seed += 1) {
-    const report = await runTransactions({ seed, steps: job.steps });
-    const failures = report.failures.map((failure) => `seed ${seed}: ${failure}`);
-    reports.push({ ...report, failures });
-  }
-  return { kind: 'transactions', job, ...sumOf(reports) };
 }

@@ -2,17 +2,14 @@ import { EXPLORED, SINGLE_FAULTS, type SmallWorld } from '../explorer/catalogue.
 import { type ExecutionError, explore } from '../explorer/explore.ts';
 import { EVERY_WORKLOAD } from '../simulator/catalogue.ts';
 import { runSeed } from '../simulator/run.ts';
-import { runTransactions } from '../simulator/transactions/run.ts';
+import { LONG_RUN_OPERATIONS } from '../simulator/transactions/workload.ts';
 import type { Detection, Search } from './planted.ts';
-import { TRANSACTIONS } from './territory.ts';
 
 /**
  * Searches for a failure in the library that it is bundled with, which has a planted bug, and
  * prints the first one. Its argument is a {@link Search}.
  */
 const OPERATIONS = 800;
-/** Number of steps per run. */
-const STEPS = 300;
 
 Error.stackTraceLimit = 0;
 const search = JSON.parse(process.argv[2] ?? '{}') as Search;
@@ -30,13 +27,10 @@ async function firstSeed(): Promise<Detection | undefined> {
 }
 
 async function failureOfSeed(name: string, seed: number): Promise<string | undefined> {
-  if (name === TRANSACTIONS) {
-    const { failures } = await runTransactions({ seed, steps: STEPS });
-    return failures[0]?.replace(/:.*/s, '');
-  }
   const workload = EVERY_WORKLOAD[name];
   if (workload === undefined) throw new RangeError(`no workload is called ${name}`);
-  const { failure } = await runSeed({ seed, operations: OPERATIONS, workload });
+  const operations = name === 'transactions' ? LONG_RUN_OPERATIONS : OPERATIONS;
+  const { failure } = await runSeed({ seed, operations, workload });
   // Drop the name of the lock or name.
   return failure?.name.replace(/ (of|at) .*/, '');
 }

@@ -10,12 +10,10 @@ import { startLocalTable } from '../../../lib/local/index.ts';
 import { DynamoEngine } from '../../../lib/table/dynamo/engine.ts';
 import type { Engine } from '../../../lib/table/engine.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
-import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
 import { startMoto } from '../../stack/moto/moto.ts';
 import { startServer } from '../../support/servers.ts';
-import { type TransactionReport, TransactionRun } from '../simulator/transactions/run.ts';
-import { TABLES, World } from '../simulator/transactions/world.ts';
+import { TABLES } from '../simulator/transactions/process.ts';
+import { runInRealTime, type TransactionReport } from './real-time.ts';
 
 /** An emulator of DynamoDB that may be installed. */
 export interface RealEngine {
@@ -58,15 +56,8 @@ export async function runOnEndpoint(
   const client = { endpoint, region, ...(id === undefined && { credentials }) };
   await createTables(client);
   const dynamo = new DynamoEngine({ client });
-  const world = new World({
-    clock: systemClock,
-    engine: options.isSerial ? oneByOne(dynamo) : dynamo,
-    random: new SeededRandom(options.seed),
-    delays: { way: [0.1, 1], lateCopy: [200, 10_000], pause: [10, 300], rest: [10, 1_000] },
-    requestTimeoutMs: 600,
-  });
   try {
-    return await new TransactionRun(world, options.steps).run();
+    return await runInRealTime(options.isSerial ? oneByOne(dynamo) : dynamo, options);
   } finally {
     dynamo.close();
   }

@@ -1,11 +1,7 @@
 import type { ExploredName } from '../explorer/catalogue.ts';
 
-/** Name for runs of transactions, in addition to the simulator's workloads. */
-export const TRANSACTIONS = 'transactions';
-
 /** Workloads and scenarios in which to look for a bug. */
 export interface Territory {
-  /** Workloads of the simulator, or {@link TRANSACTIONS}. */
   readonly workloads: readonly string[];
   readonly worlds: readonly ExploredName[];
 }
@@ -31,7 +27,7 @@ const TERRITORIES: readonly (readonly [RegExp, Territory])[] = [
   [/^lib\/config\/rollout/, { workloads: ['rollout'], worlds: [] }],
   [/^lib\/config\//, { workloads: ['config'], worlds: ['config'] }],
   [/^lib\/group\//, { workloads: ['group'], worlds: ['group'] }],
-  [/^lib\/transaction\//, { workloads: [TRANSACTIONS], worlds: [] }],
+  [/^lib\/transaction\//, { workloads: ['transactions'], worlds: [] }],
   [/^functions\/sentinel\//, { workloads: [], worlds: ['sentinel'] }],
 ];
 

@@ -3,11 +3,13 @@ import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { currentCommit } from '../../support/commit.ts';
 import { quickBundle } from '../fast-platform/quick-bundle.ts';
+import { addAll } from '../simulator/tally.ts';
 import { FAULTS } from '../simulator/transactions/faults.ts';
-import { runTransactions, sumOf, type TransactionReport } from '../simulator/transactions/run.ts';
-import type { TransactionJob, TransactionJobResult } from './jobs.ts';
+import { LONG_RUN_OPERATIONS } from '../simulator/transactions/workload.ts';
+import type { SimulateJob } from './jobs.ts';
 import { runJobs } from './pool.ts';
 import { REAL_ENGINES, type RealEngine, runOnEndpoint } from './real-engines.ts';
+import type { TransactionReport } from './real-time.ts';
 
 /**
  * Runs transactions with random faults, in virtual time and on real engines over HTTP. Writes the
@@ -15,18 +17,16 @@ import { REAL_ENGINES, type RealEngine, runOnEndpoint } from './real-engines.ts'
  * never happened.
  */
 const USAGE = `npm run proof:transactions -- [--runs N] [--steps N] [--processes N] [--no-write]
-                              [--seed N | --endpoint URL [--serial]]
+                              [--endpoint URL [--serial]]
 
---runs       how many in virtual time, of 300 steps each (1,500); --storms is an alias
+--runs       seeds of the simulator's workload (1,500); --storms is an alias
 --steps      how many in each run on a real engine (2,000)
 --processes  how many to run at once (one a core)
---seed       runs one run in virtual time again, and nothing else
 --endpoint   runs one run on the DynamoDB or emulator at this address, and nothing else
 --serial     sends it one request at a time
 --no-write   leaves docs/proof/transactions.json as it is`;
 
 const PATH = 'docs/proof/transactions.json';
-const STEPS = 300;
 const RUNS_PER_JOB = 25;
 
 const { values } = parseArgs({
@@ -35,7 +35,6 @@ const { values } = parseArgs({
     storms: { type: 'string' },
     steps: { type: 'string', default: '2000' },
     processes: { type: 'string', default: String(availableParallelism()) },
-    seed: { type: 'string' },
     endpoint: { type: 'string' },
     serial: { type: 'boolean', default: false },
     'no-write': { type: 'boolean', default: false },
@@ -47,10 +46,6 @@ if (values.help) console.log(USAGE);
 else process.exitCode = (await prove()) ? 0 : 1;
 
 async function prove(): Promise<boolean> {
-  if (values.seed !== undefined) {
-    const seed = Number(values.seed);
-    return isGood(`seed ${seed}`, await runTransactions({ seed, steps: STEPS }));
-  }
   if (values.endpoint !== undefined) {
     const { endpoint, serial: isSerial } = values;
     return isGood(endpoint, await runOnEndpoint(endpoint, { seed: 1, steps, isSerial }));
@@ -67,7 +62,7 @@ async function prove(): Promise<boolean> {
   const proof = { date, commit, node: process.version, found };
   if (!values['no-write']) writeFileSync(PATH, `${JSON.stringify(proof, null, 2)}\n`);
   const goods = found.map(({ place, ...report }) => isGood(place, report));
-  const missing = FAULTS.filter((fault) => virtual.faults[fault] === undefined);
+  const missing = FAULTS.filter((fault) => virtual.traffic[fault] === undefined);
   if (missing.length > 0) console.error(`never came: ${missing.join(', ')}`);
   return goods.every((each) => each) && missing.length === 0;
 }
@@ -94,24 +89,38 @@ async function runOnEngine({ start, isSerial = false }: RealEngine): Promise<Tra
 
 async function runInVirtualTime(): Promise<TransactionReport> {
   const runs = Number(values.runs ?? values.storms ?? 1_500);
-  const jobs: TransactionJob[] = [];
+  const jobs: SimulateJob[] = [];
   for (let fromSeed = 1; fromSeed <= runs; fromSeed += RUNS_PER_JOB) {
     const toSeed = Math.min(runs, fromSeed + RUNS_PER_JOB - 1);
-    jobs.push({ kind: 'transactions', fromSeed, toSeed, steps: STEPS });
+    jobs.push({
+      kind: 'simulate',
+      workload: 'transactions',
+      fromSeed,
+      toSeed,
+      operations: LONG_RUN_OPERATIONS,
+      repeatEvery: RUNS_PER_JOB,
+    });
   }
-  const results: TransactionJobResult[] = [];
+  const results: TransactionReport[] = [];
   await runJobs(jobs, {
     program: await quickBundle('test/simulation/long-runs/serve.ts'),
     processes: Number(values.processes),
     minutesMax: Number.POSITIVE_INFINITY,
     choose: ([first]) => first,
-    onDelivery: ({ result }) => results.push(result),
+    onDelivery: ({ result: { tally, failures } }) =>
+      results.push({ traffic: tally.traffic, failures }),
   });
   return sumOf(results);
+}
+
+function sumOf(reports: readonly TransactionReport[]): TransactionReport {
+  const traffic = {};
+  for (const report of reports) addAll(traffic, report.traffic);
+  return { traffic, failures: reports.flatMap(({ failures }) => failures) };
 }
 
 /** Prints a report. Returns true if there is no failure. */
 function isGood(place: string, report: TransactionReport): boolean {
   console.log(place, report);
-  return report.failures.length === 0 && report.ended.committed > 0;
+  return report.failures.length === 0 && (report.traffic.committed ?? 0) > 0;
 }

@@ -1,3 +1,4 @@
+import { TransactionsWorkload } from './transactions/workload.ts';
 import type { WorkloadFactory } from './workload.ts';
 import { longHolds, quickTurns, variedCalls } from './workloads/careless-callers/styles.ts';
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
@@ -44,6 +45,7 @@ export const WORKLOADS = {
   footprint: (random) => new FootprintWorkload(random),
   crowd: (random) => new CrowdWorkload(random),
   schedule: (random) => new ScheduleWorkload(random),
+  transactions: (random) => new TransactionsWorkload(random),
 } satisfies Readonly<Record<string, WorkloadFactory>>;
 
 export type WorkloadName = keyof typeof WORKLOADS;

@@ -52,7 +52,7 @@ export class Nemesis {
       this.#pause(client);
     } else if (fate === 'crashes') {
       this.counts['crash-before-send'] += 1;
-      this.#crash(client, this.#downtimeMs());
+      this.crash(client, this.#downtimeMs());
     }
     return fate;
   }
@@ -63,6 +63,18 @@ export class Nemesis {
     this.#after(this.#random.between(0, withinMs), () => {
       if (this.#world.phase === 'faulty' && client.clock.state === 'running')
         this.#strike(name, client);
+    });
+  }
+
+  /** Kills a process, and starts the client's next one after `downtimeMs`. */
+  crash(client: SimulatedClient, downtimeMs: number): void {
+    if (!client.isAlive) return;
+    this.#world.crash(client);
+    this.#note(client, 'crash');
+    this.#after(downtimeMs, () => {
+      // It may have been restarted by the end of the fault phase.
+      const current = this.#world.clients.find(({ name }) => name === client.name);
+      if (current === client) this.#world.start(client.name);
     });
   }
 
@@ -96,7 +108,7 @@ export class Nemesis {
         this.#sendFates.set(client, 'pauses');
         break;
       case 'crash':
-        this.#crash(client, this.#downtimeMs());
+        this.crash(client, this.#downtimeMs());
         break;
       case 'crash-before-send':
         this.#sendFates.set(client, 'crashes');
@@ -123,7 +135,7 @@ export class Nemesis {
     const gapMs = isLong
       ? this.#random.between(6 * DAY_MS, 9 * DAY_MS)
       : logUniform(this.#random, HOUR_MS, 6 * DAY_MS);
-    for (const client of this.#world.clients) this.#crash(client, gapMs);
+    for (const client of this.#world.clients) this.crash(client, gapMs);
     // No faults while there are no clients.
     this.stop();
     this.#after(gapMs, () => {
@@ -152,17 +164,6 @@ export class Nemesis {
     if (client.clock.state !== 'paused' && client.clock.state !== 'suspended') return;
     this.#world.note(`${client.name} goes on`);
     client.resume();
-  }
-
-  #crash(client: SimulatedClient, downtimeMs: number): void {
-    if (!client.isAlive) return;
-    this.#world.crash(client);
-    this.#note(client, 'crash');
-    this.#after(downtimeMs, () => {
-      // It may have been restarted by the end of the fault phase.
-      const current = this.#world.clients.find(({ name }) => name === client.name);
-      if (current === client) this.#world.start(client.name);
-    });
   }
 
   #setWall({ clock }: SimulatedClient): void {

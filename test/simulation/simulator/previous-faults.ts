@@ -26,6 +26,7 @@ const FAULTS_OF_RC_1 = {
   'overlap-confused': 'with overlap, it skips due times and mixes up runs that have equal tokens',
   'waits-past-deadline': 'its waits and retries ignore the deadline of a Lambda invocation',
   'stale-after-freeze': 'its caches do not age while the monotonic clock is stopped',
+  'versions-only': 'its transactions erase fences, and miss writes that keep the version',
 } as const;
 
 const GAPS_OF_RC_1 = {

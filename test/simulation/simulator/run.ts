@@ -69,24 +69,26 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
   const random = new SeededRandom(options.seed);
   const clock = new VirtualClock({ settles: 'microtasks' });
   const drawn = drawFaultProfile(random.fork('weather'));
-  const faultProfile = options.adjustFaultProfile?.(drawn) ?? drawn;
   const workload = options.workload(random.fork('workload'));
+  const usual = workload.adjustFaultProfile?.(drawn) ?? drawn;
+  const faultProfile = options.adjustFaultProfile?.(usual) ?? usual;
   const trace = new Trace(options.onLine);
   const capacity = capacityOf(workload, clock);
   const table = new SimulatedTable(clock, (change) => workload.onChange?.(change), capacity);
+  const engine = workload.createEngine?.(clock) ?? table.engine;
   const world = new World({
     clock,
     random: random.fork('world'),
     faultProfile,
     trace,
-    engine: options.besides?.(table.engine, clock) ?? table.engine,
+    engine: options.besides?.(engine, clock) ?? engine,
     history: table.history,
     clientNames: workload.clientNames,
     fleet: options.fleet ?? 'current',
     isStrict: options.isStrict,
     program: (client, world) => workload.program(client, world),
   });
-  const problem = await collectWarnings(() => play(world, options, capacity));
+  const problem = await collectWarnings(() => play(world, workload, options, capacity));
   const checked = check(workload);
   return {
     seed: options.seed,
@@ -108,6 +110,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
 /** Runs the fault phase, the calm and the end. */
 async function play(
   world: World,
+  { endingMs = ENDING_MS }: Workload,
   options: RunOptions,
   capacity: CapacityMeter | undefined,
 ): Promise<RunFailure | undefined> {
@@ -135,12 +138,12 @@ async function play(
   if (!(await drive(passed(CALM_MS)))) return problemOf(world, eventsMax);
   world.phase = 'ending';
   world.note('ending');
-  const late = passed(ENDING_MS);
+  const late = passed(endingMs);
   if (!(await drive(() => world.runningPrograms === 0 || late()))) {
     return problemOf(world, eventsMax);
   }
   if (world.runningPrograms === 0) return undefined;
-  const bound = `${ENDING_MS} ms after the fault phase`;
+  const bound = `${endingMs} ms after the fault phase`;
   const explanation = `${world.runningPrograms} programs have not ended ${bound}`;
   return { name: 'liveness', explanation };
 }

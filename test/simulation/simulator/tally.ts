@@ -80,6 +80,6 @@ export function idleAdversities(tally: Tally): string[] {
     .map(([name]) => name);
 }
 
-function addAll(sums: Record<string, number>, more: Readonly<Record<string, number>>): void {
+export function addAll(sums: Record<string, number>, more: Readonly<Record<string, number>>): void {
   for (const [name, value] of Object.entries(more)) sums[name] = (sums[name] ?? 0) + value;
 }

@@ -1,6 +1,9 @@
+import type { Engine } from '../../../lib/table/engine.ts';
 import type { SeededRandom } from '../../../lib/testing/seeded-random.ts';
+import type { Clock } from '../../../lib/util/clock.ts';
 import type { Verdict } from '../checkers/verdict.ts';
 import type { SimulatedClient } from './client.ts';
+import type { FaultProfile } from './faults.ts';
 import type { RowChange } from './table.ts';
 import type { World } from './world.ts';
 
@@ -14,6 +17,14 @@ export interface Workload {
    * times as much, as in DynamoDB.
    */
   readonly writeUnitsPerSecond?: number | undefined;
+  /** Time limit for all clients to finish after the faults. @default ten minutes */
+  readonly endingMs?: number | undefined;
+
+  /** Changes the faults that the seed has drawn. */
+  adjustFaultProfile?(drawn: FaultProfile): FaultProfile;
+
+  /** Replaces the simulator's table. There are no stale reads and no calls of `onChange` then. */
+  createEngine?(clock: Clock): Engine;
 
   /**
    * Runs a process of a client. When the phase is `ending`, it checks once more that everything

@@ -120,6 +120,11 @@ export class World {
     );
   }
 
+  /** Returns a way to the table without faults. The trace shows its requests under this name. */
+  connect(name: string): Engine {
+    return traced(this.#options.engine, (arrival) => this.#noteArrival(name, arrival));
+  }
+
   crash(client: SimulatedClient): void {
     if (!client.isAlive) return;
     this.note(`${client.name} crashes`);
@@ -149,9 +154,7 @@ export class World {
       faultProfile.wallOffsetMsMax,
     );
     const clientClock = clock.clientClock({ driftPpm, wallOffsetMs });
-    const { engine, history } = this.#options;
-    const table = traced(engine, (arrival) => this.#noteArrival(name, arrival));
-    const network = new FaultEngine(table, {
+    const network = new FaultEngine(this.connect(name), {
       clock,
       random: random.fork('network'),
       rates: this.phase === 'faulty' ? faultProfile.rates : {},
@@ -159,7 +162,7 @@ export class World {
       lateness: faultProfile.lateness,
       staleness: faultProfile.staleness,
       frontEndSkewMs: faultProfile.frontEndSkewMs,
-      history,
+      history: this.#options.history,
       deliver: (callback) => clientClock.deliver(callback),
     });
     return new SimulatedClient({
@@ -178,7 +181,7 @@ export class World {
     this.operations += 1;
     if (this.phase === 'faulty') this.operationsUnderFaults += 1;
     const nowMs = this.clock.monotonicMs();
-    const pk = shown(key?.pk);
+    const pk = shown(key?.pk ?? key?.id);
     this.trace.add(
       [nowMs, name, operation, pk, outcome, ...WATCHED.map((of) => shown(item?.[of]))],
       () => {

@@ -10,6 +10,9 @@ import { twinEngine } from './twin-engine.ts';
 const OPERATIONS = 50;
 const TIME_LIMIT_MS = 120_000;
 
+/** Transactions conflict on their simulated tables. `proof:transactions` runs them on real ones. */
+const TWIN_WORKLOADS = WORKLOAD_NAMES.filter((name) => name !== 'transactions');
+
 /** One engine is enough, because the conformance suite compares all of them. */
 const SEAM_ENGINES = ENGINES.filter(({ name }) => name === 'dynoxide');
 
@@ -20,7 +23,7 @@ const SEAM_ENGINES = ENGINES.filter(({ name }) => name === 'dynoxide');
 describe.each(SEAM_ENGINES)('simulation through the SDK on $name', (server) => {
   const running = useEngine(server);
 
-  test.for(WORKLOAD_NAMES)(
+  test.for(TWIN_WORKLOADS)(
     'runs workload %s with the same responses as in memory',
     { timeout: TIME_LIMIT_MS },
     async (name, context) => {

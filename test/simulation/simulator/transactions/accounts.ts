@@ -1,6 +1,6 @@
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import type { PlainItem, Transaction } from '../../../../lib/transaction/index.ts';
-import { type Client, ITEMS } from './world.ts';
+import { type Client, ITEMS } from './process.ts';
 
 const ACCOUNTS = ['a', 'b', 'c'].map((name) => ({ id: `account-${name}` }));
 const TOTAL = 9;

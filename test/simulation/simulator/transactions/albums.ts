@@ -3,7 +3,7 @@ import { encodeItem } from '../../../../lib/table/codec.ts';
 import type { Transaction } from '../../../../lib/transaction/index.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
 import { isHoldfastError } from '../../../../lib/util/errors.ts';
-import { type Client, ITEMS } from './world.ts';
+import { type Client, ITEMS } from './process.ts';
 
 /** Every writer appends to this item. */
 const ALBUM = 'album';
@@ -63,9 +63,9 @@ export class Albums {
     ];
   }
 
-  async #transact({ shop, random, isPrevious }: Client, hold?: Hold): Promise<number> {
-    // Transactions of 1.0.0-rc.1 erase fences and overwrite foreign updates, so it only fences.
-    if (isPrevious) return 0;
+  async #transact({ shop, random, seesVersionsOnly }: Client, hold?: Hold): Promise<number> {
+    // Its transactions would erase fences and overwrite foreign updates, so it only fences.
+    if (seesVersionsOnly) return 0;
     const photo = this.#newPhoto();
     const body = async (tx: Transaction) => {
       if (hold !== undefined) tx.guard(hold);

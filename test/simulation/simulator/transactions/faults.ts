@@ -36,6 +36,16 @@ export const FAULTS = [
 export type Fault = (typeof FAULTS)[number];
 export type FaultRates = Readonly<Partial<Record<Fault, number>>>;
 
+/** Draws the faults of a run and their rates. */
+export function drawRates(random: SeededRandom): FaultRates {
+  const rates: { [name: string]: number } = {};
+  for (const fault of FAULTS) {
+    const most = fault === 'late-copy' ? 0.4 : /crash|pause|outage/.test(fault) ? 0.01 : 0.03;
+    if (random.chance(0.7)) rates[fault] = random.between(0, most);
+  }
+  return rates;
+}
+
 const OUTAGES: readonly Fault[] = ['throttled', 'lost', 'answer-lost'];
 
 /** Range of a duration in milliseconds. All orders of magnitude are equally likely. */
@@ -56,7 +66,8 @@ export interface ProcessEngineOptions {
   readonly trueClock: Clock;
   readonly clock: ClientClock;
   readonly random: SeededRandom;
-  readonly rates: FaultRates;
+  /** Asked for each request, because faults end before processes do. */
+  readonly rates: () => FaultRates;
   readonly delays: Delays;
   readonly onFault: (fault: Fault) => void;
   readonly onCrash: () => void;
@@ -131,7 +142,7 @@ export class ProcessEngine extends FaultEngine {
 
   #happens(fault: Fault): boolean {
     const { random, rates, onFault } = this.#options;
-    const { [fault]: rate } = rates;
+    const { [fault]: rate } = rates();
     if (rate === undefined || !random.chance(rate)) return false;
     onFault(fault);
     return true;

@@ -55,14 +55,9 @@ export type Attempted = Pick<Attempt, 'number' | 'operations'>;
  * so the final order of values tells the order of the transactions.
  */
 export class ListHistory {
-  readonly #now: () => number;
   readonly #attempts: Attempt[] = [];
   readonly #byPurpose = new Map<string, Attempt[]>();
-
-  /** @param now counter of events, used as a clock */
-  constructor(now: () => number) {
-    this.#now = now;
-  }
+  #events = 0;
 
   call(purpose: string, isAlive: () => boolean = () => true): Call {
     const isOver = ({ call }: Attempt) => call.hasEnded || !call.isAlive();
@@ -109,6 +104,12 @@ export class ListHistory {
     return [...this.#byPurpose].flatMap(([purpose, attempts]) => {
       return attempts.filter(isLeft).length > 1 ? [`${purpose} has taken effect twice`] : [];
     });
+  }
+
+  /** Counts events, which gives them a more reliable order than a clock. */
+  #now(): number {
+    this.#events += 1;
+    return this.#events;
   }
 
   #for(purpose: string): Attempt[] {

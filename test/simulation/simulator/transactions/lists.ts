@@ -1,13 +1,23 @@
+import type { Engine } from '../../../../lib/table/engine.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import type { OutcomeUnknownError, Transaction } from '../../../../lib/transaction/index.ts';
-import { sleep } from '../../../../lib/util/clock.ts';
+import { type Clock, sleep } from '../../../../lib/util/clock.ts';
 import { type Attempt, type Attempted, type Call, ListHistory } from './list-history.ts';
-import { type Client, ITEMS, type World } from './world.ts';
+import { type Client, ITEMS } from './process.ts';
 
 const LISTS = ['x', 'y', 'z'] as const;
 
 /** Thrown by functions that cancel their transaction. */
 class GivenUp extends Error {}
+
+export interface ListsOptions {
+  /** True time, virtual or real. */
+  readonly clock: Clock;
+  /** Direct access to the tables, without faults. */
+  readonly engine: Engine;
+  /** True if some processes notice only writes that change the version. @default false */
+  readonly mustChangeVersions?: boolean | undefined;
+}
 
 interface Found {
   readonly id: string;
@@ -20,14 +30,13 @@ interface Found {
  * program without the library appends to the same lists.
  */
 export class Lists {
-  readonly #world: World;
-  readonly #history: ListHistory;
+  readonly #options: ListsOptions;
+  readonly #history = new ListHistory();
   #appended = 0;
   #calls = 0;
 
-  constructor(world: World) {
-    this.#world = world;
-    this.#history = new ListHistory(world.now);
+  constructor(options: ListsOptions) {
+    this.#options = options;
   }
 
   /** Returns the number of transactions that wrote something. */
@@ -54,7 +63,7 @@ export class Lists {
 
   /** Appends to a list without the library. Changes, removes or ignores the version. */
   async stepOutside(random: SeededRandom): Promise<void> {
-    const { engine, clock } = this.#world;
+    const { engine, clock } = this.#options;
     const list = random.pick(LISTS);
     const call = this.#history.call(`outside-${this.#appended}`);
     const attempt = this.#history.begin(call);
@@ -79,8 +88,7 @@ export class Lists {
       table: ITEMS,
       condition: 'attribute_exists(#list)',
     } as const;
-    // Transactions of 1.0.0-rc.1 notice only the version.
-    if (!this.#world.isMixed && random.chance(0.4))
+    if (!this.#options.mustChangeVersions && random.chance(0.4))
       return { ...statement, update: append, names, values };
     const stamped = { ...statement, names: { ...names, '#v': '_v' } };
     return random.chance(0.5)

@@ -1,6 +1,6 @@
 import type { Hold } from '../../../../lib/index.ts';
 import { isHoldfastError } from '../../../../lib/util/errors.ts';
-import { type Client, ITEMS } from './world.ts';
+import { type Client, ITEMS } from './process.ts';
 
 const LEASE_MS = 3_000;
 const LEDGER = { id: 'ledger' };

@@ -1,0 +1,79 @@
+import type { Holdfast } from '../../../../lib/index.ts';
+import type { Sequence } from '../../../../lib/naming/index.ts';
+import type { Engine } from '../../../../lib/table/engine.ts';
+import type { ClientClock } from '../../../../lib/testing/client-clock.ts';
+import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
+import type { Transactions } from '../../../../lib/transaction/index.ts';
+import type { Fleet } from '../previous-faults.ts';
+import { createHoldfast, sequence, transactions } from '../releases.ts';
+import { ProcessEngine, type ProcessEngineOptions } from './faults.ts';
+
+/** Names of the library's own table and of the table with the items. */
+const COORDINATION = 'coordination';
+export const ITEMS = 'items';
+
+/** Key attributes of both tables. */
+export const TABLES = { [COORDINATION]: ['pk', 'sk'], [ITEMS]: ['id'] } as const;
+
+/** Maximum error of a process's wall clock. */
+export const WALL_OFFSET_MS = 10 * 60_000;
+
+/** A process with its own clock, network and instance. */
+export interface Client {
+  readonly name: string;
+  readonly clock: ClientClock;
+  readonly random: SeededRandom;
+  readonly engine: Engine;
+  readonly holdfast: Holdfast;
+  readonly shop: Transactions;
+  readonly sequence: (name: string) => Sequence;
+  readonly isAlive: () => boolean;
+  readonly seesVersionsOnly: boolean;
+}
+
+export interface ProcessOptions extends ProcessEngineOptions {
+  readonly name: string;
+  /** @default 'current' */
+  readonly release?: Fleet | undefined;
+  /** True if checks must overlook the fault `versions-only` of its release. @default false */
+  readonly seesVersionsOnly?: boolean | undefined;
+  readonly requestTimeoutMs: number;
+}
+
+/** Starts a process whose transactions meet faults, in virtual or in real time. */
+export function startProcess(options: ProcessOptions): Client {
+  const {
+    name,
+    clock,
+    random,
+    requestTimeoutMs,
+    release = 'current',
+    seesVersionsOnly = false,
+  } = options;
+  const network = { ...options, random: random.fork('network') };
+  const holdfast = createHoldfast(
+    { release },
+    {
+      // Locks and sequences have no faults here, because this tests transactions.
+      engine: new ProcessEngine({ ...network, rates: () => ({}) }),
+      table: COORDINATION,
+      clock,
+      random: random.fork('library'),
+      label: name,
+      mode: 'service',
+      requestTimeoutMs,
+    },
+  );
+  const engine = new ProcessEngine(network);
+  return {
+    name,
+    clock,
+    random,
+    engine,
+    holdfast,
+    shop: transactions(holdfast, { tables: { [ITEMS]: ['id'] }, engine }),
+    sequence: (of) => sequence(holdfast, of),
+    isAlive: () => clock.state !== 'stopped',
+    seesVersionsOnly,
+  };
+}

@@ -1,0 +1,104 @@
+import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
+import { type Clock, sleep } from '../../../../lib/util/clock.ts';
+import { isHoldfastError } from '../../../../lib/util/errors.ts';
+import { failed, passed } from '../../checkers/verdict.ts';
+import { logUniform } from '../faults.ts';
+import type { CheckResult } from '../workload.ts';
+import { Accounts } from './accounts.ts';
+import { Albums } from './albums.ts';
+import type { Delays } from './faults.ts';
+import { Lists, type ListsOptions } from './lists.ts';
+import { Orders } from './orders.ts';
+import type { Client } from './process.ts';
+
+export const CLIENT_NAMES = Array.from({ length: 5 }, (_, index) => `client-${index + 1}`);
+
+/** Longer than any request that arrives. */
+const SLOWEST_MS = 1_000;
+/** Errors that are expected during a run. */
+const EXPECTED_ERRORS = [
+  'outcome-unknown',
+  'store-unavailable',
+  'transaction-conflict',
+  'transaction-timeout',
+] as const;
+
+export interface ScenarioOptions extends ListsOptions {
+  readonly delays: Delays;
+}
+
+/**
+ * All kinds of transactions and their checks, for the simulator and for real engines. A run opens
+ * the accounts, takes steps, and ends with an audit.
+ */
+export class Scenario {
+  /** Number of transactions by outcome. `unknown` means that it may have taken effect. */
+  readonly ended = { committed: 0, failed: 0, unknown: 0 };
+  readonly #options: ScenarioOptions;
+  readonly #lists: Lists;
+  readonly #accounts = new Accounts();
+  readonly #orders = new Orders();
+  readonly #albums = new Albums();
+  readonly #steps = new Map<object, number>();
+  #restsUntilMs = 0;
+
+  constructor(options: ScenarioOptions) {
+    this.#options = options;
+    this.#lists = new Lists(options);
+  }
+
+  open(client: Client): Promise<void> {
+    return this.#accounts.open(client);
+  }
+
+  /** Runs one random piece of work. Throws only errors that faults don't explain. */
+  async step(client: Client): Promise<void> {
+    await this.#rest(client.clock, client.random, 20);
+    const works = [this.#lists, this.#lists, this.#accounts, this.#orders, this.#albums];
+    const work = client.random.pick(works);
+    this.#steps.set(work, (this.#steps.get(work) ?? 0) + 1);
+    try {
+      const written = await work.step(client);
+      this.ended.committed += written;
+    } catch (error) {
+      this.ended[isHoldfastError(error, 'outcome-unknown') ? 'unknown' : 'failed'] += 1;
+      if (!EXPECTED_ERRORS.some((code) => isHoldfastError(error, code))) throw error;
+    }
+  }
+
+  /** Writes once as a program without the library. */
+  async stepOutside(random: SeededRandom): Promise<void> {
+    await this.#rest(this.#options.clock, random, 200);
+    await this.#lists.stepOutside(random);
+  }
+
+  /** Waits until all late requests have arrived, and checks what is in the tables. */
+  async audit(client: Client): Promise<readonly CheckResult[]> {
+    const { clock, delays } = this.#options;
+    await sleep(clock, delays.lateCopy[1] + SLOWEST_MS);
+    const works = {
+      lists: this.#lists,
+      accounts: this.#accounts,
+      orders: this.#orders,
+      albums: this.#albums,
+    };
+    const results: CheckResult[] = [];
+    for (const [name, work] of Object.entries(works)) {
+      const problems = await work.problems(client);
+      const verdict =
+        problems.length > 0
+          ? failed('violation', problems.join('\n'))
+          : passed(this.#steps.get(work) ?? 0);
+      results.push({ name, verdict });
+    }
+    return results;
+  }
+
+  /** Sometimes pauses all clients for minutes, so that only late requests arrive. */
+  #rest(clock: Clock, random: SeededRandom, longestMs: number): Promise<void> {
+    const { clock: trueClock, delays } = this.#options;
+    const nowMs = trueClock.monotonicMs();
+    if (random.chance(0.01)) this.#restsUntilMs = nowMs + logUniform(random, ...delays.rest);
+    return sleep(clock, Math.max(0, this.#restsUntilMs - nowMs) + random.between(0, longestMs));
+  }
+}

@@ -1,0 +1,42 @@
+import { describe, expect, test } from 'vitest';
+import { loadLibrary } from '../../../mutation/load.ts';
+import type { MutantName } from '../../../mutation/mutants.ts';
+import { runQuickJobs } from '../../long-runs/quick-jobs.ts';
+import { runOptions } from '../failure.ts';
+import { withBuild } from '../releases.ts';
+import { runSeed } from '../run.ts';
+import { FAULTS } from './faults.ts';
+import { LONG_RUN_OPERATIONS } from './workload.ts';
+
+const SEEDS_MAX = 10;
+const RUN = { workload: 'transactions', operations: LONG_RUN_OPERATIONS };
+
+/** Examples. `test/unit/transaction` has a test for each planted bug. */
+const FOUND: readonly MutantName[] = [
+  'transaction-marker-overwritten',
+  'transaction-reads-not-validated',
+  'transaction-values-not-compared',
+  'transaction-erases-fence',
+];
+
+describe('runs with random faults', { timeout: 120_000 }, () => {
+  test('leave transactions strictly serializable, and none takes effect twice', async () => {
+    const job = { ...RUN, kind: 'simulate', fromSeed: 1, toSeed: 8, repeatEvery: 8 } as const;
+    const [result] = await runQuickJobs([job]);
+    expect(result?.failures).toEqual([]);
+    const traffic = result?.tally.traffic ?? {};
+    expect(traffic.committed).toBeGreaterThan(1_200);
+    expect(FAULTS.filter((fault) => traffic[fault] === undefined)).toEqual([]);
+  });
+
+  test.each(FOUND)('find the planted bug %s', async (bug) => {
+    for (let seed = 1; seed <= SEEDS_MAX; seed += 1) {
+      const run = () => runSeed(runOptions({ ...RUN, seed }));
+      if ((await withBuild(await loadLibrary(bug), run)).failure === undefined) continue;
+      const { failure } = await withBuild(await loadLibrary(), run);
+      expect(failure, `seed ${seed} without the bug`).toBeUndefined();
+      return;
+    }
+    expect.fail(`none of ${SEEDS_MAX} seeds found it`);
+  });
+});

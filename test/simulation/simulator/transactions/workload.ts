@@ -1,0 +1,106 @@
+import type { Engine } from '../../../../lib/table/engine.ts';
+import { MemoryTables } from '../../../../lib/table/memory/tables.ts';
+import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
+import { type Clock, sleep } from '../../../../lib/util/clock.ts';
+import type { SimulatedClient } from '../client.ts';
+import { type FaultProfile, logUniform } from '../faults.ts';
+import type { CheckResult, Workload } from '../workload.ts';
+import type { World } from '../world.ts';
+import { ConcurrentEngine } from './concurrent-engine.ts';
+import { type Delays, drawRates, type Fault, type FaultRates } from './faults.ts';
+import { type Client, startProcess, TABLES, WALL_OFFSET_MS } from './process.ts';
+import { CLIENT_NAMES, Scenario } from './scenario.ts';
+
+/** Length of a run in which clients take about 300 steps, so that late copies meet new work. */
+export const LONG_RUN_OPERATIONS = 1_800;
+
+/** Has no faults. Opens the accounts, writes without the library, and checks the result. */
+const AUDITOR = 'auditor';
+const DELAYS: Delays = {
+  way: [1, 8],
+  lateCopy: [200, 900_000],
+  pause: [10, 60_000],
+  rest: [100, 600_000],
+};
+
+/** Runs transactions on tables where they take time, with faults that strike at a request. */
+export class TransactionsWorkload implements Workload {
+  readonly clientNames = [AUDITOR, ...CLIENT_NAMES];
+  /** For the last rest, the last steps, and their late copies. */
+  readonly endingMs = 3_600_000;
+  readonly #random: SeededRandom;
+  readonly #rates: FaultRates;
+  readonly #faults: Partial<Record<Fault, number>> = {};
+  /** Set once the accounts are open. */
+  #scenario: Scenario | undefined;
+  #results: readonly CheckResult[] = [];
+
+  constructor(random: SeededRandom) {
+    this.#random = random;
+    this.#rates = drawRates(random.fork('rates'));
+  }
+
+  /** Processes draw their own faults for each request. Those of the simulator would mask them. */
+  adjustFaultProfile(drawn: FaultProfile): FaultProfile {
+    return { ...drawn, rates: {}, nemeses: new Map(), wallOffsetMsMax: WALL_OFFSET_MS };
+  }
+
+  createEngine(clock: Clock): Engine {
+    return new ConcurrentEngine({
+      tables: new MemoryTables({ tables: TABLES, clock }),
+      keys: TABLES,
+      clock,
+      random: this.#random.fork('engine'),
+      stragglers: this.#random.pick([0, 0.05]),
+      forgetsTokens: this.#random.chance(0.7),
+    });
+  }
+
+  async program(client: SimulatedClient, world: World): Promise<void> {
+    const instance = this.#start(client, world);
+    if (client.name === AUDITOR) return this.#audit(instance, world);
+    while (this.#scenario === undefined) await sleep(client.clock, 10);
+    while (world.phase === 'faulty') await this.#scenario.step(instance);
+  }
+
+  check(): readonly CheckResult[] {
+    return this.#results;
+  }
+
+  traffic(): Readonly<Record<string, number>> {
+    return { ...this.#scenario?.ended, ...this.#faults };
+  }
+
+  async #audit(auditor: Client, world: World): Promise<void> {
+    const { clock } = world;
+    const mustChangeVersions = world.exempts('versions-only');
+    const engine = world.connect(AUDITOR);
+    const scenario = new Scenario({ clock, engine, mustChangeVersions, delays: DELAYS });
+    await scenario.open(auditor);
+    this.#scenario = scenario;
+    while (world.phase === 'faulty') await scenario.stepOutside(auditor.random);
+    while (world.runningPrograms > 1) await sleep(clock, 1_000);
+    this.#results = await scenario.audit(auditor);
+  }
+
+  #start(client: SimulatedClient, world: World): Client {
+    const { name, clock, random, release } = client;
+    return startProcess({
+      name,
+      clock,
+      random,
+      release,
+      seesVersionsOnly: world.exempts('versions-only', client),
+      engine: world.connect(name),
+      trueClock: world.clock,
+      delays: DELAYS,
+      requestTimeoutMs: 100,
+      rates: () => (name !== AUDITOR && world.phase === 'faulty' ? this.#rates : {}),
+      onFault: (fault) => {
+        world.note(`${name} has the fault ${fault}`);
+        this.#faults[fault] = (this.#faults[fault] ?? 0) + 1;
+      },
+      onCrash: () => world.nemesis.crash(client, logUniform(random, ...DELAYS.pause)),
+    });
+  }
+}
