@@ -74,4 +74,11 @@ export const CLOCK_MUTANTS = [
     find: 'this.#trusted = false;',
     replace: '',
   },
+  {
+    name: 'pause-taken-for-a-round-trip',
+    realBug: 'a pause of the process counts as a slow network, and raises its leases',
+    file: 'lib/table/client.ts',
+    find: 'must not raise its leases.\n          requestTimeoutMs,',
+    replace: 'must not raise its leases.',
+  },
 ] as const satisfies readonly Mutant[];

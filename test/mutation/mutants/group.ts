@@ -223,4 +223,11 @@ export const GROUP_MUTANTS = [
     find: 'retriesThrottling: false',
     replace: 'retriesThrottling: true',
   },
+  {
+    name: 'group-replaced-member-revealed',
+    realBug: 'hiding a lapsed registration shows the process that it had replaced',
+    file: 'lib/group/store.ts',
+    find: 'membersOf(rows).filter(({ incarnation }) => shown.has(incarnation))',
+    replace: 'membersOf(present)',
+  },
 ] as const satisfies readonly Mutant[];

@@ -107,10 +107,10 @@ async function watch(
   return { kind: 'seed', workload, seed: 1, check: 'an unhandled error' };
 }
 
-/** Test files that name the bug. */
+/** Tests and regression seeds that name the bug. */
 function directedTests(name: string): readonly string[] {
   return testFiles()
-    .filter(([, text]) => text.includes(`'${name}'`))
+    .filter(([, text]) => text.includes(`'${name}'`) || text.includes(`"${name}"`))
     .map(([path]) => path);
 }
 
@@ -118,7 +118,7 @@ let files: readonly (readonly [string, string])[] | undefined;
 
 function testFiles(): readonly (readonly [string, string])[] {
   files ??= readdirSync('test', { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts') && !path.startsWith('planted'))
+    .filter((path) => /(\.ts|seeds\.json)$/.test(path) && !path.startsWith('mutation'))
     .map((path) => [path, readFileSync(join('test', path), 'utf8')] as const);
   return files;
 }

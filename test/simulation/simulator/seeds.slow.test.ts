@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
-import { runQuickJobs } from '../long-runs/quick-jobs.ts';
-import type { SeedOptions } from './failure.ts';
-import pastFailures from './seeds.json' with { type: 'json' };
+import { failureWithoutBug, findsBug, readRegressionSeeds } from './regression-seeds.ts';
+
+const PAIRS = readRegressionSeeds();
 
 test('there are seeds to repeat', () => {
-  expect(pastFailures).not.toEqual([]);
+  expect(PAIRS).not.toEqual([]);
 });
 
-test.each(pastFailures as readonly SeedOptions[])(
-  'seed $seed of workload $workload passes, which once found: $found',
-  async ({ seed, ...options }) => {
-    const seeds = { fromSeed: seed, toSeed: seed, repeatEvery: seed };
-    const results = await runQuickJobs([{ kind: 'simulate', ...options, ...seeds }]);
-    expect(results).toMatchObject([{ failures: [], repeated: 1 }]);
+test.each(PAIRS)(
+  'seed $seed of workload $workload passes, and fails with the bug $bug',
+  async (pair) => {
+    expect(await failureWithoutBug(pair)).toBeUndefined();
+    const advice = `The seed no longer reaches its bug. Run: npm run sim:reseed -- --bug ${pair.bug}`;
+    expect(await findsBug(pair), advice).toBe(true);
   },
   120_000,
 );
