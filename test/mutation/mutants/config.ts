@@ -119,7 +119,7 @@ export const CONFIG_MUTANTS = [
     realBug: "a thawed function doesn't know the table's time, and sends users to the old version",
     file: 'lib/config/replica.ts',
     find: 'versionFor(view.head, unit, this.#tableMs(view.head))',
-    replace: 'versionFor(view.head, unit, this.chain.runtime.tableClock.now()?.earliest)',
+    replace: 'versionFor(view.head, unit, this.chain.runtime.client.time.known()?.earliest)',
   },
   {
     name: 'rollout-aborted-counts',

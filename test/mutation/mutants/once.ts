@@ -63,7 +63,7 @@ export const ONCE_MUTANTS = [
     realBug: 'an instance whose clock is ahead runs the nightly job too early',
     file: 'lib/jobs/schedule/versioned-row.ts',
     find: 'return Math.floor(runtime.client.time.now().earliest);',
-    replace: 'return runtime.clock.wallMs();',
+    replace: 'return runtime.client.clock.wallMs();',
   },
   {
     name: 'schedule-written-unconditionally',
