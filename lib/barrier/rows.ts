@@ -73,9 +73,15 @@ export function move(address: ItemAddress, seen: Row, step: Move, now: number): 
   const { declared, generation, parties } = seen;
   const { id, party, change, least } = step;
   const values = {
-    ...{ ':declared': declared, ':generation': generation, ':change': change, ':least': least },
-    ...{ ':party': { ...party }, ':before': parties.get(id)?.change ?? '' },
-    ...{ ':none': 0, ':one': 1, ':ttl': garbageAt(now) },
+    ':declared': declared,
+    ':generation': generation,
+    ':change': change,
+    ':least': least,
+    ':party': { ...party },
+    ':before': parties.get(id)?.change ?? '',
+    ':none': 0,
+    ':one': 1,
+    ':ttl': garbageAt(now),
   };
   return updateOf(address, MOVE, { '#party': PARTY + id }, values);
 }

@@ -7,18 +7,17 @@ import { checkKnown, checkNumber } from '../util/option-checks.ts';
 import { validate } from '../util/standard-schema.ts';
 import type { Chain } from './chain.ts';
 import {
-  type AnyPublishOptions,
   acknowledgeVersion,
   checkStaleness,
   mergePatch,
-  type PastState,
-  stepsOf,
   undoRejected,
   versionAt,
   withVeto,
 } from './deprecated.ts';
+import { stepsOf } from './deprecated-options.ts';
 import { ConfigInvalidError, type Difference, differencesOf, textOf } from './document.ts';
 import {
+  type AnyPublishOptions,
   type ConfigOptions,
   type ConvergedOptions,
   checkConfigOptions,
@@ -39,6 +38,9 @@ import { predecessorOf, standing } from './rollout.ts';
 import { RolloutControl } from './rollout-control.ts';
 import { type Head, NOTHING, type ReaderReport, type Version } from './rows.ts';
 import { type ConfigEvent, placeOf, watchEvery, watchLatest } from './watch.ts';
+
+/** @deprecated Use `HistoryEntry`. */
+export type PastState = HistoryEntry;
 
 /** A version in the history of a document. */
 export interface HistoryEntry {

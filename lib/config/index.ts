@@ -22,15 +22,12 @@ export type {
   SchemaResult,
   StandardSchema,
 } from '../util/standard-schema.ts';
+export type { PastState } from './config.ts';
 export { Config, type HistoryEntry } from './config.ts';
-export type {
-  AnyPublishOptions,
-  HistoryOptions,
-  PastState,
-  RolloutSchedule,
-} from './deprecated.ts';
+export type { HistoryOptions, RolloutSchedule } from './deprecated-options.ts';
 export { ConfigInvalidError, type Difference } from './document.ts';
 export type {
+  AnyPublishOptions,
   ConfigOptions,
   ConvergedOptions,
   GetOptions,

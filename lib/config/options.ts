@@ -10,14 +10,14 @@ import {
   warnUnknown,
 } from '../util/option-checks.ts';
 import type { StandardSchema } from '../util/standard-schema.ts';
+import type { ScheduledSteps } from './deprecated-options.ts';
 import {
-  type AnyPublishOptions,
   checkDeprecatedConverged,
   checkDeprecatedOptions,
   type DeprecatedConfigOptions,
   type DeprecatedConvergedOptions,
   stepsOf,
-} from './deprecated.ts';
+} from './deprecated-options.ts';
 import type { RolloutStep } from './rows.ts';
 
 /** Options of a configuration document. */
@@ -241,4 +241,10 @@ export function checkWatchOptions(options: WatchOptions): void {
     throw new InvalidArgumentError('mode', "'latest' or 'every'", mode);
   }
   checkSignal(signal);
+}
+
+/** {@link PublishOptions}, whose rollout may have a deprecated `schedule` instead of `steps`. */
+export interface AnyPublishOptions extends Omit<PublishOptions, 'rollout'> {
+  /** Switches processes to the new version in stages. */
+  readonly rollout?: RolloutOptions | (Omit<RolloutOptions, 'steps'> & ScheduledSteps) | undefined;
 }

@@ -1,8 +1,5 @@
 import type { StandardSchema } from '../util/standard-schema.ts';
-import type { PickedMember } from './balancer.ts';
 
-/** @deprecated Use `PickedMember`. */
-export type Pick = PickedMember;
 /** @deprecated Use `StandardSchema<unknown, Meta>`. */
 export type MetaSchema<Meta> = StandardSchema<unknown, Meta>;
 /** @deprecated Use `two-choices` or `round-robin`. Both follow the weights. */

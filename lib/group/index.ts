@@ -11,6 +11,7 @@ import { checkName } from '../runtime/options.ts';
 import type { HoldfastInstance } from '../runtime/runtime.ts';
 import { runtimeOf } from '../runtime/runtime.ts';
 import type { ValueMap } from '../table/value.ts';
+import type { PickedMember } from './balancer.ts';
 import { Group } from './group.ts';
 import {
   checkGroupOptions,
@@ -24,7 +25,7 @@ export type { WaitOptions } from '../util/option-checks.ts';
 export type { SchemaIssue, SchemaResult, StandardSchema } from '../util/standard-schema.ts';
 export type { Balancer, BalancerOptions, OutlierOptions, PickedMember } from './balancer.ts';
 export { NoMemberError } from './balancer.ts';
-export type { MetaSchema, Pick, Strategy } from './deprecated.ts';
+export type { MetaSchema, Strategy } from './deprecated.ts';
 export { type Following, type Group, TooFewMembersError } from './group.ts';
 export type { LeaveResult } from './incarnation.ts';
 export type { Membership, MembershipState } from './membership.ts';
@@ -61,3 +62,6 @@ export function group<Meta extends ValueMap = ValueMap>(
   const { pollMs = DEFAULT_POLL_MS, sweepMs = DEFAULT_SWEEP_MS, schema } = options;
   return new Group<Meta>(rosterOf(runtimeOf(holdfast), name, { pollMs, sweepMs }), schema);
 }
+
+/** @deprecated Use `PickedMember`. */
+export type Pick = PickedMember;

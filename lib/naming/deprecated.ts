@@ -5,7 +5,7 @@ import { deriveAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkWhole } from '../util/option-checks.ts';
-import type { NamedEntry, Names, ReleaseNameOptions } from './names.ts';
+import type { ClaimOptions, NamedEntry, ReleaseNameOptions } from './name-entry.ts';
 
 /** @deprecated Use the option `slotBits`. */
 export interface IdBits {
@@ -100,8 +100,17 @@ export function alsoIterable<Entry>(
   });
 }
 
+/** The calls of `Names` that the deprecated ones are made of. */
+interface NameCalls {
+  readonly scope: string;
+  resolve(name: string): Promise<NamedEntry | undefined>;
+  claim(name: string, options: ClaimOptions): Promise<NamedEntry>;
+  release(name: string, options: ReleaseNameOptions): Promise<unknown>;
+  list(): Promise<readonly NamedEntry[]>;
+}
+
 export async function renameClaim(
-  names: Names,
+  names: NameCalls,
   from: string,
   to: string,
   options: ReleaseNameOptions,
@@ -130,7 +139,7 @@ export async function renameClaim(
 }
 
 export async function* watchNames(
-  names: Names,
+  names: NameCalls,
   { client, closing }: Runtime,
   options: ObserveOptions,
 ): AsyncGenerator<NameChange> {

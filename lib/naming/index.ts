@@ -26,7 +26,8 @@ export {
 export type { IdBits, IdLayout, NameChange, TransactionHandle } from './deprecated.ts';
 export type { DecodedId } from './id-layout.ts';
 export type { IdKind, IdKinds, IdOptions, Ids } from './ids.ts';
-export type { ClaimOptions, NamedEntry, Names, ReleaseNameOptions } from './names.ts';
+export type { ClaimOptions, NamedEntry, ReleaseNameOptions } from './name-entry.ts';
+export type { Names } from './names.ts';
 export type { HoldReference } from './rows.ts';
 export type { Sequence, SequenceOptions } from './sequence.ts';
 

@@ -5,10 +5,10 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { stringOf } from '../table/attribute.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import type { JoiningStep } from '../table/joining.ts';
-import type { Value } from '../table/value.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkLength, checkWhole, warnUnknown } from '../util/option-checks.ts';
 import { alsoIterable, type NameChange, renameClaim, watchNames } from './deprecated.ts';
+import type { ClaimOptions, NamedEntry, ReleaseNameOptions } from './name-entry.ts';
 import {
   checkUnchanged,
   type HoldReference,
@@ -17,59 +17,6 @@ import {
   nameRowOf,
   writeName,
 } from './rows.ts';
-
-/** Options of {@link Names.claim}. */
-export interface ClaimOptions {
-  /** Owner of the name, such as the id of an account or a service: 1 to 256 characters. */
-  readonly owner: string;
-  /**
-   * Data to store with the name: a JSON value of at most 512 bytes.
-   *
-   * @default none
-   */
-  readonly meta?: Value | undefined;
-  /**
-   * Time after which the claim ends unless the owner renews it, in milliseconds: 2,000 to
-   * 86,400,000.
-   *
-   * @default the claim never ends
-   */
-  readonly leaseMs?: number | undefined;
-  /**
-   * A hold of the same `Holdfast` instance, such as a lock or a slot. The claim ends with it.
-   *
-   * @default none
-   */
-  readonly under?: Hold | undefined;
-}
-
-/** Options of {@link Names.release}. */
-export interface ReleaseNameOptions {
-  /** Owner of the name, as given to {@link Names.claim}. */
-  readonly owner: string;
-  /**
-   * Time for which only the same owner can claim the name again, in milliseconds: up to 366 days.
-   *
-   * @default 0
-   */
-  readonly holdMs?: number | undefined;
-}
-
-/** A name that has an owner. */
-export interface NamedEntry {
-  /** The name as its owner wrote it. */
-  readonly name: string;
-  /** The normalized name. Names with the same form are the same name. */
-  readonly form: string;
-  /** Owner of the name. */
-  readonly owner: string;
-  /** Data that the owner stored with the name. */
-  readonly meta: Value | undefined;
-  /** End of the claim, in epoch milliseconds on the table's clock. `undefined` if it has none. */
-  readonly expiresAt: number | undefined;
-  /** The hold with which the claim ends. */
-  readonly hold: HoldReference | undefined;
-}
 
 /** Turns a name's row into its next content. `undefined` leaves the row as it is. */
 type Change = (seen: NameRow | undefined) => Promise<NameContent> | NameContent | undefined;

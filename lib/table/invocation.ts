@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { type DerivedAbort, deriveDeadline } from '../util/abort.ts';
+import type { DerivedAbort } from '../util/abort.ts';
 import type { Clock } from '../util/clock.ts';
+import { deriveDeadline } from '../util/clock.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
 
 /** The part of a Lambda handler's `context` that Holdfast uses. */

@@ -39,10 +39,8 @@ import {
 import type { TransactionRuntime } from './runtime.ts';
 import { fencesAtRisk, statementsOf } from './statements.ts';
 import type { Tables } from './tables.ts';
+import type { Body } from './transaction.ts';
 import { type Draft, Transaction } from './transaction.ts';
-
-/** The function of a transaction. It may run several times. */
-export type Body<Value> = (tx: Transaction) => Promise<Value> | Value;
 
 /**
  * Result of an attempt that did not throw. After a `conflict` the next one waits a moment. After

@@ -1,7 +1,7 @@
 import type { Guard } from '../hold/hold.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
-import type { Body } from './call.ts';
 import { TransactionTooLargeError } from './errors.ts';
+import type { Body } from './transaction.ts';
 
 /** @deprecated Use `TransactionTooLargeError`. */
 export const ItemTooLargeError = TransactionTooLargeError;

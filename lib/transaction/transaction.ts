@@ -392,3 +392,6 @@ function usedTwice(address: ItemAddress): InvalidArgumentError {
     nameOf(address),
   );
 }
+
+/** The function of a transaction. It may run several times. */
+export type Body<Value> = (tx: Transaction) => Promise<Value> | Value;

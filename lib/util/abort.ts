@@ -1,5 +1,3 @@
-import type { Clock } from './clock.ts';
-
 /** An abort controller that also aborts with its parent signals, until it is disposed. */
 export interface DerivedAbort {
   readonly signal: AbortSignal;
@@ -68,28 +66,6 @@ function subscribe(signal: AbortSignal, listener: () => void): () => void {
 /** Resolves when `signal` aborts, and never rejects. */
 export function aborted(signal: AbortSignal): Promise<undefined> {
   return new Promise((resolve) => onAbort([signal], () => resolve(undefined)));
-}
-
-/**
- * Like {@link deriveAbort}, and also aborts after `timeoutMs`, if given, with the error from
- * `makeReason`.
- */
-export function deriveDeadline(
-  clock: Clock,
-  timeoutMs: number | undefined,
-  makeReason: (timeoutMs: number) => Error,
-  ...parents: readonly (AbortSignal | undefined)[]
-): DerivedAbort {
-  const derived = deriveAbort(...parents);
-  if (timeoutMs === undefined) return derived;
-  const timer = clock.startTimer(timeoutMs, () => derived.abort(makeReason(timeoutMs)));
-  return {
-    ...derived,
-    dispose: () => {
-      timer.cancel();
-      derived.dispose();
-    },
-  };
 }
 
 /**

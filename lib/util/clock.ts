@@ -1,4 +1,4 @@
-import { onAbort } from './abort.ts';
+import { type DerivedAbort, deriveAbort, onAbort } from './abort.ts';
 
 /**
  * Source of time. Every timer, date and duration in the library comes from a `Clock`, so that tests
@@ -68,4 +68,26 @@ export function sleep(
     const timer = clock.startTimer(delayMs, finish, options);
     const stopListening = onAbort([signal], finish);
   });
+}
+
+/**
+ * Like {@link deriveAbort}, and also aborts after `timeoutMs`, if given, with the error from
+ * `makeReason`.
+ */
+export function deriveDeadline(
+  clock: Clock,
+  timeoutMs: number | undefined,
+  makeReason: (timeoutMs: number) => Error,
+  ...parents: readonly (AbortSignal | undefined)[]
+): DerivedAbort {
+  const derived = deriveAbort(...parents);
+  if (timeoutMs === undefined) return derived;
+  const timer = clock.startTimer(timeoutMs, () => derived.abort(makeReason(timeoutMs)));
+  return {
+    ...derived,
+    dispose: () => {
+      timer.cancel();
+      derived.dispose();
+    },
+  };
 }

@@ -75,7 +75,9 @@ export class CacheRow<Content> {
     const ttl = Math.floor(client.time.latest() / 1_000) + TTL_SECONDS;
     const item = { ...key, data: { B: data }, etag: { S: random.id() }, ttl: { N: `${ttl}` } };
     const statement: WriteStatement = {
-      ...{ kind: 'put', table, item },
+      kind: 'put',
+      table,
+      item,
       ...(replaces !== undefined && {
         condition: 'etag = :etag OR attribute_not_exists(etag)',
         values: { ':etag': replaces.etag ?? { S: 'none' } },

@@ -56,7 +56,12 @@ export interface AwsIotOptions {
 }
 
 const OPTIONS: Record<keyof MqttHintsOptions, true> = {
-  ...{ url: true, awsIot: true, topicRoot: true, publishes: true, clock: true, random: true },
+  url: true,
+  awsIot: true,
+  topicRoot: true,
+  publishes: true,
+  clock: true,
+  random: true,
 };
 const URL_PATTERN = /^(mqtts?|wss?):\/\/[^/]+/;
 const ROOT_PATTERN = /^[A-Za-z0-9_-]{1,64}$/;

@@ -1,5 +1,5 @@
 import type { Runtime } from '../../runtime/runtime.ts';
-import { deriveDeadline } from '../../util/abort.ts';
+import { deriveDeadline } from '../../util/clock.ts';
 import { ClosedError } from '../../util/errors.ts';
 import { type DueAfter, dueTimesOf } from './cron.ts';
 import type { State } from './decide.ts';

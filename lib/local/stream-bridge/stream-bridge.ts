@@ -71,8 +71,13 @@ export class StreamBridge implements AsyncDisposable {
   readonly #checkpoints: Map<string, ShardProgress>;
   readonly #stopping = new AbortController();
   readonly #counts = {
-    ...{ read: 0, filtered: 0, invocations: 0, failedInvocations: 0 },
-    ...{ discarded: 0, gaps: 0, errors: 0 },
+    read: 0,
+    filtered: 0,
+    invocations: 0,
+    failedInvocations: 0,
+    discarded: 0,
+    gaps: 0,
+    errors: 0,
   };
   /** For each shard, the step of the read since which it has been empty; 0 while there is work. */
   readonly #quietSince = new Map<string, number>();

@@ -1,4 +1,5 @@
-import { migratedId, stepsOf } from '../../../lib/config/deprecated.ts';
+import { migratedId } from '../../../lib/config/deprecated.ts';
+import { stepsOf } from '../../../lib/config/deprecated-options.ts';
 import type { Rollout } from '../../../lib/config/rows.ts';
 import { defined, type PlainItem } from '../../../lib/table/codec.ts';
 

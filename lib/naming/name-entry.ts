@@ -1,0 +1,56 @@
+import type { Hold } from '../hold/hold.ts';
+import type { Value } from '../table/value.ts';
+import type { HoldReference } from './rows.ts';
+
+/** Options of {@link Names.claim}. */
+export interface ClaimOptions {
+  /** Owner of the name, such as the id of an account or a service: 1 to 256 characters. */
+  readonly owner: string;
+  /**
+   * Data to store with the name: a JSON value of at most 512 bytes.
+   *
+   * @default none
+   */
+  readonly meta?: Value | undefined;
+  /**
+   * Time after which the claim ends unless the owner renews it, in milliseconds: 2,000 to
+   * 86,400,000.
+   *
+   * @default the claim never ends
+   */
+  readonly leaseMs?: number | undefined;
+  /**
+   * A hold of the same `Holdfast` instance, such as a lock or a slot. The claim ends with it.
+   *
+   * @default none
+   */
+  readonly under?: Hold | undefined;
+}
+
+/** Options of {@link Names.release}. */
+export interface ReleaseNameOptions {
+  /** Owner of the name, as given to {@link Names.claim}. */
+  readonly owner: string;
+  /**
+   * Time for which only the same owner can claim the name again, in milliseconds: up to 366 days.
+   *
+   * @default 0
+   */
+  readonly holdMs?: number | undefined;
+}
+
+/** A name that has an owner. */
+export interface NamedEntry {
+  /** The name as its owner wrote it. */
+  readonly name: string;
+  /** The normalized name. Names with the same form are the same name. */
+  readonly form: string;
+  /** Owner of the name. */
+  readonly owner: string;
+  /** Data that the owner stored with the name. */
+  readonly meta: Value | undefined;
+  /** End of the claim, in epoch milliseconds on the table's clock. `undefined` if it has none. */
+  readonly expiresAt: number | undefined;
+  /** The hold with which the claim ends. */
+  readonly hold: HoldReference | undefined;
+}
