@@ -1,7 +1,7 @@
 import { type Finding, finding, type Import, isProduct, type SourceFile } from './source.ts';
 
 /** The engine, and files that only pass on a client or its settings. */
-const SDK_USERS = /^(lib\/(table\/dynamo\/|hold\/options\.ts|local\/)|tools\/admin\/verify\/)/;
+const SDK_USERS = /^(lib\/(table\/dynamo\/|runtime\/options\.ts|local\/)|tools\/admin\/verify\/)/;
 
 /** Packages that the library may import, and the folders that may do so. */
 const PACKAGES: readonly { readonly name: RegExp; readonly from: RegExp }[] = [

@@ -1,8 +1,24 @@
 import type { SeededRandom } from '../../../lib/testing/seeded-random.ts';
-import type { Timer } from '../../../lib/util/clock.ts';
+import type { Clock, Timer } from '../../../lib/util/clock.ts';
 import type { SendFate, SimulatedClient } from './client.ts';
-import { logUniform, NEMESIS_NAMES, type NemesisName, WALL_ERROR_MS_MAX } from './faults.ts';
-import type { World } from './world.ts';
+import {
+  type FaultProfile,
+  logUniform,
+  NEMESIS_NAMES,
+  type NemesisName,
+  WALL_ERROR_MS_MAX,
+} from './faults.ts';
+
+/** The part of the world that a nemesis acts on. */
+interface Target {
+  readonly clock: Clock;
+  readonly clients: readonly SimulatedClient[];
+  readonly faultProfile: FaultProfile;
+  readonly phase: string;
+  note(words: string): void;
+  start(name: string): void;
+  crash(client: SimulatedClient): void;
+}
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -24,13 +40,13 @@ export class Nemesis {
     number
   >;
   readonly incidents: Incident[] = [];
-  readonly #world: World;
+  readonly #world: Target;
   readonly #random: SeededRandom;
   readonly #timers = new Map<NemesisName, Timer>();
   /** Fates of the next requests of clients. */
   readonly #sendFates = new Map<SimulatedClient, SendFate>();
 
-  constructor(world: World, random: SeededRandom) {
+  constructor(world: Target, random: SeededRandom) {
     this.#world = world;
     this.#random = random;
     this.#begin();
