@@ -43,6 +43,8 @@ export {
   type HoldEndReason,
   HoldfastError,
   type HoldfastErrorCode,
+  type HoldfastErrorTypes,
+  type HoldfastErrorWith,
   InvalidArgumentError,
   isHoldfastError,
 } from './util/errors.ts';

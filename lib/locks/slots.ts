@@ -22,6 +22,13 @@ export interface SlotHolder extends HolderInfo {
   readonly number: number;
 }
 
+declare module '../util/errors.ts' {
+  interface HoldfastErrorTypes {
+    /** Lists the holders. */
+    'slots-full': SlotsFullError;
+  }
+}
+
 /** Thrown with code `slots-full` when all slots are held. */
 export class SlotsFullError extends HoldfastError {
   /** Holders of all slots. */
