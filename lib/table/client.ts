@@ -77,6 +77,7 @@ export class TableClient {
   readonly #idle: AbortController[] = [];
   #roundTripMs: number;
   #isMeasured = false;
+  #hasResponded = false;
 
   constructor(options: TableClientOptions) {
     this.clock = options.clock;
@@ -91,6 +92,11 @@ export class TableClient {
     this.invocations = options.invocations ?? new Invocations(options.clock);
     this.invocations.thawListeners.add(() => this.#tableClock.reset());
     this.#roundTripMs = options.requestTimeoutMs;
+  }
+
+  /** True once a request has succeeded, which shows that the address and the credentials were right. */
+  get hasResponded(): boolean {
+    return this.#hasResponded;
   }
 
   /** Round trip to the table without delays. */
@@ -250,6 +256,7 @@ export class TableClient {
         if (!late.signal.aborted) this.#idle.push(late);
         const received = instantOf(clock);
         this.#isMeasured = true;
+        this.#hasResponded ||= !('failure' in response);
         // Ignores single slow responses, and adapts to a way that has become longer.
         this.#roundTripMs = Math.min(
           received.monotonicMs - sent.monotonicMs,
