@@ -6,7 +6,6 @@ import type {
   WriteStatement,
 } from '../table/engine.ts';
 import { isSetupMistake } from '../table/failure.ts';
-import type { TransactionalRelease } from '../table/joining.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { raceAbort } from '../util/abort.ts';
 import { describeValue } from '../util/errors.ts';
@@ -17,6 +16,8 @@ import { nameOf, TransactionConflictError } from './errors.ts';
 import type { Fences } from './fences.ts';
 import { checkCount } from './limits.ts';
 import { Marker } from './marker.ts';
+import { PendingCalls } from './pending-calls.ts';
+import type { Releases } from './releases.ts';
 import {
   isContention,
   newId,
@@ -55,6 +56,7 @@ export interface CallParts<Value> extends Pick<DeprecatedTransactOptions, 'onRet
   readonly runtime: TransactionRuntime;
   readonly tables: Tables;
   readonly fences: Fences;
+  readonly releases: Releases;
   readonly body: Body<Value>;
   readonly signal: AbortSignal;
   readonly key: string | undefined;
@@ -75,8 +77,8 @@ export class Call<Value> {
   readonly #returned = new Map<number, Returned<Value>>();
   /** The attempt that was applied. */
   #applied: Returned<Value> | undefined;
-  /** Holds that any attempt wanted to release. */
-  readonly #endings = new Set<TransactionalRelease>();
+  /** Set while the function runs, which may be longer than the call if its signal aborts. */
+  #running: Promise<unknown> | undefined;
   /** Reason why the last attempt failed, for the error message. */
   #obstacle = '';
   #comparesValues = true;
@@ -99,8 +101,10 @@ export class Call<Value> {
       committed = await this.#close(error);
       if (committed === undefined) throw error;
     } finally {
-      const released = new Set(this.#applied?.endings);
-      await Promise.all([...this.#endings].map((ending) => ending.settle(released.has(ending))));
+      const settle = () => this.#parts.releases.settle(this.#applied?.endings);
+      // A function that is still running relies on its holds.
+      if (this.#running === undefined) await settle();
+      else void this.#running.then(settle);
     }
     const onCommitErrors = await runCallbacks(this.#applied?.afterCommit ?? []);
     return onCommitErrors.length === 0 ? committed : { ...committed, onCommitErrors };
@@ -130,10 +134,17 @@ export class Call<Value> {
   async #attempt(attempt: number): Promise<Attempted<Value>> {
     const { runtime, tables, body, signal, key, maxAttempts } = this.#parts;
     const read = (address: Row['address']) => readItem(runtime, address, signal);
-    const tx = new Transaction({ tables, read, assumesAbsence: attempt === 1 && maxAttempts > 1 });
+    const calls = new PendingCalls(runtime.client.clock, signal);
+    const assumesAbsence = attempt === 1 && maxAttempts > 1;
+    const tx = new Transaction({ tables, calls, read, assumesAbsence });
+    const running = calls.run(() => body(tx));
+    this.#running = Promise.allSettled([running]).then(() => {
+      this.#parts.releases.add(tx.end().endings);
+      this.#running = undefined;
+    });
     let value: Value;
     try {
-      value = await raceAbort((async () => body(tx))(), signal, () => undefined);
+      value = await raceAbort(running, signal, () => undefined);
     } catch (error) {
       // The function may have thrown because it saw half of another transaction.
       if (await this.#isOfOneMoment(this.#end(tx).rows)) throw error;
@@ -153,7 +164,7 @@ export class Call<Value> {
 
   #end(tx: Transaction): Draft {
     const draft = tx.end();
-    for (const ending of draft.endings) this.#endings.add(ending);
+    this.#parts.releases.add(draft.endings);
     checkCount(draft.rows);
     return draft;
   }
@@ -228,7 +239,7 @@ export class Call<Value> {
       fences,
       comparesValues: this.#comparesValues,
     });
-    for (const hold of this.#endings) hold.stop();
+    this.#parts.releases.stop();
     const wasOpen = this.#isOpen;
     this.#isOpen = true;
     const response = await this.#send(statements);

@@ -14,6 +14,7 @@ export interface Row {
    */
   seen?: { readonly item: Attributes | undefined; readonly isAssumed?: true };
   change?:
+    | undefined
     | { readonly kind: 'put'; readonly item: Attributes }
     /** An attribute that is `undefined` is removed. */
     | { readonly kind: 'update'; readonly attributes: Partial<Attributes> }

@@ -7,6 +7,7 @@ import { Call } from './call.ts';
 import { DEPRECATED_OPTIONS, type DeprecatedTransactOptions, fenced } from './deprecated.ts';
 import type { Fences } from './fences.ts';
 import { Marker } from './marker.ts';
+import { Releases } from './releases.ts';
 import { newId, readTogether } from './requests.ts';
 import { type Committed, shown } from './rows.ts';
 import type { TransactionRuntime } from './runtime.ts';
@@ -110,11 +111,14 @@ export class Transactions {
     signal?.throwIfAborted();
     const timeout = (ms: number) =>
       new HoldfastError('transaction-timeout', `the transaction was not committed within ${ms} ms`);
-    const ending = invocations.deadline(timeoutMs, timeout, signal, overdue);
+    const releases = new Releases();
+    const caller = releases.follow(signal);
+    const ending = invocations.deadline(timeoutMs, timeout, caller.signal, overdue);
     const parts = {
       runtime: this.#runtime,
       tables: this.#tables,
       fences: this.#fences,
+      releases,
       signal: ending.signal,
     };
     const work = new Call({ body: guarded, onRetry, key, maxAttempts, ...parts }).run();
@@ -131,6 +135,7 @@ export class Transactions {
     } finally {
       closers.delete(closer);
       ending.dispose();
+      caller.dispose();
     }
   }
 

@@ -96,4 +96,32 @@ export const TRANSACTION_MUTANTS = [
     find: 'const input = withoutVersion(given);',
     replace: 'const input = given;',
   },
+  {
+    name: 'transaction-leaves-calls-behind',
+    realBug: 'the commit is sent without the writes of calls that the function did not await',
+    file: 'lib/transaction/pending-calls.ts',
+    find: 'await Promise.all(this.#pending);',
+    replace: '',
+  },
+  {
+    name: 'transaction-overlooks-failed-call',
+    realBug: 'a claim that nobody awaits fails, and the rest commits',
+    file: 'lib/transaction/pending-calls.ts',
+    find: 'if (failure !== undefined) throw failure.error;',
+    replace: '',
+  },
+  {
+    name: 'transaction-aborted-by-own-release',
+    realBug: 'the release of a hold aborts the transaction that has the signal of that hold',
+    file: 'lib/transaction/releases.ts',
+    find: 'if (!this.#isStopping) derived',
+    replace: 'derived',
+  },
+  {
+    name: 'transaction-releases-under-its-function',
+    realBug: 'a timeout releases the hold while the function still works under it',
+    file: 'lib/transaction/call.ts',
+    find: 'if (this.#running === undefined) await settle();',
+    replace: 'if (true) await settle();',
+  },
 ] as const satisfies readonly Mutant[];
