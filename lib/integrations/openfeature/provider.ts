@@ -12,6 +12,7 @@ import type { Config } from '../../config/index.ts';
 import { isOutage } from '../../table/failure.ts';
 import { InvalidArgumentError, isHoldfastError } from '../../util/errors.ts';
 import { checkKnown } from '../../util/option-checks.ts';
+import { definitionsIn, isFlagdFile } from './flagd-file.ts';
 
 /** The document that contains all flags, by name. */
 export type HoldfastFlags = Readonly<Record<string, JsonValue>>;
@@ -47,9 +48,9 @@ type StatusEvent = ProviderEvents.Ready | ProviderEvents.Stale | ProviderEvents.
  * OpenFeature provider whose flags are the members of a configuration. The key `a.b` finds the
  * member `b` of `a`, unless a member has the whole key as its name.
  *
- * Evaluating a flag sends no request, except once in `pollMs` in Lambda. During a staged rollout,
- * the `targetingKey` of the context decides which version it sees, and always the same one. Without
- * a key, it is the version that the process runs.
+ * Evaluating a flag sends no request, except once in `pollMs` in Lambda and at each step of a
+ * staged rollout. During one, the `targetingKey` of the context decides which version it sees, and
+ * always the same one. Without a key, it is the version that the process runs.
  *
  * Emits CONFIGURATION_CHANGED with the names of the members that changed, STALE during an outage or
  * while the schema rejects the version that is due, ERROR if waiting can't help or there are no
@@ -196,7 +197,9 @@ export class HoldfastProvider implements Provider {
   ): ResolutionDetails<JsonValue> {
     const value = memberOf(all, key);
     if (value === undefined) {
-      const errorMessage = `there is no flag '${key}' in '${this.#flags.name}'`;
+      const isRule = isFlagdFile(all) && Object.hasOwn(all.flags, key);
+      const advice = isRule ? "; flags in flagd's format need the option `evaluator`" : '';
+      const errorMessage = `there is no flag '${key}' in '${this.#flags.name}'${advice}`;
       return failed(fallback, ErrorCode.FLAG_NOT_FOUND, errorMessage);
     }
     if (typeof value === type && value !== null) return { value };
@@ -214,10 +217,15 @@ export class HoldfastProvider implements Provider {
       this.events.emit(status, { message });
     }
     if (all === this.#announced) return;
-    const flagsChanged = changedMembers(this.#announced ?? {}, all ?? {});
+    const flagsChanged = changedMembers(this.#byName(this.#announced), this.#byName(all));
     this.#announced = all;
     if (flagsChanged.length > 0)
       this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged });
+  }
+
+  #byName(all: HoldfastFlags = {}): HoldfastFlags {
+    // Without an evaluator, `flags` is a member like any other.
+    return this.#createEvaluator !== undefined && isFlagdFile(all) ? definitionsIn(all) : all;
   }
 
   #diagnose(all: HoldfastFlags | undefined): readonly [StatusEvent, message: string] {
