@@ -7,7 +7,7 @@ import { onAbort } from '../util/abort.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { HINTED_FACTOR } from '../watch/decide.ts';
 import { ageOf, beforeDeadline, OUT_OF_TIME } from '../watch/freshness.ts';
-import { type PollResult, SHARED_POLLS } from '../watch/head-poller.ts';
+import { type PollResult, sharedPollSlot } from '../watch/head-poller.ts';
 import { SharedPoll } from '../watch/shared-poll.ts';
 import { type GroupPace, type Known, type LeaseCheck, MemberList } from './member-list.ts';
 import type { GroupHead } from './rows.ts';
@@ -197,8 +197,8 @@ export class Roster {
   /** Shares polls only while a large group is followed, so a small fleet pays no write for it. */
   #sharePolls(): void {
     const { runtime, group } = this.store;
-    const shared = SHARED_POLLS.get(runtime) ?? new SharedPoll(runtime);
-    SHARED_POLLS.set(runtime, shared);
+    const shared = sharedPollSlot(runtime).poll ?? new SharedPoll(runtime);
+    sharedPollSlot(runtime).poll = shared;
     if (this.#followers > 0 && this.#list.isLarge) shared.largeGroups.add(group);
     else shared.largeGroups.delete(group);
   }
