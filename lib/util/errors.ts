@@ -50,6 +50,8 @@ export type HoldfastErrorCode =
   | 'version-missing'
   /** A rollout is in progress, and the caller did not ask to replace it. */
   | 'rollout-active'
+  /** The rollout has been aborted, so it can't be finished. */
+  | 'rollout-aborted'
   /** No rollout is in progress. */
   | 'rollout-missing'
   /** The write may or may not have taken effect, and it is too late to find out. */

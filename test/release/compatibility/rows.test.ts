@@ -72,6 +72,17 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
     await second.publish({ n: 3 }, { expectedVersion: 2 });
     expect((await first.get({ maxAgeMs: 0 })).value).toEqual({ n: 3 });
   },
+  async 'aborted rollouts'(...both) {
+    const [first, second] = both.map((it) => it.config(it.holdfast, 'aborted'));
+    await first.publish(1);
+    await first.publish(2, { rollout: { steps: [{ percent: 100, forMs: HOUR_MS }] } });
+    await second.rollout.pause();
+    await first.rollout.abort();
+    expect((await second.get({ maxAgeMs: 0 })).value).toBe(1);
+    expect(await second.rollout.resume()).toEqual({ state: 'aborted', from: 1, to: 2 });
+    await first.update((value: number) => value + 10);
+    expect(await second.history()).toMatchObject([{ value: 11 }, { value: 2 }, { value: 1 }]);
+  },
   async groups(...both) {
     const [first, second] = both.map((it) => it.group(it.holdfast, 'a'));
     const member = { id: 'a/1', address: 'host:80', zone: 'z', weight: 2, meta: { v: 1 } };
