@@ -14,17 +14,13 @@ import { TableClient } from '../table/client.ts';
 import { DynamoConnection } from '../table/dynamo/connection.ts';
 import { DynamoEngine } from '../table/dynamo/engine.ts';
 import type { Engine } from '../table/engine.ts';
-import {
-  type Invocation,
-  type InvocationContext,
-  Invocations,
-  isContext,
-} from '../table/invocation.ts';
+import { type Invocation, type InvocationContext, Invocations } from '../table/invocation.ts';
 import { leaseLasting } from '../table/time.ts';
 import { systemClock } from '../util/clock.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
 import { host } from '../util/host.ts';
 import { systemRandom } from '../util/random.ts';
+import { wrapHandler } from './handler.ts';
 
 /**
  * Coordinates processes through one DynamoDB table: the entry point of the library.
@@ -80,6 +76,7 @@ export class Holdfast implements AsyncDisposable {
       client,
       connection,
       hints: options.hints,
+      closeTimeoutMs: options.closeTimeoutMs ?? DEFAULT_CLOSE_TIMEOUT_MS,
       renews: !isLambda,
       defaultLeaseMs: (invocation = invocations.current) =>
         isLambda && !invocation?.isWrapped
@@ -126,8 +123,9 @@ export class Holdfast implements AsyncDisposable {
    * Wraps a Lambda handler, so that each invocation has its own scope and deadline.
    *
    * Holds have the ordinary lease and are renewed while the invocation runs. Waits and retries end
-   * shortly before its deadline. When `handler` returns or throws, its holds and queue entries are
-   * released before Lambda freezes the process. Exported holds stay. Sends no requests of its own.
+   * shortly before its deadline. When `handler` returns or throws, the wrapper aborts the signals of
+   * its holds, waits for their callbacks, and releases what was forgotten, before Lambda freezes the
+   * process. Exported holds stay. Sends no requests of its own.
    *
    * @returns a handler with the same arguments and result. It throws `invalid-argument` if it is
    *   called without Lambda's `context`.
@@ -143,20 +141,7 @@ export class Holdfast implements AsyncDisposable {
   handler<Event, Result, Context = InvocationContext, Rest extends unknown[] = []>(
     handler: (event: Event, context: Context, ...rest: Rest) => Result,
   ): (event: Event, context: Context, ...rest: Rest) => Promise<Awaited<Result>> {
-    if (typeof handler !== 'function') {
-      throw new InvalidArgumentError('handler', 'a function', handler);
-    }
-    const { closeTimeoutMs = DEFAULT_CLOSE_TIMEOUT_MS } = this.#options;
-    return (event, context, ...rest) => {
-      const call = () => handler(event, context, ...rest);
-      // A handler that streams its response gets the stream second, and the context third.
-      const lambdaContext = [context, ...rest].find(isContext) ?? context;
-      return this.#runtime.client.invocations.run(
-        lambdaContext as InvocationContext,
-        call,
-        closeTimeoutMs,
-      );
-    };
+    return wrapHandler(this.#runtime, handler);
   }
 
   /**
@@ -221,9 +206,8 @@ export class Holdfast implements AsyncDisposable {
   }
 
   async #close(): Promise<CloseReport> {
-    const { closeTimeoutMs = DEFAULT_CLOSE_TIMEOUT_MS } = this.#options;
     const stopWaiting = () => this.#runtime.abort('overdue', new ClosedError());
-    const { client, closers, connection } = this.#runtime;
+    const { client, closers, connection, closeTimeoutMs } = this.#runtime;
     const timer = client.clock.startTimer(closeTimeoutMs, stopWaiting, { keepsProcessAlive: true });
     const held = this.#holds.close(closeTimeoutMs);
     const reports = await Promise.all([held, ...[...closers].map((close) => close())]);

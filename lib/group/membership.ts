@@ -1,7 +1,6 @@
 import type { CloseReport } from '../runtime/runtime.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import type { ValueMap } from '../table/value.ts';
-import { onAbort } from '../util/abort.ts';
 import { sleep, type Timer } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { Queue } from '../util/queue.ts';
@@ -100,12 +99,10 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
     };
     closers.add(close);
     const joining = join();
-    const stopListening = onAbort([invocation?.ended], () =>
-      parts.store.runtime.track(close(), invocation),
-    );
+    const stopListening = invocation?.atExit(close);
     const unregister = () => {
       closers.delete(close);
-      stopListening();
+      stopListening?.();
     };
     try {
       const membership = await joining;

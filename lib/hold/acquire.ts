@@ -46,6 +46,8 @@ export interface Attempt {
   /** Longest time without any response. */
   readonly outageMaxMs: number;
   readonly stop: AbortSignal;
+  /** Called when it has to wait for others, or for the table. It may abort `stop`. */
+  readonly onWait?: () => void;
   /** Makes closing wait for background work. */
   readonly track: (work: Promise<unknown>) => void;
 }
@@ -126,7 +128,10 @@ export class Acquisition {
       const granted = { claim: this.#contender, entry, deadline: this.#deadlineOf(entry) };
       return { kind: 'done', value: { kind: 'granted', ...granted, row: next.row } };
     }
-    if (isTry && ['join', 'draw', 'wait'].includes(step.kind)) {
+    const mustWait = ['join', 'draw', 'wait'].includes(step.kind);
+    // The first step comes from a remembered row, which may be outdated.
+    if ((mustWait && next.kind === 'seen') || step === READ_BACK) this.#attempt.onWait?.();
+    if (isTry && mustWait) {
       await this.#withdraw();
       return { kind: 'done', value: { kind: 'refused', row: row.last } };
     }
@@ -218,7 +223,7 @@ export class Acquisition {
       case 'take':
         return row.write(take(address, claim, this.#propose(), now));
       case 'take-turn':
-        return row.write(takeFromQueue(address, claim, this.#propose(), step.need, now));
+        return row.write(takeFromQueue(address, claim, this.#propose(), step, now));
       case 'clear': {
         const hold = { ...this.#propose(), id: claim.id };
         return row.replace(step.row, { event: 'taken', gone: step.gone, hold }, step.gone);

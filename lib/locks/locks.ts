@@ -18,6 +18,7 @@ import {
   type ClosedError,
   type HoldEndedError,
   InvalidArgumentError,
+  isHoldfastError,
 } from '../util/errors.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
 import { withFullLease } from './full-lease.ts';
@@ -131,7 +132,9 @@ export class Locks {
       const outage = last === undefined ? retry.outage : last.cause;
       return new AcquireTimeoutError(this.#title, timeoutMs ?? 0, last?.heldBy, outage);
     };
-    const stop = invocations.deadline(timeoutMs, () => timeOut(), signal, closing);
+    // The first attempt may finish late, so that even the shortest timeout gets free locks.
+    const lateMs = timeoutMs === undefined ? undefined : timeoutMs + client.requestTimeoutMs;
+    const stop = invocations.deadline(lateMs, () => timeOut(), signal, closing);
     try {
       stop.signal.throwIfAborted();
       const asking = this.#together(lease, stop.signal, retry);
@@ -210,7 +213,7 @@ export class Locks {
     } catch (error) {
       const wasLost = holds.some((hold) => hold.remainingMs() === 0);
       await releaseAll(holds);
-      if (error instanceof AcquireTimeoutError) return error;
+      if (isHoldfastError(error, 'acquire-timeout')) return error;
       if (wasLost && signal?.aborted !== true) return undefined;
       throw error;
     }

@@ -10,6 +10,7 @@ import { MEETING_MUTANTS } from './mutants/meeting.ts';
 import { NAMING_MUTANTS } from './mutants/naming.ts';
 import { ONCE_MUTANTS } from './mutants/once.ts';
 import { RATE_LIMIT_MUTANTS } from './mutants/rate-limit.ts';
+import { SCOPE_MUTANTS } from './mutants/scopes.ts';
 import { SENTINEL_MUTANTS } from './mutants/sentinel.ts';
 import { SEVERAL_MUTANTS } from './mutants/several.ts';
 import { SHARING_MUTANTS } from './mutants/sharing.ts';
@@ -23,6 +24,7 @@ import { WATCHING_MUTANTS } from './mutants/watching.ts';
 export const MUTANTS = [
   ...CLOCK_MUTANTS,
   ...CLOSING_MUTANTS,
+  ...SCOPE_MUTANTS,
   ...HOLD_MUTANTS,
   ...UNKNOWN_MUTANTS,
   ...WAITING_MUTANTS,

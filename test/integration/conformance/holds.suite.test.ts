@@ -50,6 +50,7 @@ describe.each(ENGINES)('a hold on $name', (engine) => {
             requestTimeoutMs: 1_000,
           }),
           defaultLeaseMs: () => 15_000,
+          closeTimeoutMs: 10_000,
           renews: true,
         }),
       );

@@ -25,7 +25,7 @@ export const CLOSING_MUTANTS = [
     name: 'closing-releases-when-it-stops-waiting',
     realBug: 'the shutdown times out, and the lock is released although the work goes on',
     file: HOLDS,
-    find: 'for (const { grant } of this.#holds) grant.abandon();',
+    find: 'for (const hold of this.#holds) hold.leaveToLease(reason);',
     replace: 'for (const hold of this.#holds) void hold.release();',
   },
   {

@@ -13,9 +13,7 @@ export const ELECTION_MUTANTS = [
     name: 'leader-resigns-while-body-runs',
     realBug: 'the leadership is released before the work has ended: client-go',
     file: 'lib/hold/body.ts',
-    find: 'const result = await AROUND.run(around, () => body(hold));',
-    replace: `const running = AROUND.run(around, () => body(hold));
-    await hold.release();
-    const result = await running;`,
+    find: 'return body(hold);\n      })',
+    replace: 'const running = body(hold);\n return hold.release().then(() => running);\n })',
   },
 ] as const satisfies readonly Mutant[];

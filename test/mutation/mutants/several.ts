@@ -132,8 +132,8 @@ export const SEVERAL_MUTANTS = [
     name: 'upgrades-overlap',
     realBug: "the late response to one upgrade replaces the entry that another's has confirmed",
     file: 'lib/locks/read-write-lock.ts',
-    find: 'this.#conversions.run(',
-    replace: 'new Queue().run(',
+    find: 'this.grant.changes.run(',
+    replace: '((change) => Promise.resolve().then(change))(',
   },
   {
     name: 'conversion-never-repaired',

@@ -62,7 +62,7 @@ export const WAITING_MUTANTS = [
     name: 'lapsed-waiters-respected',
     realBug: 'waiters that died long ago get as much time for their turn as live ones',
     file: 'lib/hold/presence.ts',
-    find: 'time.earliest - presence.seenAt > LAPSE_MS',
+    find: 'time.earliest > lapsesAt(presence)',
     replace: 'false',
   },
   {
