@@ -9,7 +9,7 @@ import {
 import type { Holds } from '../hold/holds.ts';
 import { checkName, checkValue, type ObserveOptions } from '../runtime/options.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
-import type { Value } from '../table/value.ts';
+import type { Value, ValueInput } from '../table/value.ts';
 import { deriveAbort, onAbort } from '../util/abort.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { checkSignal } from '../util/option-checks.ts';
@@ -55,7 +55,10 @@ export class Election {
    * const leadership = await holdfast.election('indexer').campaign('10.0.0.7:8080');
    * ```
    */
-  async campaign(value: Value, options: AcquireOptions = {}): Promise<Leadership> {
+  async campaign<Given = Value>(
+    value: ValueInput<Given>,
+    options: AcquireOptions = {},
+  ): Promise<Leadership> {
     checkValue(value);
     return this.#candidacy(value).acquire(options);
   }
@@ -81,8 +84,8 @@ export class Election {
    * });
    * ```
    */
-  async lead<Result>(
-    value: Value,
+  async lead<Result, Given = Value>(
+    value: ValueInput<Given>,
     body: (leadership: Leadership) => Promise<Result> | Result,
     options: AcquireOptions = {},
   ): Promise<Result | undefined> {

@@ -3,7 +3,7 @@ import type { ReleaseResult } from '../hold/grant.ts';
 import { Hold } from '../hold/hold.ts';
 import { labelOf } from '../hold/rows.ts';
 import { checkName, checkValue } from '../runtime/options.ts';
-import type { Value } from '../table/value.ts';
+import type { Value, ValueInput } from '../table/value.ts';
 
 /** Result of transferring a leadership. */
 export type TransferResult =
@@ -29,7 +29,7 @@ export class Leadership extends Hold {
    * @throws `hold-ended`, `invalid-argument`, or `store-unavailable` if the table does not respond
    *   for 5 seconds. The leadership then continues, and observers may see either value.
    */
-  async proclaim(value: Value): Promise<void> {
+  async proclaim<Given = Value>(value: ValueInput<Given>): Promise<void> {
     checkValue(value);
     this.throwIfEnded();
     await this.grant.proclaim(value);

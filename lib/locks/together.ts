@@ -28,8 +28,8 @@ interface Bid extends Proposal {
   readonly evicted?: readonly Holder[];
 }
 
-/** With these failures, no later transaction will succeed either. */
-const LASTING: readonly FailureReason[] = ['unsupported', 'access-denied'];
+/** No later transaction will succeed either. A strongly consistent global table calls it invalid. */
+const LASTING: readonly FailureReason[] = ['unsupported', 'access-denied', 'invalid-request'];
 /** Connections whose table does not support transactions, or does not permit them. */
 const LACKING = new WeakSet<TableClient>();
 /** After this many cancellations, it is cheaper to queue for each lock separately. */

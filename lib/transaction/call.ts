@@ -1,3 +1,4 @@
+import { retryInTurn } from '../runtime/retry-turns.ts';
 import { sameAttribute, sameAttributes } from '../table/attribute.ts';
 import type {
   CancellationReason,
@@ -8,7 +9,7 @@ import type {
 import { isSetupMistake } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { raceAbort } from '../util/abort.ts';
-import { describeValue } from '../util/errors.ts';
+import { describeValue, HoldfastError } from '../util/errors.ts';
 import { invariant } from '../util/invariant.ts';
 import { warn } from '../util/warn.ts';
 import type { DeprecatedTransactOptions } from './deprecated.ts';
@@ -16,17 +17,10 @@ import { nameOf, TransactionConflictError } from './errors.ts';
 import type { Fences } from './fences.ts';
 import { checkCount } from './limits.ts';
 import { Marker } from './marker.ts';
+import { readTogether, writeTogether } from './native.ts';
 import { PendingCalls } from './pending-calls.ts';
 import type { Releases } from './releases.ts';
-import {
-  isContention,
-  newId,
-  readItem,
-  readTogether,
-  send,
-  throwFailure,
-  writeAlone,
-} from './requests.ts';
+import { isContention, newId, readItem, send, throwFailure, writeAlone } from './requests.ts';
 import { encodeResult } from './result.ts';
 import {
   adoption,
@@ -60,7 +54,11 @@ export interface CallParts<Value> extends Pick<DeprecatedTransactOptions, 'onRet
   readonly body: Body<Value>;
   readonly signal: AbortSignal;
   readonly key: string | undefined;
+  /** Hash of the payload that the key stands for. */
+  readonly fingerprint: string | undefined;
   readonly maxAttempts: number;
+  /** Called before each wait for other writers. May abort the signal. */
+  readonly onConflict: () => void;
 }
 
 /** Number of times that a commit is corrected and sent again without running the function. */
@@ -117,11 +115,15 @@ export class Call<Value> {
     const retry = new RetryLoop(runtime.client, 'transaction', {}, signal);
     let conflicts = 0;
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const result = await this.#attempt(attempt);
+      const run = () => this.#attempt(attempt);
+      const result = await (conflicts === 0
+        ? run()
+        : retryInTurn(runtime, this.#obstacle, signal, run));
       if (typeof result === 'object') return result;
       if (attempt < maxAttempts) this.#parts.onRetry?.({ attempts: attempt, item: this.#obstacle });
       if (result === 'conflict' && attempt < maxAttempts) {
         conflicts += 1;
+        this.#parts.onConflict();
         // Pauses get shorter, so that old transactions get ahead of new ones.
         const longestMs = Math.max(50, 400 / conflicts);
         await retry.pause({ firstMs: longestMs, longestMs });
@@ -159,7 +161,8 @@ export class Call<Value> {
     }
     const result = key === undefined ? undefined : encodeResult(value, warnOfMethods);
     if (rows.some(lacksVersion) && !(await this.#adopt(rows))) return 'conflict';
-    return this.#commit(rows, { run: this.#id, attempt, result });
+    const { fingerprint } = this.#parts;
+    return this.#commit(rows, { run: this.#id, attempt, result, fingerprint });
   }
 
   #end(tx: Transaction): Draft {
@@ -193,7 +196,7 @@ export class Call<Value> {
     const statements = rows.map(({ address }) => adoption(address, newId(runtime)));
     // The marker keeps a late copy from bringing back a version that others have removed.
     const marker = new Marker(runtime, newId(runtime)).put({ run: this.#id, attempt: 1 });
-    const response = await this.#send([...statements, marker]);
+    const response = await this.#send([...statements, marker], rows);
     if (isRejected(response) && isLoneWrite(all)) {
       const statement = statements[0] as WriteStatement;
       const alone = await send(runtime, (engine, how) => engine.write(statement, how), signal);
@@ -242,7 +245,7 @@ export class Call<Value> {
     this.#parts.releases.stop();
     const wasOpen = this.#isOpen;
     this.#isOpen = true;
-    const response = await this.#send(statements);
+    const response = await this.#send(statements, rows);
     if (!isRejected(response)) return response;
     this.#isOpen = wasOpen;
     if (wasOpen || !isLoneWrite(rows)) return response;
@@ -256,10 +259,14 @@ export class Call<Value> {
     return alone;
   }
 
-  /** Sends a request with a marker. Repeats it up to three times if other transactions are busy. */
-  #send(statements: readonly Statement[]) {
+  /** Sends a request with a marker. */
+  #send(statements: readonly Statement[], rows: readonly Row[]) {
     const { runtime, signal } = this.#parts;
-    return send(runtime, (engine, options) => engine.transactWrite(statements, options), signal, 3);
+    return writeTogether(runtime, statements, this.#addressesWithMarker(rows), signal);
+  }
+
+  #addressesWithMarker(rows: readonly Row[]): Row['address'][] {
+    return [...rows.map(({ address }) => address), this.#marker.address];
   }
 
   /** Throws if a request failed for a reason that another attempt can't overcome. */
@@ -269,12 +276,7 @@ export class Call<Value> {
       if (!('failure' in part)) continue;
       this.#obstacle = part.failure.message;
       if (isContention(part.failure)) continue;
-      await throwFailure(
-        runtime,
-        part.failure,
-        [...rows.map(({ address }) => address), this.#marker.address],
-        signal,
-      );
+      await throwFailure(runtime, part.failure, this.#addressesWithMarker(rows), signal);
     }
   }
 
@@ -321,7 +323,15 @@ export class Call<Value> {
   /** Returns the commit that a marker names: of this call or, with a key, of another one. */
   #found(commit: Committed<unknown>): Committed<Value> {
     if (commit.id === this.#id) return this.#committed(commit.attempts);
-    return commit as Committed<Value>;
+    // The marker of that commit refuses every request of this call.
+    this.#isOpen = false;
+    const [own, stored] = [this.#parts.fingerprint, this.#marker.fingerprint];
+    if (own === undefined || stored === undefined || own === stored)
+      return commit as Committed<Value>;
+    const message =
+      `transaction '${this.#parts.key}': the key was already used with another fingerprint. ` +
+      'Use a new key for a new payload';
+    throw new HoldfastError('fingerprint-mismatch', message);
   }
 
   /** Stops all requests that are under way. Returns the commit, if one of them was applied. */

@@ -124,4 +124,25 @@ export const TRANSACTION_MUTANTS = [
     find: 'if (this.#running === undefined) await settle();',
     replace: 'if (true) await settle();',
   },
+  {
+    name: 'transaction-fingerprint-ignored',
+    realBug: 'a key that is used for another payload silently gets the first result',
+    file: 'lib/transaction/call.ts',
+    find: 'own === stored',
+    replace: 'true',
+  },
+  {
+    name: 'transaction-refusal-believed',
+    realBug: 'a table without transactions is only recognized by the words of its refusal',
+    file: 'lib/transaction/native.ts',
+    find: "if (failure.reason !== 'invalid-request') return failure;",
+    replace: 'if (true) return failure;',
+  },
+  {
+    name: 'retries-all-at-once',
+    realBug: 'the callers of one process keep running into each other',
+    file: 'lib/runtime/retry-turns.ts',
+    find: 'all.set(row, turns);',
+    replace: '',
+  },
 ] as const satisfies readonly Mutant[];
