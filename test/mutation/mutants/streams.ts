@@ -10,6 +10,20 @@ export const STREAM_MUTANTS = [
     replace: 'if (failed.length === request.length) {',
   },
   {
+    name: 'history-announced',
+    realBug: 'a fan-out that is turned on later announces the last 23 hours as news',
+    file: 'functions/fanout/fan-out.ts',
+    find: 'lateIn(records, options.sinceMs ?? 0)',
+    replace: 'lateIn(records, 0)',
+  },
+  {
+    name: 'backlog-taken-for-history',
+    realBug: 'changes are skipped by their age, so an outage of the function loses them',
+    file: 'functions/fanout/fan-out.ts',
+    find: 'lateIn(records, options.sinceMs ?? 0)',
+    replace: 'lateIn(records, options.nowMs - EVENT_AGE_MAX_MS)',
+  },
+  {
     name: 'failed-entries-unseen',
     realBug:
       'an entry counts as accepted unless its response has an error, even if there is no response',

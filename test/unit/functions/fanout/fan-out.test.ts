@@ -271,6 +271,22 @@ guarantee(
   },
 );
 
+guarantee(
+  'fan-out: changes from before the deployment are skipped, and a backlog is not',
+  { without: ['history-announced', 'backlog-taken-for-history'] },
+  async (library) => {
+    const records = recordsOf(publish('limits', 1));
+    const madeMs = madeMsOf(records);
+    const countMessages = async (sinceMs: number) => {
+      const outside = new Outside();
+      const options = { ...OPTIONS, sinceMs, nowMs: madeMs + 20 * 3_600_000 };
+      await outside.fanOut(records, library, options);
+      return outside.events.length + outside.hints.length;
+    };
+    return (await countMessages(madeMs + 1_000)) === 0 && (await countMessages(madeMs)) === 2;
+  },
+);
+
 describe('the sentinel', () => {
   const groupsIn = async (...writes: readonly Written[]) => {
     const started: string[] = [];
