@@ -1,3 +1,4 @@
+import { Token } from 'aws-cdk-lib';
 import { type IEventBus, Rule } from 'aws-cdk-lib/aws-events';
 import { LambdaFunction as LambdaTarget } from 'aws-cdk-lib/aws-events-targets';
 import type { CfnEventInvokeConfig, IFunction } from 'aws-cdk-lib/aws-lambda';
@@ -34,8 +35,8 @@ export function createSubscription(
   if (deadLetters === undefined) {
     deadLetters = createDeadLetters(handler, DEAD_LETTERS_ID);
     keepFailedInvocations(handler, deadLetters);
-    alarms?.addSubscriber(deadLetters);
   }
+  alarms?.addSubscriber(deadLetters);
   const earlier = handler.node.children.filter((child) => child instanceof Rule);
   const rule = new Rule(handler, `HoldfastChanges${earlier.length + 1}`, {
     eventBus,
@@ -68,6 +69,7 @@ function checkPattern(options: PatternOptions): void {
     if (values === undefined || (Array.isArray(values) && values.length > 0)) continue;
     throw new Error(`${name}: give a list with at least one, or leave it out to match all`);
   }
-  const unknown = options.types?.find((type) => !DETAIL_TYPES.includes(type));
+  const known = Token.isUnresolved(options.types) ? [] : options.types;
+  const unknown = known?.find((type) => !Token.isUnresolved(type) && !DETAIL_TYPES.includes(type));
   if (unknown !== undefined) throw new Error(`types: ${DETAIL_TYPES.join(', ')}; got ${unknown}`);
 }
