@@ -1,5 +1,6 @@
 import { HoldfastError } from '../util/errors.ts';
 import { withDocumentEquality } from './document-equality.ts';
+import { requireWithRealTimers } from './real-timer-modules.ts';
 
 /** An item in DynamoDB's own notation, `{ id: { S: '7' } }`. */
 export type Item = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
@@ -130,7 +131,7 @@ async function loadOperation(name: string): Promise<Operation> {
 /** Imports on demand, because dynalite is an optional peer that production programs don't need. */
 async function load(file: string) {
   try {
-    return (await import(/* @vite-ignore */ `dynalite/${file}.js`)).default;
+    return requireWithRealTimers(`dynalite/${file}.js`);
   } catch (cause) {
     const { code, message } = cause as { readonly code?: unknown; readonly message?: unknown };
     // dynalite itself must be missing, not one of its files or dependencies. The message differs
