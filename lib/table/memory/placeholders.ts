@@ -1,14 +1,17 @@
-import type { Attributes } from '../attribute.ts';
+import { type Attributes, attributesBytes } from '../attribute.ts';
 import type { Parsed } from './expression.ts';
 import { InvalidRequest } from './invalid-request.ts';
+import { checkName } from './value.ts';
 
-/** Refuses placeholders that are undefined or unused. */
+const SUBSTITUTIONS_BYTES_MAX = 2 * 1_024 * 1_024;
+
+/** Refuses placeholders that are undefined, unused, or too large. */
 export function checkPlaceholders(
   given: {
     readonly names?: Readonly<Record<string, string>> | undefined;
     readonly values?: Attributes | undefined;
   },
-  ...texts: readonly (Pick<Parsed<unknown>, 'names' | 'values'> | undefined)[]
+  ...texts: readonly (Parsed<unknown> | undefined)[]
 ): void {
   const { names = {}, values = {} } = given;
   for (const text of texts) {
@@ -16,19 +19,23 @@ export function checkPlaceholders(
     for (const name of text.names) {
       if (names[name] !== undefined) continue;
       throw new InvalidRequest(
-        'An expression attribute name used in the document path is not defined; ' +
-          `attribute name: ${name}`,
+        `Invalid ${text.parameter}: An expression attribute name used in the document path is ` +
+          `not defined; attribute name: ${name}`,
       );
     }
     for (const value of text.values) {
       if (values[value] !== undefined) continue;
       throw new InvalidRequest(
-        'An expression attribute value used in expression is not defined; ' +
-          `attribute value: ${value}`,
+        `Invalid ${text.parameter}: An expression attribute value used in expression is not ` +
+          `defined; attribute value: ${value}`,
       );
     }
   }
+  let bytes = attributesBytes(values);
   for (const name in names) {
+    const meaning = names[name] as string;
+    checkName(meaning);
+    bytes += name.length + Buffer.byteLength(meaning);
     if (texts.some((text) => text?.names.has(name))) continue;
     throw new InvalidRequest(
       `Value provided in ExpressionAttributeNames unused in expressions: keys: {${name}}`,
@@ -38,6 +45,11 @@ export function checkPlaceholders(
     if (texts.some((text) => text?.values.has(value))) continue;
     throw new InvalidRequest(
       `Value provided in ExpressionAttributeValues unused in expressions: keys: {${value}}`,
+    );
+  }
+  if (bytes > SUBSTITUTIONS_BYTES_MAX) {
+    throw new InvalidRequest(
+      'ExpressionAttributeNames and ExpressionAttributeValues exceed the maximum size of 2 MB',
     );
   }
 }
