@@ -86,8 +86,11 @@ function attributeBytes(attribute: Attribute): number {
 
 /** One byte for each pair of digits, counted from the point, without zeros at either end. */
 function numberBytes(text: string): number {
-  let [digits, first, last] = [0, -1, -1];
-  let [point, exponent] = [-1, 0];
+  let digits = 0;
+  let first = -1;
+  let last = -1;
+  let point = -1;
+  let exponent = 0;
   for (let index = 0; index < text.length; index += 1) {
     const character = text[index] as string;
     if (character === 'e' || character === 'E') {

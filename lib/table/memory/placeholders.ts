@@ -1,4 +1,4 @@
-import { type Attributes, attributesBytes } from '../attribute.ts';
+import { type Attribute, type Attributes, attributesBytes } from '../attribute.ts';
 import type { Parsed } from './expression.ts';
 import { InvalidRequest } from './invalid-request.ts';
 import { checkName } from './value.ts';
@@ -31,11 +31,8 @@ export function checkPlaceholders(
       );
     }
   }
-  let bytes = attributesBytes(values);
   for (const name in names) {
-    const meaning = names[name] as string;
-    checkName(meaning);
-    bytes += name.length + Buffer.byteLength(meaning);
+    checkName(names[name] as string);
     if (texts.some((text) => text?.names.has(name))) continue;
     throw new InvalidRequest(
       `Value provided in ExpressionAttributeNames unused in expressions: keys: {${name}}`,
@@ -47,9 +44,23 @@ export function checkPlaceholders(
       `Value provided in ExpressionAttributeValues unused in expressions: keys: {${value}}`,
     );
   }
-  if (bytes > SUBSTITUTIONS_BYTES_MAX) {
+  if (areTooLarge(names, values)) {
     throw new InvalidRequest(
       'ExpressionAttributeNames and ExpressionAttributeValues exceed the maximum size of 2 MB',
     );
   }
+}
+
+function areTooLarge(names: Readonly<Record<string, string>>, values: Attributes): boolean {
+  // Most requests have only short texts and numbers, and counting bytes would slow simulations.
+  let characters = 0;
+  for (const name in names) characters += name.length + (names[name] as string).length;
+  for (const name in values) {
+    const value = values[name] as Attribute;
+    const text = 'S' in value ? value.S : 'N' in value ? value.N : undefined;
+    characters += name.length + (text?.length ?? attributesBytes({ value }));
+  }
+  if (3 * characters <= SUBSTITUTIONS_BYTES_MAX) return false;
+  const nameBytes = Buffer.byteLength(Object.entries(names).flat().join(''));
+  return nameBytes + attributesBytes(values) > SUBSTITUTIONS_BYTES_MAX;
 }
