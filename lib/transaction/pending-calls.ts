@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { yieldToEventLoop } from '../util/event-loop.ts';
@@ -9,6 +10,9 @@ import { watchUnhandledRejections } from '../util/rejections.ts';
  * their calls get the short wait.
  */
 const QUIET_MICROTASKS = { awaited: 100, unawaited: 5_000 };
+
+/** The run that a callback belongs to. Node restores it when it reports the callback's rejection. */
+const RUNS = new AsyncLocalStorage<PendingCalls>();
 
 /**
  * The calls that one run of a transaction's function makes. It may leave some unawaited, and the
@@ -101,7 +105,7 @@ export class PendingCalls {
   async #runToEnd<Value>(body: () => Promise<Value> | Value): Promise<Value> {
     let value: Value;
     try {
-      const result = body();
+      const result = RUNS.run(this, body);
       value = isThenable(result) ? await result : result;
     } catch (error) {
       // A callback that goes on must not find the transaction closed, and throw because of that.
@@ -109,7 +113,7 @@ export class PendingCalls {
       throw error;
     }
     await this.#drain();
-    while (this.#failures.length > 0) {
+    while (this.#stopWatching !== undefined) {
       const started = this.#started;
       await this.#nextTurn();
       if (started === this.#started) break;
@@ -124,20 +128,28 @@ export class PendingCalls {
     let started: number;
     do {
       started = this.#started;
-      if (this.#pending.size > 0) microtasks = QUIET_MICROTASKS.unawaited;
+      if (this.#pending.size > 0) {
+        microtasks = QUIET_MICROTASKS.unawaited;
+        this.#watch();
+      }
       await Promise.all(this.#pending);
       for (let count = 0; count < microtasks; count += 1) await undefined;
     } while (started !== this.#started);
   }
 
-  /**
-   * In `forEach(async …)`, a failure has a handler, the `await`, which only passes it on to a promise
-   * that nobody has. Only Node can tell that from a `catch`.
-   */
   #noteFailure(error: unknown, call: Pick<Tracked, 'isHandled'>): void {
     this.#failures.push({ error, call });
+    this.#watch();
+  }
+
+  /**
+   * In `forEach(async …)`, a callback's error goes to a promise that nobody has, and the rest of its
+   * writes are missing. Only Node can tell that from an error that the callback has caught.
+   */
+  #watch(): void {
     this.#stopWatching ??= watchUnhandledRejections((reason) => {
-      const isOwn = this.#failures.some(({ error }) => error === reason);
+      const isOfCallback = RUNS.getStore() === this && !this.#isOver;
+      const isOwn = isOfCallback || this.#failures.some(({ error }) => error === reason);
       if (isOwn) this.fail(reason);
       return isOwn;
     });

@@ -46,6 +46,14 @@ async function withoutListeners<Result>(work: () => Promise<Result>) {
   }
 }
 
+function rejectable() {
+  let reject = (_: Error) => {};
+  const promise = new Promise((_, fail) => {
+    reject = fail;
+  });
+  return { promise, reject };
+}
+
 const owner = { owner: 'me' };
 
 guarantee(
@@ -153,6 +161,13 @@ describe('calls that the function does not await', () => {
       'sold out',
       (tx) => void tx.get('items', { id: 'a' }).then(() => Promise.reject(new Error('sold out'))),
     ],
+    'a throw in a callback': [
+      'sold out',
+      (tx) =>
+        inCallback(async () => {
+          if (await tx.get('items', { id: 'a' })) throw new Error('sold out');
+        }),
+    ],
     'a throw beside a callback': [
       'sold out',
       (tx) => {
@@ -170,9 +185,11 @@ describe('calls that the function does not await', () => {
 
   test('leave the unhandled rejections of other code fatal', async () => {
     const shop = await open();
+    const { promise, reject } = rejectable();
+    void promise.then(String);
     const program = async (tx: Transaction) => {
       await claim(tx, shop).catch(String);
-      void Promise.reject(new Error('unrelated'));
+      reject(new Error('unrelated'));
     };
     expect((await withoutListeners(() => shop.run(program))).fatal).toEqual(['unrelated']);
   });
