@@ -2,6 +2,7 @@ import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { RESERVE_MS } from '../table/invocation.ts';
 import { onAbort, raceAbort } from '../util/abort.ts';
+import { Fifo } from '../util/fifo.ts';
 import type { Runtime } from './runtime.ts';
 
 /** One caller's patience. Its wait also ends with its invocation, and when the instance closes. */
@@ -47,9 +48,7 @@ export class SharedCalls<Result = unknown, Options extends Sharer = Sharer> {
   readonly #runtime: Runtime;
   readonly #name: string;
   /** Starts the turns that wait, in order of arrival. */
-  readonly #waiting = new Set<() => void>();
-  /** Kept, because a new iterator would step over every deleted entry again. */
-  readonly #next = this.#waiting.values();
+  readonly #waiting = new Fifo<() => void>();
   #freeLanes: number;
   #batch: Batch<Result, Options> | undefined;
 
@@ -158,8 +157,7 @@ export class SharedCalls<Result = unknown, Options extends Sharer = Sharer> {
   }
 
   #passLane(): void {
-    // An iterator that has reached the end would never see later entries.
-    const start = this.#waiting.size > 0 ? this.#next.next().value : undefined;
+    const start = this.#waiting.first;
     if (start === undefined) this.#freeLanes += 1;
     else {
       this.#waiting.delete(start);
