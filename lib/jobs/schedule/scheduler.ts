@@ -1,3 +1,4 @@
+import { holdsAround } from '../../hold/body.ts';
 import type { Hold } from '../../hold/hold.ts';
 import { holdsOf } from '../../hold/holds.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -47,6 +48,8 @@ export class Scheduler {
   readonly #standbyDelayMs: number;
   /** Due times that this process handles, by running the job or by waiting for another process. */
   readonly #handled = new Map<number, Promise<unknown>>();
+  /** Holds of the jobs that are running. */
+  readonly #holds = new Set<Hold>();
   /** Ends the current sleep of the main loop. */
   #wake = (): void => {};
 
@@ -58,7 +61,10 @@ export class Scheduler {
     this.#standbyDelayMs =
       STANDBY_DELAY_MS.least + STANDBY_DELAY_MS.spread * runtime.client.random.fraction();
     this.#stopped = this.#runUntilStopped();
-    const stopListening = onAbort([runtime.closing], () => runtime.track(this.stop()));
+    const stopListening = onAbort([runtime.closing], () => {
+      this.#stop.abort('stopped');
+      runtime.track(this.#stopped);
+    });
     void this.#stopped.then(stopListening);
   }
 
@@ -72,9 +78,11 @@ export class Scheduler {
     }
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#stop.abort('stopped');
-    return this.#stopped;
+    // A job would wait for itself, and keep its lock meanwhile.
+    const isInJob = [...this.#holds].some((hold) => holdsAround(hold.grant.row).includes(hold));
+    if (!isInJob) await this.#stopped;
   }
 
   async #runUntilStopped(): Promise<void> {
@@ -136,28 +144,47 @@ export class Scheduler {
 
   /** Runs a task, unless another process does. The main loop comes back to it if it is not done. */
   async #handle({ dueAt, token }: Task): Promise<void> {
-    const { runtime, name, overlap, leaseMs } = this.#parts;
+    const { runtime, overlap, leaseMs } = this.#parts;
     const { signal } = this.#stop;
-    const resource = { kind: KIND, name, part: overlap ? `run#${dueAt}` : undefined };
-    const runner = new JobRunner(holdsOf(runtime), resource, signal);
     const watchMs = WATCH_MS[this.#replica.isStandby ? 'standby' : 'poller'];
+    let runner = this.#runner(dueAt, { overlap });
     if (token !== undefined) {
-      await runner.waitFor(token, watchMs);
-      await this.#replica.refresh();
-      if (findOpen(this.#replica.schedule.last, { dueAt, token }) === undefined) return;
+      const id = { dueAt, token };
+      if (!(await this.#staysOpen(runner, id, watchMs))) return;
+      // During a deploy that changes `overlap`, the run may have the other lock.
+      const other = this.#runner(dueAt, { overlap: !overlap });
+      if (await other.isHeldWith(token)) {
+        // Only getting that lock proves that the run has lost it.
+        runner = other;
+        if (!(await this.#staysOpen(runner, id, watchMs))) return;
+      }
     }
-    const attempt = await runner.tryRun({ leaseMs }, (hold) => this.#run(hold, dueAt));
+    const attempt = await runner.tryRun({ leaseMs }, (hold) => this.#run(hold, dueAt, token));
     if (attempt.kind !== 'busy') return;
     // The next overlapping run may start as soon as this one has, so don't wait for its end.
     if (overlap) await sleep(runtime.client.clock, WATCH_MS.poller, signal);
     else await runner.waitFor(attempt.holder?.token, watchMs);
   }
 
-  async #run(hold: Hold, dueAt: number): Promise<void> {
+  /** Overlapping runs have a lock for each due time, and others one for the whole schedule. */
+  #runner(dueAt: number, { overlap }: Pick<RunPolicy, 'overlap'>): JobRunner {
+    const { runtime, name } = this.#parts;
+    const resource = { kind: KIND, name, part: overlap ? `run#${dueAt}` : undefined };
+    return new JobRunner(holdsOf(runtime), resource, this.#stop.signal);
+  }
+
+  /** Waits until a run doesn't have the lock. Returns true if it has not recorded its end by then. */
+  async #staysOpen(runner: JobRunner, id: RunId, watchMs: number): Promise<boolean> {
+    await runner.waitFor(id.token, watchMs);
+    await this.#replica.refresh();
+    return findOpen(this.#replica.schedule.last, id) !== undefined;
+  }
+
+  async #run(hold: Hold, dueAt: number, deadToken: number | undefined): Promise<void> {
     const { runtime, job, onError } = this.#parts;
     const { schedule, control } = this.#replica;
     const id = { dueAt, token: hold.token };
-    if (!(await this.#begin(id))) return;
+    if (!(await this.#begin(id, deadToken))) return;
     this.#replica.noteRun(hold.token);
     this.#wake();
     hold.throwIfEnded();
@@ -168,7 +195,9 @@ export class Scheduler {
     const stopListening = onAbort([runtime.closing], () => {
       interruption = this.#attempt(() => schedule.amend((row) => interrupt(row, id)));
     });
+    this.#holds.add(hold);
     const outcome = runtime.closing.aborted ? undefined : await outcomeOf(() => job(hold, dueAt));
+    this.#holds.delete(hold);
     stopListening();
     // The job was interrupted, not completed, so another process has to start it again.
     if (outcome === undefined || (outcome.kind === 'threw' && hold.signal.aborted)) {
@@ -178,12 +207,13 @@ export class Scheduler {
     if (outcome.kind === 'threw') onError(outcome.error);
     // Even if the lock was lost: the result counts unless another process has taken over.
     const record = () => schedule.amend((row, now) => end(row, id, outcome, now));
-    let isRecorded = await this.#attempt(record);
-    while (!isRecorded && !this.#stop.signal.aborted) isRecorded = await this.#attempt(record);
+    while (!this.#stop.signal.aborted) if (await this.#attempt(record)) return;
+    // Stopping waits for a last attempt, because a run whose end is not recorded starts again.
+    await record().catch(onError);
   }
 
   /** Records the start of a run. Returns false if there is nothing to run. */
-  async #begin(id: RunId): Promise<boolean> {
+  async #begin(id: RunId, deadToken: number | undefined): Promise<boolean> {
     const { runtime, name, attempts, onError } = this.#parts;
     const { schedule, control } = this.#replica;
     const written = await schedule.amend(async (row, startedAt) => {
@@ -191,14 +221,18 @@ export class Scheduler {
       // Read after the runs, so that neither a pause nor a served request can be overlooked.
       await control.read();
       await control.amend((commands) => acknowledge(row, commands));
-      return begin(this.#replica.state, { ...id, by: runtime.client.label, startedAt }, attempts);
+      // Nobody wants a run that `stop()` has overtaken.
+      if (this.#stop.signal.aborted) return undefined;
+      const start = { ...id, by: runtime.client.label, startedAt };
+      return begin(this.#replica.state, start, attempts, deadToken);
     });
     const last = written?.runs.findLast(({ dueAt }) => dueAt === id.dueAt);
     if (last?.outcome === 'died') {
       const run = `schedule '${name}', due at ${new Date(id.dueAt).toISOString()}`;
       onError(new HoldfastError('attempts-exhausted', `${run}: ${last.error}`));
     }
-    return findOpen(schedule.last, id) !== undefined;
+    // Another process may have started it with the same token of the other lock.
+    return written !== undefined && findOpen(schedule.last, id)?.by === runtime.client.label;
   }
 
   /** Runs `work`. If it fails, reports the error, waits a moment, and returns false. */
