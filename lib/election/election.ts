@@ -8,11 +8,12 @@ import {
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
 import { checkName, checkValue, type ObserveOptions } from '../runtime/options.ts';
+import { outlast } from '../table/outlast.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import type { Value, ValueInput } from '../table/value.ts';
 import { deriveAbort, onAbort } from '../util/abort.ts';
-import { isHoldfastError } from '../util/errors.ts';
-import { checkSignal } from '../util/option-checks.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
+import { checkWait } from '../util/option-checks.ts';
 import { Leadership } from './leadership.ts';
 import { type Leader, leaderOf, observeLeaders } from './observe.ts';
 
@@ -65,8 +66,8 @@ export class Election {
 
   /**
    * Campaigns, runs `body` as the leader, and resigns when it ends. If the leadership is lost,
-   * campaigns again and runs `body` again. Continues through outages. Returns the result of `body`
-   * once it ends while still leading.
+   * campaigns again and runs `body` again. Outlasts outages and expired credentials. Returns the
+   * result of `body` once it ends while still leading.
    *
    * The next leader does not start before `body` has ended or the lease has expired.
    *
@@ -75,7 +76,7 @@ export class Election {
    *
    * @param value published to all observers, as for {@link campaign}
    * @throws whatever `body` throws while leading, and the errors of {@link campaign}, with
-   *   `store-unavailable` only if the table has never responded
+   *   `store-unavailable` only if the instance has never had a response
    *
    * @example
    * ```ts
@@ -89,23 +90,20 @@ export class Election {
     body: (leadership: Leadership) => Promise<Result> | Result,
     options: AcquireOptions = {},
   ): Promise<Result | undefined> {
-    checkSignal(options.signal);
-    const row = this.#row;
+    checkWait(options, 'leaseMs');
+    if (typeof body !== 'function') throw new InvalidArgumentError('body', 'a function', body);
     const { closing, client } = this.#holds.runtime;
     const stop = deriveAbort(options.signal, closing, client.invocations.current?.ended);
+    const start = (leadership: Leadership) => {
+      stop.signal.throwIfAborted();
+      return body(leadership);
+    };
     try {
       while (true) {
-        stop.signal.throwIfAborted();
-        const leadership = await this.campaign(value, options).catch((error: unknown) => {
-          // An outage may last longer than a campaign waits. But if the table has never responded,
-          // the address is probably wrong. And an invocation has no time to wait.
-          const canWait = row.last !== undefined && client.invocations.current === undefined;
-          if (!canWait || !isHoldfastError(error, 'store-unavailable')) throw error;
-        });
-        if (leadership === undefined) continue;
+        const leadership = await this.#campaignThroughFaults(value, options, stop.signal);
         const stopListening = onAbort([options.signal], (reason) => leadership.close(reason));
         try {
-          return await runWith(client.clock, leadership, body, [leadership]);
+          return await runWith(client.clock, leadership, start, [leadership]);
         } catch (error) {
           if (leadership.grant.loss === undefined) throw error;
         } finally {
@@ -139,7 +137,8 @@ export class Election {
    * Each poll costs half a read unit. Continues through outages, and ends when the signal aborts,
    * when the instance closes, or shortly before the deadline of an invocation.
    *
-   * @throws `invalid-argument`, `table-missing`, `access-denied`
+   * @throws `invalid-argument`, `table-missing`, `access-denied`, or `store-unavailable` if the
+   *   instance has never had a response
    *
    * @example
    * ```ts
@@ -174,6 +173,23 @@ export class Election {
   /** @deprecated Use `waiting` of {@link explain}. */
   async candidates(): Promise<readonly string[]> {
     return (await this.explain()).waiting;
+  }
+
+  #campaignThroughFaults(
+    value: Value,
+    options: AcquireOptions,
+    stop: AbortSignal,
+  ): Promise<Leadership> {
+    const { client } = this.#holds;
+    const { clock } = client;
+    const dueMs = clock.monotonicMs() + (options.timeoutMs ?? Infinity);
+    let { timeoutMs } = options;
+    return outlast(client, stop, () =>
+      this.campaign(value, { ...options, timeoutMs }).finally(() => {
+        // All attempts together have `timeoutMs`.
+        timeoutMs &&= Math.max(0, Math.ceil(dueMs - clock.monotonicMs()));
+      }),
+    );
   }
 
   get #row(): HeldRow {

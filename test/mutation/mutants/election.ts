@@ -6,7 +6,7 @@ export const ELECTION_MUTANTS = [
     name: 'observer-goes-back',
     realBug: 'a lagging replica shows the previous leader, and followers return to it',
     file: 'lib/election/observe.ts',
-    find: 'sight = await poll(held, true);',
+    find: 'sight = await poll({ consistent: true });',
     replace: '',
   },
   {
@@ -15,5 +15,12 @@ export const ELECTION_MUTANTS = [
     file: 'lib/hold/body.ts',
     find: 'return body(hold);\n      })',
     replace: 'const running = body(hold);\n return hold.release().then(() => running);\n })',
+  },
+  {
+    name: 'expired-credentials-are-final',
+    realBug: 'a long-running call outlasts outages, but takes every denial for a wrong setup',
+    file: 'lib/table/outlast.ts',
+    find: 'isExpiry || ',
+    replace: '',
   },
 ] as const satisfies readonly Mutant[];
