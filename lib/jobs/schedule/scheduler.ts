@@ -1,4 +1,4 @@
-import { holdsAround } from '../../hold/body.ts';
+import { Callback } from '../../hold/callback.ts';
 import type { Hold } from '../../hold/hold.ts';
 import { holdsOf } from '../../hold/holds.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
@@ -81,7 +81,9 @@ export class Scheduler {
   async stop(): Promise<void> {
     this.#stop.abort('stopped');
     // A job would wait for itself, and keep its lock meanwhile.
-    const isInJob = [...this.#holds].some((hold) => holdsAround(hold.grant.row).includes(hold));
+    const isInJob = Callback.around<Hold>().some(({ holds }) =>
+      holds.some((hold) => this.#holds.has(hold)),
+    );
     if (!isInJob) await this.#stopped;
   }
 
