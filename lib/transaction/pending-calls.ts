@@ -206,5 +206,5 @@ function isThenable<Value>(value: Promise<Value> | Value): value is Promise<Valu
 
 function tooLate(): HoldfastError {
   const message = 'the function of this transaction has returned already: await everything in it';
-  return new HoldfastError('invalid-argument', message);
+  return Object.assign(new HoldfastError('invalid-argument', message), { argument: 'tx' });
 }

@@ -119,7 +119,9 @@ export async function throwFailure(
   const { reason, message, cause } = failure;
   if (reason === 'invalid-request') {
     const text = `DynamoDB refused the transaction: ${message}`;
-    throw new HoldfastError('invalid-argument', text, { cause });
+    throw Object.assign(new HoldfastError('invalid-argument', text, { cause }), {
+      argument: 'transaction',
+    });
   }
   if (reason === 'unsupported') {
     const advice =
