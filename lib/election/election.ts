@@ -90,6 +90,7 @@ export class Election {
     body: (leadership: Leadership) => Promise<Result> | Result,
     options: AcquireOptions = {},
   ): Promise<Result | undefined> {
+    checkValue(value);
     checkWait(options, 'leaseMs');
     if (typeof body !== 'function') throw new InvalidArgumentError('body', 'a function', body);
     const { closing, client } = this.#holds.runtime;
