@@ -32,6 +32,11 @@ export function isInterruption(error: unknown, { aborted, reason }: AbortSignal)
   return aborted && (isAbort || isOver);
 }
 
+/** Marks a wait as that of a callback, so that no handler's return takes it for forgotten. */
+export function forCallback<Made>(acquire: () => Promise<Made>): Promise<Made> {
+  return new Callback([]).run(acquire);
+}
+
 /**
  * Runs `body`, and releases the hold when its work has ended, with or without success. Keeps the
  * process alive until then. Does not wait for the release of a hold that was lost.

@@ -6,7 +6,7 @@ import {
   type WaitOptions,
   warnUnknown,
 } from '../util/option-checks.ts';
-import { holdsAround, runAgainWith, runWith } from './body.ts';
+import { forCallback, holdsAround, runAgainWith, runWith } from './body.ts';
 import type { Hold } from './hold.ts';
 import type { Holds, Terms } from './holds.ts';
 import type { LocalQueue } from './local-queue.ts';
@@ -178,7 +178,7 @@ export class Holdable<Made extends Hold = Hold> {
     const around = reentrant ? this.#around() : undefined;
     checkWait(usingOptions, 'leaseMs', 'reentrant');
     if (around !== undefined) return runAgainWith(this.#holds.runtime, around, body, options);
-    const hold = await this.acquire(options);
+    const hold = await forCallback(() => this.acquire(options));
     return runWith(this.#holds.client.clock, hold, body, [hold]);
   }
 

@@ -87,6 +87,7 @@ export class Holds {
       request: () => ({ units, limit, leaseMs: leaseNow(), value, isFinal: !renews }),
       sessionNow: renews ? () => this.#session(leaseNow()) : undefined,
       closing: scope?.signal ?? this.runtime.closing,
+      invocation: owner,
       holds: this.#registryOf(scope),
       track: (work) => this.runtime.track(work, owner),
     });

@@ -1,3 +1,4 @@
+import type { Invocation } from '../table/invocation.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { onAbort } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
@@ -29,6 +30,8 @@ interface QueueOptions<Made extends Hold> {
   readonly sessionNow: (() => Session) | undefined;
   /** Ends the waits: aborts when the instance closes, or the invocation ends. */
   readonly closing: AbortSignal;
+  /** The wrapped invocation that the callers belong to. */
+  readonly invocation: Invocation | undefined;
   /** Keeps track of the holds, for the ends of their scopes. */
   readonly holds: HoldRegistry;
   /** Makes closing wait for background work. */
@@ -137,6 +140,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
         });
         timer?.cancel();
         stopListening();
+        stopWatchingExit?.();
         this.#callers.delete(caller);
         this.#overdue.delete(caller);
         if (this.#callers.size === 0) {
@@ -166,6 +170,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       };
       let timer = timeoutMs ? startTimer(timeoutMs, onTimeout) : undefined;
       const stopListening = onAbort([signal, closing], caller.failed);
+      const stopWatchingExit = this.#failIfForgotten(caller);
       this.#callers.add(caller);
       if (timeoutMs === 0) onTimeout();
       this.#pursue();
@@ -181,6 +186,16 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       void awaitBriefly(client, withdrawal, true, client.requestTimeoutMs).then(report);
     } else if (sessionNow !== undefined || this.#callers.size > 0) report();
     else void awaitWithdrawal(client, this.#work).then(report);
+  }
+
+  /** A handler's exit ends its waits for `acquire()`, even where callbacks go on. */
+  #failIfForgotten(caller: Caller<Made>): (() => void) | undefined {
+    const { invocation } = this.#options;
+    return invocation?.atExit(async () => {
+      if (caller.callback?.isUnderWay) return;
+      caller.failed(invocation.endReason);
+      if (this.#callers.size === 0) await this.#work;
+    });
   }
 
   /** Notes that the callers have to wait for others, and fails those whose time is up. */

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { runWith } from '../hold/body.ts';
+import { forCallback, runWith } from '../hold/body.ts';
 import { awaitWithdrawal } from '../hold/cleanup.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
 import type { Guard, Hold, MarshalledGuard } from '../hold/hold.ts';
@@ -169,7 +169,7 @@ export class Locks {
     body: (hold: LocksHold) => Promise<Result> | Result,
     options: AcquireOptions = {},
   ): Promise<Result> {
-    const hold = await this.acquire(options);
+    const hold = await forCallback(() => this.acquire(options));
     const parts = this.names.map((name) => hold.hold(name));
     return runWith(this.#holds.client.clock, hold, body, parts);
   }

@@ -105,6 +105,23 @@ describe('a handler that returns with work under way', () => {
     expect(nextMs).toBeLessThan(30_100);
   });
 
+  test('leaves the queue after a race against a timer, also beside other handlers', async () => {
+    const table = new VirtualTable();
+    const lock = table.process('holder').holdfast.lock('it');
+    await table.clock.run(lock.acquire());
+    const fn = table.function(
+      'fn',
+      ({ holdfast, sleep }) =>
+        holdfast.handler((waits) =>
+          waits ? Promise.race([holdfast.lock('it').acquire(), sleep(500)]) : sleep(2_000),
+        ),
+      { concurrency: 8 },
+    );
+    void fn.invoke(false);
+    await table.clock.run(fn.invoke(true));
+    expect((await table.clock.run(lock.explain())).waiting).toEqual([]);
+  });
+
   test.each([1, 8])('releases what it forgot to await, at concurrency %i', async (concurrency) => {
     const table = new VirtualTable();
     const fn = table.function(
