@@ -25,6 +25,7 @@ import {
   checkPublishOptions,
   checkWatchOptions,
   DEFAULT_VERSIONS,
+  DRAFT_OPTIONS,
   type GetOptions,
   type PublishOptions,
   VERSIONS_MIN,
@@ -223,6 +224,8 @@ export class Config<Output, Input = Output> {
    * @internal
    */
   async joining(value: Input, options: AnyPublishOptions = {}): Promise<JoiningStep<number>> {
+    // The transaction does the waiting, so `timeoutMs` and `signal` belong there.
+    checkKnown(options, DRAFT_OPTIONS);
     checkPublishOptions(options);
     const draft = await this.#draftOf(value, options);
     return publicationOf(this.#chain, draft, this.#keep);
@@ -355,10 +358,11 @@ export class Config<Output, Input = Output> {
 
   /**
    * Iterates over the changes of the document, until `signal` aborts or the instance closes.
-   * Continues after an outage. All watchers and readers of a process share its polls.
+   * Continues after an outage or expired credentials. All watchers and readers of a process share
+   * its polls.
    *
    * @throws `invalid-argument`, also for a cursor of another document; while iterating,
-   *   `table-missing` and `access-denied`
+   *   `table-missing`, `access-denied`, and `store-unavailable` if the table has never responded
    * @example
    * ```ts
    * for await (const event of limits.watch()) {

@@ -181,6 +181,8 @@ export const DEFAULT_VERSIONS = 100;
 /** Leaves readers and publishers that are a few versions behind something to read. */
 export const VERSIONS_MIN = 10;
 export const NOTE_LENGTH_MAX = 512;
+/** The options that say what to publish, and not how long to wait. */
+export const DRAFT_OPTIONS = ['expectedVersion', 'note', 'by', 'rollout', 'supersede'];
 const STEPS_MAX = 20;
 const LONG_MS = 366 * 86_400_000;
 
@@ -203,7 +205,7 @@ export function checkConfigOptions(options: ConfigOptions): void {
 }
 
 export function checkPublishOptions(options: AnyPublishOptions, ...others: string[]): void {
-  checkWait(options, 'expectedVersion', 'note', 'by', 'rollout', 'supersede', ...others);
+  checkWait(options, ...DRAFT_OPTIONS, ...others);
   checkNumber('expectedVersion', options.expectedVersion, 0, Number.MAX_SAFE_INTEGER, true);
   if (options.note !== undefined) checkLength('note', options.note, NOTE_LENGTH_MAX);
   if (options.by !== undefined) checkLength('by', options.by, 128);

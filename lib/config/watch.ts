@@ -1,4 +1,4 @@
-import { errorOf, isOutage } from '../table/failure.ts';
+import { errorOf, failureOf } from '../table/failure.ts';
 import { isPassingFault } from '../table/outlast.ts';
 import { deriveAbort, raceAbort } from '../util/abort.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
@@ -158,9 +158,10 @@ async function* polls(
   }
 }
 
-/** Ignores an outage, also at the start, and credentials that have expired. */
+/** Throttling passes even before the first response: it shows that the table is there. */
 function ignorePassing({ runtime }: Chain, error: unknown): void {
-  if (!isOutage(error) && !isPassingFault(runtime.client, error)) throw error;
+  if (failureOf(error)?.reason === 'throttled') return;
+  if (!isPassingFault(runtime.client, error)) throw error;
 }
 
 /** Yields the events between a version and the newest known head, each with its version. */

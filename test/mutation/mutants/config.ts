@@ -207,7 +207,7 @@ export const CONFIG_MUTANTS = [
     name: 'watch-ends-with-its-credentials',
     realBug: 'credentials expire for a moment, and the watch is over for good',
     file: 'lib/config/watch.ts',
-    find: ' && !isPassingFault(runtime.client, error)',
-    replace: '',
+    find: '!isPassingFault(runtime.client, error)',
+    replace: "error.code !== 'store-unavailable'",
   },
 ] as const satisfies readonly Mutant[];
