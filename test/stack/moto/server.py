@@ -83,6 +83,8 @@ def describe_stack(name: str, folder: str) -> dict:
         OutputMap.exports = functools.cached_property(OutputMap.exports.fget)
         OutputMap.exports.__set_name__(OutputMap, "exports")
 
+    # A scenario begins here, and must not get the last events of the one before.
+    matched.clear()
     stack = cloudformation_backends["123456789012"]["us-east-1"].get_stack(name)
     resources = {}
     for logical_id, resource in stack.template_dict["Resources"].items():
