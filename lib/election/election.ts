@@ -1,4 +1,4 @@
-import { isInterruption, runWith } from '../hold/body.ts';
+import { forCallback, isInterruption, runWith } from '../hold/body.ts';
 import type { HeldRow } from '../hold/held-row.ts';
 import {
   type AcquireOptions,
@@ -101,7 +101,9 @@ export class Election {
     };
     try {
       while (true) {
-        const leadership = await this.#campaignThroughFaults(value, options, stop.signal);
+        const leadership = await forCallback(() =>
+          this.#campaignThroughFaults(value, options, stop.signal),
+        );
         const stopListening = onAbort([options.signal], (reason) => leadership.close(reason));
         try {
           return await runWith(client.clock, leadership, start, [leadership]);
