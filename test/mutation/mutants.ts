@@ -2,6 +2,7 @@ import { CLOCK_MUTANTS } from './mutants/clock.ts';
 import { CLOSING_MUTANTS } from './mutants/closing.ts';
 import { CONFIG_MUTANTS } from './mutants/config.ts';
 import { ELECTION_MUTANTS } from './mutants/election.ts';
+import { EXPORT_MUTANTS } from './mutants/exports.ts';
 import { FENCING_MUTANTS } from './mutants/fencing.ts';
 import { GROUP_MUTANTS } from './mutants/group.ts';
 import { HOLD_MUTANTS } from './mutants/hold.ts';
@@ -33,6 +34,7 @@ export const MUTANTS = [
   ...LAMBDA_MUTANTS,
   ...MEETING_MUTANTS,
   ...SEVERAL_MUTANTS,
+  ...EXPORT_MUTANTS,
   ...NAMING_MUTANTS,
   ...STREAM_MUTANTS,
   ...RATE_LIMIT_MUTANTS,

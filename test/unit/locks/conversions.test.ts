@@ -65,7 +65,7 @@ describe('a write that arrives after its call has failed', () => {
   describe.each([false, true])('repeatable: %s', (repeatable) => {
     guarantee(
       'does not use up an export',
-      { without: 'late-write-not-cancelled' },
+      { without: ['late-write-not-cancelled', 'late-adoption-takes-again'] },
       async (library) => {
         const stage = new HoldStage(library);
         const [a, b] = [stage.process('a'), stage.process('b')];
@@ -81,16 +81,20 @@ describe('a write that arrives after its call has failed', () => {
     );
   });
 
-  guarantee('leaves no export behind', { without: 'late-write-not-cancelled' }, async (library) => {
-    const stage = new HoldStage(library);
-    const a = stage.process('a');
-    const hold = await stage.run(a.holdfast.lock('it').acquire());
-    // The outage outlasts the lease, and with it the attempts to release.
-    delayPastOutage(stage, a, 'exported', 30_000);
-    await expect(stage.run(library.exportHold(hold, HOUR))).rejects.toMatchObject(UNAVAILABLE);
-    await stage.clock.advance(LATE_MS);
-    return (await stage.run(stage.process('b').holdfast.lock('it').tryAcquire())).acquired;
-  });
+  guarantee(
+    'leaves no export behind',
+    { without: 'failed-export-left-behind' },
+    async (library) => {
+      const stage = new HoldStage(library);
+      const a = stage.process('a');
+      const hold = await stage.run(a.holdfast.lock('it').acquire());
+      // The outage outlasts the lease, and with it the attempts to release.
+      delayPastOutage(stage, a, 'exported', 30_000);
+      await expect(stage.run(library.exportHold(hold, HOUR))).rejects.toMatchObject(UNAVAILABLE);
+      await stage.clock.advance(LATE_MS);
+      return (await stage.run(stage.process('b').holdfast.lock('it').tryAcquire())).acquired;
+    },
+  );
 });
 
 describe.each([0, 6_000])("an operator's end of a hold aged %i ms", (ageMs) => {
