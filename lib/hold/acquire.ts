@@ -46,6 +46,8 @@ export interface Attempt {
   /** Longest time without any response. */
   readonly outageMaxMs: number;
   readonly stop: AbortSignal;
+  /** Ends the ids of its entries, so that another process can recognize them. */
+  readonly idSuffix?: string | undefined;
   /** Called when it has to wait for others, or for the table. It may abort `stop`. */
   readonly onWait?: () => void;
   /** Makes closing wait for background work. */
@@ -86,7 +88,7 @@ export class Acquisition {
     const policy = isTry ? { readBackOutageMaxMs: outageMaxMs } : { outageMaxMs };
     this.#retry = new RetryLoop(row.client, row.name, policy);
     this.#waiting = new Waiting(row, attempt.stop);
-    this.#contender = { ...request, id: row.client.newId() };
+    this.#contender = { ...request, id: this.#newId() };
   }
 
   /** The table's current problem, if there is one. */
@@ -239,7 +241,7 @@ export class Acquisition {
       case 'check-in':
         return row.write(checkIn(address, step.waiter, now));
       case 'release':
-        this.#contender = { ...claim, id: row.client.newId() };
+        this.#contender = { ...claim, id: this.#newId() };
         this.#deadlines.clear();
         await this.#withdraw(claim, { mayBeQueued: false, mayHold: true });
         return { kind: 'read', row: row.last };
@@ -253,6 +255,11 @@ export class Acquisition {
       case 'read-back':
         return row.read(true);
     }
+  }
+
+  #newId(): string {
+    const { row, idSuffix = '' } = this.#attempt;
+    return row.client.newId() + idSuffix;
   }
 
   #propose(): Entry {

@@ -189,17 +189,7 @@ export class Hold implements AsyncDisposable {
   /** Returns the `ConditionCheck` for the document client. */
   guard(): Guard;
   guard(options?: { readonly marshalled: true }): Guard<object> {
-    const convert = (item: Attributes) => (options?.marshalled ? item : decodeItem(item, Number));
-    const { table, key, condition, names = {}, values = {} } = this.check();
-    return {
-      ConditionCheck: {
-        TableName: table,
-        Key: convert(key),
-        ConditionExpression: condition,
-        ExpressionAttributeNames: names,
-        ExpressionAttributeValues: convert(values),
-      },
-    };
+    return buildGuard(this.check(), options);
   }
 
   /**
@@ -389,4 +379,26 @@ export class Hold implements AsyncDisposable {
     if (this.#released !== undefined) return;
     await new Promise<void>((resolve) => this.#onRelease.push(resolve));
   }
+}
+
+/**
+ * Writes a condition in the notation of one of the SDK's two clients.
+ *
+ * @internal
+ */
+export function buildGuard(
+  check: CheckStatement,
+  options?: { readonly marshalled: true },
+): Guard<object> {
+  const convert = (item: Attributes) => (options?.marshalled ? item : decodeItem(item, Number));
+  const { table, key, condition, names = {}, values = {} } = check;
+  return {
+    ConditionCheck: {
+      TableName: table,
+      Key: convert(key),
+      ConditionExpression: condition,
+      ExpressionAttributeNames: names,
+      ExpressionAttributeValues: convert(values),
+    },
+  };
 }

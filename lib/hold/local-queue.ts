@@ -98,16 +98,24 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   }
 
   /** Takes the units if they are free and no one waits for them. */
-  tryAcquire(outageMaxMs: number = OUTAGE_MAX_MS.try): Promise<TryResult<Made>> {
-    const result = this.#try(outageMaxMs);
+  tryAcquire(outageMaxMs: number = OUTAGE_MAX_MS.try, idSuffix?: string): Promise<TryResult<Made>> {
+    const result = this.#try(outageMaxMs, idSuffix);
     this.#options.track(result);
     return result;
   }
 
-  async #try(outageMaxMs: number): Promise<TryResult<Made>> {
+  async #try(outageMaxMs: number, idSuffix?: string): Promise<TryResult<Made>> {
     const { row, request, closing, track } = this.#options;
     closing.throwIfAborted();
-    const attempt = { row, request: request(), isTry: true, outageMaxMs, stop: closing, track };
+    const attempt = {
+      row,
+      request: request(),
+      isTry: true,
+      outageMaxMs,
+      idSuffix,
+      stop: closing,
+      track,
+    };
     const result = await new Acquisition(attempt).run();
     if (result.kind === 'stopped') throw closing.reason;
     if (result.kind === 'refused') return { acquired: false, row: result.row };

@@ -9,6 +9,7 @@ import {
   type UsingOptions,
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
+import type { LocalQueue } from '../hold/local-queue.ts';
 import { unitsOf } from '../hold/rows.ts';
 import { checkName } from '../runtime/options.ts';
 import { HoldfastError } from '../util/errors.ts';
@@ -149,6 +150,11 @@ export class Semaphore {
   /** @deprecated Use {@link explain}. */
   async holders(): Promise<readonly PermitHolder[]> {
     return permitHoldersOf(await this.explain());
+  }
+
+  /** @internal */
+  queue({ permits, ...lease }: PermitOptions & LeaseOptions): LocalQueue {
+    return this.#some(permits).queue(lease);
   }
 
   #some(permits = 1): Holdable {

@@ -14,11 +14,17 @@ export function isContext(value: unknown): value is InvocationContext {
   return typeof (value as InvocationContext | undefined)?.getRemainingTimeInMillis === 'function';
 }
 
+const DURABLE_ADVICE =
+  'put holdfast.handler() around withDurableExecution(), and hold locks with usingDurably()';
+
 /** @throws `invalid-argument` */
 function remainingMsOf(context: InvocationContext): number {
   const leftMs = isContext(context) ? context.getRemainingTimeInMillis() : Number.NaN;
   if (Number.isFinite(leftMs)) return leftMs;
-  throw new InvalidArgumentError('context', "a Lambda handler's context", context);
+  // Only from outside can the wrapper see that a durable execution suspends.
+  const isDurable = 'lambdaContext' in Object(context);
+  const advice = isDurable ? ` (${DURABLE_ADVICE})` : '';
+  throw new InvalidArgumentError('context', `a Lambda handler's context${advice}`, context);
 }
 
 /** Behavior of the platform between invocations. */

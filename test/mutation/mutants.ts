@@ -1,6 +1,7 @@
 import { CLOCK_MUTANTS } from './mutants/clock.ts';
 import { CLOSING_MUTANTS } from './mutants/closing.ts';
 import { CONFIG_MUTANTS } from './mutants/config.ts';
+import { DURABLE_MUTANTS } from './mutants/durable.ts';
 import { ELECTION_MUTANTS } from './mutants/election.ts';
 import { EXPORT_MUTANTS } from './mutants/exports.ts';
 import { FENCING_MUTANTS } from './mutants/fencing.ts';
@@ -35,6 +36,7 @@ export const MUTANTS = [
   ...MEETING_MUTANTS,
   ...SEVERAL_MUTANTS,
   ...EXPORT_MUTANTS,
+  ...DURABLE_MUTANTS,
   ...NAMING_MUTANTS,
   ...STREAM_MUTANTS,
   ...RATE_LIMIT_MUTANTS,
