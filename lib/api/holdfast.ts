@@ -17,9 +17,10 @@ import type { Engine } from '../table/engine.ts';
 import { type Invocation, type InvocationContext, Invocations } from '../table/invocation.ts';
 import { leaseLasting } from '../table/time.ts';
 import { systemClock } from '../util/clock.ts';
-import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
 import { host } from '../util/host.ts';
 import { systemRandom } from '../util/random.ts';
+import { Closing } from './closing.ts';
 import { wrapHandler } from './handler.ts';
 
 /**
@@ -46,7 +47,7 @@ export class Holdfast implements AsyncDisposable {
   readonly #options: HoldfastOptions;
   readonly #runtime: Runtime;
   readonly #holds: Holds;
-  #closed: Promise<CloseReport> | undefined;
+  #closing: Closing | undefined;
 
   /**
    * Sends no requests.
@@ -187,34 +188,22 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /**
-   * Shuts down: stops all waiting, aborts the signal of every hold with a {@link ClosedError}, and
+   * Shuts down: stops all waiting, aborts the signal of every hold with a `ClosedError`, and
    * waits up to `closeTimeoutMs` for the holds to be released. They stay alive meanwhile. `using`
-   * and `lead` release theirs when their callback ends, so do not await `close` inside such a
-   * callback.
+   * and `lead` release theirs when their callback ends. Called inside such a callback, it
+   * returns two seconds early, so that the callback can still end in time.
    *
    * Never throws. The report lists the holds that were not released in time: they end with their
    * leases. Calling it again returns the same report.
    */
   close(): Promise<CloseReport> {
-    this.#closed ??= this.#close();
-    return this.#closed;
+    this.#closing ??= new Closing(this.#runtime);
+    return this.#closing.report();
   }
 
   /** The same as {@link close}, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
-  }
-
-  async #close(): Promise<CloseReport> {
-    const stopWaiting = () => this.#runtime.abort('overdue', new ClosedError());
-    const { client, closers, connection, closeTimeoutMs } = this.#runtime;
-    const timer = client.clock.startTimer(closeTimeoutMs, stopWaiting, { keepsProcessAlive: true });
-    const held = this.#holds.close(closeTimeoutMs);
-    const reports = await Promise.all([held, ...[...closers].map((close) => close())]);
-    timer.cancel();
-    stopWaiting();
-    connection?.close();
-    return { unreleased: reports.flatMap(({ unreleased }) => unreleased) };
   }
 }
 

@@ -95,6 +95,11 @@ export class Holds {
     return queue;
   }
 
+  /** The holds that have not ended yet. */
+  get open(): CloseReport['unreleased'] {
+    return [...this.#holds].map(({ name, token }) => ({ name, token }));
+  }
+
   /** Returns the row of a resource, to read it or to change it by force. */
   row(resource: Resource): HeldRow {
     return this.#find(resource).row;

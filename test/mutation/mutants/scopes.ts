@@ -79,6 +79,13 @@ export const SCOPE_MUTANTS = [
     replace: '[...this.#holds]',
   },
   {
+    name: 'close-waits-for-its-caller',
+    realBug: 'a job that awaits close() is never recorded, and runs again',
+    file: 'lib/api/closing.ts',
+    find: 'const INSIDE_RESERVE_MS = 2_000;',
+    replace: 'const INSIDE_RESERVE_MS = -1_000;',
+  },
+  {
     name: 'closed-before-leaving',
     realBug: 'the error of a closed wait ends the process while it is still in the queue',
     file: 'lib/hold/local-queue.ts',
