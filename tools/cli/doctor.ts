@@ -104,10 +104,10 @@ async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undef
 
 /** False if the server doesn't know the operation. Other failures concern the permissions. */
 async function knowsTransactions(fixture: Fixture): Promise<boolean> {
-  const { engine, table } = fixture;
+  const { plainEngine, table } = fixture;
   const key = fixture.key('transactions');
   const check = { kind: 'check', table, key, condition: 'attribute_not_exists(pk)' } as const;
-  const result = await engine.transactWrite([check]);
+  const result = await plainEngine.transactWrite([check]);
   return result.kind !== 'failed' || result.failure.reason !== 'unsupported';
 }
 

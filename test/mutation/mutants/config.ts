@@ -28,7 +28,7 @@ export const CONFIG_MUTANTS = [
     realBug: 'the first version is written without a condition, and replaces a concurrent one',
     file: ROWS,
     find: "const IS_FIRST = 'attribute_not_exists(#revision)';",
-    replace: "const IS_FIRST = 'attribute_not_exists(#revision) OR #revision = #revision';",
+    replace: "const IS_FIRST = 'attribute_not_exists(#revision) OR attribute_exists(#revision)';",
   },
   {
     name: 'head-known-by-revision',

@@ -87,7 +87,8 @@ export class Fixture {
       if (!operation.startsWith('transact')) return next();
       if (this.replication.kind === 'strong') return NO_TRANSACTIONS;
       const response = await next();
-      if (!isInvalid(response)) return response;
+      // A table that is known to be ordinary has no reason to refuse them.
+      if (!isInvalid(response) || this.replication.kind !== 'unknown') return response;
       const simplest = await engine.transactGet([{ table: this.table, key: this.key('none') }]);
       return isInvalid(simplest) ? NO_TRANSACTIONS : response;
     });

@@ -60,7 +60,7 @@ test.each([
   {
     about: 'no description',
     lacksTransactions: true,
-    found: /\nadvice +permissions.*\nadvice +replicas/,
+    found: /\nfine +permissions.*without transactions.*\nadvice +replicas/,
   },
 ])(
   'the doctor recognizes a table with $about',
