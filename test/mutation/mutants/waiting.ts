@@ -199,4 +199,11 @@ export const WAITING_MUTANTS = [
     find: 'front?.change?.seenAt ?? Infinity',
     replace: 'Infinity',
   },
+  {
+    name: 'session-end-rounded-down',
+    realBug: 'a waiter asks to end a session again and again, until the next millisecond',
+    file: 'lib/hold/other-sessions.ts',
+    find: 'Math.ceil(earliest)',
+    replace: 'Math.floor(earliest)',
+  },
 ] as const satisfies readonly Mutant[];
