@@ -140,9 +140,14 @@ export class Grant implements SessionListener {
     return isWhole({ units: this.entry.units, limit: this.#granted.claim.limit });
   }
 
-  /** True from its release until the table confirms that, or the entry has expired by itself. */
+  /** True from its release until the table confirms that. */
+  get isReleaseUnconfirmed(): boolean {
+    return this.#state.kind === 'released' && !this.#isRemoved;
+  }
+
+  /** True while its release is unconfirmed, and the entry has not expired by itself. */
   get isReleaseInDoubt(): boolean {
-    return this.#state.kind === 'released' && !this.#isRemoved && this.#mayBlock();
+    return this.isReleaseUnconfirmed && this.#mayBlock();
   }
 
   /** Reason why the units were lost, if that has been noticed. */

@@ -136,7 +136,7 @@ export class Holds {
         leave(hold);
         if (!this.#holds.delete(hold)) return;
         for (const each of this.#releasing) {
-          if (each.grant.isReleaseInDoubt) break;
+          if (each.grant.isReleaseInDoubt || this.runtime.closing.aborted) break;
           this.#releasing.delete(each);
         }
         // By then, it is known whether the grant was passed on in this process.
@@ -152,6 +152,9 @@ export class Holds {
    */
   async close(timeoutMs: number): Promise<CloseReport> {
     const reason = new ClosedError();
+    // A lease that runs out from here on is no release, so only those before are left out.
+    for (const hold of this.#releasing)
+      if (!hold.grant.isReleaseInDoubt) this.#releasing.delete(hold);
     this.runtime.abort('closing', reason);
     for (const hold of this.#holds) hold.close(reason);
     const done = new AbortController();
@@ -159,7 +162,7 @@ export class Holds {
     await Promise.race([this.#settle(), timeout]);
     done.abort();
     for (const hold of this.#holds) hold.leaveToLease(reason);
-    const inDoubt = [...this.#releasing].filter(({ grant }) => grant.isReleaseInDoubt);
+    const inDoubt = [...this.#releasing].filter(({ grant }) => grant.isReleaseUnconfirmed);
     return { unreleased: [...this.#holds, ...inDoubt].map(({ name, token }) => ({ name, token })) };
   }
 

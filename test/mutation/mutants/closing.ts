@@ -35,4 +35,11 @@ export const CLOSING_MUTANTS = [
     find: 'for (const hold of this.#holds) hold.close(reason);',
     replace: '',
   },
+  {
+    name: 'expired-release-unreported',
+    realBug: 'with a short lease, a shutdown reports success although no release has arrived',
+    file: 'lib/hold/holds.ts',
+    find: 'grant.isReleaseUnconfirmed',
+    replace: 'grant.isReleaseInDoubt',
+  },
 ] as const satisfies readonly Mutant[];

@@ -138,6 +138,20 @@ guarantee(
 );
 
 guarantee(
+  'closing lists a hold whose short lease ran out while its release was retried',
+  { without: 'expired-release-unreported' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const { holdfast, network } = stage.process('a');
+    void holdfast.lock('it').using((hold) => hold.whenEnded(), { leaseMs: 3_000 });
+    await stage.advance(100);
+    network.isolate();
+    const { unreleased } = await stage.run(holdfast.close());
+    return unreleased.map(({ name }) => name).join() === "lock 'it'";
+  },
+);
+
+guarantee(
   'closing fails a wait only after it has left the queue',
   { without: 'closed-before-leaving' },
   async (library) => {
