@@ -360,7 +360,10 @@ export class Grant implements SessionListener {
       // The row must outlive the time of its tokens, or later tokens could be smaller.
       const now = Math.max(row.client.time.latest(), timeOfToken(this.entry.token));
       const statement = session && bind(row.address, { id: this.id, token }, session.id, now);
-      const reply = await (statement ? row.write(statement) : row.read(true));
+      // Just before a deadline, each request would time out at once, and be repeated at once.
+      const reply = await row.client.invocations.withoutDeadline(() =>
+        statement ? row.write(statement) : row.read(true),
+      );
       if ('row' in reply) {
         const own = this.verify(reply.row);
         if (reply.kind === 'refused' && own !== undefined) {

@@ -103,10 +103,13 @@ export class Slots {
    */
   async acquire(options: LeaseOptions = {}): Promise<Slot> {
     checkLease(options);
+    const invocation = this.#holds.client.invocations.current;
     for (let reads = 1; ; reads += 1) {
       const rows = await this.#rows();
       const free = await this.#free(rows);
       for await (const number of this.#candidates(free)) {
+        // A read may have been frozen with its function, and the slot would be nobody's.
+        invocation?.ended.throwIfAborted();
         const make = (parts: HoldParts) => new Slot(parts, number);
         const terms = { ...this.#resource(number), ...options, units: 1, limit: 1, make };
         const result = await this.#holds.queue(terms).tryAcquire(RACE.outageMaxMs);

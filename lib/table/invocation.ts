@@ -175,6 +175,8 @@ export class Invocations {
   /** Invocations whose work goes on after their wrapper has returned, beside other handlers. */
   readonly #lingering = new Set<Invocation>();
   #background: Invocation | undefined;
+  /** The invocation whose wrapper has returned in this turn of the event loop, before a freeze. */
+  #returning: Invocation | undefined;
   #count = 0;
 
   constructor(clock: Clock, isLambda = false, platform = { overlaps: false, snapshots: false }) {
@@ -190,7 +192,10 @@ export class Invocations {
     const isLive = own && (own.isWrapped ? !own.hasReturned : own.remainingMs() > 0);
     if (isLive) return own;
     const isAwake = this.platform.overlaps || (this.#isLambda && this.hasHandlers);
-    return this.#fallback ?? (own?.isWrapped && isAwake ? this.#afterReturn() : undefined);
+    if (this.#fallback !== undefined || !own?.isWrapped) return this.#fallback;
+    if (isAwake) return this.#afterReturn();
+    // Its calls must fail with `closed`, or they would be frozen with an entry in the table.
+    return own === this.#returning ? own : undefined;
   }
 
   /** True while a wrapped handler runs, so that the process is not about to be frozen. */
@@ -298,6 +303,9 @@ export class Invocations {
     }
     await this.#within(waitMs, Promise.all(all.map((each) => each.settle())));
     for (const each of all) each.giveUp();
+    if (!this.#isLambda) return;
+    this.#returning = invocation;
+    this.#clock.startTimer(0, () => (this.#returning = undefined));
   }
 
   /** Lets work go on for as long as any of the handlers that may be waiting for it. */

@@ -1,0 +1,72 @@
+import { guarantee } from '../../../mutation/control.ts';
+import { captureWarnings } from '../../../support/warnings.ts';
+
+const codeOf = (error: unknown) => (error as { readonly code?: string }).code;
+
+guarantee(
+  'a renewal just before the deadline is not repeated in a loop',
+  { without: 'renewal-spins-at-the-deadline' },
+  async (library) => {
+    captureWarnings();
+    let writes = 0;
+    const table = new library.VirtualTable();
+    const work = { leaseMs: 3_000 };
+    const fn = table.function(
+      'fn',
+      ({ holdfast, sleep }) =>
+        holdfast.handler(() => holdfast.lock('it').using(() => sleep(5_000), work)),
+      { timeoutMs: 1_000 },
+    );
+    fn.network.onEvery({ kind: 'drop' }, ({ operation, request }) => {
+      const isBind = operation === 'write' && JSON.stringify(request).includes('"bound"');
+      if (isBind) writes += 1;
+      // Virtual time would never get past the loop.
+      if (writes > 100) fn.kill();
+      return isBind;
+    });
+    await table.clock.run(fn.invoke({}).catch(() => undefined));
+    return writes === 1;
+  },
+);
+
+guarantee(
+  'a call that follows unfinished work, as the wrapper returns, fails with closed',
+  { without: 'call-slips-past-the-wrapper' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    let outcome: unknown;
+    const fn = table.function('fn', ({ holdfast, sleep }) =>
+      holdfast.handler(async () => {
+        const oneAfterAnother = async () => {
+          await holdfast.lock('first').using(() => sleep(200));
+          // Stands for the layers of a program, each of which takes a few microtasks.
+          for (let layer = 0; layer < 50; layer += 1) await undefined;
+          await holdfast.lock('second').using(() => undefined, { leaseMs: 60_000 });
+        };
+        oneAfterAnother().catch((error: unknown) => (outcome = codeOf(error)));
+        await sleep(100);
+      }),
+    );
+    await table.clock.run(fn.invoke({}));
+    return outcome === 'closed';
+  },
+);
+
+guarantee(
+  'a search for a slot that was frozen takes none in the next invocation',
+  { without: 'slot-taken-after-a-freeze' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    let outcome: unknown;
+    const fn = table.function('fn', ({ holdfast, sleep }) =>
+      holdfast.handler(async (isFirst: boolean) => {
+        if (!isFirst) return sleep(500);
+        const taking = library.slots(holdfast, 'workers', { size: 1 }).acquire();
+        void taking.then(() => 'taken', codeOf).then((result) => (outcome = result));
+      }),
+    );
+    await table.clock.run(fn.invoke(true));
+    await table.clock.run(fn.invoke(false));
+    return outcome === 'closed';
+  },
+);
