@@ -72,6 +72,14 @@ export const SCOPE_MUTANTS = [
     replace: '',
   },
   {
+    name: 'repair-reaches-the-next-caller',
+    realBug:
+      'a reader gets in beside a writer, whom the repair of an earlier caller has downgraded',
+    file: 'lib/hold/grant.ts',
+    find: 'readonly changes = new Queue();\n  /** True once a change was begun. That may still arrive, so no later caller must get the grant. */\n  isAmended = false;',
+    replace: 'get changes() { return new Queue(); } set isAmended(_) {}',
+  },
+  {
     name: 'lost-release-unreported',
     realBug: 'a shutdown reports success although its lock stays held',
     file: 'lib/hold/holds.ts',
