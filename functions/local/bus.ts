@@ -1,5 +1,4 @@
 import { type EventPattern, matchesPattern } from '../../lib/local/stream-bridge/event-pattern.ts';
-import { systemClock } from '../../lib/util/clock.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
 import { Queue } from '../../lib/util/queue.ts';
 import { systemRandom } from '../../lib/util/random.ts';
@@ -46,14 +45,14 @@ export class LocalBus {
   }
 
   /** Starts to deliver an event to the targets whose pattern it matches. */
-  put({ Source, DetailType, Detail }: EventEntry): void {
+  put({ Source, DetailType, Detail, Time }: EventEntry): void {
     const event = {
       version: '0',
       id: systemRandom.id(),
       'detail-type': DetailType,
       source: Source,
       account: '000000000000',
-      time: new Date(systemClock.wallMs()).toISOString().replace(/\.\d+Z$/, 'Z'),
+      time: Time.toISOString().replace(/\.\d+Z$/, 'Z'),
       region: 'local',
       resources: [],
       detail: JSON.parse(Detail),
