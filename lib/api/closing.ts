@@ -32,7 +32,7 @@ export class Closing {
     if (!around.some(({ grant }) => grant.row.client === client)) return this.#report;
     const endMs = this.#startMs + Math.max(closeTimeoutMs / 2, closeTimeoutMs - INSIDE_RESERVE_MS);
     return sleep(client.clock, endMs - client.clock.monotonicMs(), overdue).then(() =>
-      overdue.aborted ? this.#report : { unreleased: holdsOf(this.#runtime).open },
+      overdue.aborted ? this.#report : { unreleased: holdsOf(this.#runtime).unreleased },
     );
   }
 

@@ -95,9 +95,10 @@ export class Holds {
     return queue;
   }
 
-  /** The holds that have not ended yet. */
-  get open(): CloseReport['unreleased'] {
-    return [...this.#holds].map(({ name, token }) => ({ name, token }));
+  /** The holds that are open, and those whose release the table has not confirmed. */
+  get unreleased(): CloseReport['unreleased'] {
+    const inDoubt = [...this.#releasing].filter(({ grant }) => grant.isReleaseUnconfirmed);
+    return [...this.#holds, ...inDoubt].map(({ name, token }) => ({ name, token }));
   }
 
   /** Returns the row of a resource, to read it or to change it by force. */
@@ -162,8 +163,7 @@ export class Holds {
     await Promise.race([this.#settle(), timeout]);
     done.abort();
     for (const hold of this.#holds) hold.leaveToLease(reason);
-    const inDoubt = [...this.#releasing].filter(({ grant }) => grant.isReleaseUnconfirmed);
-    return { unreleased: [...this.#holds, ...inDoubt].map(({ name, token }) => ({ name, token })) };
+    return { unreleased: this.unreleased };
   }
 
   async #settle(): Promise<void> {

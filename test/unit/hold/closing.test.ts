@@ -152,6 +152,23 @@ guarantee(
 );
 
 guarantee(
+  'closing from inside a callback lists a hold whose release has not arrived',
+  { without: 'lost-release-unreported' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const { holdfast, network } = stage.process('a');
+    const closing = holdfast.lock('outer').using(async () => {
+      const hold = await holdfast.lock('it').acquire();
+      network.isolate();
+      void hold.release();
+      return holdfast.close();
+    });
+    const { unreleased } = await stage.run(closing);
+    return unreleased.some(({ name }) => name === "lock 'it'");
+  },
+);
+
+guarantee(
   'closing fails a wait only after it has left the queue',
   { without: 'closed-before-leaving' },
   async (library) => {
