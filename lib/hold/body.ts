@@ -34,7 +34,10 @@ export function isInterruption(error: unknown, { aborted, reason }: AbortSignal)
 
 /** Marks a wait as that of a callback, so that no handler's return takes it for forgotten. */
 export function forCallback<Made>(acquire: () => Promise<Made>): Promise<Made> {
-  return new Callback([]).run(acquire);
+  return new Promise((resolve, reject) => {
+    // Resolves from inside, so that the mark lasts until the caller has started its callback.
+    void new Callback([]).run(() => acquire().then(resolve, reject));
+  });
 }
 
 /**

@@ -53,4 +53,12 @@ export const LAMBDA_MUTANTS = [
     find: 'invocation?.ended.throwIfAborted();',
     replace: '',
   },
+  {
+    name: 'grant-taken-for-forgotten',
+    realBug:
+      'a handler ends between the grant and the start of a callback, and stops that callback',
+    file: 'lib/hold/body.ts',
+    find: 'run(() => acquire().then(resolve, reject))',
+    replace: 'run(acquire).then(resolve, reject)',
+  },
 ] as const satisfies readonly Mutant[];

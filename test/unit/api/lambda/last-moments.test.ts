@@ -70,3 +70,31 @@ guarantee(
     return outcome === 'closed';
   },
 );
+
+guarantee(
+  'a callback that gets its hold just as an overlapping handler throws is not told to stop',
+  { without: 'grant-taken-for-forgotten' },
+  async (library) => {
+    const outcomes = new Set<unknown>();
+    for (let microtasks = 0; microtasks < 20; microtasks += 1) {
+      const table = new library.VirtualTable();
+      const fn = table.function(
+        'fn',
+        ({ holdfast, sleep }) =>
+          holdfast.handler(async () => {
+            const lock = holdfast.lock('it');
+            const first = await lock.acquire();
+            const second = lock.using(({ signal }) => sleep(50).then(() => signal.aborted));
+            void second.catch(codeOf).then((outcome) => outcomes.add(outcome));
+            void first.release();
+            for (let count = 0; count < microtasks; count += 1) await undefined;
+            throw new Error('bad record');
+          }),
+        { concurrency: 8 },
+      );
+      await table.clock.run(fn.invoke({}).catch(() => undefined));
+      await table.clock.advance(200);
+    }
+    return [...outcomes].join() === 'false';
+  },
+);
