@@ -14,7 +14,7 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
   if (typeof handler !== 'function') {
     throw new InvalidArgumentError('handler', 'a function', handler);
   }
-  return (event, context, ...rest) => {
+  const wrapped = (event: Event, context: Context, ...rest: Rest) => {
     const call = async (): Promise<Awaited<Result>> => {
       const result = await handler(event, context, ...rest);
       const failure = isSuspension(event, result) ? refuseSuspension(runtime) : undefined;
@@ -24,6 +24,12 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
     const lambdaContext = ([context, ...rest].find(isContext) ?? context) as InvocationContext;
     return runtime.client.invocations.run(lambdaContext, call, runtime.closeTimeoutMs);
   };
+  // `streamifyResponse` marks a handler with symbols. Without them, Lambda passes no stream.
+  const marks = Object.getOwnPropertySymbols(handler).map((key) => [
+    key,
+    Reflect.get(handler, key),
+  ]);
+  return Object.assign(wrapped, Object.fromEntries(marks));
 }
 
 /** True if a durable execution ends this invocation, to be replayed in a later one. */
