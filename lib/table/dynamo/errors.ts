@@ -202,6 +202,24 @@ const RULES: readonly Rule[] = [
     explain: () => 'no AWS region is configured: set one in clientConfig or AWS_REGION',
   },
   {
+    // From esbuild, whose ES modules give the SDK's CommonJS no way to load Node's modules.
+    matches: ({ message }) => message.startsWith('Dynamic require of'),
+    outcome: 'failed',
+    reason: 'unavailable',
+    retryable: false,
+    explain: () =>
+      "this bundle can't load the AWS SDK: bundle with --format=cjs, with --external:@aws-sdk/*, " +
+      `or with --banner:js="import { createRequire } from 'node:module'; ` +
+      'const require = createRequire(import.meta.url);"',
+  },
+  {
+    matches: ({ code }) => code === 'ERR_MODULE_NOT_FOUND' || code === 'MODULE_NOT_FOUND',
+    outcome: 'failed',
+    reason: 'unavailable',
+    retryable: false,
+    explain: () => 'a part of the AWS SDK is missing: install or bundle @aws-sdk/client-dynamodb',
+  },
+  {
     matches: ({ code, message }) =>
       code === 'ERR_INVALID_URL' || /^Region not accepted/.test(message),
     outcome: 'failed',
