@@ -221,11 +221,15 @@ export class VirtualFunction<Event = unknown, Result = unknown> {
         const deadlineMs = clock.monotonicMs() + this.#timeoutMs;
         const timer = clock.startTimer(this.#timeoutMs, timeOut, { keepsProcessAlive: true });
         cancelTimeout = () => timer.cancel();
-        const result = await handler(event, {
-          functionName: this.name,
-          awsRequestId,
-          getRemainingTimeInMillis: () => Math.round(deadlineMs - clock.monotonicMs()),
-        });
+        const getRemainingTimeInMillis = () => Math.round(deadlineMs - clock.monotonicMs());
+        const context = { functionName: this.name, awsRequestId, getRemainingTimeInMillis };
+        let result: Result;
+        try {
+          result = await handler(event, context);
+        } finally {
+          // AWS's runtime client responds a turn of the event loop later. Requests can leave in it.
+          await sleep(sandbox.clock, 0);
+        }
         finish(() => resolve(result));
       };
       running.add(fail);
