@@ -21,6 +21,7 @@ import { InvalidArgumentError } from '../util/errors.ts';
 import { host } from '../util/host.ts';
 import { systemRandom } from '../util/random.ts';
 import { Closing } from './closing.ts';
+import { defaultLabel } from './default-label.ts';
 import { wrapHandler } from './handler.ts';
 
 /**
@@ -63,13 +64,14 @@ export class Holdfast implements AsyncDisposable {
     const invocations = new Invocations(clock, isLambda, host.platform());
     this.namespace = options.namespace ?? DEFAULT_NAMESPACE;
     this.#options = options;
+    const random = options.random ?? systemRandom;
     const client = new TableClient({
       engine,
       table,
       namespace: this.namespace,
-      label: options.label ?? host.label(),
+      label: options.label ?? defaultLabel(invocations, random),
       clock,
-      random: options.random ?? systemRandom,
+      random,
       requestTimeoutMs,
       invocations,
     });
@@ -212,7 +214,8 @@ function leaseUntilDeadline(invocation: Invocation | undefined): number {
   if (invocation !== undefined) return leaseLasting(invocation.remainingMs());
   const expected =
     'a lease, which nothing renews in Lambda mode outside an invocation: wrap the handler in ' +
-    'holdfast.handler(), or call beginInvocation(context) at its start';
+    'holdfast.handler(), or call beginInvocation(context) at its start. In a server under the ' +
+    "Lambda Web Adapter, add app.use(webAdapter(holdfast)) from 'holdfast/web-adapter'";
   throw new InvalidArgumentError('leaseMs', expected, undefined);
 }
 

@@ -60,7 +60,7 @@ export class Replica<Output> {
   readonly pollMs: number;
   /** Makes it load both sides of a rollout, because units such as users can be on either. */
   servesUnits = false;
-  readonly #unit: string;
+  readonly #unit: string | undefined;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
   readonly #listeners = new Set<() => void>();
   readonly #read = new Recent<Promise<Accepted<Output> | Rejected>>();
@@ -76,7 +76,7 @@ export class Replica<Output> {
     this.pollMs = pollMs;
     this.#polls = new SharedCalls(chain.runtime, chain.title);
     this.#schema = schema;
-    this.#unit = unit ?? chain.runtime.client.label;
+    this.#unit = unit;
   }
 
   /** The version that this process runs. `undefined` until something is read. */
@@ -209,7 +209,7 @@ export class Replica<Output> {
     this.#views += 1;
     const number = this.#views;
     const percent = this.#serve(head);
-    const own = versionFor(head, this.#unit, percent);
+    const own = versionFor(head, this.#unit ?? this.chain.runtime.client.label, percent);
     const isSplit = this.servesUnits && head.rollout?.state !== 'aborted' && percent < 100;
     const sides = new Map<string, Choice<Output>>();
     for (const wanted of isSplit && head.rollout ? [head.rollout.from, head] : [own]) {

@@ -35,7 +35,8 @@ export interface HoldfastOptions {
   /**
    * Identifies this process to people and to other processes, for example as the holder of a lock.
    * At most 128 characters.
-   * @default host name and process id, such as `web-1/4711`
+   * @default host name and process id, such as `web-1/4711`. In Lambda, parts of the function's
+   *   name and log stream, such as `resize/5f2e9c1a`
    */
   readonly label?: string | undefined;
 
