@@ -194,8 +194,8 @@ export class Invocations {
     const isAwake = this.platform.overlaps || (this.#isLambda && this.hasHandlers);
     if (this.#fallback !== undefined || !own?.isWrapped) return this.#fallback;
     if (isAwake) return this.#afterReturn();
-    // Its calls must fail with `closed`, or they would be frozen with an entry in the table.
-    return own === this.#returning ? own : undefined;
+    // Calls must fail with `closed`, or they would be frozen with an entry in the table.
+    return this.#returning;
   }
 
   /** True while a wrapped handler runs, so that the process is not about to be frozen. */

@@ -43,8 +43,8 @@ export const LAMBDA_MUTANTS = [
     name: 'call-slips-past-the-wrapper',
     realBug: 'a call between the return of the wrapper and the freeze leaves an entry behind',
     file: INVOCATION,
-    find: 'own === this.#returning ? own : undefined',
-    replace: 'undefined',
+    find: 'return this.#returning;',
+    replace: 'return undefined;',
   },
   {
     name: 'slot-taken-after-a-freeze',

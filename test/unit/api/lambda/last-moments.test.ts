@@ -29,28 +29,35 @@ guarantee(
   },
 );
 
-guarantee(
-  'a call that follows unfinished work, as the wrapper returns, fails with closed',
-  { without: 'call-slips-past-the-wrapper' },
-  async (library) => {
-    const table = new library.VirtualTable();
-    let outcome: unknown;
-    const fn = table.function('fn', ({ holdfast, sleep }) =>
-      holdfast.handler(async () => {
+for (const [whose, startMs] of [
+  ['its own', 0],
+  ['an earlier', 150],
+] as const) {
+  guarantee(
+    `a call that follows work of ${whose} invocation, as the wrapper returns, fails with closed`,
+    { without: 'call-slips-past-the-wrapper' },
+    async (library) => {
+      const table = new library.VirtualTable();
+      let outcome: unknown;
+      const fn = table.function('fn', ({ holdfast, sleep }) => {
         const oneAfterAnother = async () => {
+          await sleep(startMs);
           await holdfast.lock('first').using(() => sleep(200));
           // Stands for the layers of a program, each of which takes a few microtasks.
           for (let layer = 0; layer < 50; layer += 1) await undefined;
           await holdfast.lock('second').using(() => undefined, { leaseMs: 60_000 });
         };
-        oneAfterAnother().catch((error: unknown) => (outcome = codeOf(error)));
-        await sleep(100);
-      }),
-    );
-    await table.clock.run(fn.invoke({}));
-    return outcome === 'closed';
-  },
-);
+        return holdfast.handler((isFirst: boolean) => {
+          if (isFirst) oneAfterAnother().catch((error: unknown) => (outcome = codeOf(error)));
+          return sleep(100);
+        });
+      });
+      await table.clock.run(fn.invoke(true));
+      if (startMs > 0) await table.clock.run(fn.invoke(false));
+      return outcome === 'closed';
+    },
+  );
+}
 
 guarantee(
   'a search for a slot that was frozen takes none in the next invocation',
