@@ -11,6 +11,21 @@ export function itemPrefix(table: string): string {
   return `item-${table}~`;
 }
 
+/** Moves the index entries that dynalite itself has stored, whose keys end in a hash. */
+export async function upgradeIndexes(dynalite: Dynalite): Promise<void> {
+  const { db } = dynalite.store;
+  const writes: Write[] = [];
+  for await (const [old, value] of db.iterator({ gt: 'index-', lt: 'index.' })) {
+    if (old.endsWith('/')) continue;
+    const [, tableName] = old.split('~');
+    const table = (await db.get(`table~${tableName}`)) as Schema | undefined;
+    if (table === undefined) continue;
+    const key = old.slice(0, old.lastIndexOf('/') + 1) + dynalite.buildKey(table, value);
+    writes.push({ type: 'del', key: old }, { type: 'put', key, value });
+  }
+  if (writes.length > 0) await db.batch(writes);
+}
+
 export function shareAnItem(drafts: readonly Draft[]): boolean {
   const keys = drafts.flatMap(({ items }) => [...items.keys()]);
   return new Set(keys).size < keys.length;

@@ -1,6 +1,7 @@
 import { InvalidRequest } from '../table/memory/invalid-request.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { completeCopy } from './json.ts';
+import { correctKeyOrder } from './key-order.ts';
 import { requireWithRealTimers } from './real-timer-modules.ts';
 import type { Index, Schema } from './schema.ts';
 
@@ -31,6 +32,7 @@ interface DynaliteStore {
   readonly db: {
     open(): Promise<void>;
     get(key: string): Promise<Item | undefined>;
+    iterator(range: { gt: string; lt: string }): AsyncIterable<[key: string, value: Item]>;
     /** Stores all writes or none, even if the process is killed meanwhile. */
     batch(writes: readonly Write[]): Promise<void>;
     close(): Promise<void>;
@@ -112,6 +114,7 @@ const LEGACY_PARAMETERS = [
  */
 export async function openDynalite(directory: string | undefined): Promise<Dynalite> {
   const [databases, validations] = [await load('db/index'), await load('validations/index')];
+  correctKeyOrder(databases);
   const operations = new Map<string, Operation>();
   for (const name of OPERATIONS) operations.set(name, await loadOperation(name));
   // By default, dynalite takes half a second to create, change or delete a table.

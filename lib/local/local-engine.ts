@@ -5,7 +5,7 @@ import { HoldfastError } from '../util/errors.ts';
 import { Queue } from '../util/queue.ts';
 import { readBatch, writeBatch } from './batches.ts';
 import { reportCapacity, reportCollections } from './consumed.ts';
-import { Draft, itemPrefix } from './draft.ts';
+import { Draft, itemPrefix, upgradeIndexes } from './draft.ts';
 import { type Dynalite, type Message, openDynalite, ServiceError } from './dynalite.ts';
 import { type Outcome, runOnItem } from './items.ts';
 import { prepareJson } from './json.ts';
@@ -46,7 +46,9 @@ export class LocalEngine {
   }
 
   static async open(directory?: string, clock = systemClock): Promise<LocalEngine> {
-    return new LocalEngine(await openDynalite(directory), clock);
+    const dynalite = await openDynalite(directory);
+    await upgradeIndexes(dynalite);
+    return new LocalEngine(dynalite, clock);
   }
 
   /** @throws ServiceError */

@@ -35,7 +35,8 @@ export async function readPage(dynalite: Dynalite, request: Request): Promise<Me
   const needsItems = index !== undefined && needsTable(table, index, request);
   const { QueryFilter, ScanFilter, AttributesToGet, Select, ReturnConsumedCapacity, ...range } =
     input;
-  const found = await dynalite.run(operation, range);
+  const page = await dynalite.run(operation, range);
+  const found = isPastLastHash(input) ? { Items: [], LastEvaluatedKey: undefined } : page;
 
   const draft = new Draft(dynalite);
   const isConsistent = input.ConsistentRead === true;
@@ -68,6 +69,11 @@ export async function readPage(dynalite: Dynalite, request: Request): Promise<Me
         : encodeItem(project(scanned.at(-1) ?? {}, keyPaths)),
     ConsumedCapacity: reportCapacity(draft.charges, input)[0],
   };
+}
+
+/** dynalite divides 4,096 hashes among the segments, and gives all to those after the last. */
+function isPastLastHash({ Segment = 0, TotalSegments = 1 }: Message): boolean {
+  return (4_096 * Number(Segment)) / Number(TotalSegments) > 4_095;
 }
 
 function checkPaths(table: Schema, index: TableIndex | undefined, request: Request): void {

@@ -13,7 +13,7 @@ import {
 } from './dynalite.ts';
 import { type Expressions, readExpressions, readLegacyParameters } from './expressions.ts';
 import { COMPARATORS } from './legacy.ts';
-import type { Index } from './schema.ts';
+import { listIndexes, listKeyNames, type Schema } from './schema.ts';
 import { decodeItem, encodeValue } from './wire.ts';
 
 /** An input that is valid as far as one can tell without its table. */
@@ -96,16 +96,32 @@ function checkSelect({ Select, IndexName }: Message, { projection }: Expressions
   }
 }
 
-function checkIndexes({ GlobalSecondaryIndexes = [], LocalSecondaryIndexes = [] }: Message): void {
-  const indexes = [GlobalSecondaryIndexes, LocalSecondaryIndexes].flat() as Index[];
+function checkIndexes(input: Message): void {
+  const table = input as unknown as Schema;
+  const indexes = listIndexes(table);
+  const used = listKeyNames(table, ...indexes);
+  if (table.AttributeDefinitions.length > used.length) {
+    throw invalidValue(`Some AttributeDefinitions are not used. Keys used: [${used.join(', ')}]`);
+  }
+  for (const index of indexes) {
+    const { IndexName, Projection, kind } = index;
+    if (Projection.ProjectionType === 'INCLUDE' && Projection.NonKeyAttributes === undefined) {
+      throw invalidValue('ProjectionType is INCLUDE, but NonKeyAttributes is not specified');
+    }
+    const needsThroughput = kind === 'Global' && input.BillingMode !== 'PAY_PER_REQUEST';
+    if (needsThroughput && !('ProvisionedThroughput' in index)) {
+      throw invalidValue(`ProvisionedThroughput must be specified for index: ${IndexName}`);
+    }
+  }
   const projected = indexes.flatMap(({ Projection }) => Projection.NonKeyAttributes ?? []);
   if (projected.length > PROJECTED_ATTRIBUTES_MAX) {
     throw invalidValue(
       `Number of projected attributes in all indexes exceeds limit of ${PROJECTED_ATTRIBUTES_MAX}`,
     );
   }
-  const keys = indexes.flatMap(({ KeySchema }) => KeySchema.map((key) => key.AttributeName));
-  if ([...keys, ...projected].some((name) => isLonger(name, INDEX_NAME_BYTES_MAX))) {
+  if (
+    [...listKeyNames(...indexes), ...projected].some((name) => isLonger(name, INDEX_NAME_BYTES_MAX))
+  ) {
     throw invalidValue(`An attribute name in an index exceeds ${INDEX_NAME_BYTES_MAX} bytes`);
   }
 }

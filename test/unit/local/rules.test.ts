@@ -1,4 +1,8 @@
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import type { Message } from '../../../lib/local/dynalite.ts';
 import { LocalEngine } from '../../../lib/local/local-engine.ts';
 import { decodeItem, encodeItem } from '../../../lib/local/wire.ts';
@@ -291,6 +295,99 @@ describe('the other operations of the embedded table', () => {
     expect(first).toEqual({ Count: 3, ScannedCount: 3, LastEvaluatedKey: { ...key, sk: c } });
     const rest = await send('Scan', { Select: 'COUNT', ExclusiveStartKey: first.LastEvaluatedKey });
     expect(rest).toEqual({ Count: 1, ScannedCount: 1 });
+  });
+
+  /** Reads one item at a time, so that each is also a start key. */
+  async function readAll(operation: string, input: Message): Promise<Attributes[]> {
+    const page = await send(operation, { ...input, Limit: 1 });
+    const { Items, LastEvaluatedKey: ExclusiveStartKey } = page;
+    const rest = ExclusiveStartKey && (await readAll(operation, { ...input, ExclusiveStartKey }));
+    return [...(Items as Attributes[]), ...((rest ?? []) as Attributes[])];
+  }
+
+  test('an index keeps all items that share its key', async () => {
+    const [first, second] = [
+      { pk: S('order1'), sk: S('11'), tag: a },
+      { pk: S('order11'), sk: S('1'), tag: a },
+    ];
+    for (const item of [first, second]) await put(item);
+    const byTag = { IndexName: 'byTag' };
+    const values = { ExpressionAttributeValues: { ':a': a } };
+    const query = { ...byTag, KeyConditionExpression: 'tag = :a', ...values };
+    expect(await readAll('Query', query)).toHaveLength(2);
+    expect(await readAll('Scan', byTag)).toHaveLength(2);
+    await send('DeleteItem', { Key: { pk: first.pk, sk: first.sk } });
+    expect(await readAll('Query', query)).toEqual([second]);
+  });
+
+  test('opens a directory whose index entries dynalite has placed', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'holdfast-'));
+    onTestFinished(() => rm(directory, { recursive: true }));
+    const { Table } = await send('DescribeTable', {});
+    const item = { ...key, tag: a };
+    const plain = createRequire(import.meta.url)('dynalite/db/index.js');
+    const { db } = plain.create({ path: directory });
+    const entry = plain.createIndexKey(item, Table, schema('tag'));
+    await db.open();
+    await db.batch([
+      { type: 'put', key: 'table~items', value: Table },
+      { type: 'put', key: `item-items~${plain.createKey(item, Table)}`, value: item },
+      { type: 'put', key: `index-global~items~byTag~${entry}`, value: item },
+    ]);
+    await db.close();
+    await engine.close();
+    engine = await LocalEngine.open(directory);
+    expect(await readAll('Scan', { IndexName: 'byTag' })).toEqual([item]);
+    await put({ tag: b });
+    expect(await readAll('Scan', { IndexName: 'byTag' })).toEqual([{ ...key, tag: b }]);
+  });
+
+  test('compares bounds and start keys by their bytes in UTF-8', async () => {
+    const [low, high] = [S('ｱ'), S('😀')];
+    for (const sk of [low, high]) await put({ sk });
+    const range = (test: string, values: Attributes) => ({
+      KeyConditionExpression: `pk = :pk AND sk ${test}`,
+      ExpressionAttributeValues: { ':pk': key.pk, ...values },
+    });
+    const between = range('BETWEEN :low AND :high', { ':low': low, ':high': high });
+    expect(await readAll('Query', between)).toHaveLength(2);
+    expect(await readAll('Query', range('> :low', { ':low': low }))).toHaveLength(1);
+    const outside = {
+      ...range('< :low', { ':low': low }),
+      ExclusiveStartKey: { ...key, sk: high },
+    };
+    await expect(send('Query', outside)).rejects.toThrow('does not match the range key');
+  });
+
+  test('the last of very many segments does not repeat the others', async () => {
+    await put({});
+    expect(await send('Scan', { Segment: 9_999, TotalSegments: 10_000 })).toMatchObject({
+      Count: 0,
+    });
+  });
+
+  const ProvisionedThroughput = { ReadCapacityUnits: 1, WriteCapacityUnits: 1 };
+  test.each([
+    ['are not used', { names: ['pk', 'tag', 'title'] }],
+    ['NonKeyAttributes is not specified', { ProjectionType: 'INCLUDE' }],
+    ['must be specified for index', { billing: { ProvisionedThroughput } }],
+  ])('CreateTable refuses an index: %s', async (error, given) => {
+    const { names, ProjectionType, billing } = {
+      names: ['pk', 'tag'],
+      ProjectionType: 'ALL',
+      billing: { BillingMode: 'PAY_PER_REQUEST' },
+      ...given,
+    };
+    const creating = send('CreateTable', {
+      TableName: 'other',
+      ...billing,
+      KeySchema: schema('pk'),
+      AttributeDefinitions: names.map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
+      GlobalSecondaryIndexes: [
+        { IndexName: 'byTag', KeySchema: schema('tag'), Projection: { ProjectionType } },
+      ],
+    });
+    await expect(creating).rejects.toThrow(error);
   });
 
   test('a local index fetches what it lacks from the table', async () => {
