@@ -9,6 +9,9 @@ export const FUNCTION_NAME = 'holdfast-local';
 /** Lambda's longest time limit. */
 export const TIMEOUT_MS_MAX = 15 * 60_000;
 
+/** Lambda's limit for the event and for the result of an invocation. */
+const PAYLOAD_BYTES_MAX = 6 * 1_024 * 1_024;
+
 /** Reports the end of a handler that returns no promise. */
 type Callback = (error?: unknown, result?: unknown) => void;
 
@@ -99,10 +102,14 @@ function createContext(timeoutMs: number, callback: Callback): LocalContext {
 }
 
 function stringify(argument: string, value: unknown): string | undefined {
+  let json: string | undefined;
   try {
-    return JSON.stringify(value);
+    json = JSON.stringify(value);
   } catch (error) {
     const expected = `a value that Lambda can send as JSON (${(error as Error).message})`;
     throw new InvalidArgumentError(argument, expected, value);
   }
+  const bytes = Buffer.byteLength(json ?? '');
+  if (bytes <= PAYLOAD_BYTES_MAX) return json;
+  throw new InvalidArgumentError(argument, `at most Lambda's ${PAYLOAD_BYTES_MAX} bytes`, bytes);
 }

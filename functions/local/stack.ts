@@ -149,7 +149,7 @@ export class LocalStack implements AsyncDisposable {
    *
    * @returns the handler's result
    * @throws the handler's error; an `Error` at the deadline; `invalid-argument`, also for a result
-   *   that can't be JSON; `closed`
+   *   that can't be JSON, or an event or result over 6 MB; `closed`
    */
   async invoke<Event, Result>(
     handler: LocalHandler<Event, Result>,

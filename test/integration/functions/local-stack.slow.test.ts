@@ -56,6 +56,13 @@ describe('a handler on the local stack', () => {
     await expect(stack.invoke(stuck, {}, { timeoutMs: 20 })).rejects.toThrow('timed out after 20');
     await expect(stack.invoke(() => 1n)).rejects.toThrow(/result of the handler.*JSON/);
   });
+
+  it('takes and returns at most 6 MB', async () => {
+    const text = (megabytes: number) => 'é'.repeat(megabytes * 500_000);
+    await expect(stack.invoke(() => 1, text(7))).rejects.toThrow(/event.*at most/);
+    await expect(stack.invoke(() => text(7))).rejects.toThrow(/result.*at most/);
+    expect(await stack.invoke(() => 1, text(6))).toBe(1);
+  });
 });
 
 describe('a subscriber of the local stack', () => {
