@@ -20,6 +20,41 @@ export function toFlagdJson(document: unknown): string {
   return JSON.stringify(isFlagdFile(document) ? document : { flags: document });
 }
 
+/**
+ * Calls `create` with the document. Some evaluators put what they get under `flags`, and so refuse
+ * a whole file. They get its flags instead, with the shared rules and metadata written into each.
+ *
+ * @throws the error for the document itself
+ */
+export function createFrom<Evaluator>(
+  document: Members,
+  create: (flags: Members) => Evaluator,
+): Evaluator {
+  try {
+    return create(document);
+  } catch (error) {
+    if (!isFlagdFile(document)) throw error;
+    try {
+      return create(inlineShared(document));
+    } catch {
+      throw error;
+    }
+  }
+}
+
+function inlineShared({ flags, $evaluators, metadata }: FlagdFile): Members {
+  let json = JSON.stringify(flags);
+  // In the order of the file, as flagd does it: a rule can refer to a later one.
+  for (const [$ref, rule] of Object.entries($evaluators ?? {})) {
+    json = json.replaceAll(JSON.stringify({ $ref }), () => JSON.stringify(rule));
+  }
+  const inlined: Record<string, { metadata?: Members }> = JSON.parse(json);
+  for (const flag of Object.values(inlined)) {
+    if (isMap(metadata)) flag.metadata = { ...metadata, ...flag.metadata };
+  }
+  return inlined;
+}
+
 /** The flags of a file by name, each with the other parts of the file that it can depend on. */
 export function definitionsIn({ flags, $evaluators = null, metadata = null }: FlagdFile): Members {
   const definitions = Object.entries(flags).map(([name, flag]) => {

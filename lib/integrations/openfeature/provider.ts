@@ -12,7 +12,7 @@ import type { Config } from '../../config/index.ts';
 import { isOutage } from '../../table/failure.ts';
 import { InvalidArgumentError, isHoldfastError } from '../../util/errors.ts';
 import { checkKnown } from '../../util/option-checks.ts';
-import { definitionsIn, isFlagdFile } from './flagd-file.ts';
+import { createFrom, definitionsIn, isFlagdFile } from './flagd-file.ts';
 
 /** The document that contains all flags, by name. */
 export type HoldfastFlags = Readonly<Record<string, JsonValue>>;
@@ -35,7 +35,8 @@ export interface FlagEvaluator {
 export interface HoldfastProviderOptions {
   /**
    * Creates the evaluator for a version of the document, for rules and percentages per flag. Called
-   * once for each version.
+   * once for each version. If it throws for a whole flagd file, it is called again with only the
+   * flags, into which the file's `$evaluators` and `metadata` are written.
    *
    * @default the flags are the members of the document
    */
@@ -184,7 +185,7 @@ export class HoldfastProvider implements Provider {
 
   #evaluatorOf(all: HoldfastFlags): FlagEvaluator | undefined {
     if (this.#createEvaluator === undefined) return undefined;
-    const evaluator = this.#evaluators.get(all) ?? this.#createEvaluator(all);
+    const evaluator = this.#evaluators.get(all) ?? createFrom(all, this.#createEvaluator);
     this.#evaluators.set(all, evaluator);
     return evaluator;
   }

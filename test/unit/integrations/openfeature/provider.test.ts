@@ -248,6 +248,26 @@ test('a whole flagd file is evaluated with its shared rules, and changes name it
   expect(await flags.client.getBooleanValue('flags', false)).toBe(true);
 });
 
+test('an evaluator that takes only flags evaluates a whole flagd file too', async () => {
+  const flags = new Flags();
+  const variants = { on: true, off: false };
+  const targeting = { if: [{ $ref: 'staff' }, 'on', 'off'] };
+  await flags.changesTo({
+    flags: { search: { state: 'ENABLED', variants, defaultVariant: 'off', targeting } },
+    $evaluators: { staff: { '==': [{ $ref: 'role' }, 'staff'] }, role: { var: 'role' } },
+    metadata: { team: 'photos' },
+  });
+  const ofFlags = (all: HoldfastFlags) => {
+    const core = new FlagdCore();
+    core.setConfigurations(JSON.stringify({ flags: all }));
+    return core;
+  };
+  await flags.serve({}, { evaluator: ofFlags });
+  const search = (role: string) => flags.client.getBooleanDetails('search', false, { role });
+  expect(await search('staff')).toMatchObject({ value: true, flagMetadata: { team: 'photos' } });
+  expect(await search('guest')).toMatchObject({ value: false, variant: 'off' });
+});
+
 function evaluator(flags: HoldfastFlags): FlagdCore {
   const core = new FlagdCore();
   core.setConfigurations(toFlagdJson(flags));
