@@ -1,4 +1,4 @@
-import { Token } from 'aws-cdk-lib';
+import { Annotations, Stack, Token } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
 import type { GuardedDocument } from '../functions/settings.ts';
 import { NAME_BYTES_MAX } from '../lib/table/schema.ts';
@@ -39,6 +39,7 @@ export class RolloutGuards {
   /** Gives the rollout to the last function, or to a new one if that is full. */
   add({ alarm, namespace, name }: GuardedRollout): { guard: RolloutGuard; isNew: boolean } {
     checkNamespaces([namespace]);
+    warnIfForeign(this.#scope, alarm);
     const document = { alarm: alarm.alarmName, namespace, name };
     const last = this.#shares.at(-1);
     if (last !== undefined && fits([...last.documents, document])) {
@@ -52,6 +53,21 @@ export class RolloutGuards {
     this.#shares.push({ guard, documents });
     return { guard, isNew: true };
   }
+}
+
+/** CloudWatch announces an alarm only in the alarm's own account and region. */
+function warnIfForeign(scope: Construct, alarm: GuardedRollout['alarm']): void {
+  if (!('alarmArn' in alarm)) return;
+  const { region, account } = Stack.of(scope);
+  const [, alarmRegion, alarmAccount] =
+    /:cloudwatch:([\w-]+):(\d+):/.exec(`${alarm.alarmArn}`) ?? [];
+  const differs = (own: string, other = own) => !Token.isUnresolved(own) && own !== other;
+  if (!differs(region, alarmRegion) && !differs(account, alarmAccount)) return;
+  Annotations.of(scope).addWarningV2(
+    'holdfast:foreignAlarm',
+    `the alarm ${alarm.alarmName} is in another account or region. It aborts no rollout unless ` +
+      "you forward its events to the default event bus of this stack's account and region",
+  );
 }
 
 function fits(documents: readonly GuardedDocument[]): boolean {

@@ -1,6 +1,7 @@
-import { Token } from 'aws-cdk-lib';
+import { Annotations, Token } from 'aws-cdk-lib';
 import { type IEventBus, Rule } from 'aws-cdk-lib/aws-events';
 import { LambdaFunction as LambdaTarget } from 'aws-cdk-lib/aws-events-targets';
+import { UnknownPrincipal } from 'aws-cdk-lib/aws-iam';
 import type { CfnEventInvokeConfig, IFunction } from 'aws-cdk-lib/aws-lambda';
 import { SqsDestination } from 'aws-cdk-lib/aws-lambda-destinations';
 import type { Queue } from 'aws-cdk-lib/aws-sqs';
@@ -19,6 +20,8 @@ export interface Subscription {
 }
 
 const DEAD_LETTERS_ID = 'HoldfastDeadLetters';
+/** EventBridge's default quota. */
+const PATTERN_LENGTH_MAX = 2_048;
 
 /**
  * Creates a rule that invokes a function. The resources are children of the function, so it can be
@@ -43,6 +46,14 @@ export function createSubscription(
     eventPattern: eventPattern(options),
     targets: [new LambdaTarget(handler, { deadLetterQueue: deadLetters })],
   });
+  const { length } = JSON.stringify(eventPattern(options));
+  if (length > PATTERN_LENGTH_MAX) {
+    Annotations.of(rule).addWarningV2(
+      'holdfast:patternTooLong',
+      `the filters take ${length} characters, and EventBridge refuses more than ` +
+        `${PATTERN_LENGTH_MAX} by default: call subscribe several times, each with some of them`,
+    );
+  }
   return { rule, deadLetters };
 }
 
@@ -51,6 +62,14 @@ export function createSubscription(
  * function throws go to the function's own destination, of which it can have only one.
  */
 function keepFailedInvocations(handler: IFunction, queue: Queue): void {
+  if (handler.grantPrincipal instanceof UnknownPrincipal) {
+    Annotations.of(handler).addWarningV2(
+      'holdfast:subscriberWithoutRole',
+      "events on which this function fails don't reach the dead-letter queue, because its role " +
+        'is unknown: import it with fromFunctionAttributes and its role',
+    );
+    return;
+  }
   const existing = handler.node.tryFindChild('EventInvokeConfig')?.node.defaultChild as
     | CfnEventInvokeConfig
     | undefined;
