@@ -63,7 +63,7 @@ export async function runWith<Made extends Held, Result>(
         for (const part of parts) part.throwIfEnded();
         return body(hold);
       })
-      .finally(() => (callback.isUnderWay ? awaitReentrantCalls(callback) : undefined));
+      .finally(() => (callback.isUnderWay ? awaitRemainingWork(callback) : undefined));
     throwIfLost(parts);
     // The body itself may have released a hold. For one that it has converted into another, this
     // only shows a loss that the conversion has found.
@@ -78,8 +78,8 @@ export async function runWith<Made extends Held, Result>(
   }
 }
 
-/** Asks the reentrant calls that outlive their outer call to stop, and waits for them a while. */
-async function awaitReentrantCalls(callback: Callback<Hold>): Promise<void> {
+/** Asks the work that outlives its callback's function to stop, and waits for it a while. */
+async function awaitRemainingWork(callback: Callback<Hold>): Promise<void> {
   const { holds, ended, patienceMs } = callback;
   const reason = new ClosedError('the call that acquired the hold is over');
   for (const hold of holds) hold.close(reason);

@@ -6,19 +6,20 @@ const CURRENT = sharedByCopies('callback', () => new AsyncLocalStorage<Callback<
 
 /**
  * A function that runs under holds, such as that of `using`: work that the library can see. It is
- * under way until it has settled, and so have the reentrant calls that it has made.
+ * under way until it has settled, and so have the reentrant calls that it has made, and the
+ * functions that its aborted calls have left running.
  */
 export class Callback<Held> {
   readonly holds: readonly Held[];
   /** Resolves when it is no longer under way. */
   readonly ended: Promise<void>;
-  /** Longest time for which its reentrant calls are awaited after it has settled. */
+  /** Longest time for which such work is awaited after it has settled. */
   patienceMs = 0;
   /** Not private, because it may be that of another copy of the package. */
   readonly outer = CURRENT.getStore() as Callback<Held> | undefined;
   /** The newest reentrant call of each hold, while it is under way. */
   readonly #newest = new Map<Held, Callback<Held>>();
-  /** Counts the function itself, and its reentrant calls. */
+  /** Counts the function itself, and the work that keeps it under way. */
   #pending = 1;
   #onEnd: (() => void)[] = [];
 
@@ -34,6 +35,14 @@ export class Callback<Held> {
       if (each.isUnderWay) around.push(each);
     }
     return around;
+  }
+
+  /**
+   * Keeps the callbacks around the running code under way until `work` has settled. For a call that
+   * ends before the function that it was given: its caller has no way to wait for that.
+   */
+  static extendUntil(work: Promise<unknown>, patienceMs: number): void {
+    for (const callback of Callback.around()) callback.extend(work, patienceMs);
   }
 
   get isUnderWay(): boolean {
@@ -52,6 +61,13 @@ export class Callback<Held> {
   skip(): void {
     this.#pending -= 1;
     if (this.#pending === 0) for (const tell of this.#onEnd.splice(0)) tell();
+  }
+
+  extend(work: Promise<unknown>, patienceMs: number): void {
+    this.patienceMs = patienceMs;
+    this.#pending += 1;
+    const end = () => this.skip();
+    work.then(end, end);
   }
 
   /** Registers a reentrant call. `earlier` is the one before it, if that is still under way. */

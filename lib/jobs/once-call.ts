@@ -1,3 +1,4 @@
+import { Callback } from '../hold/callback.ts';
 import type { Hold } from '../hold/hold.ts';
 import { holdsOf } from '../hold/holds.ts';
 import { NEVER } from '../hold/rows.ts';
@@ -96,6 +97,8 @@ class OnceCall {
   readonly #deadline: DerivedAbort;
   /** Token of the result that was recorded when this call began. */
   #since = 0;
+  /** Set while the function runs, which may be longer than the call if its signal aborts. */
+  #running: Promise<unknown> | undefined;
 
   constructor(call: Call, name: string, duplicates: Duplicates) {
     const { runtime, key, timeoutMs, signal } = call;
@@ -112,7 +115,10 @@ class OnceCall {
   }
 
   async finish(): Promise<Success> {
-    const result = await this.#findResult().finally(this.#deadline.dispose);
+    const result = await this.#findResult().finally(() => {
+      this.#deadline.dispose();
+      if (this.#running) Callback.extendUntil(this.#running, this.#call.runtime.closeTimeoutMs);
+    });
     const { outcome, token } = result;
     const { failed } = this.#duplicates;
     if (outcome.kind === 'threw') {
@@ -203,7 +209,10 @@ class OnceCall {
     signal?.throwIfAborted();
     // If reading the record took long, the lock may be lost and another process may run by now.
     hold.signal.throwIfAborted();
-    const outcome = await outcomeOf(() => fn(hold), ignoreResult ? undefined : warnOfLoss);
+    const running = outcomeOf(() => fn(hold), ignoreResult ? undefined : warnOfLoss);
+    this.#running = running;
+    const outcome = await running;
+    this.#running = undefined;
     if (outcome.kind === 'threw') {
       // The run was interrupted, not completed, so another caller's function has to run.
       if (hold.signal.aborted) throw hold.signal.reason;

@@ -1,3 +1,4 @@
+import { Callback } from '../hold/callback.ts';
 import { retryInTurn } from '../runtime/retry-turns.ts';
 import { sameAttribute, sameAttributes } from '../table/attribute.ts';
 import type {
@@ -102,7 +103,7 @@ export class Call<Value> {
       const settle = () => this.#parts.releases.settle(this.#applied?.endings);
       // A function that is still running relies on its holds.
       if (this.#running === undefined) await settle();
-      else void this.#running.then(settle);
+      else Callback.extendUntil(this.#running.then(settle), this.#parts.runtime.closeTimeoutMs);
     }
     const onCommitErrors = await runCallbacks(this.#applied?.afterCommit ?? []);
     return onCommitErrors.length === 0 ? committed : { ...committed, onCommitErrors };

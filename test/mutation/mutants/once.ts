@@ -66,6 +66,13 @@ export const ONCE_MUTANTS = [
     replace: '',
   },
   {
+    name: 'once-outlives-the-lock-around-it',
+    realBug: 'a signal ends the call, and the lock around it is freed while its function runs',
+    file: 'lib/jobs/once-call.ts',
+    find: 'if (this.#running) Callback',
+    replace: 'if (false) Callback',
+  },
+  {
     name: 'once-adopts-any-code',
     realBug: "a stored error becomes Holdfast's if it has a code",
     file: 'lib/jobs/stored-error.ts',

@@ -111,6 +111,13 @@ export const TRANSACTION_MUTANTS = [
     replace: '',
   },
   {
+    name: 'transaction-outlives-the-lock-around-it',
+    realBug: 'a signal ends the call, and the lock around it is freed while its function runs',
+    file: 'lib/transaction/call.ts',
+    find: 'else Callback.extendUntil(',
+    replace: 'else void (',
+  },
+  {
     name: 'transaction-aborted-by-own-release',
     realBug: 'the release of a hold aborts the transaction that has the signal of that hold',
     file: 'lib/transaction/releases.ts',
