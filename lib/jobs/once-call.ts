@@ -95,6 +95,8 @@ class OnceCall {
   readonly #limitMs: number;
   /** Ends the wait for other callers. */
   readonly #deadline: DerivedAbort;
+  /** Time at which requests are given up: late, so that a `timeoutMs` of 0 has a try. */
+  #giveUpAtMs: number;
   /** Token of the result that was recorded when this call began. */
   #since = 0;
   /** Set while the function runs, which may be longer than the call if its signal aborts. */
@@ -102,7 +104,7 @@ class OnceCall {
 
   constructor(call: Call, name: string, duplicates: Duplicates) {
     const { runtime, key, timeoutMs, signal } = call;
-    const { clock, invocations } = runtime.client;
+    const { clock, invocations, requestTimeoutMs } = runtime.client;
     const resource = { kind: KIND, name: key, part: 'result' };
     this.#call = call;
     this.#name = name;
@@ -110,6 +112,7 @@ class OnceCall {
     this.#table = recordClient(runtime, resource);
     this.#address = runtime.client.addressOf(resource);
     this.#beganMs = clock.monotonicMs();
+    this.#giveUpAtMs = this.#beganMs + (timeoutMs ?? Infinity) + requestTimeoutMs;
     this.#limitMs = invocations.limitMs(timeoutMs) ?? Infinity;
     this.#deadline = invocations.deadline(timeoutMs, () => TIME_IS_UP, signal, runtime.closing);
   }
@@ -173,6 +176,7 @@ class OnceCall {
 
   async #runOrWait(endTurn: () => void): Promise<Result> {
     const { runtime, key, leaseMs } = this.#call;
+    const { clock, requestTimeoutMs } = runtime.client;
     const { signal } = this.#deadline;
     const duplicates = this.#duplicates;
     const runner = new JobRunner(holdsOf(runtime), { kind: KIND, name: key }, signal);
@@ -187,8 +191,11 @@ class OnceCall {
       );
       if (attempt.kind === 'busy') {
         duplicates.heldBy = attempt.holder?.label;
-        duplicates.watchedSinceMs = runtime.client.clock.monotonicMs();
+        duplicates.watchedSinceMs = clock.monotonicMs();
         await runner.waitFor(attempt.holder?.token, FIRST_POLL_MS);
+      } else {
+        // The caller's own run has no limit, so there must be time left to read its result.
+        this.#giveUpAtMs = Math.max(this.#giveUpAtMs, clock.monotonicMs() + requestTimeoutMs);
       }
       const last = attempt.kind === 'ran' ? attempt.value : await this.#readTogether();
       if (this.#applies(last)) return last;
@@ -259,14 +266,14 @@ class OnceCall {
     });
   }
 
-  /** Gives a step a signal that aborts a request timeout after `timeoutMs`, so that 0 has a try. */
+  /** Gives a step a signal that aborts a request timeout after `timeoutMs`. */
   #beforeGivingUp<Value>(step: (signal: AbortSignal) => Promise<Value>): Promise<Value> {
     const { runtime, signal } = this.#call;
-    const { clock, requestTimeoutMs } = runtime.client;
-    const leftMs = this.#leftMs();
+    const { clock } = runtime.client;
+    const leftMs = Math.max(0, this.#giveUpAtMs - clock.monotonicMs());
     const silent = () =>
       new HoldfastError('store-unavailable', `${this.#name}: no response within timeoutMs`);
-    const limitMs = leftMs === undefined ? undefined : leftMs + requestTimeoutMs;
+    const limitMs = Number.isFinite(leftMs) ? leftMs : undefined;
     const giveUp = deriveDeadline(clock, limitMs, silent, signal, runtime.closing);
     return step(giveUp.signal).finally(giveUp.dispose);
   }

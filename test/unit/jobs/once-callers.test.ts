@@ -96,6 +96,26 @@ test.each(['read', 'taken'])('timeoutMs also holds if no %s has a response', asy
   expect(await stage.run(call(stage.process('b'), 'b', 0))).toBe('b after 0 s');
 });
 
+test('the requests of a first attempt share one request timeout after timeoutMs', async () => {
+  const stage = new Stage();
+  void call(stage.process('a'), 'a', 60_000);
+  await stage.advance(100);
+  const b = stage.process('b', { latency: { fromMs: 400, toMs: 400 } });
+  await stage.run(call(b, 'b', 0, { timeoutMs: 0 }));
+  expect(stage.clock.monotonicMs()).toBeLessThanOrEqual(100 + 1_000);
+});
+
+test('a caller gets the result of its own run that has outlasted timeoutMs and its lock', async () => {
+  const stage = new Stage();
+  const a = stage.process('a');
+  const result = call(a, 'a', 30_000, { timeoutMs: 1_000 });
+  await stage.advance(100);
+  a.isCutOff = () => true;
+  await stage.advance(25_000);
+  a.isCutOff = () => false;
+  expect(await stage.run(result)).toBe('a after 30 s');
+});
+
 test('a function whose callers have all left keeps its lock, and its result counts', async () => {
   const stage = new Stage();
   const [a, b] = [stage.process('a'), stage.process('b')];
