@@ -2,14 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { yieldToEventLoop } from '../util/event-loop.ts';
-import { watchUnhandledRejections } from '../util/rejections.ts';
-
-/**
- * Microtasks without a call, after which the function's work counts as finished. A turn of the event
- * loop instead would hang under fake timers, and let virtual time pass. Functions that await all
- * their calls get the short wait.
- */
-const QUIET_MICROTASKS = { awaited: 100, unawaited: 5_000 };
+import { type RejectionWatch, watchUnhandledRejections } from '../util/rejections.ts';
 
 /** The run that a callback belongs to. Node restores it when it reports the callback's rejection. */
 const RUNS = new AsyncLocalStorage<PendingCalls>();
@@ -28,7 +21,6 @@ export class PendingCalls {
   #isOver = false;
   /** The first failure that rules out a commit. */
   #fatal: { readonly error: unknown } | undefined;
-  #stopWatching: (() => void) | undefined;
 
   /** @param signal makes all further calls fail */
   constructor(clock: Clock, signal: AbortSignal) {
@@ -38,16 +30,17 @@ export class PendingCalls {
 
   /** Runs the function, and waits for its calls and for those that they start. */
   async run<Value>(body: () => Promise<Value> | Value): Promise<Value> {
+    const watch = this.#watch();
     try {
       const value = await this.#runToEnd(body);
       const unhandled = this.#failures.find(({ call }) => !call.isHandled);
-      const failure = this.#fatal ?? unhandled;
+      const [ofCallback] = watch.reasons().map((error) => ({ error }));
+      const failure = this.#fatal ?? ofCallback ?? unhandled;
       if (failure !== undefined) throw failure.error;
       return value;
     } finally {
       this.#isOver = true;
-      // Node reports unhandled rejections at the end of a turn.
-      if (this.#stopWatching !== undefined) void yieldToEventLoop().then(this.#stopWatching);
+      watch.stop();
     }
   }
 
@@ -78,7 +71,7 @@ export class PendingCalls {
       work();
     } catch (error) {
       if (!this.#hasReturned) {
-        this.#noteFailure(error, { isHandled: true });
+        this.#failures.push({ error, call: { isHandled: true } });
         throw error;
       }
       // Nobody is left to catch it, so `transact` throws it.
@@ -97,62 +90,40 @@ export class PendingCalls {
     work.catch((error: unknown) => {
       // After the end, a failure is the program's again, and Node reports it unless it is handled.
       if (this.#isOver && !call.isHandled) throw error;
-      if (!this.#isOver) this.#noteFailure(error, call);
+      if (!this.#isOver) this.#failures.push({ error, call });
     });
     return observed;
   }
 
   async #runToEnd<Value>(body: () => Promise<Value> | Value): Promise<Value> {
-    let value: Value;
     try {
       const result = RUNS.run(this, body);
-      value = isThenable(result) ? await result : result;
-    } catch (error) {
-      // A callback that goes on must not find the transaction closed, and throw because of that.
-      await this.#drain();
-      throw error;
-    }
-    await this.#drain();
-    while (this.#stopWatching !== undefined) {
-      const started = this.#started;
-      await this.#nextTurn();
-      if (started === this.#started) break;
+      return isThenable(result) ? await result : result;
+    } finally {
+      // Also after a throw: a callback that goes on must not find the transaction closed.
       await this.#drain();
     }
-    return value;
   }
 
+  /** Waits until a turn of the event loop passes without a call. */
   async #drain(): Promise<void> {
     this.#hasReturned = true;
-    let microtasks = QUIET_MICROTASKS.awaited;
     let started: number;
     do {
       started = this.#started;
-      if (this.#pending.size > 0) {
-        microtasks = QUIET_MICROTASKS.unawaited;
-        this.#watch();
-      }
       await Promise.all(this.#pending);
-      for (let count = 0; count < microtasks; count += 1) await undefined;
+      await this.#nextTurn();
     } while (started !== this.#started);
-  }
-
-  #noteFailure(error: unknown, call: Pick<Tracked, 'isHandled'>): void {
-    this.#failures.push({ error, call });
-    this.#watch();
   }
 
   /**
    * In `forEach(async …)`, a callback's error goes to a promise that nobody has, and the rest of its
    * writes are missing. Only Node can tell that from an error that the callback has caught.
    */
-  #watch(): void {
-    this.#stopWatching ??= watchUnhandledRejections((reason) => {
-      const isOfCallback = RUNS.getStore() === this && !this.#isOver;
-      const isOwn = isOfCallback || this.#failures.some(({ error }) => error === reason);
-      if (isOwn) this.fail(reason);
-      return isOwn;
-    });
+  #watch(): RejectionWatch {
+    return watchUnhandledRejections(
+      (reason) => RUNS.getStore() === this || this.#failures.some(({ error }) => error === reason),
+    );
   }
 
   /** The timer tells a virtual clock that work is left. */

@@ -118,6 +118,13 @@ export const TRANSACTION_MUTANTS = [
     replace: 'else void (',
   },
   {
+    name: 'transaction-overlooks-failed-callback',
+    realBug: 'a callback of forEach() throws, and the writes of the others commit',
+    file: 'lib/transaction/pending-calls.ts',
+    find: 'this.#fatal ?? ofCallback ?? unhandled',
+    replace: 'this.#fatal ?? unhandled',
+  },
+  {
     name: 'transaction-aborted-by-own-release',
     realBug: 'the release of a hold aborts the transaction that has the signal of that hold',
     file: 'lib/transaction/releases.ts',

@@ -75,6 +75,20 @@ guarantee(
   },
 );
 
+guarantee(
+  'a callback without await that throws at once ends the transaction',
+  { without: 'transaction-overlooks-failed-callback' },
+  async (library) => {
+    const { run } = await open(library);
+    const order = (tx: Transaction) => async (id: string) => {
+      if (id === 'd') throw new Error('sold out');
+      tx.put('items', { id });
+    };
+    const { result } = await withoutListeners(() => run((tx) => ['c', 'd'].forEach(order(tx))));
+    return result === 'sold out';
+  },
+);
+
 describe('calls that the function does not await', () => {
   test('commit with the calls that they start, also after many other awaits', async () => {
     const { stage, run } = await open();
@@ -167,6 +181,27 @@ describe('calls that the function does not await', () => {
         inCallback(async () => {
           if (await tx.get('items', { id: 'a' })) throw new Error('sold out');
         }),
+    ],
+    'a throw in a callback that has made no call': [
+      'sold out',
+      () => inCallback(() => Promise.reject(new Error('sold out'))),
+    ],
+    'a throw in a callback, long before the return': [
+      'sold out',
+      (tx, shop) => {
+        inCallback(async () => {
+          if (await tx.get('items', { id: 'a' })) throw new Error('sold out');
+        });
+        return shop.pause();
+      },
+    ],
+    'a rejection that the function catches later': [
+      'committed',
+      async (_, shop) => {
+        const price = Promise.reject(new Error('no price'));
+        await shop.pause();
+        await price.catch(String);
+      },
     ],
     'a throw beside a callback': [
       'sold out',
