@@ -1,5 +1,5 @@
 import { runWith } from '../hold/body.ts';
-import type { Hold } from '../hold/hold.ts';
+import type { Hold, HoldParts } from '../hold/hold.ts';
 import { Holdable, type HolderInfo, type LeaseOptions } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
 import type { Resource } from '../table/client.ts';
@@ -9,6 +9,7 @@ import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
 import { raceAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import { isHoldfastError } from '../util/errors.ts';
+import { JobHold } from './job-hold.ts';
 
 /** Pauses grow with the wait, so that a long wait takes few reads and ends at most 1/16 late. */
 const PART_OF_THE_WAIT = 1 / 16;
@@ -51,7 +52,8 @@ export class JobRunner {
     body: (hold: Hold) => Promise<Value>,
     signal = this.#signal,
   ): Promise<RunAttempt<Value>> {
-    const lock = new Holdable(this.#holds, { ...this.#resource, units: 1, limit: 1 });
+    const make = (parts: HoldParts) => new JobHold(parts);
+    const lock = new Holdable(this.#holds, { ...this.#resource, units: 1, limit: 1, make });
     const retry = new RetryLoop(
       this.#holds.client,
       this.#holds.row(this.#resource).name,

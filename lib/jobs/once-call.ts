@@ -14,6 +14,7 @@ import { type DerivedAbort, onAbort } from '../util/abort.ts';
 import { deriveDeadline } from '../util/clock.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import { warn } from '../util/warn.ts';
+import { wasInterrupted } from './job-hold.ts';
 import { JobRunner } from './job-runner.ts';
 import { outcomeOf } from './outcome.ts';
 import { recordClient } from './records.ts';
@@ -222,7 +223,7 @@ class OnceCall {
     this.#running = undefined;
     if (outcome.kind === 'threw') {
       // The run was interrupted, not completed, so another caller's function has to run.
-      if (hold.signal.aborted) throw hold.signal.reason;
+      if (wasInterrupted(hold)) throw hold.signal.reason;
       this.#duplicates.failed = { token, error: outcome.error };
     }
     // The table's time is forgotten during a long run without requests. A read brings it back.

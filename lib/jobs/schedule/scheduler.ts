@@ -5,6 +5,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { deriveAbort, onAbort } from '../../util/abort.ts';
 import { sleep } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
+import { wasInterrupted } from '../job-hold.ts';
 import { JobRunner } from '../job-runner.ts';
 import { outcomeOf } from '../outcome.ts';
 import type { Timing } from './cron.ts';
@@ -202,7 +203,7 @@ export class Scheduler {
     this.#holds.delete(hold);
     stopListening();
     // The job was interrupted, not completed, so another process has to start it again.
-    if (outcome === undefined || (outcome.kind === 'threw' && hold.signal.aborted)) {
+    if (outcome === undefined || (outcome.kind === 'threw' && wasInterrupted(hold))) {
       await interruption;
       return;
     }

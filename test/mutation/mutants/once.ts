@@ -73,6 +73,20 @@ export const ONCE_MUTANTS = [
     replace: 'if (false) Callback',
   },
   {
+    name: 'job-released-by-a-transaction',
+    realBug: 'a transaction frees the lock of a run that is not recorded yet, so it starts again',
+    file: 'lib/jobs/job-runner.ts',
+    find: 'limit: 1, make }',
+    replace: 'limit: 1 }',
+  },
+  {
+    name: 'job-interrupted-by-its-own-release',
+    realBug: 'a function that releases its hold and then throws runs again and again',
+    file: 'lib/jobs/job-hold.ts',
+    find: " && ended?.reason !== 'released'",
+    replace: '',
+  },
+  {
     name: 'once-adopts-any-code',
     realBug: "a stored error becomes Holdfast's if it has a code",
     file: 'lib/jobs/stored-error.ts',
