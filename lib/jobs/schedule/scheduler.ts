@@ -40,6 +40,18 @@ interface Parts extends RunPolicy {
   readonly job: Job;
 }
 
+/** Stands for a schedule in the wait-for graph of `stop()`, and contains those that it waits for. */
+type AwaitedStops = Set<AwaitedStops>;
+
+/** Returns the schedule of each job that is running in an instance. */
+function jobsIn(runtime: Runtime): Map<Hold, AwaitedStops> {
+  return runtime.shared('jobs', () => new Map());
+}
+
+function waitsFor(from: AwaitedStops, to: AwaitedStops): boolean {
+  return from === to || [...from].some((next) => waitsFor(next, to));
+}
+
 /** Starts the runs of one schedule in this process, and watches those of other processes. */
 export class Scheduler {
   readonly #parts: Parts;
@@ -49,8 +61,8 @@ export class Scheduler {
   readonly #standbyDelayMs: number;
   /** Due times that this process handles, by running the job or by waiting for another process. */
   readonly #handled = new Map<number, Promise<unknown>>();
-  /** Holds of the jobs that are running. */
-  readonly #holds = new Set<Hold>();
+  /** The schedules whose `stop()` the jobs of this one have called. */
+  readonly #awaited: AwaitedStops = new Set();
   /** Ends the current sleep of the main loop. */
   #wake = (): void => {};
 
@@ -81,11 +93,13 @@ export class Scheduler {
 
   async stop(): Promise<void> {
     this.#stop.abort('stopped');
-    // A job would wait for itself, and keep its lock meanwhile.
-    const isInJob = Callback.around<Hold>().some(({ holds }) =>
-      holds.some((hold) => this.#holds.has(hold)),
-    );
-    if (!isInJob) await this.#stopped;
+    const jobs = jobsIn(this.#parts.runtime);
+    const holds = Callback.around<Hold>().flatMap((callback) => callback.holds);
+    const callers = holds.flatMap((hold) => jobs.get(hold) ?? []);
+    // A job would wait for itself, or for one that waits for it, and keep its lock meanwhile.
+    if (callers.some((caller) => waitsFor(this.#awaited, caller))) return;
+    for (const caller of callers) caller.add(this.#awaited);
+    await this.#stopped;
   }
 
   async #runUntilStopped(): Promise<void> {
@@ -198,9 +212,9 @@ export class Scheduler {
     const stopListening = onAbort([runtime.closing], () => {
       interruption = this.#attempt(() => schedule.amend((row) => interrupt(row, id)));
     });
-    this.#holds.add(hold);
+    jobsIn(runtime).set(hold, this.#awaited);
     const outcome = runtime.closing.aborted ? undefined : await outcomeOf(() => job(hold, dueAt));
-    this.#holds.delete(hold);
+    jobsIn(runtime).delete(hold);
     stopListening();
     // The job was interrupted, not completed, so another process has to start it again.
     if (outcome === undefined || (outcome.kind === 'threw' && wasInterrupted(hold))) {

@@ -140,8 +140,15 @@ export const ONCE_MUTANTS = [
     name: 'schedule-stop-waits-for-itself',
     realBug: 'a job that awaits stop() keeps its lock for good',
     file: 'lib/jobs/schedule/scheduler.ts',
-    find: '!isInJob',
-    replace: 'true',
+    find: 'waitsFor(this.#awaited, caller)',
+    replace: 'false',
+  },
+  {
+    name: 'schedule-stops-wait-for-each-other',
+    realBug: 'two jobs that stop all schedules keep their locks for good',
+    file: 'lib/jobs/schedule/scheduler.ts',
+    find: 'caller.add(this.#awaited)',
+    replace: 'void caller',
   },
   {
     name: 'schedule-stop-drops-the-result',

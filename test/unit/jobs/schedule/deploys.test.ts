@@ -92,6 +92,24 @@ guarantee(
 );
 
 guarantee(
+  'two jobs that await stop() of both schedules end',
+  { without: 'schedule-stops-wait-for-each-other' },
+  async (library) => {
+    const stage = new Stage(library);
+    const { holdfast, clock } = stage.process('a');
+    let ended = 0;
+    const job: Job = async () => {
+      await sleep(clock, 5_000);
+      await Promise.all(schedules.map((each) => each.stop()));
+      ended += 1;
+    };
+    const schedules = ['x', 'y'].map((name) => library.schedule(holdfast, name, '* * * * *', job));
+    await stage.advance(MINUTE_MS);
+    return ended === 2;
+  },
+);
+
+guarantee(
   'stop() waits until the run has ended and is recorded, also if the table is away briefly',
   { without: 'schedule-stop-drops-the-result' },
   async (library) => {
