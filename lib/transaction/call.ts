@@ -105,6 +105,11 @@ export class Call<Value> {
       if (this.#running === undefined) await settle();
       else Callback.extendUntil(this.#running.then(settle), this.#parts.runtime.closeTimeoutMs);
     }
+    return committed;
+  }
+
+  /** Runs the callbacks of the commit that {@link run} has returned. */
+  async announce(committed: Committed<Value>): Promise<Committed<Value>> {
     const onCommitErrors = await runCallbacks(this.#applied?.afterCommit ?? []);
     return onCommitErrors.length === 0 ? committed : { ...committed, onCommitErrors };
   }

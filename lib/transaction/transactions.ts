@@ -3,6 +3,7 @@ import { firstAttemptMs, withPatience } from '../runtime/patience.ts';
 import type { PlainItem } from '../table/codec.ts';
 import { isOutage } from '../table/failure.ts';
 import { digestOf } from '../table/fingerprint.ts';
+import { raceAbort } from '../util/abort.ts';
 import type { Timer } from '../util/clock.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
@@ -134,18 +135,21 @@ export class Transactions {
       signal: ending.signal,
       onConflict: ending.onConflict,
     };
-    const work = new Call({
+    const call = new Call({
       body: guarded,
       onRetry,
       key,
       fingerprint,
       maxAttempts,
       ...parts,
-    }).run();
+    });
+    const decided = call.run();
+    const work = decided.then((committed) => call.announce(committed));
     // Closing waits for the transaction. Closing the connection now would leave its outcome
     // unknown.
     const closer = async () => {
-      await Promise.allSettled([work]);
+      // A callback of the commit may be slow, or may itself be waiting for closing.
+      await Promise.allSettled([decided, raceAbort(work, overdue, () => undefined)]);
       return { unreleased: [] };
     };
     closers.add(closer);

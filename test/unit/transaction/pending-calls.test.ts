@@ -270,3 +270,9 @@ guarantee(
     return during === 1 && (await stage.run(lock.explain())).holders.length === 0;
   },
 );
+
+test('close() ends although a callback of a commit awaits it', async () => {
+  const { stage, holdfast, run } = await open();
+  expect(await run((tx) => tx.onCommit(() => holdfast.close()))).toBe('committed');
+  expect(await stage.run(holdfast.close())).toEqual({ unreleased: [] });
+});
