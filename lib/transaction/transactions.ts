@@ -1,10 +1,11 @@
+import { Callback } from '../hold/callback.ts';
 import { checkName } from '../runtime/options.ts';
 import { firstAttemptMs, withPatience } from '../runtime/patience.ts';
 import type { PlainItem } from '../table/codec.ts';
 import { isOutage } from '../table/failure.ts';
 import { digestOf } from '../table/fingerprint.ts';
 import { raceAbort } from '../util/abort.ts';
-import type { Timer } from '../util/clock.ts';
+import { deriveDeadline, type Timer } from '../util/clock.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkNumber, checkWait, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
@@ -229,7 +230,16 @@ export class Transactions {
       new HoldfastError('transaction-timeout', `the transaction was not committed within ${ms} ms`);
     const startedMs = clock.monotonicMs();
     const firstMs = firstAttemptMs(this.#runtime, timeoutMs);
-    const ending = invocations.deadline(firstMs, timeout, signal, overdue);
+    // The wrapper lets a callback finish, as closing does, and this may be how it records its work.
+    const end = invocations.current?.[Callback.around().length > 0 ? 'overdue' : 'ended'];
+    const ending = deriveDeadline(
+      clock,
+      invocations.limitMs(firstMs),
+      timeout,
+      signal,
+      overdue,
+      end,
+    );
     let timer: Timer | undefined;
     return {
       signal: ending.signal,

@@ -125,6 +125,13 @@ export const TRANSACTION_MUTANTS = [
     replace: 'this.#fatal ?? unhandled',
   },
   {
+    name: 'transaction-of-a-callback-ends-with-the-handler',
+    realBug: 'one record throws, so another cannot store its finished work, and a retry repeats it',
+    file: 'lib/transaction/transactions.ts',
+    find: "? 'overdue' : 'ended'",
+    replace: "? 'ended' : 'ended'",
+  },
+  {
     name: 'transaction-aborted-by-own-release',
     realBug: 'the release of a hold aborts the transaction that has the signal of that hold',
     file: 'lib/transaction/releases.ts',

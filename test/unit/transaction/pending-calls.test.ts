@@ -276,3 +276,23 @@ test('close() ends although a callback of a commit awaits it', async () => {
   expect(await run((tx) => tx.onCommit(() => holdfast.close()))).toBe('committed');
   expect(await stage.run(holdfast.close())).toEqual({ unreleased: [] });
 });
+
+guarantee(
+  'a callback that outlives its handler commits its transaction, and is not repeated',
+  { without: 'transaction-of-a-callback-ends-with-the-handler' },
+  async (library) => {
+    const { stage, holdfast, shop, pause } = await open(library);
+    let charges = 0;
+    const charge = async () => {
+      charges += 1;
+      await sleep(stage.clock, 500);
+      await shop.transact((tx) => tx.put('items', { id: 'b', value: charges }));
+    };
+    const order = () => library.once(holdfast, 'order', charge);
+    const fail = () => pause().then(() => Promise.reject(new Error('bad record')));
+    const handler = holdfast.handler(() => Promise.all([order(), fail()]));
+    await stage.run(endingOf(handler({}, { getRemainingTimeInMillis: () => 3_000 })));
+    await stage.run(order());
+    return stage.storedValue('b') === '1';
+  },
+);
