@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import type { Holdfast } from '../../api/holdfast.ts';
 import { runtimeOf } from '../../runtime/runtime.ts';
 import { findContext } from './invocation.ts';
@@ -37,7 +38,7 @@ export function webAdapter(
 function holdBack(response: ServerResponse): { ended: Promise<void>; send(): void } {
   const end = response.end;
   let mayWait = true;
-  let heldBack: unknown[] | undefined;
+  let heldBack: (() => void) | undefined;
   const ended = new Promise<void>((resolve) => {
     response.once('close', resolve);
     // A route may await the end of a stream under a hold, and each would wait for the other.
@@ -50,16 +51,37 @@ function holdBack(response: ServerResponse): { ended: Promise<void>; send(): voi
       if (!mayWait || isAwaited) return Reflect.apply(end, response, args);
       // Sends nothing yet, but shows later middleware that the request has its response.
       response.writeHead(response.statusCode);
-      heldBack = args;
+      const allowClosing = keepOpen(response.req.socket);
+      heldBack = () => {
+        Reflect.apply(end, response, args);
+        allowClosing();
+      };
       resolve();
       return response;
     };
   });
   const send = () => {
-    const args = heldBack;
+    const finish = heldBack;
     heldBack = undefined;
     mayWait = false;
-    if (args !== undefined) Reflect.apply(end, response, args);
+    finish?.();
   };
   return { ended, send };
+}
+
+/**
+ * Postpones the end of a connection until the returned function is called. Express closes it if a
+ * route throws after its response, which it takes for sent.
+ */
+function keepOpen(socket: Socket): () => void {
+  const { destroy } = socket;
+  let isClosing = false;
+  socket.destroy = () => {
+    isClosing = true;
+    return socket;
+  };
+  return () => {
+    socket.destroy = destroy;
+    if (isClosing) socket.destroySoon();
+  };
 }

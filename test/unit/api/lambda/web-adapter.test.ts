@@ -44,6 +44,13 @@ describe('the middleware for the Lambda Web Adapter', () => {
     expect([await request(holdfast, route), await isFree()]).toEqual(['201 done', true]);
   });
 
+  test('sends a response whose connection is closed after it, as Express does after an error', async () => {
+    const { holdfast, lock } = open();
+    const route = (response: ServerResponse) =>
+      lock.using(() => void response.end('done').req.socket.destroy());
+    expect(await request(holdfast, route)).toBe('200 done');
+  });
+
   test('releases what a route has forgotten', async () => {
     const { holdfast, lock, isFree } = open();
     await request(holdfast, (response) => lock.acquire().then(() => response.end()));
