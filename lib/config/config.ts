@@ -31,7 +31,7 @@ import {
   VERSIONS_MIN,
   type WatchOptions,
 } from './options.ts';
-import { withPatience } from './patience.ts';
+import { inSteps } from './patience.ts';
 import {
   type Draft,
   type Publication,
@@ -213,7 +213,7 @@ export class Config<Output, Input = Output> {
    */
   async publish(value: Input, options: AnyPublishOptions = {}): Promise<Publication> {
     checkPublishOptions(options);
-    return withPatience(this.#chain, options, async (patience) =>
+    return inSteps(this.#chain, options, async (patience) =>
       publish(this.#chain, await this.#draftOf(value, options), this.#keep, patience),
     );
   }
@@ -248,9 +248,10 @@ export class Config<Output, Input = Output> {
   ): Promise<Publication> {
     const chain = this.#chain;
     checkPublishOptions(options);
-    return withPatience(chain, options, (patience) =>
+    return inSteps(chain, options, (patience) =>
       repeatOnConflict(chain, patience, async () => {
-        const { version, document } = await chain.load(await chain.freshHead(patience), standing);
+        const head = await chain.freshHead(patience);
+        const { version, document } = await patience.read(chain.load(head, standing));
         const value = document === undefined ? undefined : (JSON.parse(document) as Input);
         patience.signal.throwIfAborted();
         const draft = await this.#draftOf(await change(value), options);
@@ -267,7 +268,7 @@ export class Config<Output, Input = Output> {
    */
   async delete(options: Omit<PublishOptions, 'rollout'> = {}): Promise<Publication> {
     checkPublishOptions(options);
-    return withPatience(this.#chain, options, (patience) =>
+    return inSteps(this.#chain, options, (patience) =>
       publish(this.#chain, this.#draft({}, options), this.#keep, patience),
     );
   }
@@ -285,10 +286,10 @@ export class Config<Output, Input = Output> {
   ): Promise<Publication> {
     const { to, ...rest } = options;
     checkPublishOptions(options, 'to');
-    return withPatience(this.#chain, options, async (patience) => {
+    return inSteps(this.#chain, options, async (patience) => {
       const head = await this.#chain.freshHead(patience);
-      const target = to ?? (await this.rollbackTarget(head));
-      const { version: repeats, document } = await this.#find(target, head);
+      const target = to ?? (await patience.read(this.rollbackTarget(head)));
+      const { version: repeats, document } = await patience.read(this.#find(target, head));
       if (document !== undefined) await this.#check(document);
       const expectedVersion = options.expectedVersion ?? standing(head).version;
       const draft = this.#draft({ document, repeats }, { ...rest, expectedVersion });

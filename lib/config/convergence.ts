@@ -2,7 +2,7 @@ import { isOutage } from '../table/failure.ts';
 import { sleep } from '../util/clock.ts';
 import type { Chain } from './chain.ts';
 import type { ConvergedOptions } from './options.ts';
-import { type Patience, withPatience } from './patience.ts';
+import { inSteps, type Patience } from './patience.ts';
 import { readReports } from './reports.ts';
 import { percentAt, standing, versionFor } from './rollout.ts';
 import type { RolloutState } from './rollout-machine.ts';
@@ -38,7 +38,7 @@ export function awaitConvergence(
 ): Promise<{ readonly version: number; readonly result: Convergence }> {
   const { clock, invocations, label } = chain.runtime.client;
   const timeoutMs = invocations.limitMs(options.timeoutMs ?? 60_000);
-  return withPatience(chain, { timeoutMs, signal: options.signal }, async (patience) => {
+  return inSteps(chain, { timeoutMs, signal: options.signal }, async (patience) => {
     const version = options.version ?? awaitedVersion(await chain.freshHead(patience), label);
     const look = observer(chain, version, options, patience);
     let result = await look();

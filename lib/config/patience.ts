@@ -1,13 +1,14 @@
+import { withPatience } from '../runtime/patience.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type { SharedCalls } from '../runtime/shared-calls.ts';
+import { type SharedCalls, waitAs } from '../runtime/shared-calls.ts';
 import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS, type Responded, type RetryLoop } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
-import { deriveAbort, raceAbort } from '../util/abort.ts';
+import { deriveAbort } from '../util/abort.ts';
 import type { Clock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
-import type { WaitOptions } from '../util/option-checks.ts';
+import { TIMEOUT_MS_MAX, type WaitOptions } from '../util/option-checks.ts';
 
 /** Backoff after losing a race to another publisher. */
 const BACKOFF = { firstMs: 40, longestMs: 1_000 };
@@ -22,17 +23,20 @@ interface Subject {
  * Runs a call that has several steps under one `timeoutMs` and `signal`. The caller's signal ends
  * the call at once. That, closing, and the end of the invocation keep the next step from starting.
  */
-export async function withPatience<Result>(
+export async function inSteps<Result>(
   subject: Subject,
   { timeoutMs, signal }: WaitOptions,
   call: (patience: Patience) => Promise<Result>,
 ): Promise<Result> {
-  const { closing, client } = subject.runtime;
-  const end = deriveAbort(signal, closing, client.invocations.current?.ended);
+  const { runtime, title } = subject;
+  const end = deriveAbort(runtime.closing, runtime.client.invocations.current?.ended);
+  const start = (stop: AbortSignal) => {
+    stop.throwIfAborted();
+    return call(new Patience(subject, stop, timeoutMs));
+  };
   try {
-    end.signal.throwIfAborted();
-    const result = call(new Patience(subject, end.signal, timeoutMs));
-    return await (signal === undefined ? result : raceAbort(result, signal, () => undefined));
+    // The steps keep the time, so that the program's own function is never cut short.
+    return await withPatience(runtime, title, { signal }, start, end.signal);
   } finally {
     end.dispose();
   }
@@ -42,6 +46,7 @@ export async function withPatience<Result>(
 export class Patience {
   /** Aborts when nobody waits for the call any more. */
   readonly signal: AbortSignal;
+  readonly #runtime: Runtime;
   readonly #title: string;
   readonly #clock: Clock;
   readonly #deadlineMs: number;
@@ -50,6 +55,7 @@ export class Patience {
 
   constructor({ runtime, title }: Subject, signal: AbortSignal, timeoutMs = Infinity) {
     this.signal = signal;
+    this.#runtime = runtime;
     this.#title = title;
     this.#clock = runtime.client.clock;
     this.#deadlineMs = this.#clock.monotonicMs() + timeoutMs;
@@ -79,6 +85,13 @@ export class Patience {
     } finally {
       waiting.dispose();
     }
+  }
+
+  /** Waits for reads that have retries of their own, at most one request longer than is left. */
+  read<Result>(reading: Promise<Result>): Promise<Result> {
+    const timeoutMs = this.leftMs + this.#runtime.client.requestTimeoutMs;
+    if (timeoutMs > TIMEOUT_MS_MAX) return reading;
+    return waitAs(this.#runtime, this.#title, { timeoutMs }, reading);
   }
 
   /** Sends a request. Repeats it after a failure only while there is time left. */

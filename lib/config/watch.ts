@@ -5,7 +5,7 @@ import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
 import type { SchemaIssue } from '../util/standard-schema.ts';
 import type { Chain } from './chain.ts';
 import { migratedId } from './deprecated.ts';
-import { withPatience } from './patience.ts';
+import { inSteps } from './patience.ts';
 import type { Accepted, Rejected, Replica } from './replica.ts';
 import type { VersionRef } from './rows.ts';
 
@@ -144,7 +144,7 @@ async function* polls(
     : deriveAbort(signal);
   try {
     if (end.signal.aborted) return;
-    const firstRead = withPatience(chain, end, (patience) => chain.freshHead(patience));
+    const firstRead = inSteps(chain, end, (patience) => chain.freshHead(patience));
     await firstRead.catch((error) => end.signal.aborted || ignorePassing(chain, error));
     const following = { pollMs: intervalMs, signal: end.signal, keepsProcessAlive: true };
     for await (const sight of poller.results(following)) {

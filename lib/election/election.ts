@@ -206,7 +206,7 @@ export class Election {
       units: 1,
       limit: 1,
       value,
-      make: (parts) => new Leadership(parts),
+      make: (parts) => new Leadership(parts, this.#holds.runtime),
     });
   }
 }

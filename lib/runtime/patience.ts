@@ -1,7 +1,7 @@
 import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
-import { deriveAbort, raceAbort } from '../util/abort.ts';
-import { deriveDeadline } from '../util/clock.ts';
+import { deriveAbort, onAbort, raceAbort } from '../util/abort.ts';
+import { deriveDeadline, type Timer } from '../util/clock.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
 import type { Runtime } from './runtime.ts';
 
@@ -43,5 +43,30 @@ export async function withPatience<Result>(
   } finally {
     stop.dispose();
     patience.dispose();
+  }
+}
+
+/**
+ * Runs work that must find out how it ended when `stop` aborts, because a write may have been
+ * applied. That gets the time of one request. Then the signal of `work` aborts, and the call ends.
+ *
+ * @param inDoubt makes the error for an outcome that is still not known
+ */
+export async function withTimeToSettle<Result>(
+  { client: { clock, requestTimeoutMs } }: Runtime,
+  stop: AbortSignal,
+  inDoubt: () => unknown,
+  work: (late: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  const late = new AbortController();
+  let timer: Timer | undefined;
+  const stopListening = onAbort([stop], () => {
+    timer = clock.startTimer(requestTimeoutMs, () => late.abort(inDoubt()));
+  });
+  try {
+    return await raceAbort(work(late.signal), late.signal, () => undefined);
+  } finally {
+    stopListening();
+    timer?.cancel();
   }
 }

@@ -24,6 +24,9 @@ export type PlainValue =
 /** An item or a key: values by name. */
 export type PlainItem = Readonly<Record<string, PlainValue>>;
 
+/** Registered, so that a number that one copy of the package has read is written by another. */
+const EXACT = Symbol.for('holdfast.exact-number');
+
 /** A decimal with up to 38 digits, which DynamoDB can store and a JavaScript number can't. */
 export class ExactNumber {
   readonly text: string;
@@ -34,6 +37,16 @@ export class ExactNumber {
 
   toString(): string {
     return this.text;
+  }
+
+  /** @internal */
+  get [EXACT](): true {
+    return true;
+  }
+
+  /** @internal */
+  static [Symbol.hasInstance](value: unknown): boolean {
+    return typeof value === 'object' && value !== null && EXACT in value;
   }
 }
 

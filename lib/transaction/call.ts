@@ -1,4 +1,5 @@
 import { Callback } from '../hold/callback.ts';
+import { withTimeToSettle } from '../runtime/patience.ts';
 import { retryInTurn } from '../runtime/retry-turns.ts';
 import { sameAttribute, sameAttributes } from '../table/attribute.ts';
 import type {
@@ -14,7 +15,7 @@ import { describeValue, HoldfastError } from '../util/errors.ts';
 import { invariant } from '../util/invariant.ts';
 import { warn } from '../util/warn.ts';
 import type { DeprecatedTransactOptions } from './deprecated.ts';
-import { nameOf, TransactionConflictError } from './errors.ts';
+import { nameOf, OutcomeUnknownError, TransactionConflictError } from './errors.ts';
 import type { Fences } from './fences.ts';
 import { checkCount } from './limits.ts';
 import { Marker } from './marker.ts';
@@ -92,13 +93,12 @@ export class Call<Value> {
   }
 
   async run(): Promise<Committed<Value>> {
-    let committed: Committed<Value> | undefined;
+    const { runtime, signal, key = this.#id } = this.#parts;
+    const inDoubt = () =>
+      this.#isOpen ? new OutcomeUnknownError(key, signal.reason) : signal.reason;
+    let committed: Committed<Value>;
     try {
-      committed = await this.#repeat();
-    } catch (error) {
-      // Without this, the caller could hear "sold out" and then a late request places the order.
-      committed = await this.#close(error);
-      if (committed === undefined) throw error;
+      committed = await withTimeToSettle(runtime, signal, inDoubt, (late) => this.#decide(late));
     } finally {
       const settle = () => this.#parts.releases.settle(this.#applied?.endings);
       // A function that is still running relies on its holds.
@@ -112,6 +112,18 @@ export class Call<Value> {
   async announce(committed: Committed<Value>): Promise<Committed<Value>> {
     const onCommitErrors = await runCallbacks(this.#applied?.afterCommit ?? []);
     return onCommitErrors.length === 0 ? committed : { ...committed, onCommitErrors };
+  }
+
+  async #decide(late: AbortSignal): Promise<Committed<Value>> {
+    let committed: Committed<Value> | undefined;
+    try {
+      committed = await this.#repeat();
+    } catch (error) {
+      // Without this, the caller could hear "sold out" and then a late request places the order.
+      committed = await this.#close(error, late);
+      if (committed === undefined) throw error;
+    }
+    return committed;
   }
 
   async #repeat(): Promise<Committed<Value>> {
@@ -341,9 +353,9 @@ export class Call<Value> {
   }
 
   /** Stops all requests that are under way. Returns the commit, if one of them was applied. */
-  async #close(cause?: unknown): Promise<Committed<Value> | undefined> {
+  async #close(cause?: unknown, late?: AbortSignal): Promise<Committed<Value> | undefined> {
     if (!this.#isOpen) return undefined;
-    const faster = await this.#marker.close(this.#id, cause);
+    const faster = await this.#marker.close(this.#id, cause, late);
     return faster && this.#found(faster);
   }
 }

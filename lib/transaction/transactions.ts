@@ -1,6 +1,7 @@
 import { Callback } from '../hold/callback.ts';
 import { checkName } from '../runtime/options.ts';
 import { firstAttemptMs, withPatience } from '../runtime/patience.ts';
+import { retryInTurn } from '../runtime/retry-turns.ts';
 import type { PlainItem } from '../table/codec.ts';
 import { isOutage } from '../table/failure.ts';
 import { digestOf } from '../table/fingerprint.ts';
@@ -208,8 +209,11 @@ export class Transactions {
     warnUnknown('outcome()', options, ['timeoutMs', 'signal']);
     const runtime = this.#runtime;
     runtime.overdue.throwIfAborted();
+    const marker = new Marker(runtime, key);
     const close = (signal: AbortSignal) =>
-      new Marker(runtime, key).close(newId(runtime), undefined, signal);
+      retryInTurn(runtime, `outcome '${key}'`, signal, () =>
+        marker.close(newId(runtime), undefined, signal),
+      );
     try {
       return await withPatience(runtime, 'transaction', options, close, runtime.overdue);
     } catch (error) {

@@ -1,6 +1,7 @@
 import { CLOCK_MUTANTS } from './mutants/clock.ts';
 import { CLOSING_MUTANTS } from './mutants/closing.ts';
 import { CONFIG_MUTANTS } from './mutants/config.ts';
+import { CONTRACT_MUTANTS } from './mutants/contract.ts';
 import { DURABLE_MUTANTS } from './mutants/durable.ts';
 import { ELECTION_MUTANTS } from './mutants/election.ts';
 import { EXPORT_MUTANTS } from './mutants/exports.ts';
@@ -44,6 +45,7 @@ export const MUTANTS = [
   ...WATCHING_MUTANTS,
   ...GROUP_MUTANTS,
   ...CONFIG_MUTANTS,
+  ...CONTRACT_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...ONCE_MUTANTS,
   ...SHARING_MUTANTS,

@@ -193,8 +193,8 @@ export const CONFIG_MUTANTS = [
     name: 'publication-outlives-its-caller',
     realBug: 'a signal ends only the wait, and the version is published long after the error',
     file: PATIENCE,
-    find: 'deriveAbort(signal, closing, client.invocations.current?.ended)',
-    replace: 'deriveAbort(closing)',
+    find: 'new Patience(subject, stop, timeoutMs)',
+    replace: 'new Patience(subject, runtime.closing, timeoutMs)',
   },
   {
     name: 'publication-waits-past-its-timeout',

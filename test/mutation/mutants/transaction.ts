@@ -35,7 +35,7 @@ export const TRANSACTION_MUTANTS = [
     name: 'transaction-error-before-closing',
     realBug: 'the caller gets an error, and then a late copy takes effect',
     file: 'lib/transaction/call.ts',
-    find: 'committed = await this.#close(error);',
+    find: 'committed = await this.#close(error, late);',
     replace: '',
   },
   {
