@@ -24,7 +24,7 @@ export type PushProps = PushSettings;
 export interface DeprecatedProps
   extends Omit<HoldfastProps, 'multiRegion' | 'fanOut'>,
     FanOutSettings,
-    Partial<Omit<OtherRegions, 'replicaKeyArns'>> {
+    Partial<OtherRegions> {
   readonly multiRegion?: 'strong';
   readonly fanOut?: boolean;
   readonly eventBusName?: string;

@@ -17,7 +17,6 @@ export {
   type Bus,
   COMPLETE,
   type Connectable,
-  type ConnectableContainer,
   type ConnectOptions,
   type FanOutSettings,
   type GuardedRollout,

@@ -1,7 +1,7 @@
 import { HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { checkNumber } from '../util/option-checks.ts';
 import type { Chain } from './chain.ts';
-import type { Rejected, Replica } from './replica.ts';
+import type { Replica } from './replica.ts';
 import { type Reported, report } from './reports.ts';
 import type { RolloutControl } from './rollout-control.ts';
 
@@ -67,9 +67,7 @@ export async function undoRejected(
 }
 
 /** Versions that the program itself has rejected with `acknowledge`. */
-function vetoesOf({ chain }: Replica<unknown>): WeakMap<object, Rejected | undefined> {
-  return chain.runtime.shared('config vetoes', () => new WeakMap());
-}
+const VETOES = new WeakMap<object, Reported['rejected']>();
 
 export async function acknowledgeVersion(
   replica: Replica<unknown>,
@@ -77,16 +75,16 @@ export async function acknowledgeVersion(
   message: string | undefined,
 ): Promise<void> {
   const { version = 0, id = '' } = replica.applied ?? {};
-  const veto = message === undefined ? undefined : { version, id, issues: [{ message }] };
-  vetoesOf(replica).set(replica, veto);
+  VETOES.set(replica, message === undefined ? undefined : { version, issues: [{ message }] });
   await report(withVeto(replica));
-  if (veto !== undefined) await rollout.abortRejected(veto);
+  if (message !== undefined) await rollout.abortRejected(id);
 }
 
 /** Keeps the next poll from reporting a version as applied after the program has rejected it. */
 export function withVeto(replica: Replica<unknown>): Reported {
-  const { applied, refused, chain } = replica;
-  const veto = vetoesOf(replica).get(replica);
-  const isVetoed = veto?.version === applied?.version;
-  return { applied, chain, rejected: refused ?? (isVetoed ? veto : undefined) };
+  const { applied, rejected, chain } = replica;
+  const veto = VETOES.get(replica);
+  return veto?.version === applied?.version
+    ? { applied, chain, rejected: rejected ?? veto }
+    : replica;
 }

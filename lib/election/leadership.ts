@@ -1,11 +1,9 @@
 import { liveWaiters } from '../hold/decide.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
-import { Hold, type HoldParts } from '../hold/hold.ts';
+import { Hold } from '../hold/hold.ts';
 import { labelOf } from '../hold/rows.ts';
 import { checkName, checkValue } from '../runtime/options.ts';
-import { retryInTurn } from '../runtime/retry-turns.ts';
-import type { Runtime } from '../runtime/runtime.ts';
-import type { Value, ValueInput } from '../table/value.ts';
+import type { Value } from '../table/value.ts';
 
 /** Result of transferring a leadership. */
 export type TransferResult =
@@ -15,14 +13,6 @@ export type TransferResult =
 
 /** One term as the leader. */
 export class Leadership extends Hold {
-  readonly #runtime: Runtime;
-
-  /** @internal */
-  constructor(parts: HoldParts, runtime: Runtime) {
-    super(parts);
-    this.#runtime = runtime;
-  }
-
   /** Number of the term, which is also the fencing token. Larger than every earlier term. */
   get term(): number {
     return this.token;
@@ -39,11 +29,10 @@ export class Leadership extends Hold {
    * @throws `hold-ended`, `invalid-argument`, or `store-unavailable` if the table does not respond
    *   for 5 seconds. The leadership then continues, and observers may see either value.
    */
-  async proclaim<Given = Value>(value: ValueInput<Given>): Promise<void> {
+  async proclaim(value: Value): Promise<void> {
     checkValue(value);
     this.throwIfEnded();
-    const { overdue } = this.#runtime;
-    await retryInTurn(this.#runtime, this.name, overdue, () => this.grant.proclaim(value));
+    await this.grant.proclaim(value);
     this.throwIfEnded();
   }
 

@@ -203,16 +203,12 @@ const TAKE_TURN = updateText(
   'attribute_exists(#wait) AND #free >= :need AND revision < :token',
 );
 
-/**
- * The same for a part of the units. Without the last condition, so that many can take at once.
- *
- * - `#wait < :behind`: a late copy must not take from a place that a late copy of the join has made.
- */
+/** The same for a part of the units. Without the last condition, so that many can take at once. */
 const TAKE_SHARE = updateText(
   'SET #held = :entry, #free = #free - :units, waiting = waiting - :one, ' +
     'revision = revision + :one, changedAt = :now, #ttl = if_not_exists(keep, :ttl), ' +
     'event = :event REMOVE #wait',
-  '#wait < :behind AND #free >= :need',
+  'attribute_exists(#wait) AND #free >= :need',
 );
 
 /** Takes from the queue if `need` units are free, enough for us and everyone ahead of us. */
@@ -220,15 +216,11 @@ export function takeFromQueue(
   row: ItemAddress,
   claim: Claim,
   entry: Entry,
-  { need, order }: { readonly need: number; readonly order: number },
+  need: number,
   now: number,
 ): WriteStatement {
   const text = isWhole(claim) ? TAKE_TURN : TAKE_SHARE;
-  return updateOf(row, text, namesOf(claim), {
-    ...granting(entry, now),
-    ':need': need,
-    ':behind': Math.floor(order) + 1,
-  });
+  return updateOf(row, text, namesOf(claim), { ...granting(entry, now), ':need': need });
 }
 
 /** Releases units. A second copy finds no `#held`, and so can't free what others hold. */
@@ -269,22 +261,15 @@ export function handOver(
 /**
  * Binds the hold to a session. Raises `revision`, so that a process which saw the hold unbound and
  * expired can no longer remove it.
- *
- * - `token = :token`: a late copy must not keep alive an entry that a late copy of a take has made.
  */
 const BIND = updateText(
   'SET #held.#session = :session, revision = revision + :one, ' +
     '#ttl = if_not_exists(keep, :ttl), event = :event',
-  '#held.#token = :token',
+  'attribute_exists(#held)',
 );
 
-export function bind(
-  row: ItemAddress,
-  { id, token }: Pick<Holder, 'id' | 'token'>,
-  session: string,
-  now: number,
-): WriteStatement {
-  const values = { ...common(now), ':token': token, ':session': session, ':event': 'bound' };
+export function bind(row: ItemAddress, id: string, session: string, now: number): WriteStatement {
+  const values = { ...common(now), ':session': session, ':event': 'bound' };
   return updateOf(row, BIND, { '#held': HELD + id }, values);
 }
 

@@ -1,10 +1,9 @@
 import type { Hold } from '../hold/hold.ts';
 import type { Value } from '../table/value.ts';
-import type { WaitOptions } from '../util/option-checks.ts';
 import type { HoldReference } from './rows.ts';
 
 /** Options of {@link Names.claim}. */
-export interface ClaimOptions<Meta = Value> extends WaitOptions {
+export interface ClaimOptions {
   /** Owner of the name, such as the id of an account or a service: 1 to 256 characters. */
   readonly owner: string;
   /**
@@ -12,7 +11,7 @@ export interface ClaimOptions<Meta = Value> extends WaitOptions {
    *
    * @default none
    */
-  readonly meta?: Meta | undefined;
+  readonly meta?: Value | undefined;
   /**
    * Time after which the claim ends unless the owner renews it, in milliseconds: 2,000 to
    * 86,400,000.
@@ -29,7 +28,7 @@ export interface ClaimOptions<Meta = Value> extends WaitOptions {
 }
 
 /** Options of {@link Names.release}. */
-export interface ReleaseNameOptions extends WaitOptions {
+export interface ReleaseNameOptions {
   /** Owner of the name, as given to {@link Names.claim}. */
   readonly owner: string;
   /**
@@ -40,19 +39,9 @@ export interface ReleaseNameOptions extends WaitOptions {
   readonly holdMs?: number | undefined;
 }
 
-/** Options of {@link Names.list}. */
-export interface ListNamesOptions extends WaitOptions {
-  /**
-   * Lists only the names that start with it.
-   *
-   * @default all names
-   */
-  readonly prefix?: string | undefined;
-}
-
 /** A name that has an owner. */
 export interface NamedEntry {
-  /** The name as its owner first wrote it. */
+  /** The name as its owner wrote it. */
   readonly name: string;
   /** The normalized name. Names with the same form are the same name. */
   readonly form: string;

@@ -2,7 +2,6 @@ import type { TableClient } from '../table/client.ts';
 import type { DynamoConnection } from '../table/dynamo/connection.ts';
 import type { Invocation, InvocationContext } from '../table/invocation.ts';
 import { RetryingClient, type RetryingOptions } from '../table/retrying-client.ts';
-import { VERSION } from '../util/copies.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import type { HintTransport } from './hints.ts';
 
@@ -36,8 +35,6 @@ interface RuntimeParts {
   readonly renews: boolean;
   /** Lease in milliseconds for callers that do not set one. */
   readonly defaultLeaseMs: (invocation?: Invocation) => number;
-  /** Longest wait for work under way when an instance, an invocation or a call ends. */
-  readonly closeTimeoutMs: number;
   /** Connection to DynamoDB, for what the client can't send. `undefined` if an engine was given. */
   readonly connection?: DynamoConnection | undefined;
   /** Delivers hints that a head row has changed. */
@@ -92,26 +89,18 @@ export function createRuntime(parts: RuntimeParts): Runtime {
   };
 }
 
-/** A property of each instance. Registered, so that other copies of the package find it too. */
-const RUNTIME = Symbol.for('holdfast.runtime');
-
-interface Shared {
-  readonly [RUNTIME]?: { readonly version: string; readonly runtime: Runtime };
-}
+const RUNTIMES = new WeakMap<object, Runtime>();
 
 /** Lets primitives outside the core, such as `holdfast/group`, reach the instance's runtime. */
 export function shareRuntime(instance: object, runtime: Runtime): void {
-  Object.defineProperty(instance, RUNTIME, { value: { version: VERSION, runtime } });
+  RUNTIMES.set(instance, runtime);
 }
 
-/** @throws `invalid-argument` for anything but an instance of this version of the package */
+/** @throws `invalid-argument` for anything but an instance created by this copy of the package */
 export function runtimeOf(instance: object): Runtime {
-  const shared = (instance as Shared | undefined)?.[RUNTIME];
-  if (shared?.version === VERSION) return shared.runtime;
-  const expected =
-    `a Holdfast of version ${VERSION}, like this import. If \`npm ls holdfast\` shows several ` +
-    'versions, install one, or create an instance with each';
-  throw new InvalidArgumentError('holdfast', expected, shared?.version ?? instance);
+  const runtime = RUNTIMES.get(instance);
+  if (runtime !== undefined) return runtime;
+  throw new InvalidArgumentError('holdfast', 'a Holdfast from this copy of the package', instance);
 }
 
 /**

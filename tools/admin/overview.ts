@@ -1,8 +1,4 @@
-import {
-  type RolloutState,
-  rolloutChangedBy,
-  rolloutState,
-} from '../../lib/config/rollout-machine.ts';
+import { rolloutChangedBy } from '../../lib/config/rollout.ts';
 import {
   HEAD,
   type Head,
@@ -108,8 +104,6 @@ export interface DocumentView {
   readonly rollout: Rollout | undefined;
   /** Author of its last pause, resume, abort or finish. */
   readonly rolloutChangedBy: string | undefined;
-  /** How far it has come, or how it ended. */
-  readonly rolloutState: RolloutState | undefined;
 }
 
 /** A sequence of numbers. */
@@ -174,7 +168,7 @@ export function overviewOf(items: readonly Attributes[], at: number, graceMs?: n
   const versionsById = new Map(versions.map((version) => [version.id, version]));
   const documents = read(
     (place) => isDocument(place) && place.sortKey === HEAD,
-    ({ name, item }) => documentView(name, headOf(item), versionsById, at),
+    ({ name, item }) => documentView(name, headOf(item), versionsById),
   );
   const bound = boundResources(held);
   return {
@@ -309,7 +303,6 @@ function documentView(
   name: string,
   head: Head,
   versions: ReadonlyMap<string, Version>,
-  at: number,
 ): DocumentView {
   const { version, id, rollout } = head;
   const newest = versions.get(id);
@@ -323,7 +316,6 @@ function documentView(
     isDeleted: document === undefined,
     rollout,
     rolloutChangedBy: rolloutChangedBy(head),
-    rolloutState: rolloutState(head, at),
   };
 }
 

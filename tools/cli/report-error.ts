@@ -12,7 +12,6 @@ const EXIT_CODES: Partial<Record<HoldfastErrorCode, number>> = {
   'version-missing': EXIT.no,
   'config-conflict': EXIT.no,
   'rollout-active': EXIT.no,
-  'rollout-aborted': EXIT.no,
   'rollout-missing': EXIT.no,
 };
 

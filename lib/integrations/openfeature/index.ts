@@ -5,7 +5,6 @@
  * @module
  */
 
-export { toFlagdJson } from './flagd-file.ts';
 export {
   type FlagEvaluator,
   type FlagType,

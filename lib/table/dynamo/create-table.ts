@@ -112,9 +112,7 @@ function explained(error: unknown, operation: string, tableName: string): Holdfa
   if (failure.reason !== 'invalid-request') return errorOf(operation, failure);
   // Here, an invalid request means that DynamoDB does not accept the table's name.
   const message = `table: '${tableName}' is not a valid table name: ${failure.message}`;
-  return Object.assign(new HoldfastError('invalid-argument', message, { cause: error }), {
-    argument: 'table',
-  });
+  return new HoldfastError('invalid-argument', message, { cause: error });
 }
 
 async function createOrAccept({ client, sdk }: Service, tableName: string): Promise<void> {

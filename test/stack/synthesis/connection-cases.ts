@@ -13,11 +13,7 @@ import { isAllowed, statementsOf, textOf } from './policy.ts';
 import { only, type StackTemplate } from './stack-runner.ts';
 import { synthesize } from './synthesize.ts';
 
-export function functionIn(
-  stack: Stack,
-  id: string,
-  options: FunctionOptions = {},
-): LambdaFunction {
+function functionIn(stack: Stack, id: string, options: FunctionOptions = {}): LambdaFunction {
   const code = Code.fromInline('exports.handler = () => {};');
   return new LambdaFunction(stack, id, {
     code,

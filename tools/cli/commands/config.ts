@@ -10,7 +10,6 @@ export function addConfigCommands(program: Command): void {
   const documents = program.command('config').description('read and change documents');
   addReads(documents);
   addWrites(documents);
-  addRollout(documents);
 }
 
 /** Subcommands that change nothing. */
@@ -63,7 +62,7 @@ function addReads(documents: Command): void {
     );
 }
 
-/** Subcommands that publish a version. */
+/** Subcommands that publish a version or control its rollout. */
 function addWrites(documents: Command): void {
   documents
     .command('set')
@@ -119,22 +118,14 @@ function addWrites(documents: Command): void {
         (await import('../config.ts')).rollback(holdfast, name, to, yes === true),
       ),
     );
-}
-
-function addRollout(documents: Command): void {
-  const orders = ['status', 'pause', 'resume', 'abort', 'finish'] as const;
   documents
     .command('rollout')
-    .description('show or control the staged rollout of the newest version')
+    .description('control the staged rollout of the newest version')
     .argument('<name>')
-    .addArgument(new Argument('<order>').choices(orders))
-    .option('--note <text>', 'reason to abort or finish, shown in the history')
-    .option('--version <number>', 'the version whose rollout is meant', parseWhole)
+    .addArgument(new Argument('<order>').choices(['pause', 'resume', 'abort', 'finish'] as const))
     .action(
-      printing(async (holdfast, [name = '', order], { note, version }) => {
-        const { rolloutStatus, steer } = await import('../config.ts');
-        if (order === 'status') return rolloutStatus(holdfast, name, version);
-        return steer(holdfast, name, order as 'pause', { note, expectedVersion: version });
-      }),
+      printing(async (holdfast, [name = '', order]) =>
+        (await import('../config.ts')).steer(holdfast, name, order as 'pause'),
+      ),
     );
 }

@@ -56,17 +56,14 @@ describe('a wrapped handler', () => {
     expect((await table.clock.run(lock.explain())).free).toBe(1);
   });
 
-  test('that runs on after its timeout is told, and frees its lock when it stops', async () => {
+  test('that runs on after its timeout is told, and loses its lock', async () => {
     const table = new VirtualTable();
     const codes: string[] = [];
     const fn = table.function(
       'fn',
       ({ holdfast, sleep }) =>
         holdfast.handler(async () => {
-          const use = () =>
-            holdfast
-              .lock('it')
-              .using(({ signal }) => sleep(60_000, signal).then(() => signal.throwIfAborted()));
+          const use = () => holdfast.lock('it').using(({ signal }) => sleep(60_000, signal));
           await use().catch(({ code }) => codes.push(code));
           await use().catch(({ code }) => codes.push(code));
         }),
@@ -74,7 +71,7 @@ describe('a wrapped handler', () => {
     );
     await expect(table.clock.run(fn.invoke({}))).rejects.toMatchObject({ reason: 'timed-out' });
     await table.clock.run(table.process('next').holdfast.lock('it').acquire({ timeoutMs: 1_000 }));
-    expect(codes).toEqual(['closed', 'closed']);
+    expect(codes).toEqual(['hold-ended', 'closed']);
   });
 
   test('that middleware gave up on is ended by the next invocation', async () => {
