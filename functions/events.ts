@@ -1,7 +1,7 @@
 /**
  * The events on the event bus. An event says what has changed, but not the new value, so consumers
- * read the table. Events can arrive several times and in any order. Each has a number that only
- * grows, by which consumers recognize old ones.
+ * read the table. Events can arrive several times and in any order. Consumers recognize old ones
+ * by their `sequence`.
  */
 
 /** `source` of every event. */
@@ -15,6 +15,13 @@ interface Detail {
   readonly namespace: string;
   /** Name of the document, the group, the election or the lock. */
   readonly name: string;
+  /**
+   * Whole number that grows strictly for each resource, and in a group for each member id. Skip an
+   * event unless its number is larger than the last one that you handled.
+   */
+  readonly sequence: number;
+  /** Time of the change, in epoch milliseconds, with an accuracy of one second. */
+  readonly changedAt: number;
 }
 
 /** Detail of `config.changed`: a version was published, or a rollout was changed. */
@@ -68,9 +75,12 @@ export interface LeaderChangedDetail extends Detail {
   readonly leader?: string;
 }
 
-/** Detail of `lock.released`: a lock became free, and no process was waiting for it. */
+/** Detail of `lock.released`: a lock is free, and no process waits for it. */
 export interface LockReleasedDetail extends Detail {
-  /** Fencing token of the hold that ended. It grows with each hold. */
+  /**
+   * Fencing token of the hold that ended. It grows with each hold. If the last waiter has left a
+   * free lock, it is a number between that token and the next.
+   */
   readonly token: number;
 }
 

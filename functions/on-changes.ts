@@ -11,9 +11,9 @@ export interface BusEvent {
   readonly detail: unknown;
 }
 
-/** Functions to call, by the type of the event. They also get the handler's `context`. */
+/** Functions to call, by the type of the event. They get the handler's `context`, and may be async. */
 export type Reactions<Context = InvocationContext> = {
-  readonly [Type in DetailType]?: (detail: DetailByType[Type], context: Context) => Promise<void>;
+  readonly [Type in DetailType]?: (detail: DetailByType[Type], context: Context) => unknown;
 };
 
 /** Version of the event format that this package understands. */
@@ -44,7 +44,7 @@ export function onChanges<Context = InvocationContext>(
     if (typeof detail !== 'object' || detail === null || !('v' in detail)) return;
     if (detail.v !== VERSION) return;
     const react = reactions[event['detail-type'] as DetailType] as
-      | ((detail: object, context?: Context) => Promise<void>)
+      | ((detail: object, context?: Context) => unknown)
       | undefined;
     await react?.(detail, context);
   };

@@ -16,6 +16,8 @@ export const VARIABLE = {
   pushEndpoint: 'HOLDFAST_PUSH_ENDPOINT',
   /** First level of all topics. */
   pushTopicRoot: 'HOLDFAST_PUSH_TOPIC_ROOT',
+  /** Queue that was created with the fan-out function, and so tells when that was deployed. */
+  failuresQueueUrl: 'HOLDFAST_FAILURES_QUEUE_URL',
   sentinelQueueUrl: 'HOLDFAST_SENTINEL_QUEUE_URL',
   /** Time between two searches for dead members of a group. */
   sentinelIntervalSeconds: 'HOLDFAST_SENTINEL_INTERVAL_SECONDS',
@@ -81,6 +83,8 @@ export function fanOutSettings(environment: Environment) {
     push: endpoint ? { endpoint, topicRoot } : undefined,
     /** `undefined` if there is no sentinel. */
     sentinelQueueUrl: environment[VARIABLE.sentinelQueueUrl] || undefined,
+    /** `undefined` if no change is too old to be announced. */
+    failuresQueueUrl: environment[VARIABLE.failuresQueueUrl] || undefined,
   };
 }
 

@@ -14,6 +14,7 @@ import { SENTINEL_SECONDS_MAX } from '../functions/settings.ts';
 import type { FanOut } from './fan-out.ts';
 import type { GarbageSweep } from './garbage-sweep.ts';
 import { HOURLY, MAXIMUM, mappingCount, ownMetric, SUM, tableCount } from './metrics.ts';
+import { numbered } from './numbered.ts';
 import type { Parts } from './parts.ts';
 import type { RolloutGuard } from './rollout-guard.ts';
 import type { Sentinel } from './sentinel.ts';
@@ -34,6 +35,8 @@ interface Watched {
   readonly minutes?: number;
 }
 
+const SUBSCRIBER = 'SubscriberFailed';
+
 /**
  * Alarms for problems that need a person. Refused conditions and transaction conflicts are not
  * among them, because they are normal when processes compete.
@@ -41,16 +44,17 @@ interface Watched {
 export class Alarms extends Construct {
   readonly all: readonly Alarm[];
   readonly #topic: ITopic | undefined;
+  readonly #subscribers = new Set<Queue>();
 
   constructor(scope: Construct, id: string, props: AlarmsProps) {
     super(scope, id);
     const { parts, topic } = props;
-    const { table, fanOut, sentinel, rolloutGuard, garbageSweep } = parts;
+    const { table, fanOut, sentinel, rolloutGuards, garbageSweep } = parts;
     const watched = [
       ...ofTable(table),
       ...(fanOut === undefined ? [] : ofFanOut(table, fanOut)),
       ...(sentinel === undefined ? [] : ofSentinel(sentinel)),
-      ...(rolloutGuard === undefined ? [] : ofRolloutGuard(rolloutGuard)),
+      ...rolloutGuards.map(ofRolloutGuard),
       ...(garbageSweep === undefined ? [] : ofGarbageSweep(table, garbageSweep)),
     ];
     this.#topic = topic;
@@ -59,11 +63,20 @@ export class Alarms extends Construct {
 
   /** Adds an alarm beside the dead-letter queue of a subscriber, which may be in another stack. */
   addSubscriber(deadLetters: Queue): void {
+    if (this.#subscribers.has(deadLetters)) return;
+    this.#subscribers.add(deadLetters);
+    // Other instances may watch the same queue, each with its own topic.
+    const earlier = deadLetters.node.children.filter(({ node }) => node.id.startsWith(SUBSCRIBER));
     this.#create(deadLetters, {
-      id: 'SubscriberFailed',
+      id: numbered(SUBSCRIBER, earlier.length),
       metric: deadLetters.metricApproximateNumberOfMessagesVisible(MAXIMUM),
       description: 'A subscribed function missed change events. See the messages and its log.',
     });
+  }
+
+  /** Adds an alarm beside a guard that was created later, and may be in another stack. */
+  addGuard(guard: RolloutGuard): void {
+    this.#create(guard, ofRolloutGuard(guard, 0));
   }
 
   #create(scope: Construct, watched: Watched): Alarm {
@@ -160,14 +173,12 @@ function ofGarbageSweep(table: ITableV2, { handler }: GarbageSweep): Watched[] {
   ];
 }
 
-function ofRolloutGuard({ failures }: RolloutGuard): Watched[] {
-  return [
-    {
-      id: 'RolloutNotAborted',
-      metric: failures.metricApproximateNumberOfMessagesVisible(MAXIMUM),
-      description: 'An alarm went off, but its rollout could not be aborted. Abort it by hand.',
-    },
-  ];
+function ofRolloutGuard({ failures }: RolloutGuard, index: number): Watched {
+  return {
+    id: numbered('RolloutNotAborted', index),
+    metric: failures.metricApproximateNumberOfMessagesVisible(MAXIMUM),
+    description: 'An alarm went off, but its rollout could not be aborted. Abort it by hand.',
+  };
 }
 
 function ofSentinel({ queue, deadLetters, intervalSeconds }: Sentinel): Watched[] {

@@ -30,13 +30,13 @@ export class Dashboard extends Construct {
   constructor(scope: Construct, id: string, props: DashboardProps) {
     super(scope, id);
     const { parts, alarms } = props;
-    const { table, fanOut, sentinel, rolloutGuard, garbageSweep } = parts;
+    const { table, fanOut, sentinel, rolloutGuards, garbageSweep } = parts;
     const rows: IWidget[][] = [
       ...(alarms.length > 0 ? [[alarmStates(alarms)]] : []),
       ofTable(table),
       ...(fanOut === undefined ? [] : [ofFanOut(table, fanOut)]),
       ...(sentinel === undefined ? [] : [ofSentinel(sentinel)]),
-      ...(rolloutGuard === undefined ? [] : [ofRolloutGuard(rolloutGuard)]),
+      ...rolloutGuards.map(ofRolloutGuard),
       ...(garbageSweep === undefined ? [] : [ofGarbageSweep(table, garbageSweep)]),
     ];
     new CloudWatchDashboard(this, 'Dashboard', { widgets: rows });

@@ -24,7 +24,7 @@ export type PushProps = PushSettings;
 export interface DeprecatedProps
   extends Omit<HoldfastProps, 'multiRegion' | 'fanOut'>,
     FanOutSettings,
-    Partial<OtherRegions> {
+    Partial<Omit<OtherRegions, 'replicaKeyArns'>> {
   readonly multiRegion?: 'strong';
   readonly fanOut?: boolean;
   readonly eventBusName?: string;

@@ -9,7 +9,6 @@ import {
   StartingPosition,
 } from 'aws-cdk-lib/aws-lambda';
 import { SqsDlq } from 'aws-cdk-lib/aws-lambda-event-sources';
-import type { RetentionDays } from 'aws-cdk-lib/aws-logs';
 import type { Queue } from 'aws-cdk-lib/aws-sqs';
 import { Construct } from 'constructs';
 import { STREAM_FILTERS } from '../functions/fanout/filters.ts';
@@ -17,7 +16,7 @@ import { VARIABLE } from '../functions/settings.ts';
 import { DEFAULT_TOPIC_ROOT } from '../lib/integrations/mqtt/topic.ts';
 import { acknowledgeWildcard } from './acknowledge.ts';
 import { createDeadLetters } from './dead-letters.ts';
-import { createFunction } from './function.ts';
+import { createFunction, type FunctionSettings } from './function.ts';
 import type { Bus, FanOutSettings, PushSettings } from './props.ts';
 
 export interface FanOutProps extends FanOutSettings {
@@ -25,8 +24,7 @@ export interface FanOutProps extends FanOutSettings {
   readonly eventBus: Bus;
   /** Queue of the sentinel. `undefined` if it is off. */
   readonly sentinelQueue: Queue | undefined;
-  readonly logRetention: RetentionDays | undefined;
-  readonly tracing: boolean;
+  readonly settings: FunctionSettings;
 }
 
 /** Function that reads the table's stream and announces changes. */
@@ -41,17 +39,16 @@ export class FanOut extends Construct {
   /** @internal */
   constructor(scope: Construct, id: string, props: FanOutProps) {
     super(scope, id);
+    this.failures = createDeadLetters(this, 'Failures');
     const { handler, role } = createFunction(this, {
       name: 'fanout',
       table: props.table,
       access: 'read',
       description: "Announces changes of Holdfast's table to the event bus and to watchers",
-      environment: environmentOf(props),
-      logRetention: props.logRetention,
-      tracing: props.tracing,
+      environment: environmentOf(props, this.failures),
+      settings: props.settings,
     });
     this.handler = handler;
-    this.failures = createDeadLetters(this, 'Failures');
     this.mapping = this.#mapStream(props.table, role);
     props.eventBus.grantPutEventsTo(role);
     if (props.push !== undefined) grantPublish(role, props.push);
@@ -74,7 +71,8 @@ export class FanOut extends Construct {
     const mapping = new EventSourceMapping(this, 'Mapping', {
       target: this.handler,
       eventSourceArn: stream,
-      // LATEST would miss changes that are made while the mapping is created.
+      // LATEST would miss changes that are made while the mapping is created. The function skips
+      // those from before its deployment.
       startingPosition: StartingPosition.TRIM_HORIZON,
       batchSize: 100,
       reportBatchItemFailures: true,
@@ -93,12 +91,14 @@ export class FanOut extends Construct {
   }
 }
 
-function environmentOf(props: FanOutProps): Record<string, string> {
+function environmentOf(props: FanOutProps, failures: Queue): Record<string, string> {
   const { table, eventBus, push, memberMetadata = false, sentinelQueue } = props;
   return {
     [VARIABLE.table]: table.tableName,
     // The ARN, because the bus may belong to another account.
     [VARIABLE.eventBus]: eventBus.eventBusArn,
+    // As the mapping's destination, it already lets the function read its attributes.
+    [VARIABLE.failuresQueueUrl]: failures.queueUrl,
     ...(memberMetadata && { [VARIABLE.memberMetadata]: 'true' }),
     ...(push && {
       [VARIABLE.pushEndpoint]: push.endpoint,

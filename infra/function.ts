@@ -1,6 +1,6 @@
 import { Duration } from 'aws-cdk-lib';
 import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
-import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
+import { PolicyStatement, Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import {
   Architecture,
   Code,
@@ -15,6 +15,23 @@ import type { Construct } from 'constructs';
 import { acknowledgeWildcard } from './acknowledge.ts';
 import { type Access, grantKey } from './grants.ts';
 import { handlerFolder } from './handlers.ts';
+import type { PartsProps } from './props.ts';
+
+/** The options that apply to every function of the construct. */
+export type FunctionSettings = Pick<
+  PartsProps,
+  'logRetention' | 'tracing' | 'vpc' | 'vpcSubnets' | 'securityGroups'
+>;
+
+/** What Lambda needs to attach a function to a VPC. */
+const NETWORKING = [
+  'ec2:CreateNetworkInterface',
+  'ec2:DescribeNetworkInterfaces',
+  'ec2:DescribeSubnets',
+  'ec2:DeleteNetworkInterface',
+  'ec2:AssignPrivateIpAddresses',
+  'ec2:UnassignPrivateIpAddresses',
+];
 
 export interface FunctionProps {
   /** Name of the bundled function. */
@@ -26,16 +43,16 @@ export interface FunctionProps {
   readonly environment: Readonly<Record<string, string>>;
   /** Enough for the SDK's three attempts at a few requests. @default 30 seconds */
   readonly timeout?: Duration;
-  readonly logRetention: RetentionDays | undefined;
-  readonly tracing: boolean;
+  readonly settings: FunctionSettings;
   /** Lets a function invoke itself. @default Lambda stops it */
   readonly recursiveLoop?: RecursiveLoop;
 }
 
 /** Creates one of the package's functions, with its own log and role. */
 export function createFunction(scope: Construct, props: FunctionProps) {
+  const { logRetention, tracing, vpc, vpcSubnets, securityGroups } = props.settings;
   const logGroup = new LogGroup(scope, 'Logs', {
-    retention: props.logRetention ?? RetentionDays.ONE_MONTH,
+    retention: logRetention ?? RetentionDays.ONE_MONTH,
   });
   const role = new Role(scope, 'Role', { assumedBy: new ServicePrincipal('lambda.amazonaws.com') });
   logGroup.grantWrite(role);
@@ -50,11 +67,19 @@ export function createFunction(scope: Construct, props: FunctionProps) {
     role,
     logGroup,
     loggingFormat: LoggingFormat.JSON,
-    tracing: props.tracing ? Tracing.ACTIVE : Tracing.DISABLED,
+    tracing: tracing ? Tracing.ACTIVE : Tracing.DISABLED,
     environment: { ...props.environment },
     ...(props.recursiveLoop !== undefined && { recursiveLoop: props.recursiveLoop }),
+    ...(vpc && { vpc }),
+    ...(vpcSubnets && { vpcSubnets }),
+    ...(securityGroups && { securityGroups: [...securityGroups] }),
   });
-  if (props.tracing) {
+  if (vpc !== undefined) {
+    // The CDK adds these only to roles that it creates itself.
+    role.addToPolicy(new PolicyStatement({ actions: NETWORKING, resources: ['*'] }));
+    acknowledgeWildcard(role, 'Resource::*', 'Lambda needs the network actions on all resources.');
+  }
+  if (tracing) {
     acknowledgeWildcard(role, 'Resource::*', 'The actions of X-Ray have no resource type.');
   }
   for (const action of grantKey(props.table, role, props.access)) {

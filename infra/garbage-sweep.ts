@@ -4,19 +4,17 @@ import { Rule, Schedule } from 'aws-cdk-lib/aws-events';
 import { LambdaFunction as LambdaTarget } from 'aws-cdk-lib/aws-events-targets';
 import { PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda';
-import type { RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Construct } from 'constructs';
 import { GARBAGE_KEY } from '../functions/garbage/rows.ts';
 import { garbageUnitsWithin, VARIABLE } from '../functions/settings.ts';
-import { createFunction } from './function.ts';
+import { createFunction, type FunctionSettings } from './function.ts';
 import { onlyPartitions } from './grants.ts';
 
 export interface GarbageSweepProps {
   readonly table: ITableV2;
   readonly maxReadUnits: number | undefined;
   readonly maxWriteUnits: number | undefined;
-  readonly logRetention: RetentionDays | undefined;
-  readonly tracing: boolean;
+  readonly settings: FunctionSettings;
 }
 
 /** Read and write units for each second. Enough to read some 190 MB of the table in each run. */
@@ -45,8 +43,7 @@ export class GarbageSweep extends Construct {
         ...(unresolved.length > 0 && { [VARIABLE.tableLimits]: unresolved.join(',') }),
       },
       timeout: Duration.minutes(5),
-      logRetention: props.logRetention,
-      tracing: props.tracing,
+      settings: props.settings,
     });
     this.handler = handler;
     // No other function may scan the table, but expired rows can be in any namespace.

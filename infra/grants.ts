@@ -25,10 +25,15 @@ export type Access = 'read' | 'write';
 const KEY_READING = ['kms:Decrypt', 'kms:DescribeKey'];
 const KEY_WRITING = ['kms:Encrypt', 'kms:ReEncrypt*', 'kms:GenerateDataKey*'];
 
+/** Returns what a program needs to be allowed on the key of a table. */
+export function keyActions(access: Access): string[] {
+  return access === 'read' ? KEY_READING : [...KEY_READING, ...KEY_WRITING];
+}
+
 /** Grants use of the table's customer managed key, if it has one. Returns the granted actions. */
 export function grantKey(table: ITableV2, grantee: IGrantable, access: Access): readonly string[] {
   if (table.encryptionKey === undefined) return [];
-  const actions = access === 'read' ? KEY_READING : [...KEY_READING, ...KEY_WRITING];
+  const actions = keyActions(access);
   table.encryptionKey.grant(grantee, ...actions);
   return actions;
 }
@@ -72,23 +77,15 @@ export function tableStatement(
   });
 }
 
-/** Namespace and name of a document. */
-export interface DocumentPlace {
-  readonly namespace: string;
-  readonly name: string;
-}
-
-/** Permissions to change the rollouts of the given documents. */
+/** Permissions to change the rollouts of the documents with the given partition keys. */
 export function documentStatement(
   table: Pick<ITableV2, 'tableArn'>,
-  documents: readonly DocumentPlace[],
+  keys: readonly string[],
 ): PolicyStatement {
-  checkNamespaces(documents.map(({ namespace }) => namespace));
-  const keys = documents.map(({ namespace, name }) => `${namespace}#config#${name}`);
   return new PolicyStatement({
     actions: ['dynamodb:GetItem', 'dynamodb:BatchGetItem', 'dynamodb:PutItem'],
     resources: [table.tableArn],
-    conditions: onlyPartitions([...new Set(keys)]),
+    conditions: onlyPartitions(keys),
   });
 }
 
@@ -156,7 +153,8 @@ export function grantTopics(
   );
 }
 
-function checkNamespaces(namespaces: readonly string[]): void {
+/** @throws Error if the list is empty, or has something that is no namespace */
+export function checkNamespaces(namespaces: readonly string[]): void {
   if (!Array.isArray(namespaces) || namespaces.length === 0) {
     throw new Error('namespaces: give a list with at least one');
   }

@@ -1,13 +1,5 @@
-import { RemovalPolicy, Stack } from 'aws-cdk-lib';
-import {
-  AttributeType,
-  Billing,
-  type ITableV2,
-  MultiRegionConsistency,
-  StreamViewType,
-  type TableAttributesV2,
-  TableV2,
-} from 'aws-cdk-lib/aws-dynamodb';
+import { Names, Stack, Token, TokenComparison } from 'aws-cdk-lib';
+import { type ITableV2, type TableAttributesV2, TableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import { EventBus, type IEventBus } from 'aws-cdk-lib/aws-events';
 import { Grant, type IGrantable, type PolicyStatement } from 'aws-cdk-lib/aws-iam';
 import type { IFunction } from 'aws-cdk-lib/aws-lambda';
@@ -16,17 +8,18 @@ import type { PatternOptions } from '../functions/index.ts';
 import { DEFAULT_SENTINEL_SECONDS, VARIABLE } from '../functions/settings.ts';
 import { DEFAULT_TOPIC_ROOT } from '../lib/integrations/mqtt/topic.ts';
 import { DEFAULT_NAMESPACE } from '../lib/runtime/options.ts';
-import { PARTITION_KEY, SORT_KEY, TTL_ATTRIBUTE } from '../lib/table/schema.ts';
 import { checkKnown } from '../lib/util/option-checks.ts';
 import { Alarms } from './alarms.ts';
 import { Dashboard } from './dashboard.ts';
 import { currentProps, type DeprecatedProps } from './deprecated.ts';
 import { FanOut } from './fan-out.ts';
+import type { FunctionSettings } from './function.ts';
 import { GarbageSweep } from './garbage-sweep.ts';
 import {
   type Access,
   grantKey,
   grantTopics,
+  keyActions,
   type NamespaceProps,
   operatorStatement,
   tableStatement,
@@ -34,21 +27,26 @@ import {
 } from './grants.ts';
 import {
   type Connectable,
+  type ConnectableContainer,
   type ConnectOptions,
+  checkGuarded,
   checkPartsProps,
   checkTableProps,
   type FanOutSettings,
+  type GuardedRollout,
   type HoldfastProps,
   type OtherRegions,
   type PartsProps,
 } from './props.ts';
 import { checkRegions } from './regions.ts';
-import { RolloutGuard } from './rollout-guard.ts';
+import type { RolloutGuard } from './rollout-guard.ts';
+import { RolloutGuards } from './rollout-guards.ts';
 import { Sentinel } from './sentinel.ts';
 import { createSubscription, type Subscription } from './subscription.ts';
+import { createTable } from './table.ts';
 
 /** A second connection would overwrite the environment, and move the function to other locks. */
-const CONNECTIONS = new WeakMap<Connectable, string>();
+const CONNECTIONS = new WeakMap<Connectable | ConnectableContainer, string>();
 
 /**
  * Creates the DynamoDB table that Holdfast needs, and grants your programs access to it. The table
@@ -58,7 +56,7 @@ const CONNECTIONS = new WeakMap<Connectable, string>();
  * ```ts
  * const coordination = new Holdfast(this, 'Coordination');
  * coordination.connect(ordersFunction);
- * coordination.grantClient(service.taskRole, { namespaces: ['photos'] });
+ * coordination.connect(photosContainer, { namespace: 'photos' });
  * ```
  */
 export class Holdfast extends Construct {
@@ -72,25 +70,31 @@ export class Holdfast extends Construct {
   readonly sentinel: Sentinel | undefined;
   /**
    * Function that aborts rollouts when an alarm goes off. `undefined` without `guardedRollouts`.
+   * If they need several functions, this is the first.
    */
   readonly rolloutGuard: RolloutGuard | undefined;
   /** Function that deletes expired rows. `undefined` in a single region, where DynamoDB does it. */
   readonly garbageSweep: GarbageSweep | undefined;
   readonly #alarms: Alarms | undefined;
   readonly #topicRoot: string | undefined;
-  readonly #replicas: readonly string[];
+  readonly #multiRegion: OtherRegions | undefined;
+  readonly #settings: FunctionSettings;
+  /** Those that `guardRollout` has created. */
+  readonly #guards = new Map<Stack, RolloutGuards>();
 
   /**
-   * Uses an existing table, such as one that was restored from a backup.
+   * Uses an existing table, such as one that was restored from a backup, or the `table` of an
+   * instance in another stack. The parts are created in `scope`, so they can use a topic or an event
+   * bus of that stack.
    *
-   * @param table attributes of the table; `fanOut` needs its `tableStreamArn`
+   * @param table the table or its attributes; `fanOut` needs its `tableStreamArn`
    * @param parts functions, alarms and dashboard to create
    * @throws Error if a property is invalid
    */
   static fromTable(
     scope: Construct,
     id: string,
-    table: TableAttributesV2,
+    table: TableAttributesV2 | ITableV2,
     parts: PartsProps = {},
   ): Holdfast {
     return new Holdfast(scope, id, parts, table);
@@ -104,7 +108,7 @@ export class Holdfast extends Construct {
     scope: Construct,
     id: string,
     given: HoldfastProps | DeprecatedProps = {},
-    existing?: TableAttributesV2,
+    existing?: TableAttributesV2 | ITableV2,
   ) {
     super(scope, id);
     const props = currentProps(this, given);
@@ -112,14 +116,13 @@ export class Holdfast extends Construct {
     checkPartsProps(props);
     const { multiRegion, maxReadUnits, maxWriteUnits } = props;
     if (multiRegion !== undefined) checkRegions(multiRegion, Stack.of(this).region);
-    this.#replicas = multiRegion?.replicas ?? [];
-    const table =
-      existing === undefined
-        ? createTable(this, props)
-        : TableV2.fromTableAttributes(this, 'Table', existing);
+    const table = existing === undefined ? createTable(this, props) : importTable(this, existing);
+    const owner = table.node.scope ?? this;
+    this.#multiRegion = multiRegion ?? (#multiRegion in owner ? owner.#multiRegion : undefined);
     this.table = table;
-    const { logRetention, tracing = false, fanOut = false, sentinel = false } = props;
-    const common = { table, logRetention, tracing };
+    this.#settings = props;
+    const { fanOut = false, sentinel = false } = props;
+    const common = { table, settings: this.#settings };
     if (sentinel !== false) {
       const { intervalSeconds = DEFAULT_SENTINEL_SECONDS } = sentinel === true ? {} : sentinel;
       this.sentinel = new Sentinel(this, 'Sentinel', { ...common, intervalSeconds });
@@ -137,34 +140,43 @@ export class Holdfast extends Construct {
       this.garbageSweep = new GarbageSweep(this, 'GarbageSweep', { ...common, ...limits });
     }
     const { guardedRollouts: guarded = [], alarms = false, dashboard = false } = props;
-    if (guarded.length > 0) {
-      this.rolloutGuard = new RolloutGuard(this, 'RolloutGuard', { ...common, guarded });
-    }
+    const guards = new RolloutGuards(this, 'RolloutGuard', common);
+    for (const rollout of guarded) guards.add(rollout);
+    this.rolloutGuard = guards.all[0];
+    const parts = {
+      table,
+      fanOut: this.fanOut,
+      sentinel: this.sentinel,
+      rolloutGuards: guards.all,
+      garbageSweep: this.garbageSweep,
+    };
     const topic = typeof alarms === 'object' ? alarms.topic : undefined;
-    if (alarms !== false) this.#alarms = new Alarms(this, 'Alarms', { parts: this, topic });
-    const all = this.#alarms?.all ?? [];
-    if (dashboard) new Dashboard(this, 'Dashboard', { parts: this, alarms: all });
+    if (alarms !== false) this.#alarms = new Alarms(this, 'Alarms', { parts, topic });
+    if (dashboard) new Dashboard(this, 'Dashboard', { parts, alarms: this.#alarms?.all ?? [] });
   }
 
   /**
-   * Grants a function access to one namespace, and sets `HOLDFAST_TABLE` and `HOLDFAST_NAMESPACE`,
-   * so that `new Holdfast()` in its code needs no arguments.
+   * Grants a function or an ECS container access to one namespace, and sets `HOLDFAST_TABLE` and
+   * `HOLDFAST_NAMESPACE`, so that `new Holdfast()` in its code needs no arguments.
    *
-   * @throws Error if the function is already connected to another table or namespace
+   * @throws Error if it is already connected to another table or namespace
    */
-  connect(handler: Connectable, options: ConnectOptions = {}): Grant {
+  connect(handler: Connectable | ConnectableContainer, options: ConnectOptions = {}): Grant {
     checkKnown(options, ['namespace', 'readOnly']);
     if (typeof handler?.addEnvironment !== 'function') {
-      throw new Error('connect needs a function of this app: for anything else, use grantClient');
+      throw new Error(
+        'connect needs a function or a container of this app: for anything else, use grantClient',
+      );
     }
     const { namespace = DEFAULT_NAMESPACE, readOnly = false } = options;
     const connection = `namespace '${namespace}' of ${this.node.path}`;
     const earlier = CONNECTIONS.get(handler) ?? connection;
     if (earlier !== connection) {
-      throw new Error(`the function is already connected to ${earlier}: add more with grantClient`);
+      throw new Error(`the program is already connected to ${earlier}: add more with grantClient`);
     }
     const scope = { namespaces: [namespace] };
-    const grant = readOnly ? this.grantReader(handler, scope) : this.grantClient(handler, scope);
+    const grantee = 'grantPrincipal' in handler ? handler : handler.taskDefinition.taskRole;
+    const grant = readOnly ? this.grantReader(grantee, scope) : this.grantClient(grantee, scope);
     CONNECTIONS.set(handler, connection);
     handler.addEnvironment(VARIABLE.table, this.table.tableName);
     handler.addEnvironment(VARIABLE.namespace, namespace);
@@ -180,6 +192,31 @@ export class Holdfast extends Construct {
   subscribe(handler: IFunction, options: PatternOptions = {}): Subscription {
     if (this.eventBus === undefined) throw new Error('subscribe needs events: set fanOut: true');
     return createSubscription(handler, this.eventBus, options, this.#alarms);
+  }
+
+  /**
+   * Aborts the staged rollout of a document when an alarm goes off. The function that does so is
+   * created in the alarm's stack, so that stack can also use the table. Rollouts share functions.
+   *
+   * @throws Error if the alarm's stack is in another account or region
+   */
+  guardRollout(guarded: GuardedRollout): RolloutGuard {
+    checkGuarded(guarded, 'guardRollout');
+    const stack = Stack.of(Construct.isConstruct(guarded.alarm) ? guarded.alarm : this);
+    const differs = (part: 'account' | 'region') =>
+      Token.compareStrings(stack[part], Stack.of(this)[part]) === TokenComparison.DIFFERENT;
+    if (differs('account') || differs('region')) {
+      throw new Error("guardRollout: the alarm's stack must be in the table's account and region");
+    }
+    let guards = this.#guards.get(stack);
+    if (guards === undefined) {
+      const id = `${Names.uniqueId(this)}RolloutGuard`;
+      guards = new RolloutGuards(stack, id, { table: this.table, settings: this.#settings });
+      this.#guards.set(stack, guards);
+    }
+    const { guard, isNew } = guards.add(guarded);
+    if (isNew) this.#alarms?.addGuard(guard);
+    return guard;
   }
 
   /**
@@ -229,47 +266,20 @@ export class Holdfast extends Construct {
         resourceName: tableName,
         region,
       });
-    return [tableArn, ...this.#replicas.map(ofReplica)];
+    return [tableArn, ...(this.#multiRegion?.replicas ?? []).map(ofReplica)];
   }
 
   #grant(grantee: IGrantable, access: Access, statement: PolicyStatement): Grant {
     grantKey(this.table, grantee, access);
+    const replicaKeys = Object.values(this.#multiRegion?.replicaKeyArns ?? {});
+    if (replicaKeys.length > 0) {
+      Grant.addToPrincipal({ grantee, actions: keyActions(access), resourceArns: replicaKeys });
+    }
     const { actions, resources, conditions } = statement;
     return Grant.addToPrincipal({ grantee, actions, resourceArns: resources, conditions });
   }
 }
 
-function createTable(scope: Construct, props: HoldfastProps): ITableV2 {
-  const { pointInTimeRecoveryDays: days = 35, maxReadUnits, maxWriteUnits, multiRegion } = props;
-  const table = new TableV2(scope, 'Table', {
-    ...(props.tableName !== undefined && { tableName: props.tableName }),
-    partitionKey: { name: PARTITION_KEY, type: AttributeType.STRING },
-    sortKey: { name: SORT_KEY, type: AttributeType.STRING },
-    ...(multiRegion === undefined
-      ? { timeToLiveAttribute: TTL_ATTRIBUTE }
-      : stronglyIn(multiRegion)),
-    // Costs nothing until it is read, and lets you add functions later without changing the table.
-    dynamoStream: StreamViewType.NEW_AND_OLD_IMAGES,
-    billing: Billing.onDemand({
-      ...(maxReadUnits !== undefined && { maxReadRequestUnits: maxReadUnits }),
-      ...(maxWriteUnits !== undefined && { maxWriteRequestUnits: maxWriteUnits }),
-    }),
-    deletionProtection: props.deletionProtection ?? true,
-    removalPolicy: props.removalPolicy ?? RemovalPolicy.RETAIN,
-    pointInTimeRecoverySpecification: {
-      pointInTimeRecoveryEnabled: days !== false,
-      ...(days !== false && { recoveryPeriodInDays: days }),
-    },
-  });
-  // With `exactOptionalPropertyTypes`, CDK's own classes don't match its interfaces.
-  return table as ITableV2;
-}
-
-/** Must not be combined with a time to live: CDK accepts that, but CloudFormation refuses it. */
-function stronglyIn({ replicas, witness }: OtherRegions) {
-  return {
-    multiRegionConsistency: MultiRegionConsistency.STRONG,
-    replicas: replicas.map((region) => ({ region })),
-    ...(witness !== undefined && { witnessRegion: witness }),
-  };
+function importTable(scope: Construct, existing: TableAttributesV2 | ITableV2): ITableV2 {
+  return 'node' in existing ? existing : TableV2.fromTableAttributes(scope, 'Table', existing);
 }

@@ -17,6 +17,7 @@ export {
   type Bus,
   COMPLETE,
   type Connectable,
+  type ConnectableContainer,
   type ConnectOptions,
   type FanOutSettings,
   type GuardedRollout,

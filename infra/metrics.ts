@@ -1,4 +1,4 @@
-import { Duration } from 'aws-cdk-lib';
+import { Duration, Token } from 'aws-cdk-lib';
 import { Metric, type MetricOptions, Stats } from 'aws-cdk-lib/aws-cloudwatch';
 import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import type { EventSourceMapping } from 'aws-cdk-lib/aws-lambda';
@@ -13,7 +13,10 @@ export const HOURLY = { period: Duration.hours(1) };
 
 /** Metric of a table, summed up for each minute. */
 export function tableCount(table: ITableV2, metricName: string): Metric {
-  return table.metric(metricName, SUM);
+  if (!Token.isUnresolved(table.env.region)) return table.metric(metricName, SUM);
+  // The CDK refuses an alarm on a metric whose region is a token, even if it is the stack's own.
+  const dimensionsMap = { TableName: table.tableName };
+  return new Metric({ namespace: 'AWS/DynamoDB', metricName, dimensionsMap, ...SUM });
 }
 
 /** Metric of an event source mapping, summed up for each minute. */

@@ -9,6 +9,6 @@ export interface Parts {
   readonly table: ITableV2;
   readonly fanOut: FanOut | undefined;
   readonly sentinel: Sentinel | undefined;
-  readonly rolloutGuard: RolloutGuard | undefined;
+  readonly rolloutGuards: readonly RolloutGuard[];
   readonly garbageSweep: GarbageSweep | undefined;
 }

@@ -1,10 +1,13 @@
 import { type RemovalPolicy, Token } from 'aws-cdk-lib';
 import type { IAlarm } from 'aws-cdk-lib/aws-cloudwatch';
+import type { ISecurityGroup, IVpc, SubnetSelection } from 'aws-cdk-lib/aws-ec2';
 import type { IEventBus } from 'aws-cdk-lib/aws-events';
 import type { IGrantable } from 'aws-cdk-lib/aws-iam';
+import type { IKey } from 'aws-cdk-lib/aws-kms';
 import type { RetentionDays } from 'aws-cdk-lib/aws-logs';
 import type { ITopic } from 'aws-cdk-lib/aws-sns';
 import { SENTINEL_SECONDS_MAX, SENTINEL_SECONDS_MIN } from '../functions/settings.ts';
+import { checkName } from '../lib/runtime/options.ts';
 import { checkKnown } from '../lib/util/option-checks.ts';
 
 /** Functions, alarms and a dashboard for the table. All of them are off by default. */
@@ -26,6 +29,7 @@ export interface PartsProps {
 
   /**
    * Documents whose staged rollout is aborted when an alarm goes off. Creates a function for that.
+   * For an alarm in a stack that uses the table, call `guardRollout` instead.
    *
    * @default none
    */
@@ -58,6 +62,27 @@ export interface PartsProps {
    * @default false
    */
   readonly tracing?: boolean;
+
+  /**
+   * Network in which all functions run. They must reach DynamoDB, EventBridge and SQS from there.
+   *
+   * @default none
+   */
+  readonly vpc?: IVpc;
+
+  /**
+   * Subnets of `vpc` for the functions.
+   *
+   * @default the private subnets
+   */
+  readonly vpcSubnets?: SubnetSelection;
+
+  /**
+   * Security groups of the functions in `vpc`.
+   *
+   * @default a new one for each function, which allows all outbound traffic
+   */
+  readonly securityGroups?: readonly ISecurityGroup[];
 }
 
 /**
@@ -121,6 +146,13 @@ export interface HoldfastProps extends PartsProps {
   readonly maxWriteUnits?: number;
 
   /**
+   * Customer managed key that encrypts the table. All grants and functions get the use of it.
+   *
+   * @default a key that DynamoDB owns
+   */
+  readonly encryptionKey?: IKey;
+
+  /**
    * Creates a strongly consistent table in three regions, so that locks and elections survive the
    * loss of one region. DynamoDB does not delete expired rows of such a table, so a function does.
    *
@@ -139,6 +171,12 @@ export interface OtherRegions {
    * @default none
    */
   readonly witness?: string;
+  /**
+   * ARN of the key of each replica, by region. Needed with `encryptionKey`.
+   *
+   * @default none
+   */
+  readonly replicaKeyArns?: Readonly<Record<string, string>>;
 }
 
 /** Settings of the function that announces changes. */
@@ -197,6 +235,14 @@ export interface Connectable extends IGrantable {
   addEnvironment(name: string, value: string): unknown;
 }
 
+/** A container of an ECS task definition. */
+export interface ConnectableContainer {
+  /** The task, whose role gets the permissions. */
+  readonly taskDefinition: { readonly taskRole: IGrantable };
+  /** Sets an environment variable. */
+  addEnvironment(name: string, value: string): unknown;
+}
+
 /** Options of {@link Holdfast.connect}. */
 export interface ConnectOptions {
   /**
@@ -233,6 +279,9 @@ const PARTS: Readonly<Record<keyof PartsProps, true>> = {
   dashboard: true,
   logRetention: true,
   tracing: true,
+  vpc: true,
+  vpcSubnets: true,
+  securityGroups: true,
 };
 
 const TABLE: Readonly<Record<Exclude<keyof HoldfastProps, keyof PartsProps>, true>> = {
@@ -242,6 +291,7 @@ const TABLE: Readonly<Record<Exclude<keyof HoldfastProps, keyof PartsProps>, tru
   pointInTimeRecoveryDays: true,
   maxReadUnits: true,
   maxWriteUnits: true,
+  encryptionKey: true,
   multiRegion: true,
 };
 
@@ -275,9 +325,9 @@ export function checkPartsProps(props: PartsProps): void {
     requireIf(sentinel.intervalSeconds, (value) => isWhole(value, ...range), message);
   }
   if (typeof alarms === 'object') checkKnown(alarms, ['topic']);
-  for (const guarded of guardedRollouts) {
-    checkKnown(guarded, ['alarm', 'namespace', 'name']);
-    if (guarded.name === '') throw new Error('guardedRollouts: each needs the name of a document');
+  for (const guarded of guardedRollouts) checkGuarded(guarded, 'guardedRollouts');
+  if (props.vpc === undefined && (props.vpcSubnets ?? props.securityGroups) !== undefined) {
+    throw new Error('vpcSubnets and securityGroups need vpc');
   }
   if (typeof fanOut !== 'object') return;
   checkKnown(fanOut, ['eventBus', 'push', 'memberMetadata']);
@@ -290,6 +340,16 @@ export function checkPartsProps(props: PartsProps): void {
     'push.endpoint: the host that "aws iot describe-endpoint --endpoint-type iot:Data-ATS" prints',
   );
   requireIf(push.topicRoot, isText(TOPIC_ROOT), 'push.topicRoot: letters, digits, "_" and "-"');
+}
+
+/** @throws Error if the alarm or the name of the document is invalid */
+export function checkGuarded(guarded: GuardedRollout, argument: string): void {
+  checkKnown(guarded, ['alarm', 'namespace', 'name']);
+  const { alarm, namespace, name } = guarded;
+  if (!name) throw new Error(`${argument}: each needs the name of a document`);
+  if (!namespace) throw new Error(`${argument}: each needs the namespace of its document`);
+  if (!alarm?.alarmName) throw new Error(`${argument}: each needs an alarm, or { alarmName }`);
+  if (!Token.isUnresolved(name)) checkName(name);
 }
 
 function requireIf<Value>(

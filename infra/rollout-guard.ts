@@ -1,24 +1,22 @@
-import { Duration, Stack } from 'aws-cdk-lib';
+import { Duration, Lazy, Stack } from 'aws-cdk-lib';
 import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import { Rule } from 'aws-cdk-lib/aws-events';
 import { LambdaFunction as LambdaTarget } from 'aws-cdk-lib/aws-events-targets';
 import { Grant } from 'aws-cdk-lib/aws-iam';
 import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda';
 import { SqsDestination } from 'aws-cdk-lib/aws-lambda-destinations';
-import type { RetentionDays } from 'aws-cdk-lib/aws-logs';
 import type { Queue } from 'aws-cdk-lib/aws-sqs';
 import { Construct } from 'constructs';
-import { ALARM_AGE_MAX_MS, VARIABLE } from '../functions/settings.ts';
+import { ALARM_AGE_MAX_MS, type GuardedDocument, VARIABLE } from '../functions/settings.ts';
 import { createDeadLetters } from './dead-letters.ts';
-import { createFunction } from './function.ts';
+import { createFunction, type FunctionSettings } from './function.ts';
 import { documentStatement } from './grants.ts';
-import type { GuardedRollout } from './props.ts';
 
 export interface RolloutGuardProps {
   readonly table: ITableV2;
-  readonly guarded: readonly GuardedRollout[];
-  readonly logRetention: RetentionDays | undefined;
-  readonly tracing: boolean;
+  /** May grow until synthesis. */
+  readonly documents: readonly GuardedDocument[];
+  readonly settings: FunctionSettings;
 }
 
 /** Function that aborts rollouts when alarms go off. */
@@ -31,12 +29,9 @@ export class RolloutGuard extends Construct {
   /** @internal */
   constructor(scope: Construct, id: string, props: RolloutGuardProps) {
     super(scope, id);
-    const { table, guarded, logRetention, tracing } = props;
-    const documents = guarded.map(({ alarm, namespace, name }) => ({
-      alarm: alarm.alarmName,
-      namespace,
-      name,
-    }));
+    const { table, documents, settings } = props;
+    const distinct = (pick: (document: GuardedDocument) => string) =>
+      Lazy.uncachedList({ produce: () => [...new Set(documents.map(pick))] });
     const { handler, role } = createFunction(this, {
       name: 'rollout',
       table,
@@ -44,24 +39,26 @@ export class RolloutGuard extends Construct {
       description: "Aborts rollouts of Holdfast's documents when their alarms go off",
       environment: {
         [VARIABLE.table]: table.tableName,
-        [VARIABLE.guardedRollouts]: Stack.of(this).toJsonString(documents),
+        [VARIABLE.guardedRollouts]: Lazy.uncachedString({
+          produce: () => Stack.of(this).toJsonString(documents),
+        }),
       },
-      logRetention,
-      tracing,
+      settings,
     });
     this.handler = handler;
     this.failures = createDeadLetters(this, 'Failures');
     // Lambda would keep an event for 6 hours, but an old alarm must not abort a later rollout.
     const maxEventAge = Duration.millis(ALARM_AGE_MAX_MS);
     handler.configureAsyncInvoke({ maxEventAge, onFailure: new SqsDestination(this.failures) });
-    const { actions, resources, conditions } = documentStatement(table, guarded);
+    const keys = distinct(({ namespace, name }) => `${namespace}#config#${name}`);
+    const { actions, resources, conditions } = documentStatement(table, keys);
     Grant.addToPrincipal({ grantee: role, actions, resourceArns: resources, conditions });
     new Rule(this, 'Alarms', {
       eventPattern: {
         source: ['aws.cloudwatch'],
         detailType: ['CloudWatch Alarm State Change'],
         detail: {
-          alarmName: [...new Set(documents.map(({ alarm }) => alarm))],
+          alarmName: distinct(({ alarm }) => alarm),
           state: { value: ['ALARM'] },
         },
       },

@@ -8,20 +8,18 @@ import {
   type Function as LambdaFunction,
   RecursiveLoop,
 } from 'aws-cdk-lib/aws-lambda';
-import type { RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { Queue } from 'aws-cdk-lib/aws-sqs';
 import { Construct } from 'constructs';
 import { VARIABLE } from '../functions/settings.ts';
 import { createDeadLetters, SECURED } from './dead-letters.ts';
-import { createFunction } from './function.ts';
+import { createFunction, type FunctionSettings } from './function.ts';
 import { chainsStatement, groupsStatement } from './grants.ts';
 
 export interface SentinelProps {
   readonly table: ITableV2;
   /** Time between two searches for dead members of a group. */
   readonly intervalSeconds: number;
-  readonly logRetention: RetentionDays | undefined;
-  readonly tracing: boolean;
+  readonly settings: FunctionSettings;
 }
 
 /**
@@ -45,7 +43,7 @@ export class Sentinel extends Construct {
   /** @internal */
   constructor(scope: Construct, id: string, props: SentinelProps) {
     super(scope, id);
-    const { table, intervalSeconds, logRetention, tracing } = props;
+    const { table, intervalSeconds, settings } = props;
     this.intervalSeconds = intervalSeconds;
     this.deadLetters = createDeadLetters(this, 'DeadLetters');
     this.queue = new Queue(this, 'Queue', {
@@ -65,8 +63,7 @@ export class Sentinel extends Construct {
         [VARIABLE.sentinelQueueUrl]: this.queue.queueUrl,
         [VARIABLE.sentinelIntervalSeconds]: Tokenization.stringifyNumber(intervalSeconds),
       },
-      logRetention,
-      tracing,
+      settings,
       // Each message sends the next one. By default, Lambda takes that for an endless loop and
       // stops it after sixteen messages.
       recursiveLoop: RecursiveLoop.ALLOW,

@@ -1,5 +1,7 @@
+import { Annotations, Token } from 'aws-cdk-lib';
 import { type IEventBus, Rule } from 'aws-cdk-lib/aws-events';
 import { LambdaFunction as LambdaTarget } from 'aws-cdk-lib/aws-events-targets';
+import { UnknownPrincipal } from 'aws-cdk-lib/aws-iam';
 import type { CfnEventInvokeConfig, IFunction } from 'aws-cdk-lib/aws-lambda';
 import { SqsDestination } from 'aws-cdk-lib/aws-lambda-destinations';
 import type { Queue } from 'aws-cdk-lib/aws-sqs';
@@ -18,6 +20,8 @@ export interface Subscription {
 }
 
 const DEAD_LETTERS_ID = 'HoldfastDeadLetters';
+/** EventBridge's default quota. */
+const PATTERN_LENGTH_MAX = 2_048;
 
 /**
  * Creates a rule that invokes a function. The resources are children of the function, so it can be
@@ -34,14 +38,22 @@ export function createSubscription(
   if (deadLetters === undefined) {
     deadLetters = createDeadLetters(handler, DEAD_LETTERS_ID);
     keepFailedInvocations(handler, deadLetters);
-    alarms?.addSubscriber(deadLetters);
   }
+  alarms?.addSubscriber(deadLetters);
   const earlier = handler.node.children.filter((child) => child instanceof Rule);
   const rule = new Rule(handler, `HoldfastChanges${earlier.length + 1}`, {
     eventBus,
     eventPattern: eventPattern(options),
     targets: [new LambdaTarget(handler, { deadLetterQueue: deadLetters })],
   });
+  const { length } = JSON.stringify(eventPattern(options));
+  if (length > PATTERN_LENGTH_MAX) {
+    Annotations.of(rule).addWarningV2(
+      'holdfast:patternTooLong',
+      `the filters take ${length} characters, and EventBridge refuses more than ` +
+        `${PATTERN_LENGTH_MAX} by default: call subscribe several times, each with some of them`,
+    );
+  }
   return { rule, deadLetters };
 }
 
@@ -50,6 +62,14 @@ export function createSubscription(
  * function throws go to the function's own destination, of which it can have only one.
  */
 function keepFailedInvocations(handler: IFunction, queue: Queue): void {
+  if (handler.grantPrincipal instanceof UnknownPrincipal) {
+    Annotations.of(handler).addWarningV2(
+      'holdfast:subscriberWithoutRole',
+      "events on which this function fails don't reach the dead-letter queue, because its role " +
+        'is unknown: import it with fromFunctionAttributes and its role',
+    );
+    return;
+  }
   const existing = handler.node.tryFindChild('EventInvokeConfig')?.node.defaultChild as
     | CfnEventInvokeConfig
     | undefined;
@@ -68,6 +88,7 @@ function checkPattern(options: PatternOptions): void {
     if (values === undefined || (Array.isArray(values) && values.length > 0)) continue;
     throw new Error(`${name}: give a list with at least one, or leave it out to match all`);
   }
-  const unknown = options.types?.find((type) => !DETAIL_TYPES.includes(type));
+  const known = Token.isUnresolved(options.types) ? [] : options.types;
+  const unknown = known?.find((type) => !Token.isUnresolved(type) && !DETAIL_TYPES.includes(type));
   if (unknown !== undefined) throw new Error(`types: ${DETAIL_TYPES.join(', ')}; got ${unknown}`);
 }

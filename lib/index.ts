@@ -34,7 +34,7 @@ export type { CloseReport, HoldfastInstance } from './runtime/runtime.ts';
 export type { DynamoClient } from './table/dynamo/client.ts';
 export type { Engine, Failure, FailureReason } from './table/engine.ts';
 export type { InvocationContext } from './table/invocation.ts';
-export type { Value, ValueList, ValueMap } from './table/value.ts';
+export type { Value, ValueInput, ValueList, ValueMap } from './table/value.ts';
 export type { Clock, Timer, TimerOptions } from './util/clock.ts';
 export {
   AcquireTimeoutError,
@@ -43,6 +43,8 @@ export {
   type HoldEndReason,
   HoldfastError,
   type HoldfastErrorCode,
+  type HoldfastErrorTypes,
+  type HoldfastErrorWith,
   InvalidArgumentError,
   isHoldfastError,
 } from './util/errors.ts';

@@ -7,7 +7,12 @@ export type Change = ConfigChange | GroupChange | MemberChange | LeaderChange | 
 interface Common {
   readonly namespace: string;
   readonly name: string;
+  /** Position in the stream. */
   readonly sequenceNumber: string;
+  /** Grows strictly for each resource or member id. Comes from the row, so a retry repeats it. */
+  readonly sequence: number;
+  /** Epoch milliseconds. `undefined` if the stream doesn't say. */
+  readonly changedAt: number | undefined;
 }
 
 interface ConfigChange extends Common {

@@ -1,6 +1,7 @@
 import { HEAD as CONFIG_HEAD } from '../../lib/config/rows.ts';
-import { HEAD as GROUP_HEAD, type GroupMember, isOut, memberRowOf } from '../../lib/group/rows.ts';
-import { rowOf as heldRowOf, labelOf } from '../../lib/hold/rows.ts';
+import { HEAD as GROUP_HEAD, isOut, memberRowOf } from '../../lib/group/rows.ts';
+import { lastSequence } from '../../lib/group/sequence.ts';
+import { type Row as HeldRow, rowOf as heldRowOf, labelOf } from '../../lib/hold/rows.ts';
 import type { Attributes } from '../../lib/table/attribute.ts';
 import { holdSortKey, MEMBER, PARTITION_KEY, SORT_KEY } from '../../lib/table/schema.ts';
 import type { MemberMetadata } from '../events.ts';
@@ -33,6 +34,7 @@ interface Row {
   readonly name: string;
   readonly sortKey: string;
   readonly sequenceNumber: string;
+  readonly changedAt: number | undefined;
   readonly before: NonNullable<StreamRecord['dynamodb']>['OldImage'];
   readonly after: NonNullable<StreamRecord['dynamodb']>['NewImage'];
 }
@@ -70,7 +72,9 @@ function rowOf({ dynamodb }: StreamRecord): Row | undefined {
   if (parts === null || sortKey === undefined || sequenceNumber === undefined) return undefined;
   const [, namespace = '', kind = '', name = ''] = parts;
   const [before, after] = [dynamodb?.OldImage, dynamodb?.NewImage].map(unlessEmpty);
-  return { namespace, kind, name, sortKey, sequenceNumber, before, after };
+  const seconds = dynamodb?.ApproximateCreationDateTime;
+  const changedAt = seconds === undefined ? undefined : Math.floor(seconds * 1_000);
+  return { namespace, kind, name, sortKey, sequenceNumber, changedAt, before, after };
 }
 
 /** A row has at least its key. Some emulators send an empty image where DynamoDB sends none. */
@@ -84,14 +88,15 @@ function ofConfigHead(row: Row): Change | Skip {
   if (isSameRevision(row)) return 'unchanged';
   const version = integerOf(row.after, 'version');
   if (row.after !== undefined && version === undefined) return 'malformed';
-  return { ...common(row), kind: 'config', revision, version };
+  const sequence = row.after === undefined ? revision + 1 : revision;
+  return { ...common(row), sequence, kind: 'config', revision, version };
 }
 
 function ofGroupHead(row: Row): Change | Skip {
   const revision = revisionOf(row);
   if (revision === undefined) return 'malformed';
   if (isSameRevision(row)) return 'unchanged';
-  return { ...common(row), kind: 'group', revision };
+  return { ...common(row), sequence: revision, kind: 'group', revision };
 }
 
 function ofMember(row: Row): Change | Skip {
@@ -99,9 +104,10 @@ function ofMember(row: Row): Change | Skip {
     const [before, after] = [row.before, row.after].map(memberIn);
     const member = after ?? before;
     if (member === undefined || before?.version === after?.version) return 'unchanged';
-    const { id, incarnation, generation, version, ...metadata } = member;
+    const { id, incarnation, generation, version, sequence, ...metadata } = member;
     return {
       ...common(row),
+      sequence: after === undefined ? sequence + 1 : sequence,
       kind: 'member',
       change: after === undefined ? 'left' : before === undefined ? 'joined' : 'changed',
       member: id,
@@ -116,38 +122,45 @@ function ofMember(row: Row): Change | Skip {
 }
 
 /** Returns the member of a row if it is in the group. A dead one is, until its end is announced. */
-function memberIn(image: Image | undefined): GroupMember | undefined {
+function memberIn(image: Image | undefined) {
   const memberRow = image && memberRowOf(image as Attributes);
-  return memberRow === undefined || isOut(memberRow) ? undefined : memberRow.member;
+  if (memberRow?.member === undefined || isOut(memberRow)) return undefined;
+  return { ...memberRow.member, sequence: lastSequence(memberRow) };
 }
 
 function ofElection(row: Row): Change | Skip {
-  const holders = holdersOf(row);
-  if (holders === undefined) return 'malformed';
-  const { before, after } = holders;
+  const rows = heldRowsOf(row);
+  if (rows === undefined) return 'malformed';
+  const [before, after] = [rows.was?.holders[0], rows.is?.holders[0]];
   const leader = after ?? before;
-  if (leader === undefined || row.after === undefined) return 'unchanged';
+  if (leader === undefined || rows.is === undefined) return 'unchanged';
   const isSame = before?.id === after?.id;
   if (isSame && JSON.stringify(before?.value) === JSON.stringify(after?.value)) return 'unchanged';
   const change = isSame ? 'proclaimed' : after === undefined ? 'resigned' : 'elected';
   const { id, token } = leader;
-  return { ...common(row), kind: 'leader', change, term: token, leader: labelOf(id) };
+  const sequence = rows.is.revision;
+  return { ...common(row), sequence, kind: 'leader', change, term: token, leader: labelOf(id) };
 }
 
-/** Reports a lock only if it became free, not if it went to the next holder. */
+/** Reports a lock when its last holder or waiter goes, so not while it passes to the next. */
 function ofLock(row: Row): Change | Skip {
-  const holders = holdersOf(row);
-  if (holders === undefined) return 'malformed';
-  const { before, after } = holders;
-  if (before === undefined || after !== undefined || row.after === undefined) return 'unchanged';
-  return { ...common(row), kind: 'lock', token: before.token };
+  const rows = heldRowsOf(row);
+  if (rows === undefined) return 'malformed';
+  const { was, is } = rows;
+  if (was === undefined || is === undefined || isIdle(was) || !isIdle(is)) return 'unchanged';
+  const token = was.holders[0]?.token ?? is.revision;
+  return { ...common(row), sequence: is.revision, kind: 'lock', token };
 }
 
-/** Returns the holders before and after. `undefined` if the library didn't write the row. */
-function holdersOf({ before, after }: Row) {
+function isIdle({ holders, queue }: HeldRow): boolean {
+  return holders.length === 0 && queue.length === 0;
+}
+
+/** Parses the row of a lock or an election. `undefined` if the library didn't write it. */
+function heldRowsOf({ before, after }: Row) {
   try {
     const [was, is] = [before, after].map((image) => image && heldRowOf(image as Attributes));
-    return { before: was?.holders[0], after: is?.holders[0] };
+    return { was, is };
   } catch {
     return undefined;
   }
@@ -163,6 +176,6 @@ function isSameRevision({ before, after }: Row): boolean {
   return integerOf(before, 'revision') === integerOf(after, 'revision');
 }
 
-function common({ namespace, name, sequenceNumber }: Row) {
-  return { namespace, name, sequenceNumber };
+function common({ namespace, name, sequenceNumber, changedAt }: Row) {
+  return { namespace, name, sequenceNumber, changedAt };
 }

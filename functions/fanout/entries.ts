@@ -1,17 +1,19 @@
-import { type Announcement, EVENT_SOURCE, type MemberDetail } from '../events.ts';
+import { type Announcement, EVENT_SOURCE } from '../events.ts';
 import type { Change, MemberChange } from './change.ts';
 
 export interface AnnounceOptions {
   /** Adds the details of members to their events. */
   readonly memberMetadata: boolean;
+  /** Stands in for the time of a change if the stream has none. */
+  readonly nowMs: number;
 }
 
 /**
  * Makes the event for a change. A group's head has none, because there are events about members.
  */
 export function announce(change: Change, options: AnnounceOptions): Announcement | undefined {
-  const { namespace, name } = change;
-  const resource = { v: 1, namespace, name } as const;
+  const { namespace, name, sequence, changedAt = options.nowMs } = change;
+  const resource = { v: 1, namespace, name, sequence, changedAt } as const;
   switch (change.kind) {
     case 'config': {
       const { revision, version } = change;
@@ -24,7 +26,10 @@ export function announce(change: Change, options: AnnounceOptions): Announcement
     case 'group':
       return undefined;
     case 'member':
-      return { type: `group.member-${change.change}`, detail: memberDetail(change, options) };
+      return {
+        type: `group.member-${change.change}`,
+        detail: { ...resource, ...memberFields(change, options) },
+      };
     case 'leader': {
       const leader =
         change.change === 'resigned' || change.leader === undefined
@@ -41,10 +46,10 @@ export function announce(change: Change, options: AnnounceOptions): Announcement
   }
 }
 
-function memberDetail(change: MemberChange, { memberMetadata }: AnnounceOptions): MemberDetail {
-  const { namespace, name, member, incarnation, generation, version, metadata } = change;
+function memberFields(change: MemberChange, { memberMetadata }: AnnounceOptions) {
+  const { member, incarnation, generation, version, metadata } = change;
   const told = memberMetadata ? { metadata } : {};
-  return { v: 1, namespace, name, member, incarnation, generation, version, ...told };
+  return { member, incarnation, generation, version, ...told };
 }
 
 /** An event of a `PutEvents` request. */
@@ -53,11 +58,14 @@ export interface EventEntry {
   readonly DetailType: string;
   readonly Detail: string;
   readonly EventBusName: string;
+  readonly Time: Date;
 }
 
 /** Limits of a `PutEvents` request. */
 const ENTRIES_MAX = 10;
 const REQUEST_BYTES_MAX = 256 * 1024;
+/** EventBridge counts an entry's time as this much. */
+const TIME_BYTES = 14;
 
 /** Longer than any name can be. */
 const TEXT_LENGTH_MAX = 2_048;
@@ -73,6 +81,7 @@ export function entryOf(announcement: Announcement, eventBus: string): EventEntr
     DetailType: type,
     Detail: text,
     EventBusName: eventBus,
+    Time: new Date(detail.changedAt),
   });
   const whole = entry(JSON.stringify(detail));
   if (bytesOf(whole) <= REQUEST_BYTES_MAX) return whole;
@@ -122,5 +131,8 @@ export function errorsOfEntries(
 
 /** Returns the size of an entry as EventBridge counts it. */
 function bytesOf({ Source, DetailType, Detail }: EventEntry): number {
-  return [Source, DetailType, Detail].reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+  return [Source, DetailType, Detail].reduce(
+    (sum, text) => sum + Buffer.byteLength(text),
+    TIME_BYTES,
+  );
 }

@@ -17,7 +17,8 @@ export interface Outlets {
 
 interface FanOutOptions extends AnnounceOptions {
   readonly eventBus: string;
-  readonly nowMs: number;
+  /** Earlier changes are history, and cause neither events nor hints. @default none are */
+  readonly sinceMs?: number;
 }
 
 /** Older events are not sent again. */
@@ -70,13 +71,17 @@ export async function fanOut(
   const skipped = { unknown: 0, malformed: 0, unchanged: 0 };
   for (const each of decoded) if (each.kind === 'skipped') skipped[each.why] += 1;
   const changes = decoded.flatMap((each) => (each.kind === 'change' ? each : []));
-  const latest = coalesce(changes.map(({ change }) => change));
+  const all = changes.map(({ change }) => change);
+  const latest = coalesce(all);
+  const history = lateIn(records, options.sinceMs ?? 0);
+  // Merged anew, or a change would be skipped together with the join before it.
+  const news = coalesce(all.filter(({ sequenceNumber }) => !history.has(sequenceNumber)));
   // In parallel: if none of them responds, one after the other would take longer than the
   // invocation.
   const [starts, events, hints] = await Promise.all([
     sendEach(lastJoins(latest), startOf, outlets.sendStart),
-    sendEvents(latest, outlets, options),
-    sendEach(latest, hintOf, outlets.sendHint),
+    sendEvents(news, outlets, options),
+    sendEach(news, hintOf, outlets.sendHint),
   ]);
   const within = (ageMaxMs: number) => {
     const late = lateIn(records, options.nowMs - ageMaxMs);

@@ -34,10 +34,10 @@ export const STREAM_FILTERS: Readonly<Record<string, StreamFilter>> = {
     },
   },
   // A filter can't compare the old row with the new one. So each write sets an attribute that tells
-  // what it did.
+  // what it did. Includes `left`, because the last waiter may give up on a lock that is free.
   releases: {
     eventName: ['MODIFY'],
-    dynamodb: { Keys: sortKey(holdSortKey('lock')), NewImage: event('released') },
+    dynamodb: { Keys: sortKey(holdSortKey('lock')), NewImage: event('released', 'left') },
   },
   // Includes INSERT, because the first leader creates the row.
   terms: {

@@ -1,4 +1,5 @@
 import { fanOutSettings } from '../settings.ts';
+import { openDeploymentTime } from './deployment-time.ts';
 import { fanOut } from './fan-out.ts';
 import { measureOf } from './measure.ts';
 import { openOutlets } from './outlets.ts';
@@ -7,10 +8,12 @@ import type { BatchResponse, StreamEvent } from './stream-record.ts';
 const settings = fanOutSettings(process.env);
 const outlets = await openOutlets(settings);
 const measure = measureOf(settings.table);
+const readDeploymentTime = openDeploymentTime(settings.failuresQueueUrl);
 
 /** Lambda function that reads the table's stream and tells others about changes. */
 export async function handler({ Records }: StreamEvent): Promise<BatchResponse> {
-  const report = await fanOut(Records, outlets, { ...settings, nowMs: Date.now() });
+  const sinceMs = await readDeploymentTime();
+  const report = await fanOut(Records, outlets, { ...settings, sinceMs, nowMs: Date.now() });
   measure(report);
   return report.response;
 }

@@ -13,11 +13,15 @@ export async function handler(event: unknown): Promise<void> {
   for (const result of results) logger.warn('An alarm went off', { ...result });
 }
 
-async function abort({ namespace, name }: GuardedDocument): Promise<'aborted' | 'no-rollout'> {
+async function abort({
+  alarm,
+  namespace,
+  name,
+}: GuardedDocument): Promise<'aborted' | 'no-rollout'> {
   // Alarms are rare, and a new instance has no estimate of the table's time from before a freeze.
   const holdfast = new Holdfast({ table, namespace });
   try {
-    await config(holdfast, name).rollout.abortRecent(ROLLOUT_GRACE_MS);
+    await config(holdfast, name).rollout.abortRecent(ROLLOUT_GRACE_MS, alarm);
     return 'aborted';
   } catch (error) {
     if (isHoldfastError(error, 'rollout-missing')) return 'no-rollout';

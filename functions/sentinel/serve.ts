@@ -1,4 +1,3 @@
-import { DEFAULT_POLL_MS, DEFAULT_SWEEP_MS } from '../../lib/group/options.ts';
 import { rosterOf } from '../../lib/group/roster.ts';
 import { isPresent } from '../../lib/group/rows.ts';
 import type { Runtime } from '../../lib/runtime/runtime.ts';
@@ -129,8 +128,7 @@ async function sweepAndContinue(
 
 /** Removes dead members, unless the last sweep was less than `freshMs` ago. */
 async function sweep(runtime: Runtime, group: string, freshMs: number) {
-  const pace = { pollMs: DEFAULT_POLL_MS, sweepMs: DEFAULT_SWEEP_MS };
-  const { store, sweeper } = rosterOf(runtime, group, pace);
+  const { store, sweeper } = rosterOf(runtime, group);
   const sight = await store.poller.fresh();
   if (sight.kind === 'failed') throw errorOf(`group '${group}'`, sight.failure);
   await sweeper.sweepIfDue(freshMs);

@@ -14,17 +14,15 @@ import { TableClient } from '../table/client.ts';
 import { DynamoConnection } from '../table/dynamo/connection.ts';
 import { DynamoEngine } from '../table/dynamo/engine.ts';
 import type { Engine } from '../table/engine.ts';
-import {
-  type Invocation,
-  type InvocationContext,
-  Invocations,
-  isContext,
-} from '../table/invocation.ts';
+import { type Invocation, type InvocationContext, Invocations } from '../table/invocation.ts';
 import { leaseLasting } from '../table/time.ts';
 import { systemClock } from '../util/clock.ts';
-import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
 import { host } from '../util/host.ts';
 import { systemRandom } from '../util/random.ts';
+import { Closing } from './closing.ts';
+import { defaultLabel } from './default-label.ts';
+import { wrapHandler } from './handler.ts';
 
 /**
  * Coordinates processes through one DynamoDB table: the entry point of the library.
@@ -50,7 +48,7 @@ export class Holdfast implements AsyncDisposable {
   readonly #options: HoldfastOptions;
   readonly #runtime: Runtime;
   readonly #holds: Holds;
-  #closed: Promise<CloseReport> | undefined;
+  #closing: Closing | undefined;
 
   /**
    * Sends no requests.
@@ -66,13 +64,14 @@ export class Holdfast implements AsyncDisposable {
     const invocations = new Invocations(clock, isLambda, host.platform());
     this.namespace = options.namespace ?? DEFAULT_NAMESPACE;
     this.#options = options;
+    const random = options.random ?? systemRandom;
     const client = new TableClient({
       engine,
       table,
       namespace: this.namespace,
-      label: options.label ?? host.label(),
+      label: options.label ?? defaultLabel(invocations, random),
       clock,
-      random: options.random ?? systemRandom,
+      random,
       requestTimeoutMs,
       invocations,
     });
@@ -80,6 +79,7 @@ export class Holdfast implements AsyncDisposable {
       client,
       connection,
       hints: options.hints,
+      closeTimeoutMs: options.closeTimeoutMs ?? DEFAULT_CLOSE_TIMEOUT_MS,
       renews: !isLambda,
       defaultLeaseMs: (invocation = invocations.current) =>
         isLambda && !invocation?.isWrapped
@@ -126,8 +126,9 @@ export class Holdfast implements AsyncDisposable {
    * Wraps a Lambda handler, so that each invocation has its own scope and deadline.
    *
    * Holds have the ordinary lease and are renewed while the invocation runs. Waits and retries end
-   * shortly before its deadline. When `handler` returns or throws, its holds and queue entries are
-   * released before Lambda freezes the process. Exported holds stay. Sends no requests of its own.
+   * shortly before its deadline. When `handler` returns or throws, the wrapper aborts the signals of
+   * its holds, waits for their callbacks, and releases what was forgotten, before Lambda freezes the
+   * process. Exported holds stay. Sends no requests of its own.
    *
    * @returns a handler with the same arguments and result. It throws `invalid-argument` if it is
    *   called without Lambda's `context`.
@@ -143,20 +144,7 @@ export class Holdfast implements AsyncDisposable {
   handler<Event, Result, Context = InvocationContext, Rest extends unknown[] = []>(
     handler: (event: Event, context: Context, ...rest: Rest) => Result,
   ): (event: Event, context: Context, ...rest: Rest) => Promise<Awaited<Result>> {
-    if (typeof handler !== 'function') {
-      throw new InvalidArgumentError('handler', 'a function', handler);
-    }
-    const { closeTimeoutMs = DEFAULT_CLOSE_TIMEOUT_MS } = this.#options;
-    return (event, context, ...rest) => {
-      const call = () => handler(event, context, ...rest);
-      // A handler that streams its response gets the stream second, and the context third.
-      const lambdaContext = [context, ...rest].find(isContext) ?? context;
-      return this.#runtime.client.invocations.run(
-        lambdaContext as InvocationContext,
-        call,
-        closeTimeoutMs,
-      );
-    };
+    return wrapHandler(this.#runtime, handler);
   }
 
   /**
@@ -202,35 +190,22 @@ export class Holdfast implements AsyncDisposable {
   }
 
   /**
-   * Shuts down: stops all waiting, aborts the signal of every hold with a {@link ClosedError}, and
+   * Shuts down: stops all waiting, aborts the signal of every hold with a `ClosedError`, and
    * waits up to `closeTimeoutMs` for the holds to be released. They stay alive meanwhile. `using`
-   * and `lead` release theirs when their callback ends, so do not await `close` inside such a
-   * callback.
+   * and `lead` release theirs when their callback ends. Called inside such a callback, it
+   * returns two seconds early, so that the callback can still end in time.
    *
    * Never throws. The report lists the holds that were not released in time: they end with their
    * leases. Calling it again returns the same report.
    */
   close(): Promise<CloseReport> {
-    this.#closed ??= this.#close();
-    return this.#closed;
+    this.#closing ??= new Closing(this.#runtime);
+    return this.#closing.report();
   }
 
   /** The same as {@link close}, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
-  }
-
-  async #close(): Promise<CloseReport> {
-    const { closeTimeoutMs = DEFAULT_CLOSE_TIMEOUT_MS } = this.#options;
-    const stopWaiting = () => this.#runtime.abort('overdue', new ClosedError());
-    const { client, closers, connection } = this.#runtime;
-    const timer = client.clock.startTimer(closeTimeoutMs, stopWaiting, { keepsProcessAlive: true });
-    const held = this.#holds.close(closeTimeoutMs);
-    const reports = await Promise.all([held, ...[...closers].map((close) => close())]);
-    timer.cancel();
-    stopWaiting();
-    connection?.close();
-    return { unreleased: reports.flatMap(({ unreleased }) => unreleased) };
   }
 }
 
@@ -239,7 +214,8 @@ function leaseUntilDeadline(invocation: Invocation | undefined): number {
   if (invocation !== undefined) return leaseLasting(invocation.remainingMs());
   const expected =
     'a lease, which nothing renews in Lambda mode outside an invocation: wrap the handler in ' +
-    'holdfast.handler(), or call beginInvocation(context) at its start';
+    'holdfast.handler(), or call beginInvocation(context) at its start. In a server under the ' +
+    "Lambda Web Adapter, add app.use(webAdapter(holdfast)) from 'holdfast/web-adapter'";
   throw new InvalidArgumentError('leaseMs', expected, undefined);
 }
 

@@ -8,8 +8,10 @@
 
 export {
   type RateLimit,
+  type RateLimitCallOptions,
   type RateLimitOptions,
   type RateLimitResult,
+  type RateLimitStatus,
   rateLimit,
   type TakeOptions,
   type TryTakeOptions,

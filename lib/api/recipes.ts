@@ -10,13 +10,11 @@ import type { Holdfast } from './holdfast.ts';
 export * from '../barrier/index.ts';
 export type { EvictionRecord as Ending } from '../hold/eviction-rows.ts';
 export type { HeldKind } from '../hold/kinds.ts';
+export { type Adopted, type AdoptOptions, adopt } from '../locks/adopt.ts';
 export { type EndingsOptions, endings } from '../locks/endings.ts';
 export type { Exported, ExportedHold, ExportedPermits, ExportedSlot } from '../locks/exported.ts';
 export { type Locks, LocksHold, type TryLocksResult } from '../locks/locks.ts';
 export {
-  type Adopted,
-  type AdoptOptions,
-  adopt,
   type ExportOptions,
   exportHold,
   releaseExport,

@@ -26,8 +26,8 @@ export interface ArriveOptions extends WaitOptions {
  *
  * A party that gives up, because of its timeout or signal, is counted out in the table before its
  * call ends. If the barrier opened in the meantime, the call succeeds instead. If the table does
- * not respond, it throws `store-unavailable`, and the party may still count. A party that *dies*
- * while waiting still counts as arrived.
+ * not respond within a request timeout, it throws `store-unavailable`, and the party may still
+ * count. A party that *dies* while waiting still counts as arrived.
  */
 export class Barrier {
   /** Name it was opened with. */
@@ -52,7 +52,7 @@ export class Barrier {
    *   `Lock.acquire`
    */
   async arrive(options: ArriveOptions): Promise<number> {
-    return this.#meeting.attend(options, () => true);
+    return this.#meeting.attend(options, { mayCome: () => true });
   }
 
   /**
@@ -90,15 +90,16 @@ export class DoubleBarrier {
 
   /**
    * Enters, and waits until all parties are there. A party that is already inside, as after a
-   * restart, continues at once. Costs one read more than `Barrier.arrive`.
+   * restart, continues at once. Costs the same as `Barrier.arrive`.
    *
    * @throws `not-a-party` if the others are inside without the caller, and the errors of
    *   `Barrier.arrive`
    */
   async enter(options: ArriveOptions): Promise<void> {
-    const row = await this.#meeting.read();
-    if (isExit(row) && row.parties.has(options.id)) return;
-    await this.#meeting.attend(options, (seen) => !isExit(seen));
+    await this.#meeting.attend(options, {
+      mayCome: (row) => !isExit(row),
+      hasPassed: (row) => isInside(row, options.id),
+    });
   }
 
   /**
@@ -108,11 +109,15 @@ export class DoubleBarrier {
    *   `Barrier.arrive`
    */
   async leave(options: ArriveOptions): Promise<void> {
-    await this.#meeting.attend(options, (row) => isExit(row) && row.parties.has(options.id));
+    await this.#meeting.attend(options, { mayCome: (row) => isInside(row, options.id) });
   }
 }
 
 /** Odd rounds are exits: all parties are inside, and the row lists exactly them. */
 function isExit({ generation }: Row): boolean {
   return generation % 2 === 1;
+}
+
+function isInside(row: Row, id: string): boolean {
+  return isExit(row) && row.parties.has(id);
 }

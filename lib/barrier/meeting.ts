@@ -1,7 +1,9 @@
 import { checkName } from '../runtime/options.ts';
+import { withTimeToSettle } from '../runtime/patience.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { type DerivedAbort, deriveAbort, raceAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import {
   AcquireTimeoutError,
@@ -18,6 +20,19 @@ export interface CountDownResult {
   readonly counted: boolean;
   /** Number of missing counts. */
   readonly remaining: number;
+}
+
+/** Decides by the row how a party takes part. */
+interface Admission {
+  readonly mayCome: (row: Row) => boolean;
+  /** True if the last meeting has let it through already. */
+  readonly hasPassed?: (row: Row) => boolean;
+}
+
+/** One caller's wait. `stop` aborts with the error for the caller. */
+interface Wait {
+  readonly stop: DerivedAbort;
+  readonly retry: RetryLoop;
 }
 
 /**
@@ -63,23 +78,25 @@ export class Meeting {
     return { counted: parties.get(id)?.change === party.change, remaining };
   }
 
-  /**
-   * Arrives, and waits until all parties have met. Returns the generation in which they did.
-   *
-   * @param mayCome decides by the row if the party may take part
-   */
-  async attend(
-    options: WaitOptions & { readonly id: string },
-    mayCome: (row: Row) => boolean,
-  ): Promise<number> {
+  /** Arrives, and waits until all parties have met. Returns the generation in which they did. */
+  async attend(options: WaitOptions & { readonly id: string }, rules: Admission): Promise<number> {
     checkWait(options, 'id');
-    const { id, ...wait } = options;
+    const { id, timeoutMs, signal } = options;
     checkId(id);
-    wait.signal?.throwIfAborted();
-    const work = this.#attend(id, wait, mayCome);
-    // Closing the instance waits until the party is counted out.
-    this.#runtime.track(work);
-    return work;
+    signal?.throwIfAborted();
+    const runtime = this.#runtime;
+    const wait = this.#startWait({ timeoutMs, signal });
+    const inDoubt = () =>
+      this.#error('store-unavailable', `no response in time, so '${id}' may still count`);
+    const attend = (late: AbortSignal) => {
+      // A timeout doesn't end the arrival, so that even the shortest one completes a meeting.
+      const arrival = deriveAbort(signal, runtime.closing, late);
+      const work = this.#attend(id, rules, arrival.signal, wait).finally(arrival.dispose);
+      // Closing the instance waits until the party is counted out.
+      runtime.track(work);
+      return work;
+    };
+    return withTimeToSettle(runtime, wait.stop.signal, inDoubt, attend).finally(wait.stop.dispose);
   }
 
   /** Reads the row consistently. */
@@ -90,35 +107,54 @@ export class Meeting {
   }
 
   /**
-   * Polls the row until `isOver` returns true. Uses eventually consistent reads, at half a unit
-   * each: `isOver` never becomes false again, so an outdated row can only delay the result.
+   * Waits until `isOver` returns true.
    *
    * @throws `acquire-timeout`, the reason of the signal, `closed`, `count-mismatch`
    */
   async wait(isOver: (row: Row) => boolean, { timeoutMs, signal }: WaitOptions): Promise<void> {
+    const wait = this.#startWait({ timeoutMs, signal });
+    // Without a second poll, an outdated row would hide that the wait is over.
+    const polling = this.#poll(isOver, wait, { consistent: timeoutMs === 0 });
+    const ended = signal === undefined ? polling : raceAbort(polling, signal, () => undefined);
+    await ended.finally(wait.stop.dispose);
+  }
+
+  #startWait({ timeoutMs, signal }: WaitOptions): Wait {
     const { closing, client } = this.#runtime;
-    const { clock, random } = client;
     const timeout = (afterMs: number) =>
       new AcquireTimeoutError(this.#name, afterMs, undefined, retry.outage);
     const stop = client.invocations.deadline(timeoutMs, timeout, signal, closing);
     const retry = new RetryLoop(client, this.#name, OUTAGE_MAX_MS.wait, stop.signal);
-    const poll = () => client.read(this.#address, false, rowOf);
+    return { stop, retry };
+  }
+
+  /**
+   * Polls the row until `isOver` returns true. Eventually consistent reads will do, at half a unit
+   * each: `isOver` never becomes false again, so an outdated row can only delay the result.
+   */
+  async #poll(isOver: (row: Row) => boolean, wait: Wait, { consistent = false } = {}) {
+    const { client } = this.#runtime;
+    const { clock, random } = client;
+    const poll = () => client.read(this.#address, consistent, rowOf);
     const beganMs = clock.monotonicMs();
-    try {
-      while (!isOver(this.#checked((await retry.send(poll)).row))) {
-        const waitedMs = clock.monotonicMs() - beganMs;
-        const pollMs = Math.min(SHORTEST_MS + PART_OF_THE_WAIT * waitedMs, LONGEST_MS);
-        await sleep(clock, pollMs * (0.75 + random.fraction() / 4), stop.signal);
-      }
-    } finally {
-      stop.dispose();
+    while (!isOver(this.#checked((await wait.retry.send(poll)).row))) {
+      const waitedMs = clock.monotonicMs() - beganMs;
+      const pollMs = Math.min(SHORTEST_MS + PART_OF_THE_WAIT * waitedMs, LONGEST_MS);
+      await sleep(clock, pollMs * (0.75 + random.fraction() / 4), wait.stop.signal);
     }
   }
 
-  async #attend(id: string, wait: WaitOptions, mayCome: (row: Row) => boolean): Promise<number> {
-    const party = await this.#come(id, mayCome);
+  async #attend(id: string, rules: Admission, arrival: AbortSignal, wait: Wait): Promise<number> {
+    const retry = this.#runtime.retrying(this.#name, { signal: arrival }).loop();
+    const row = await this.read(retry);
+    if (rules.hasPassed?.(row)) return row.generation - 1;
+    const party = await this.#come(id, row, rules, retry);
+    // The table has responded, so a timeout before the first poll is not due to an outage.
+    wait.retry.responded();
     try {
-      await this.wait(({ generation }) => generation > party.generation, wait);
+      const polling = this.#poll(({ generation }) => generation > party.generation, wait);
+      // A poll that gets no response must not use up the time for leaving.
+      await raceAbort(polling, wait.stop.signal, () => undefined);
     } catch (error) {
       // Only the table knows if the meeting took place before we left. If it does not respond,
       // throw that error: after a mere timeout, the party would believe that it no longer counts.
@@ -128,12 +164,11 @@ export class Meeting {
   }
 
   /** Counts a party in. */
-  async #come(id: string, mayCome: (row: Row) => boolean): Promise<Party> {
-    const retry = this.#retry();
+  async #come(id: string, seen: Row, { mayCome }: Admission, retry: RetryLoop): Promise<Party> {
     const { change } = this.#newParty(0);
     let sent: Party | undefined;
     try {
-      let row = await this.read(retry);
+      let row = seen;
       while (true) {
         const { generation } = row;
         const own = row.parties.get(id);

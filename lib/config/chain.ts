@@ -1,15 +1,15 @@
 import type { Runtime } from '../runtime/runtime.ts';
+import { SharedCalls } from '../runtime/shared-calls.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type { Reply, TableClient } from '../table/client.ts';
 import type { ItemAddress } from '../table/engine.ts';
-import { errorOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 import { HoldfastError } from '../util/errors.ts';
-import { Queue } from '../util/queue.ts';
-import { beforeDeadline, OUT_OF_TIME } from '../watch/freshness.ts';
 import { type HeadPoller, headPoller } from '../watch/head-poller.ts';
+import { Recent } from './recent.ts';
 import { isUnderWay } from './rollout.ts';
+import { type RolloutState, rolloutState } from './rollout-machine.ts';
 import {
   addressOf,
   HEAD,
@@ -31,7 +31,13 @@ const FEW = 10;
 /** More than the versions published between two compactions, so that a backlog shrinks. */
 const REMOVED_MAX = 100;
 
-const CHAINS = new WeakMap<object, Chain>();
+/** Repeats requests: on the chain's usual terms, or on those of one caller. */
+export type Sender = Pick<RetryingClient, 'send'>;
+
+interface CachedVersion {
+  readonly reads: SharedCalls<Reply<Version>>;
+  found?: Version | undefined;
+}
 
 /** Returns the chain of a document. One instance is shared within a `Holdfast` instance. */
 export function chainOf(runtime: Runtime, name: string): Chain {
@@ -45,8 +51,9 @@ export function chainOf(runtime: Runtime, name: string): Chain {
     revisionOf: ({ revision }: Head) => revision,
     changesWithTime: ({ rollout }) => isUnderWay(rollout, runtime.client.time.known()?.earliest),
   });
-  const chain = CHAINS.get(poller) ?? new Chain(runtime, name, address, poller);
-  CHAINS.set(poller, chain);
+  const chains = runtime.shared('config chains', () => new WeakMap<object, Chain>());
+  const chain = chains.get(poller) ?? new Chain(runtime, name, address, poller);
+  chains.set(poller, chain);
   return chain;
 }
 
@@ -60,9 +67,11 @@ export class Chain {
   readonly address: ItemAddress;
   readonly poller: HeadPoller<Head>;
   /** Publications by this process. Two at once would only make each other's writes fail. */
-  readonly #publications = new Queue();
+  readonly publications: SharedCalls;
+  /** Updates by this process that have lost a race, and so take turns. */
+  readonly updates: SharedCalls;
   readonly #client: TableClient;
-  readonly #versions = new Recent<Reply<Version>>();
+  readonly #versions = new Recent<CachedVersion>();
 
   constructor(runtime: Runtime, name: string, address: ItemAddress, poller: HeadPoller<Head>) {
     this.name = name;
@@ -72,12 +81,14 @@ export class Chain {
     this.table = runtime.retrying(this.title, { outageMaxMs: OUTAGE_MAX_MS.try });
     this.address = address;
     this.poller = poller;
+    this.publications = new SharedCalls(runtime, this.title);
+    this.updates = new SharedCalls(runtime, this.title);
     this.#client = runtime.client;
   }
 
   /** Reads the head, consistently. */
-  async freshHead(): Promise<Head> {
-    const { state } = await this.table.send(() => this.poller.fresh());
+  async freshHead(sender: Sender = this.table): Promise<Head> {
+    const { state } = await sender.send(() => this.poller.fresh());
     return state.head;
   }
 
@@ -134,21 +145,14 @@ export class Chain {
     if (newest !== undefined) yield newest;
   }
 
-  /** Runs a publication after earlier ones, or not at all if its deadline comes first. */
-  async inTurn<Result>(publication: () => Promise<Result>): Promise<Result> {
-    const turn = new Promise<() => void>((begin) => {
-      void this.#publications.run(() => new Promise<void>((finish) => begin(finish)));
-    });
-    try {
-      if (!(await beforeDeadline(this.runtime, turn))) throw errorOf(this.title, OUT_OF_TIME);
-      return await publication();
-    } finally {
-      void turn.then((finish) => finish());
-    }
+  /** State of a version's rollout. `undefined` if it had none, or that is not known any more. */
+  async rolloutOf(number: number, head: Head): Promise<RolloutState | undefined> {
+    if (number === head.version) return rolloutState(head, this.#client.time.known()?.earliest);
+    return (await this.find(number + 1, head))?.parentOutcome;
   }
 
-  async write(version: Version): Promise<void> {
-    await this.table.write(writeVersion(this.address, version), versionOf);
+  async write(version: Version, sender: Sender): Promise<void> {
+    await sender.send(() => this.#client.write(writeVersion(this.address, version), versionOf));
   }
 
   async remove(version: VersionRef): Promise<void> {
@@ -160,10 +164,14 @@ export class Chain {
    * which is the only way to find out who moved it: after a lost response the request is repeated,
    * and its own first copy refuses the second.
    */
-  async moveHead(seen: Head, next: Omit<Head, 'revision'>): Promise<Head> {
+  async moveHead(
+    seen: Head,
+    next: Omit<Head, 'revision'>,
+    sender: Sender = this.table,
+  ): Promise<Head> {
     const statement = moveHead(this.address, seen, next);
     const sentMs = this.runtime.client.clock.monotonicMs();
-    const reply = await this.table.write(statement, (item) => item);
+    const reply = await sender.send(() => this.#client.write(statement, (item) => item));
     this.learn(reply.row, sentMs);
     return headOf(reply.row);
   }
@@ -197,14 +205,12 @@ export class Chain {
    */
   async version(wanted: VersionRef): Promise<Version | undefined> {
     if (wanted.version === 0) return NOTHING;
-    const { runtime } = this;
-    const read = () => runtime.client.invocations.withoutDeadline(() => this.#read(wanted));
-    const isFound = (reply: Reply<Version>) => reply.kind === 'read' && reply.row !== undefined;
-    const attempt = async () =>
-      (await beforeDeadline(runtime, this.#versions.get(wanted.id, read, isFound))) ?? {
-        failure: OUT_OF_TIME,
-      };
-    return (await this.table.send(attempt)).row;
+    const entry = this.#versions.get(wanted.id, () => ({
+      reads: new SharedCalls(this.runtime, this.title),
+    }));
+    const attempt = () => entry.reads.share({ joinsLate: true }, () => this.#read(wanted));
+    entry.found ??= (await this.table.send(attempt)).row;
+    return entry.found;
   }
 
   /** A version never changes, so a read at half the price is right if it finds the row at all. */
@@ -221,26 +227,5 @@ export class Chain {
     if (from > to) return;
     const rows = { ...rowsBetween(this.address, from, to), consistent, limit };
     for await (const { items } of this.table.pages(rows)) yield* items.map(versionOf);
-  }
-}
-
-/** Enough for both versions of a rollout and a few before them. */
-const RECENT_MAX = 8;
-
-/** Caches a few results by version id. A version never changes, so neither do its results. */
-export class Recent<Result> {
-  readonly #results = new Map<string, Promise<Result>>();
-
-  /** Returns the cached result, or makes it. Keeps only final results, and no errors. */
-  get(id: string, make: () => Promise<Result>, isFinal = (_: Result) => true): Promise<Result> {
-    const known = this.#results.get(id);
-    if (known !== undefined) return known;
-    const result = make();
-    const forget = () => this.#results.delete(id);
-    result.then((found) => isFinal(found) || forget(), forget);
-    this.#results.set(id, result);
-    const [oldest = ''] = this.#results.keys();
-    if (this.#results.size > RECENT_MAX) this.#results.delete(oldest);
-    return result;
   }
 }

@@ -2,10 +2,10 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { Failure } from '../table/engine.ts';
 import { failureOf } from '../table/failure.ts';
 import type { JoiningStep } from '../table/joining.ts';
-import { isHoldfastError } from '../util/errors.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
 import { validate } from '../util/standard-schema.ts';
 import type { Chain } from './chain.ts';
+import { awaitConvergence, type Convergence } from './convergence.ts';
 import {
   acknowledgeVersion,
   checkStaleness,
@@ -25,17 +25,26 @@ import {
   checkPublishOptions,
   checkWatchOptions,
   DEFAULT_VERSIONS,
+  DRAFT_OPTIONS,
   type GetOptions,
   type PublishOptions,
   VERSIONS_MIN,
   type WatchOptions,
 } from './options.ts';
-import { type Draft, type Publication, pauseAfterRace, publicationOf, publish } from './publish.ts';
+import { inSteps } from './patience.ts';
+import {
+  type Draft,
+  type Publication,
+  publicationOf,
+  publish,
+  repeatOnConflict,
+} from './publish.ts';
 import { type ConfigReading, type ConfigStatus, Reader, type UnitReading } from './reader.ts';
 import { Replica } from './replica.ts';
-import { awaitConvergence, type Convergence, readReports, report } from './reports.ts';
+import { readReports, report } from './reports.ts';
 import { predecessorOf, standing } from './rollout.ts';
 import { RolloutControl } from './rollout-control.ts';
+import type { RolloutState } from './rollout-machine.ts';
 import { type Head, NOTHING, type ReaderReport, type Version } from './rows.ts';
 import { type ConfigEvent, placeOf, watchEvery, watchLatest } from './watch.ts';
 
@@ -56,6 +65,8 @@ export interface HistoryEntry {
   readonly note: string | undefined;
   /** Number of the older version that this one published again, if it is a rollback. */
   readonly repeats: number | undefined;
+  /** How far its staged rollout has come, or how that ended. Absent if it had none. */
+  readonly rollout?: RolloutState;
 }
 
 /**
@@ -67,7 +78,7 @@ export interface HistoryEntry {
  * - Versions are numbered without gaps. An acknowledged version is never lost and never changes.
  * - If two processes publish with the same `expectedVersion`, one of them is refused.
  * - A process returns to an older version only if a rollout is aborted or superseded.
- * - A version that the schema refuses never becomes `current`. The newest one that it accepts does.
+ * - A version that the schema refuses never becomes `current`. An older one stays in use.
  *
  * It does *not* change all processes at the same moment. Each one follows with its next poll, or
  * within milliseconds if a transport brings hints.
@@ -102,12 +113,9 @@ export class Config<Output, Input = Output> {
     this.#replica = new Replica(chain, options);
     this.reader = new Reader(this.#replica, options.fallback);
     this.#replica.listen(() => {
-      const { failed, rejected } = this.#replica;
+      const { failed, refused } = this.#replica;
       if (failed !== undefined) return;
-
-      // If this fails, another process that rejects the version will do it, or the next poll will.
-      if (rejected !== undefined)
-        chain.runtime.track(this.rollout.abortRejected(rejected.id).catch(() => undefined));
+      if (refused !== undefined) this.rollout.abortRejectedSoon(refused);
       if (options.report === true) chain.runtime.track(report(withVeto(this.#replica)));
     });
   }
@@ -195,17 +203,19 @@ export class Config<Output, Input = Output> {
    * Publishes the next version. Costs two requests, and two write units for up to 1 KB, if this
    * process read the document within the last minute.
    *
-   * After `store-unavailable` or `outcome-unknown` the version may have been published or not: look
-   * at the history, or publish again with `expectedVersion`.
+   * After `store-unavailable`, `outcome-unknown` or an abort by `signal`, the version may have been
+   * published or not: look at the history, or publish again with `expectedVersion`.
    *
    * @throws {@link ConfigInvalidError} if the schema refuses the value; {@link ConfigConflictError}
    *   if `expectedVersion` is not the newest; `config-too-large`; `rollout-active` if a rollout is
    *   running; `clock-unknown`, with a rollout only; `outcome-unknown`; `store-unavailable`;
-   *   `table-missing`; `access-denied`; `invalid-argument`
+   *   `table-missing`; `access-denied`; `invalid-argument`; the signal's reason; `closed`
    */
   async publish(value: Input, options: AnyPublishOptions = {}): Promise<Publication> {
-    const draft = await this.#draftOf(value, options);
-    return publish(this.#chain, draft, this.#keep);
+    checkPublishOptions(options);
+    return inSteps(this.#chain, options, async (patience) =>
+      publish(this.#chain, await this.#draftOf(value, options), this.#keep, patience),
+    );
   }
 
   /**
@@ -214,12 +224,15 @@ export class Config<Output, Input = Output> {
    * @internal
    */
   async joining(value: Input, options: AnyPublishOptions = {}): Promise<JoiningStep<number>> {
+    // The transaction does the waiting, so `timeoutMs` and `signal` belong there.
+    checkKnown(options, DRAFT_OPTIONS);
+    checkPublishOptions(options);
     const draft = await this.#draftOf(value, options);
     return publicationOf(this.#chain, draft, this.#keep);
   }
 
   /**
-   * Reads the newest document, passes it to `change`, and publishes the result. If another process
+   * Reads the newest document, passes it to `change`, and publishes the result. If another caller
    * publishes in between, it starts over, so `change` can run several times.
    *
    * @param change receives the value as it was published, or `undefined` if there is no document
@@ -233,18 +246,18 @@ export class Config<Output, Input = Output> {
     change: (value: Input | undefined) => Input | Promise<Input>,
     options: Omit<AnyPublishOptions, 'expectedVersion'> = {},
   ): Promise<Publication> {
-    const races = this.#chain.table.loop();
-    while (true) {
-      const { version, document } = await this.#chain.load(await this.#chain.freshHead(), standing);
-      const value = document === undefined ? undefined : (JSON.parse(document) as Input);
-      const next = await change(value);
-      try {
-        return await this.publish(next, { ...options, expectedVersion: version });
-      } catch (error) {
-        if (!isHoldfastError(error, 'config-conflict')) throw error;
-      }
-      await pauseAfterRace(this.#chain, races);
-    }
+    const chain = this.#chain;
+    checkPublishOptions(options);
+    return inSteps(chain, options, (patience) =>
+      repeatOnConflict(chain, patience, async () => {
+        const head = await chain.freshHead(patience);
+        const { version, document } = await patience.read(chain.load(head, standing));
+        const value = document === undefined ? undefined : (JSON.parse(document) as Input);
+        patience.signal.throwIfAborted();
+        const draft = await this.#draftOf(await change(value), options);
+        return publish(chain, { ...draft, expectedVersion: version }, this.#keep, patience);
+      }),
+    );
   }
 
   /**
@@ -255,7 +268,9 @@ export class Config<Output, Input = Output> {
    */
   async delete(options: Omit<PublishOptions, 'rollout'> = {}): Promise<Publication> {
     checkPublishOptions(options);
-    return publish(this.#chain, this.#draft({}, options), this.#keep);
+    return inSteps(this.#chain, options, (patience) =>
+      publish(this.#chain, this.#draft({}, options), this.#keep, patience),
+    );
   }
 
   /**
@@ -271,15 +286,15 @@ export class Config<Output, Input = Output> {
   ): Promise<Publication> {
     const { to, ...rest } = options;
     checkPublishOptions(options, 'to');
-    const head = await this.#chain.freshHead();
-    const { version: repeats, document } = await this.#find(
-      to ?? (await this.rollbackTarget(head)),
-      head,
-    );
-    if (document !== undefined) await this.#check(document);
-    const expectedVersion = options.expectedVersion ?? standing(head).version;
-    const draft = this.#draft({ document, repeats }, { ...rest, expectedVersion });
-    return publish(this.#chain, draft, this.#keep);
+    return inSteps(this.#chain, options, async (patience) => {
+      const head = await this.#chain.freshHead(patience);
+      const target = to ?? (await patience.read(this.rollbackTarget(head)));
+      const { version: repeats, document } = await patience.read(this.#find(target, head));
+      if (document !== undefined) await this.#check(document);
+      const expectedVersion = options.expectedVersion ?? standing(head).version;
+      const draft = this.#draft({ document, repeats }, { ...rest, expectedVersion });
+      return publish(this.#chain, draft, this.#keep, patience);
+    });
   }
 
   /**
@@ -315,11 +330,15 @@ export class Config<Output, Input = Output> {
     checkNumber('limit', limit, 1, 100_000, true);
     const head = await this.#chain.freshHead();
     const oldest = Math.max(1, head.version - limit + 1);
-    const entries: HistoryEntry[] = [];
-    for await (const entry of this.#chain.published(oldest, head)) {
+    const versions: Version[] = [];
+    for await (const version of this.#chain.published(oldest, head)) versions.push(version);
+    const newest = await this.#chain.rolloutOf(head.version, head);
+    const entries = versions.map((entry, index): HistoryEntry => {
       const { version, publishedAt, by, note, repeats } = entry;
-      entries.push({ version, value: documentOf(entry), publishedAt, by, note, repeats });
-    }
+      const rollout = version === head.version ? newest : versions[index + 1]?.parentOutcome;
+      const value = documentOf(entry);
+      return { version, value, publishedAt, by, note, repeats, ...(rollout && { rollout }) };
+    });
     return entries.reverse();
   }
 
@@ -340,10 +359,11 @@ export class Config<Output, Input = Output> {
 
   /**
    * Iterates over the changes of the document, until `signal` aborts or the instance closes.
-   * Continues after an outage. All watchers and readers of a process share its polls.
+   * Continues after an outage or expired credentials. All watchers and readers of a process share
+   * its polls.
    *
    * @throws `invalid-argument`, also for a cursor of another document; while iterating,
-   *   `table-missing` and `access-denied`
+   *   `table-missing`, `access-denied`, and `store-unavailable` if the table has never responded
    * @example
    * ```ts
    * for await (const event of limits.watch()) {
@@ -368,8 +388,8 @@ export class Config<Output, Input = Output> {
   }
 
   /**
-   * Waits until enough of the processes with the option `report` run a version, or one of them
-   * rejects it. Costs two queries a second.
+   * Waits until enough of the processes with the option `report` run a version, one of them
+   * rejects it, or its rollout is aborted. Costs two queries and two reads a second.
    *
    * @returns the outcome; a timeout is an outcome, not an error
    * @throws `invalid-argument`; the signal's reason; `closed`; `store-unavailable`;
@@ -377,8 +397,7 @@ export class Config<Output, Input = Output> {
    */
   async converged(options: ConvergedOptions = {}): Promise<Convergence> {
     checkConvergedOptions(options);
-    const version = options.version ?? standing(await this.#chain.freshHead()).version;
-    const result = await awaitConvergence(this.#chain, version, options);
+    const { version, result } = await awaitConvergence(this.#chain, options);
     if (result.outcome === 'rejected' && options.onReject) await undoRejected(this, version);
     return result;
   }
@@ -420,17 +439,22 @@ export class Config<Output, Input = Output> {
   }
 
   async #draftOf(value: Input, options: AnyPublishOptions): Promise<Draft> {
-    checkPublishOptions(options);
     const document = textOf(this.name, value);
     await this.#check(document);
     return this.#draft({ document }, options);
   }
 
   #draft(content: Pick<Draft, 'document' | 'repeats'>, options: AnyPublishOptions): Draft {
-    const { by = this.#runtime.client.label, rollout, supersede = false, ...rest } = options;
+    const {
+      by = this.#runtime.client.label,
+      rollout,
+      supersede = false,
+      expectedVersion,
+      note,
+    } = options;
     const abortOnReject = rollout?.abortOnReject ?? false;
     const plan = rollout && { steps: stepsOf(rollout), abortOnReject };
-    return { ...content, ...rest, by, supersede, rollout: plan };
+    return { ...content, expectedVersion, note, by, supersede, rollout: plan };
   }
 
   get #keep(): number {

@@ -1,7 +1,7 @@
 import { HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { checkNumber } from '../util/option-checks.ts';
 import type { Chain } from './chain.ts';
-import type { Replica } from './replica.ts';
+import type { Rejected, Replica } from './replica.ts';
 import { type Reported, report } from './reports.ts';
 import type { RolloutControl } from './rollout-control.ts';
 
@@ -67,7 +67,9 @@ export async function undoRejected(
 }
 
 /** Versions that the program itself has rejected with `acknowledge`. */
-const VETOES = new WeakMap<object, Reported['rejected']>();
+function vetoesOf({ chain }: Replica<unknown>): WeakMap<object, Rejected | undefined> {
+  return chain.runtime.shared('config vetoes', () => new WeakMap());
+}
 
 export async function acknowledgeVersion(
   replica: Replica<unknown>,
@@ -75,16 +77,16 @@ export async function acknowledgeVersion(
   message: string | undefined,
 ): Promise<void> {
   const { version = 0, id = '' } = replica.applied ?? {};
-  VETOES.set(replica, message === undefined ? undefined : { version, issues: [{ message }] });
+  const veto = message === undefined ? undefined : { version, id, issues: [{ message }] };
+  vetoesOf(replica).set(replica, veto);
   await report(withVeto(replica));
-  if (message !== undefined) await rollout.abortRejected(id);
+  if (veto !== undefined) await rollout.abortRejected(veto);
 }
 
 /** Keeps the next poll from reporting a version as applied after the program has rejected it. */
 export function withVeto(replica: Replica<unknown>): Reported {
-  const { applied, rejected, chain } = replica;
-  const veto = VETOES.get(replica);
-  return veto?.version === applied?.version
-    ? { applied, chain, rejected: rejected ?? veto }
-    : replica;
+  const { applied, refused, chain } = replica;
+  const veto = vetoesOf(replica).get(replica);
+  const isVetoed = veto?.version === applied?.version;
+  return { applied, chain, rejected: refused ?? (isVetoed ? veto : undefined) };
 }

@@ -14,6 +14,13 @@ export class ConfigInvalidError extends HoldfastError {
   }
 }
 
+declare module '../util/errors.ts' {
+  interface HoldfastErrorTypes {
+    /** Lists the issues. */
+    'config-invalid': ConfigInvalidError;
+  }
+}
+
 /** Largest document, as JSON in UTF-8. DynamoDB allows 400 KB for the whole item. */
 const DOCUMENT_BYTES_MAX = 300 * 1_024;
 

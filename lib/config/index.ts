@@ -24,6 +24,7 @@ export type {
 } from '../util/standard-schema.ts';
 export type { PastState } from './config.ts';
 export { Config, type HistoryEntry } from './config.ts';
+export type { Convergence } from './convergence.ts';
 export type { HistoryOptions, RolloutSchedule } from './deprecated-options.ts';
 export { ConfigInvalidError, type Difference } from './document.ts';
 export type {
@@ -37,9 +38,15 @@ export type {
 } from './options.ts';
 export { ConfigConflictError, type Publication } from './publish.ts';
 export type { ConfigReading, ConfigStatus, Rejection, UnitReading } from './reader.ts';
-export type { Convergence } from './reports.ts';
-export type { RolloutChange, RolloutControl, RolloutControlOptions } from './rollout-control.ts';
-export type { ReaderReport, RolloutStep } from './rows.ts';
+export {
+  RolloutAbortedError,
+  type RolloutChange,
+  type RolloutControl,
+  type RolloutControlOptions,
+  type RolloutStatus,
+} from './rollout-control.ts';
+export type { RolloutState } from './rollout-machine.ts';
+export type { ReaderReport, RolloutOutcome, RolloutStep } from './rows.ts';
 export type { ConfigEvent, ResetReason } from './watch.ts';
 
 /**

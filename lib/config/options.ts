@@ -68,7 +68,13 @@ export interface GetOptions {
 }
 
 /** Options for publishing a version. */
-export interface PublishOptions {
+export interface PublishOptions extends WaitOptions {
+  /**
+   * Longest time to wait for other publishers, in milliseconds. 0 tries once.
+   *
+   * @default no limit
+   */
+  readonly timeoutMs?: number | undefined;
   /**
    * Publishes only if this is still the newest version. 0 means that nothing was published yet.
    *
@@ -122,7 +128,7 @@ export interface ConvergedOptions extends WaitOptions, DeprecatedConvergedOption
   /**
    * Version to wait for.
    *
-   * @default the newest, or the one before it if its rollout was aborted
+   * @default the newest, or the one before it if this process has called `rollout.abort()`
    */
   readonly version?: number | undefined;
   /**
@@ -174,6 +180,9 @@ export const POLL_MS_MAX = 3_600_000;
 export const DEFAULT_VERSIONS = 100;
 /** Leaves readers and publishers that are a few versions behind something to read. */
 export const VERSIONS_MIN = 10;
+export const NOTE_LENGTH_MAX = 512;
+/** The options that say what to publish, and not how long to wait. */
+export const DRAFT_OPTIONS = ['expectedVersion', 'note', 'by', 'rollout', 'supersede'];
 const STEPS_MAX = 20;
 const LONG_MS = 366 * 86_400_000;
 
@@ -196,9 +205,9 @@ export function checkConfigOptions(options: ConfigOptions): void {
 }
 
 export function checkPublishOptions(options: AnyPublishOptions, ...others: string[]): void {
-  checkKnown(options, ['expectedVersion', 'note', 'by', 'rollout', 'supersede', ...others]);
+  checkWait(options, ...DRAFT_OPTIONS, ...others);
   checkNumber('expectedVersion', options.expectedVersion, 0, Number.MAX_SAFE_INTEGER, true);
-  if (options.note !== undefined) checkLength('note', options.note, 512);
+  if (options.note !== undefined) checkLength('note', options.note, NOTE_LENGTH_MAX);
   if (options.by !== undefined) checkLength('by', options.by, 128);
   if (options.rollout === undefined) return;
   const isScheduled = 'schedule' in Object(options.rollout);

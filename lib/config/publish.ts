@@ -1,8 +1,9 @@
 import type { JoiningStep } from '../table/joining.ts';
-import type { RetryLoop } from '../table/retry-loop.ts';
-import { HoldfastError } from '../util/errors.ts';
+import { HoldfastError, isHoldfastError } from '../util/errors.ts';
 import type { Chain } from './chain.ts';
+import type { Patience } from './patience.ts';
 import { isUnderWay, standing } from './rollout.ts';
+import { finalOutcome } from './rollout-machine.ts';
 import {
   addressOf,
   type Head,
@@ -47,8 +48,13 @@ export class ConfigConflictError extends HoldfastError {
   }
 }
 
-/** Backoff after losing a race to another publisher. */
-const BACKOFF = { firstMs: 40, longestMs: 1_000 };
+declare module '../util/errors.ts' {
+  interface HoldfastErrorTypes {
+    /** Has both version numbers. */
+    'config-conflict': ConfigConflictError;
+  }
+}
+
 /** Publishing reuses a head that was read this recently. */
 const HEAD_AGE_MAX_MS = 60_000;
 /**
@@ -62,31 +68,73 @@ const COMPACT_EVERY = 10;
  *
  * @param keep number of versions to keep
  */
-export function publish(chain: Chain, draft: Draft, keep: number): Promise<Publication> {
-  return chain.inTurn(async () => {
-    let head = await knownHead(chain);
-    const races = chain.table.loop();
+export function publish(
+  chain: Chain,
+  draft: Draft,
+  keep: number,
+  patience: Patience,
+): Promise<Publication> {
+  return patience.inTurn(chain.publications, () => {
+    const publication = publishNow(chain, draft, keep, patience);
+    chain.runtime.track(publication);
+    return publication;
+  });
+}
+
+/**
+ * Repeats `attempt` until it publishes without a conflict. The first runs at once, so that a slow
+ * one delays no other. The losers of one process then take turns, or each success would make all
+ * the others start over.
+ */
+export async function repeatOnConflict(
+  chain: Chain,
+  patience: Patience,
+  attempt: () => Promise<Publication>,
+): Promise<Publication> {
+  const tryOnce = () =>
+    attempt().catch((error: unknown) => {
+      if (!isHoldfastError(error, 'config-conflict')) throw error;
+      return undefined;
+    });
+  const first = await tryOnce();
+  if (first !== undefined) return first;
+  await patience.pauseAfterRace();
+  return patience.inTurn(chain.updates, async () => {
     while (true) {
-      if (objectionTo(chain, draft, head) !== undefined) {
-        // The remembered head may be outdated, so check again before refusing the draft.
-        head = await chain.freshHead();
-        const objection = objectionTo(chain, draft, head);
-        if (objection !== undefined) throw objection;
-      }
-      const next = successorOf(chain, draft, head);
-      await chain.write(next.version);
-      head = await chain.moveHead(head, next.head);
-      if (await isPublished(chain, next.version, head)) {
-        await compactNowAndThen(chain, head, keep);
-        return { version: next.version.version };
-      }
-      // Compaction would remove the row too, but until then every query of the history reads it.
-      await chain.remove(next.version);
-      if (draft.expectedVersion !== undefined) continue;
-      await pauseAfterRace(chain, races);
-      head = await chain.freshHead();
+      const publication = await tryOnce();
+      if (publication !== undefined) return publication;
+      await patience.pauseAfterRace();
     }
   });
+}
+
+async function publishNow(
+  chain: Chain,
+  draft: Draft,
+  keep: number,
+  patience: Patience,
+): Promise<Publication> {
+  let head = await knownHead(chain, patience);
+  while (true) {
+    if (objectionTo(chain, draft, head) !== undefined) {
+      // The remembered head may be outdated, so check again before refusing the draft.
+      head = await chain.freshHead(patience);
+      const objection = objectionTo(chain, draft, head);
+      if (objection !== undefined) throw objection;
+    }
+    const next = successorOf(chain, draft, head);
+    await chain.write(next.version, patience);
+    head = await chain.moveHead(head, next.head, patience);
+    if (await isPublished(chain, next.version, head)) {
+      await compactNowAndThen(chain, head, keep);
+      return { version: next.version.version };
+    }
+    // Compaction would remove the row too, but until then every query of the history reads it.
+    await chain.remove(next.version);
+    if (draft.expectedVersion !== undefined) continue;
+    await patience.pauseAfterRace();
+    head = await chain.freshHead(patience);
+  }
 }
 
 /** Publishes as part of a user's transaction, which does the retries. */
@@ -114,19 +162,11 @@ export function publicationOf(chain: Chain, draft: Draft, keep: number): Joining
   };
 }
 
-/** Waits after losing a race to another publisher. Throws at the deadline of the invocation. */
-export async function pauseAfterRace({ title }: Chain, races: RetryLoop): Promise<void> {
-  if (await races.pause(BACKOFF)) return;
-  const message = `${title}: other publishers kept coming first, and nothing was published`;
-  throw new HoldfastError('store-unavailable', message);
-}
-
-async function knownHead(chain: Chain): Promise<Head> {
+async function knownHead(chain: Chain, patience: Patience): Promise<Head> {
   const { poller, runtime } = chain;
-  const sight = await poller.recent(HEAD_AGE_MAX_MS);
+  const { state } = await patience.send(() => poller.recent(HEAD_AGE_MAX_MS));
   // A rollout also needs the table's time. If that is unknown, another read tells it.
-  const isUsable = sight.kind === 'head' && runtime.client.time.known() !== undefined;
-  return isUsable ? sight.state.head : chain.freshHead();
+  return runtime.client.time.known() === undefined ? chain.freshHead(patience) : state.head;
 }
 
 /** The reason why the draft can't follow this head, if there is one. */
@@ -159,7 +199,10 @@ function successorOf({ runtime }: Chain, draft: Draft, head: Head) {
   const { document, by, note, repeats, rollout } = draft;
   const ref = { version: head.version + 1, id: random.id() };
   const publishedAt = client.time.latest();
-  const isSuperseding = isUnderWay(head.rollout, time.known()?.earliest);
+  const ending = { by, endedAt: publishedAt };
+  // By the upper bound: if any reader may have seen the last step end, no unit must go back.
+  const parentOutcome = finalOutcome(head, time.known()?.latest, ending);
+  const isSuperseding = parentOutcome?.state === 'superseded';
   const from = (isSuperseding && head.rollout?.from) || standing(head);
   const replaces = from.id === head.id ? undefined : from;
   const version: Version = {
@@ -171,6 +214,7 @@ function successorOf({ runtime }: Chain, draft: Draft, head: Head) {
     note,
     repeats,
     replaces,
+    parentOutcome,
   };
   if (rollout === undefined) return { version, head: ref };
   const start = { from, startedAt: publishedAt, state: 'running', pausedMs: 0 } as const;

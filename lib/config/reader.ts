@@ -112,7 +112,10 @@ export class Reader<Output> {
     if (unit !== undefined) replica.servesUnits = true;
     if (failed === undefined) {
       const isKept = isPolled && (replica.ageMs ?? 0) < pollMs + POLL_LATE_MS;
-      await this.#refresh(isKept ? Infinity : pollMs, replica.applied === undefined);
+      const usualMs = isKept ? Infinity : pollMs;
+      // All processes take a step at the same time, or a unit's side would depend on which one asks.
+      const maxAgeMs = unit !== undefined && replica.hasStepPending ? 0 : usualMs;
+      await this.#refresh(maxAgeMs, replica.applied === undefined);
     } else if (!isPolled && ageOf(chain.runtime.client.clock, failed.at) >= pollMs) {
       await this.#refresh(0, false);
     } else {

@@ -1,9 +1,10 @@
+import { SharedCalls } from '../runtime/shared-calls.ts';
 import { errorOf, failureOf } from '../table/failure.ts';
-import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
+import { OUTAGE_MAX_MS, type RetryLoop } from '../table/retry-loop.ts';
 import { type Instant, instantOf } from '../table/table-clock.ts';
+import { isHoldfastError } from '../util/errors.ts';
 import { deepFreeze } from '../util/freeze.ts';
 import { host } from '../util/host.ts';
-import { Queue } from '../util/queue.ts';
 import {
   describeIssues,
   type SchemaIssue,
@@ -14,9 +15,10 @@ import { warn } from '../util/warn.ts';
 import { JITTER_MAX } from '../watch/decide.ts';
 import { ageOf } from '../watch/freshness.ts';
 import type { PollResult } from '../watch/head-poller.ts';
-import { type Chain, Recent } from './chain.ts';
+import type { Chain } from './chain.ts';
 import { type ConfigOptions, DEFAULT_POLL_MS } from './options.ts';
-import { isUnderWay, predecessorOf, versionFor } from './rollout.ts';
+import { Recent } from './recent.ts';
+import { percentAt, percentToServe, predecessorOf, versionFor } from './rollout.ts';
 import type { Head, Version, VersionRef } from './rows.ts';
 
 /** A version that the schema of this process accepts. */
@@ -42,6 +44,8 @@ interface View<Output> extends Choice<Output> {
   readonly head: Head;
   /** Moment at which the table last confirmed the head. */
   readonly asOf: Instant | undefined;
+  /** Share of the units that get the newest version. */
+  readonly percent: number;
   /** Choices by the id of the version that is due. Two during a rollout that units take part in. */
   readonly sides: ReadonlyMap<string, Choice<Output>>;
   /** Orders views that were loaded at the same time. */
@@ -50,30 +54,29 @@ interface View<Output> extends Choice<Output> {
 
 const NO_DOCUMENT = { version: 0, id: '', value: undefined };
 
-/** This process's copy of a document: the newest version that its schema accepts. */
+/** This process's copy of a document: the version that is due, or an older one if its schema refuses that. */
 export class Replica<Output> {
   readonly chain: Chain;
   readonly pollMs: number;
   /** Makes it load both sides of a rollout, because units such as users can be on either. */
   servesUnits = false;
-  readonly #unit: string;
+  readonly #unit: string | undefined;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
   readonly #listeners = new Set<() => void>();
-  readonly #read = new Recent<Accepted<Output> | Rejected>();
-  readonly #polls = new Queue();
+  readonly #read = new Recent<Promise<Accepted<Output> | Rejected>>();
+  readonly #polls: SharedCalls<void>;
   #view: View<Output> | undefined;
   #views = 0;
   #failed: { readonly error: Error; readonly at: Instant } | undefined;
-  /** Id of the newest version, if this process switched to it during a rollout. */
-  #changedOverTo: string | undefined;
-  /** Table time that the rollout of a version has certainly reached, and when that was seen. */
-  #progress: { readonly id: string; readonly tableMs: number; readonly at: Instant } | undefined;
+  /** Share of the units that get the newest version from this process. */
+  #served: { readonly id: string; readonly percent: number } | undefined;
 
   constructor(chain: Chain, { schema, unit, pollMs = DEFAULT_POLL_MS }: ConfigOptions<Output>) {
     this.chain = chain;
     this.pollMs = pollMs;
+    this.#polls = new SharedCalls(chain.runtime, chain.title);
     this.#schema = schema;
-    this.#unit = unit ?? chain.runtime.client.label;
+    this.#unit = unit;
   }
 
   /** The version that this process runs. `undefined` until something is read. */
@@ -84,6 +87,11 @@ export class Replica<Output> {
   /** The version that this process should run but can't, because its schema refuses it. */
   get rejected(): Rejected | undefined {
     return this.#view?.rejected;
+  }
+
+  /** A version that the schema refuses, whether it is due for this process or for other units. */
+  get refused(): Rejected | undefined {
+    return this.#view?.sides.get(this.#view.head.id)?.rejected ?? this.rejected;
   }
 
   /** Time since the table confirmed {@link applied}, freezes included. */
@@ -118,7 +126,9 @@ export class Replica<Output> {
 
   /** Applies the newest known head. Never rejects: after a failure, the next poll tries again. */
   applyPoll(): Promise<void> {
-    return this.#polls.run(() => this.#apply()).catch((error) => this.#fail(error));
+    const { invocations } = this.chain.runtime.client;
+    const applied = invocations.withoutDeadline(() => this.#polls.share({}, () => this.#apply()));
+    return applied.catch((error) => this.#fail(error));
   }
 
   /**
@@ -128,8 +138,7 @@ export class Replica<Output> {
    */
   async refresh(maxAgeMs: number, retries: boolean): Promise<void> {
     const { title, runtime } = this.chain;
-    const { clock, invocations } = runtime.client;
-    const untilMs = clock.monotonicMs() + (invocations.limitMs(undefined) ?? OUTAGE_MAX_MS.wait);
+    let throttling: RetryLoop | undefined;
     while (true) {
       try {
         const sight = await this.#readHead(maxAgeMs);
@@ -139,19 +148,31 @@ export class Replica<Output> {
         }
         return await this.#apply();
       } catch (error) {
+        const failure = failureOf(error);
         // Throttling is no outage. Many processes are starting, and each gets its turn.
-        const isThrottled = failureOf(error)?.reason === 'throttled';
-        if (retries && isThrottled && clock.monotonicMs() + 1 < untilMs) continue;
+        if (retries && failure?.reason === 'throttled') {
+          const hasDeadline = runtime.client.invocations.limitMs(undefined) !== undefined;
+          const outageMaxMs = hasDeadline ? Infinity : OUTAGE_MAX_MS.wait - 2 * OUTAGE_MAX_MS.try;
+          throttling ??= runtime.retrying(title, { outageMaxMs }).loop();
+          if (await throttling.backOff(failure)) continue;
+        }
         this.#fail(error as Error);
         throw error;
       }
     }
   }
 
+  /** True if the rollout has reached another step since the table confirmed the head. */
+  get hasStepPending(): boolean {
+    const view = this.#view;
+    if (view?.head.rollout === undefined) return false;
+    return percentAt(view.head, this.chain.runtime.client.time.known()?.earliest) > view.percent;
+  }
+
   /** Chooses for a unit, such as a user. `undefined` if its side of a rollout is not loaded. */
   choiceFor(unit: string): Choice<Output> | undefined {
     const view = this.#view;
-    return view?.sides.get(versionFor(view.head, unit, this.#tableMs(view.head)).id);
+    return view?.sides.get(versionFor(view.head, unit, view.percent).id);
   }
 
   /** Loads the version that `choose` picks from the newest known head. */
@@ -176,7 +197,7 @@ export class Replica<Output> {
   /** A socket that died during a freeze is no outage, so a function tries a new one at once. */
   async #readHead(maxAgeMs: number): Promise<PollResult<Head>> {
     const { poller, runtime } = this.chain;
-    const result = await poller.recent(this.#needsTime(maxAgeMs) ? 0 : maxAgeMs);
+    const result = await poller.recent(this.#needsTime ? 0 : maxAgeMs);
     const mayBeReset = result.kind === 'failed' && result.failure.reason === 'unavailable';
     return mayBeReset && !runtime.renews && this.#failed === undefined ? poller.fresh() : result;
   }
@@ -187,11 +208,11 @@ export class Replica<Output> {
     const { asOf } = chain.poller;
     this.#views += 1;
     const number = this.#views;
-    const rollout =
-      this.servesUnits && isUnderWay(head.rollout, this.#tableMs(head)) && head.rollout;
-    const own = this.#wanted(head);
+    const percent = this.#serve(head);
+    const own = versionFor(head, this.#unit ?? this.chain.runtime.client.label, percent);
+    const isSplit = this.servesUnits && head.rollout?.state !== 'aborted' && percent < 100;
     const sides = new Map<string, Choice<Output>>();
-    for (const wanted of rollout ? [rollout.from, head] : [own]) {
+    for (const wanted of isSplit && head.rollout ? [head.rollout.from, head] : [own]) {
       // Callers can compare values by identity: the object changes only with the version.
       const choice = this.#view?.sides.get(wanted.id) ?? (await this.#choose(wanted, head));
       if (choice === undefined) {
@@ -204,7 +225,7 @@ export class Replica<Output> {
     if (number < (this.#view?.number ?? 0)) return;
     // A head from the cache doesn't show that the table is back.
     if (asOf !== this.#view?.asOf) this.#failed = undefined;
-    this.#view = { head, asOf, sides, number, ...(sides.get(own.id) as Choice<Output>) };
+    this.#view = { head, asOf, percent, sides, number, ...(sides.get(own.id) as Choice<Output>) };
     this.#notify();
   }
 
@@ -233,38 +254,30 @@ export class Replica<Output> {
     }
   }
 
-  #wanted(head: Head): VersionRef {
-    const hasChangedOver = this.#changedOverTo === head.id;
-    const wanted = versionFor(head, this.#unit, this.#tableMs(head), hasChangedOver);
-    if (wanted.id === head.id) this.#changedOverTo = head.id;
-    return wanted;
-  }
-
   /**
-   * Lower bound of the table's time, so that no unit is ahead of a rollout. The table clock forgets
-   * the time at each thaw, but an earlier bound stays true, and keeps units from going back.
+   * Advances the rollout as far as it had come when the table confirmed the head. Any further step
+   * may have been paused since, and a unit that took it would go back.
    */
-  #tableMs({ id, rollout }: Head): number | undefined {
-    if (rollout === undefined) return undefined;
-    const { clock, time } = this.chain.runtime.client;
-    const reachedMs = this.#progress?.id === id ? this.#progress.tableMs : undefined;
-    const now = time.known();
-    if (now === undefined) return reachedMs;
-    this.#progress = { id, tableMs: Math.max(now.earliest, reachedMs ?? 0), at: instantOf(clock) };
-    return this.#progress.tableMs;
+  #serve(head: Head): number {
+    const { poller, runtime } = this.chain;
+    const now = runtime.client.time.known();
+    const confirmedMs = now && now.earliest - poller.ageMs;
+    const before = this.#served?.id === head.id ? this.#served.percent : 0;
+    this.#served = { id: head.id, percent: percentToServe(head, confirmedMs, before) };
+    return this.#served.percent;
   }
 
-  /** True if a rollout is under way, and only a response can tell how far it has come. */
-  #needsTime(maxAgeMs: number): boolean {
+  /** True if the head has a new rollout, and only a response can tell how far that has come. */
+  get #needsTime(): boolean {
     const { poller, runtime } = this.chain;
     const head = poller.state?.head;
-    if (head === undefined || !isUnderWay(head.rollout, this.#tableMs(head))) return false;
-    return (
-      this.#progress?.id !== head.id || ageOf(runtime.client.clock, this.#progress.at) > maxAgeMs
-    );
+    const isNew = head?.rollout !== undefined && this.#served?.id !== head.id;
+    return isNew && runtime.client.time.known() === undefined;
   }
 
   #fail(error: Error): void {
+    // The end of one caller says nothing about the table.
+    if (isHoldfastError(error, 'closed')) return;
     this.#failed = { error, at: instantOf(this.chain.runtime.client.clock) };
     this.#notify();
   }

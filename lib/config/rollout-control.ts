@@ -1,9 +1,20 @@
+import type { Instant } from '../table/table-clock.ts';
 import { HoldfastError } from '../util/errors.ts';
-import { checkKnown } from '../util/option-checks.ts';
+import { checkKnown, checkLength, checkNumber } from '../util/option-checks.ts';
 import type { Chain } from './chain.ts';
-import { POLL_MS_MAX } from './options.ts';
+import { NOTE_LENGTH_MAX, POLL_MS_MAX } from './options.ts';
 import { ConfigConflictError, clockUnknown } from './publish.ts';
-import { isUnderWay, type RolloutOrder, rolloutAfter } from './rollout.ts';
+import type { Rejected } from './replica.ts';
+import { summarizeIssues } from './reports.ts';
+import { predecessorOf } from './rollout.ts';
+import {
+  describeRollout,
+  type RolloutCommand,
+  type RolloutOrder,
+  type RolloutState,
+  transition,
+} from './rollout-machine.ts';
+import type { Head } from './rows.ts';
 
 /** Options of a change to a rollout. */
 export interface RolloutControlOptions {
@@ -12,6 +23,8 @@ export interface RolloutControlOptions {
    * changes and a {@link ConfigConflictError} is thrown. @default any version
    */
   readonly expectedVersion?: number | undefined;
+  /** Reason to abort or finish, kept with the outcome: at most 512 characters. @default none */
+  readonly note?: string | undefined;
 }
 
 /** State of a rollout after a change. */
@@ -24,18 +37,49 @@ export interface RolloutChange {
   readonly to: number;
 }
 
-/** Conditions that a rollout must meet to be changed. */
+/** Result of {@link RolloutControl.status}. */
+export interface RolloutStatus extends RolloutState {
+  /** Number of the old version. */
+  readonly from: number;
+  /** Number of the new version. */
+  readonly to: number;
+}
+
+/** Thrown with code `rollout-aborted` by `finish()` after an abort. Nothing has changed. */
+export class RolloutAbortedError extends HoldfastError {
+  /** Who aborted the rollout, when, and why. */
+  readonly rollout: RolloutStatus;
+
+  /** @internal */
+  constructor(title: string, rollout: RolloutStatus) {
+    const message =
+      `${title}: the rollout of version ${rollout.to} was ${describeRollout(rollout)}. ` +
+      'That is final: publish again to roll it out';
+    super('rollout-aborted', message);
+    this.rollout = rollout;
+  }
+}
+
+declare module '../util/errors.ts' {
+  interface HoldfastErrorTypes {
+    /** Says who aborted the rollout, and why. */
+    'rollout-aborted': RolloutAbortedError;
+  }
+}
+
+/** The version whose rollout is to be changed. @default the newest */
 interface Target {
   readonly id?: string;
   readonly version?: number | undefined;
-  readonly graceMs?: number;
 }
+
+type Command = Omit<RolloutCommand, 'by'>;
 
 /**
  * Controls the staged rollout of a document's newest version. Get it from {@link Config.rollout}.
  *
- * Each method costs one read and one write, or only the read if nothing has to change. Processes
- * follow with their next poll. All methods throw `rollout-missing` if the newest version has no
+ * Each change costs one read and one write, or no write if nothing has to change. Processes
+ * follow with their next poll. All changes throw `rollout-missing` if the newest version has no
  * rollout, `clock-unknown` if the table's time is unknown, and the table's errors.
  *
  * @example
@@ -47,13 +91,15 @@ interface Target {
  */
 export class RolloutControl {
   readonly #chain: Chain;
+  /** When the head had last been confirmed after the last attempt to abort for a rejection. */
+  #triedAsOf: Instant | 'trying' | undefined;
 
   /** @internal */
   constructor(chain: Chain) {
     this.#chain = chain;
   }
 
-  /** Pauses the rollout: no more processes switch, and none go back. */
+  /** Pauses the rollout, unless it is over: no more processes switch, and none go back. */
   pause(options: RolloutControlOptions = {}): Promise<RolloutChange> {
     return this.#steer('pause', options);
   }
@@ -63,72 +109,146 @@ export class RolloutControl {
     return this.#steer('resume', options);
   }
 
-  /** Returns all processes to the old version. Possible until another version is published. */
+  /**
+   * Returns all processes to the old version, for good. Possible after the last step too, until
+   * {@link finish} is called or another version is published.
+   */
   abort(options: RolloutControlOptions = {}): Promise<RolloutChange> {
     return this.#steer('abort', options);
   }
 
-  /** Skips the remaining steps: all processes switch to the new version. */
+  /**
+   * Skips the remaining steps: all processes switch to the new version.
+   *
+   * @throws {@link RolloutAbortedError} if the rollout has been aborted
+   */
   finish(options: RolloutControlOptions = {}): Promise<RolloutChange> {
     return this.#steer('finish', options);
   }
 
   /**
-   * Aborts the rollout of the version with this id if it has `abortOnReject`. Ignores rejections
-   * long after the last step: an old release that starts weeks later must not undo the change.
+   * Tells how far a rollout has come, or how it ended, by whom, and why. Costs one to three reads.
    *
-   * @internal
+   * @param options `version` is the newest by default, and may be any in the history
+   * @returns `undefined` if the version had no rollout
+   * @throws `version-missing`; `invalid-argument`; the table's errors
    */
-  async abortRejected(id: string): Promise<void> {
-    const { poller, runtime } = this.#chain;
-    const time = runtime.client.time.known();
-    const { id: newest, rollout } = poller.state?.head ?? {};
-    if (newest !== id || !rollout?.abortOnReject || time === undefined) return;
-    if (isUnderWay(rollout, time.earliest - POLL_MS_MAX)) await this.#change('abort', { id });
+  async status(
+    options: { readonly version?: number | undefined } = {},
+  ): Promise<RolloutStatus | undefined> {
+    checkKnown(options, ['version']);
+    checkNumber('version', options.version, 0, Number.MAX_SAFE_INTEGER, true);
+    const head = await this.#chain.freshHead();
+    const { version: to = head.version } = options;
+    if (to === 0) return undefined;
+    const from = await this.#oldVersion(to, head);
+    const state = await this.#chain.rolloutOf(to, head);
+    return state && { ...state, from, to };
   }
 
   /**
-   * Aborts the rollout if it is under way, or its last step ended less than `graceMs` ago.
-   * Otherwise throws `rollout-missing`.
+   * Aborts the rollout of a version if it has `abortOnReject`. Ignores rejections long after the
+   * last step: an old release that starts weeks later must not undo the change.
    *
    * @internal
    */
-  abortRecent(graceMs: number): Promise<RolloutChange> {
-    return this.#change('abort', { graceMs });
+  async abortRejected(rejected: Rejected): Promise<void> {
+    const command = this.#abortFor(rejected);
+    if (command !== undefined) await this.#change(command, { id: rejected.id });
+  }
+
+  /**
+   * The same in the background, at most once for each read of the head: every `valueFor` can find
+   * the rejection again. If this fails, another process will do it, or the next poll will.
+   *
+   * @internal
+   */
+  abortRejectedSoon(rejected: Rejected): void {
+    const { poller, runtime } = this.#chain;
+    const isDone = this.#triedAsOf === 'trying' || this.#triedAsOf === poller.asOf;
+    if (isDone || this.#abortFor(rejected) === undefined) return;
+    this.#triedAsOf = 'trying';
+    const done = () => {
+      this.#triedAsOf = poller.asOf;
+    };
+    runtime.track(this.abortRejected(rejected).then(done, done));
+  }
+
+  /**
+   * Aborts the rollout for an alarm, if it is under way or its last step ended less than `graceMs`
+   * ago. Otherwise throws `rollout-missing`.
+   *
+   * @internal
+   */
+  abortRecent(graceMs: number, alarm?: string): Promise<RolloutChange> {
+    return this.#change({ order: 'abort', cause: 'alarm', note: alarm, graceMs }, {});
+  }
+
+  /** The command that a rejection calls for, judging by the known head. */
+  #abortFor({ id, issues }: Rejected): Command | undefined {
+    const { poller, runtime } = this.#chain;
+    const { label: by, time } = runtime.client;
+    const [head, now] = [poller.state?.head, time.known()];
+    if (head?.id !== id || !head.rollout?.abortOnReject || now === undefined) return undefined;
+    const command: Command = {
+      order: 'abort',
+      cause: 'rejection',
+      issues: summarizeIssues(issues),
+      graceMs: POLL_MS_MAX,
+    };
+    return transition(head, { ...command, by }, now) && command;
   }
 
   #steer(order: RolloutOrder, options: RolloutControlOptions): Promise<RolloutChange> {
-    checkKnown(options, ['expectedVersion']);
-    return this.#change(order, { version: options.expectedVersion });
+    checkKnown(options, ['expectedVersion', 'note']);
+    const { expectedVersion: version, note } = options;
+    if (note !== undefined) checkLength('note', note, NOTE_LENGTH_MAX);
+    return this.#change({ order, cause: 'request', note }, { version });
   }
 
-  async #change(order: RolloutOrder, { id, version, graceMs }: Target): Promise<RolloutChange> {
+  async #change(command: Command, { id, version }: Target): Promise<RolloutChange> {
     const chain = this.#chain;
+    const { label: by, time } = chain.runtime.client;
     const first = await chain.freshHead();
-    if (version !== undefined && version !== first.version) {
-      throw new ConfigConflictError(chain.name, version, first.version);
+    const to = first.version;
+    if (version !== undefined && version !== to) {
+      throw new ConfigConflictError(chain.name, version, to);
     }
-    if (first.rollout === undefined || (id !== undefined && id !== first.id)) {
-      throw new HoldfastError(
-        'rollout-missing',
-        `${chain.title}: version ${first.version} has no rollout`,
-      );
-    }
-    const now = chain.runtime.client.time.known();
-    if (now === undefined) throw clockUnknown(chain);
-    if (graceMs !== undefined && !isUnderWay(first.rollout, now.earliest - graceMs)) {
-      throw new HoldfastError('rollout-missing', `${chain.title}: the rollout is over`);
+    const hasRollout = first.rollout !== undefined || first.finishedBy !== undefined;
+    if (!hasRollout || (id !== undefined && id !== first.id)) {
+      throw new HoldfastError('rollout-missing', `${chain.title}: version ${to} has no rollout`);
     }
     let head = first;
     // If another version is published meanwhile, this rollout is over.
-    while (head.id === first.id && head.rollout !== undefined) {
-      const rollout = rolloutAfter(head.rollout, order, Math.floor(now.latest));
-      if (rollout === head.rollout) break;
-      const changed = { by: chain.runtime.client.label, revision: head.revision + 1 };
-      const next = rollout ? { rollout: { ...rollout, changed } } : { finishedBy: changed.by };
-      head = await chain.moveHead(head, { version: head.version, id: head.id, ...next });
+    while (head.id === first.id) {
+      const now = time.known();
+      if (now === undefined) throw clockUnknown(chain);
+      const next = transition(head, { ...command, by }, now);
+      if (next === undefined) break;
+      head = await chain.moveHead(head, next);
     }
-    const state = (head.id === first.id && head.rollout?.state) || 'finished';
-    return { state, from: first.rollout.from.version, to: first.version };
+    const from = await this.#oldVersion(to, first);
+    // An earlier release that has published since has not recorded the outcome.
+    const state = (await chain.rolloutOf(to, head)) ?? { state: 'finished' };
+    return this.#resultOf(command.order, { ...state, from, to });
+  }
+
+  /** @throws if the rollout has ended the other way than the order asks for */
+  #resultOf(order: RolloutOrder, status: RolloutStatus): RolloutChange {
+    const { title } = this.#chain;
+    const { state, from, to } = status;
+    if (order === 'finish' && state === 'aborted') throw new RolloutAbortedError(title, status);
+    if (order === 'abort' && state !== 'aborted') {
+      const message = `${title}: the rollout of version ${to} was ${describeRollout(status)}`;
+      throw new HoldfastError('rollout-missing', `${message}. To undo it, roll back`);
+    }
+    return { state: state === 'superseded' ? 'finished' : state, from, to };
+  }
+
+  async #oldVersion(number: number, head: Head): Promise<number> {
+    if (number === head.version && head.rollout !== undefined) return head.rollout.from.version;
+    const version = await this.#chain.find(number, head);
+    if (version === undefined) throw this.#chain.missing(number);
+    return predecessorOf(version, head).version;
   }
 }

@@ -15,16 +15,37 @@ export function lengthOf(steps: readonly RolloutStep[]): number {
   return steps.reduce((sum, { forMs }) => sum + forMs, 0);
 }
 
-/** Never negative: `nowMs` can be a lower bound, but a rollout that can be read has begun. */
-export function elapsedMs({ state, pausedMs, startedAt }: Rollout, nowMs: number): number {
-  return state === 'paused' ? pausedMs : Math.max(0, nowMs - startedAt);
+/**
+ * Never less than at the last pause, or than 0: `nowMs` can be a lower bound or unknown, but a
+ * rollout that can be read has begun, and one that was resumed has not gone back.
+ */
+export function elapsedMs(rollout: Rollout, nowMs: number | undefined): number {
+  const { state, pausedMs, startedAt } = rollout;
+  if (state === 'paused' || nowMs === undefined) return pausedMs;
+  return Math.max(pausedMs, nowMs - startedAt);
 }
 
 /** True until the last step is over. Until then, publishing needs `supersede`. */
 export function isUnderWay(rollout: Rollout | undefined, nowMs: number | undefined): boolean {
   if (rollout === undefined || rollout.state === 'aborted') return false;
-  if (rollout.state === 'paused' || nowMs === undefined) return true;
   return elapsedMs(rollout, nowMs) < lengthOf(rollout.steps);
+}
+
+/** Share of the units that are to run the newest version, in percent. */
+export function percentAt({ rollout }: Head, nowMs: number | undefined): number {
+  if (rollout === undefined) return 100;
+  return rollout.state === 'aborted' ? 0 : percentAfter(rollout.steps, elapsedMs(rollout, nowMs));
+}
+
+/**
+ * Share that a reader serves after seeing a head. It only shrinks by an abort, although a pause may
+ * arrive after the next step has begun.
+ *
+ * @param servedPercent what it served of the same version before
+ */
+export function percentToServe(head: Head, nowMs: number | undefined, servedPercent = 0): number {
+  if (head.rollout?.state === 'aborted') return 0;
+  return Math.max(servedPercent, percentAt(head, nowMs));
 }
 
 /** The version that applies in the end: the newest, or the one before it if that was aborted. */
@@ -40,61 +61,22 @@ export function predecessorOf({ version, id, parent, replaces }: Version, head: 
 }
 
 /**
- * Chooses the version for a unit, such as a process or a user. The result depends only on the head,
- * the unit and the time, so every process gets the same one without talking to the others.
- *
- * A unit never returns to the old version, unless the rollout is aborted.
- *
- * @param nowMs the table's time; while it is unknown, the unit stays where it is
- * @param hasChangedOver true if the unit already ran the new version
+ * Chooses the version for a unit, such as a process or a user, while `percent` of them run the
+ * newest. Every process gets the same result without talking to the others.
  */
 export function versionFor(
   { version, id, rollout }: Head,
   unit: string,
-  nowMs: number | undefined,
-  hasChangedOver = false,
+  percent: number,
 ): VersionRef {
-  const newest = { version, id };
-  if (rollout === undefined) return newest;
-  if (rollout.state === 'aborted') return rollout.from;
-  if (hasChangedOver) return newest;
-  if (nowMs === undefined) return rollout.from;
-  const percent = percentAfter(rollout.steps, elapsedMs(rollout, nowMs));
   // The version's id is the salt, so that not the same units go first in every rollout.
-  return 100 * shareOf(id, unit) < percent ? newest : rollout.from;
+  return rollout === undefined || 100 * shareOf(id, unit) < percent
+    ? { version, id }
+    : rollout.from;
 }
 
 /** Maps a unit to a number in [0, 1), evenly distributed and always the same. */
 export function shareOf(salt: string, unit: string): number {
   // Without `mix`, units whose names differ in one digit would get neighboring numbers.
   return mix(hashOf(`${salt}\n${unit}`)) / 2 ** 32;
-}
-
-export type RolloutOrder = 'pause' | 'resume' | 'abort' | 'finish';
-
-/** Applies an order. Returns the same object if nothing changes, `undefined` if it is finished. */
-export function rolloutAfter(
-  rollout: Rollout,
-  order: RolloutOrder,
-  nowMs: number,
-): Rollout | undefined {
-  const { state, pausedMs } = rollout;
-  switch (order) {
-    case 'finish':
-      return undefined;
-    case 'abort':
-      return state === 'aborted' ? rollout : { ...rollout, state: 'aborted' };
-    case 'pause':
-      if (state !== 'running') return rollout;
-      return { ...rollout, state: 'paused', pausedMs: elapsedMs(rollout, nowMs) };
-    case 'resume':
-      if (state !== 'paused') return rollout;
-      return { ...rollout, state: 'running', startedAt: nowMs - pausedMs };
-  }
-}
-
-/** Label of the process that last paused, resumed, aborted or finished the rollout, if known. */
-export function rolloutChangedBy({ rollout, revision, finishedBy }: Head): string | undefined {
-  // 1.0.0-rc.1 copies the previous author along with its own change.
-  return rollout?.changed?.revision === revision ? rollout.changed.by : finishedBy;
 }

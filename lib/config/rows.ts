@@ -33,6 +33,8 @@ export interface Version extends VersionRef {
   readonly repeats?: number | undefined;
   /** The version that the fleet ran before, if the parent's rollout was aborted or superseded. */
   readonly replaces?: VersionRef | undefined;
+  /** How the parent's rollout ended. The head forgets that when it moves on. */
+  readonly parentOutcome?: RolloutOutcome | undefined;
 }
 
 /** Stands for the version before the first one. */
@@ -45,6 +47,33 @@ export interface Head extends VersionRef {
   readonly rollout?: Rollout | undefined;
   /** Label of the process that finished the rollout of this version. */
   readonly finishedBy?: string | undefined;
+  /** How the rollout of this version was ended. Earlier releases don't write it. */
+  readonly outcome?: RolloutOutcome | undefined;
+}
+
+/** How a rollout ended. Fields are absent where an earlier release has not recorded them. */
+export interface RolloutOutcome {
+  /**
+   * - `finished`: every process is to run the new version.
+   * - `aborted`: every process is to run the old one. That is final.
+   * - `superseded`: another version was published before the last step was over.
+   */
+  readonly state: 'finished' | 'aborted' | 'superseded';
+  /**
+   * - `request`: a call, a command, or the console.
+   * - `rejection`: a schema refused the version, and the rollout has `abortOnReject`.
+   * - `alarm`: an alarm that guards the rollout went off.
+   * - `elapsed`: the last step is over.
+   */
+  readonly cause?: 'request' | 'rejection' | 'alarm' | 'elapsed' | undefined;
+  /** Label of the process that ended it, or the author of the version that superseded it. */
+  readonly by?: string | undefined;
+  /** The option `note` of the call, or the name of the alarm. */
+  readonly note?: string | undefined;
+  /** Problems that the schema found, if the cause is `rejection`. */
+  readonly issues?: readonly string[] | undefined;
+  /** Epoch milliseconds on the table's clock. */
+  readonly endedAt?: number | undefined;
 }
 
 /** A staged rollout of the newest version. Times are epoch milliseconds on the table's clock. */
@@ -56,7 +85,7 @@ export interface Rollout {
   readonly abortOnReject: boolean;
   readonly startedAt: number;
   readonly state: 'running' | 'paused' | 'aborted';
-  /** Time that had elapsed when the rollout was paused. */
+  /** Time that had elapsed when the rollout was last paused, or 0. */
   readonly pausedMs: number;
   /** Author of the last pause, resume or abort, and the revision of the head that it wrote. */
   readonly changed?: { readonly by: string; readonly revision: number };
@@ -84,7 +113,7 @@ const VERSION_DIGITS = 16;
 export function headOf(item: Attributes | undefined): Head {
   if (item === undefined) return { ...NOTHING, revision: 0 };
   checkFormat(item);
-  const { version, id, revision, rollout, finishedBy } = decodeItem(item, Number);
+  const { version, id, revision, rollout, finishedBy, outcome } = decodeItem(item, Number);
   if (typeof version !== 'number' || typeof id !== 'string' || typeof revision !== 'number') {
     throw foreign(item);
   }
@@ -94,6 +123,7 @@ export function headOf(item: Attributes | undefined): Head {
     revision,
     ...(typeof rollout === 'string' && { rollout: JSON.parse(rollout) as Rollout }),
     ...(typeof finishedBy === 'string' && { finishedBy }),
+    ...(outcome !== undefined && { outcome: outcome as unknown as RolloutOutcome }),
   };
 }
 
@@ -172,7 +202,7 @@ const IS_UNCHANGED = '#revision = :seen AND #id = :id';
 export function moveHead(
   { table, key }: ItemAddress,
   seen: Head,
-  { version, id, rollout, finishedBy }: Omit<Head, 'revision'>,
+  { version, id, rollout, finishedBy, outcome }: Omit<Head, 'revision'>,
 ): WriteStatement & { readonly kind: 'put' } {
   const next = {
     version,
@@ -180,6 +210,7 @@ export function moveHead(
     revision: seen.revision + 1,
     rollout: rollout && JSON.stringify(rollout),
     finishedBy,
+    outcome: outcome && { ...outcome },
   };
   const put = { kind: 'put', table, item: { ...encodeItem(next), ...key } } as const;
   const names = { '#revision': 'revision' };

@@ -1,8 +1,11 @@
-import { errorOf, isOutage } from '../table/failure.ts';
+import { errorOf, failureOf } from '../table/failure.ts';
+import { isPassingFault } from '../table/outlast.ts';
+import { deriveAbort, raceAbort } from '../util/abort.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
 import type { SchemaIssue } from '../util/standard-schema.ts';
 import type { Chain } from './chain.ts';
 import { migratedId } from './deprecated.ts';
+import { inSteps } from './patience.ts';
 import type { Accepted, Rejected, Replica } from './replica.ts';
 import type { VersionRef } from './rows.ts';
 
@@ -75,14 +78,15 @@ export async function* watchLatest<Output>(
 ): Events<Output> {
   let told = from;
   let toldRejected: string | undefined;
-  for await (const _ of polls(replica, signal)) {
-    await replica.applyPoll();
+  for await (const end of polls(replica, signal)) {
+    await raceAbort(replica.applyPoll(), end, () => undefined).catch(() => undefined);
+    if (end.aborted) return;
     const { applied, rejected } = replica;
     if (applied !== undefined && applied.id !== told?.id) {
       const before = told;
       told = applied;
       yield eventOf(replica, applied, before);
-      if (signal?.aborted === true) return;
+      if (end.aborted) return;
     }
     if (rejected !== undefined && rejected.id !== toldRejected) {
       toldRejected = rejected.id;
@@ -100,61 +104,64 @@ export async function* watchEvery<Output>(
   { from, signal }: WatchRequest,
 ): Events<Output> {
   let place = from;
-  for await (const _ of polls(replica, signal)) {
+  for await (const end of polls(replica, signal)) {
+    const unlessEnded = <Result>(work: Promise<Result>) => raceAbort(work, end, () => undefined);
     try {
       if (place === undefined) {
-        const newest = await replica.load((head) => head);
+        const newest = await unlessEnded(replica.load((head) => head));
         place = newest;
         yield eventOf(replica, newest, undefined);
       }
-      for await (const event of eventsSince(replica, place)) {
-        place = event.place;
-        yield event.event;
-        if (signal?.aborted === true) return;
+      const events = eventsSince(replica, place);
+      while (!end.aborted) {
+        const { done, value } = await unlessEnded(events.next());
+        if (done) break;
+        place = value.place;
+        yield value.event;
       }
     } catch (error) {
-      if (replica.chain.runtime.closing.aborted) return;
+      if (end.aborted || replica.chain.runtime.closing.aborted) return;
       // The next poll continues from the same place.
-      ignoreOutage(error);
+      ignorePassing(replica.chain, error);
     }
   }
 }
 
 /**
  * Yields whenever the table has shown the document's head, until `signal` aborts or the instance
- * closes, or a wrapped invocation is about to end. Survives an outage, but not a missing table.
+ * closes, or a wrapped invocation is about to end. What it yields aborts when the caller
+ * is gone. Survives passing faults, but not a missing table.
  */
 async function* polls(
   { chain, intervalMs }: Replica<unknown>,
   signal: AbortSignal | undefined,
-): AsyncGenerator<void, void, undefined> {
+): AsyncGenerator<AbortSignal, void, undefined> {
   const { poller, title, runtime } = chain;
-  const startMs = runtime.client.clock.monotonicMs();
-  const { invocations } = runtime.client;
+  const { clock, invocations } = runtime.client;
+  const startMs = clock.monotonicMs();
   const end = invocations.current?.isWrapped
     ? invocations.deadline(undefined, () => new ClosedError(), signal)
-    : undefined;
+    : deriveAbort(signal);
   try {
-    await chain.freshHead().catch(ignoreOutage);
-    const following = {
-      pollMs: intervalMs,
-      signal: end?.signal ?? signal,
-      keepsProcessAlive: true,
-    };
+    if (end.signal.aborted) return;
+    const firstRead = inSteps(chain, end, (patience) => chain.freshHead(patience));
+    await firstRead.catch((error) => end.signal.aborted || ignorePassing(chain, error));
+    const following = { pollMs: intervalMs, signal: end.signal, keepsProcessAlive: true };
     for await (const sight of poller.results(following)) {
       if (sight.kind === 'failed') {
         if (!sight.failure.retryable) throw errorOf(title, sight.failure);
         // A watch must not start with a head that was read before it.
-      } else if (sight.state.consistentAsOfMs >= startMs) yield;
+      } else if (sight.state.consistentAsOfMs >= startMs) yield end.signal;
     }
   } finally {
-    end?.dispose();
+    end.dispose();
   }
 }
 
-/** Ignores an outage: a watch that starts during one waits for its end. */
-function ignoreOutage(error: unknown): void {
-  if (!isOutage(error)) throw error;
+/** Throttling passes even before the first response: it shows that the table is there. */
+function ignorePassing({ runtime }: Chain, error: unknown): void {
+  if (failureOf(error)?.reason === 'throttled') return;
+  if (!isPassingFault(runtime.client, error)) throw error;
 }
 
 /** Yields the events between a version and the newest known head, each with its version. */

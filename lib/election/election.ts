@@ -1,4 +1,4 @@
-import { isInterruption, runWith } from '../hold/body.ts';
+import { forCallback, isInterruption, runWith } from '../hold/body.ts';
 import type { HeldRow } from '../hold/held-row.ts';
 import {
   type AcquireOptions,
@@ -8,11 +8,12 @@ import {
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
 import { checkName, checkValue, type ObserveOptions } from '../runtime/options.ts';
+import { outlast } from '../table/outlast.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
-import type { Value } from '../table/value.ts';
+import type { Value, ValueInput } from '../table/value.ts';
 import { deriveAbort, onAbort } from '../util/abort.ts';
-import { isHoldfastError } from '../util/errors.ts';
-import { checkSignal } from '../util/option-checks.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
+import { checkWait } from '../util/option-checks.ts';
 import { Leadership } from './leadership.ts';
 import { type Leader, leaderOf, observeLeaders } from './observe.ts';
 
@@ -55,15 +56,18 @@ export class Election {
    * const leadership = await holdfast.election('indexer').campaign('10.0.0.7:8080');
    * ```
    */
-  async campaign(value: Value, options: AcquireOptions = {}): Promise<Leadership> {
+  async campaign<Given = Value>(
+    value: ValueInput<Given>,
+    options: AcquireOptions = {},
+  ): Promise<Leadership> {
     checkValue(value);
     return this.#candidacy(value).acquire(options);
   }
 
   /**
    * Campaigns, runs `body` as the leader, and resigns when it ends. If the leadership is lost,
-   * campaigns again and runs `body` again. Continues through outages. Returns the result of `body`
-   * once it ends while still leading.
+   * campaigns again and runs `body` again. Outlasts outages and expired credentials. Returns the
+   * result of `body` once it ends while still leading.
    *
    * The next leader does not start before `body` has ended or the lease has expired.
    *
@@ -72,7 +76,7 @@ export class Election {
    *
    * @param value published to all observers, as for {@link campaign}
    * @throws whatever `body` throws while leading, and the errors of {@link campaign}, with
-   *   `store-unavailable` only if the table has never responded
+   *   `store-unavailable` only if the instance has never had a response
    *
    * @example
    * ```ts
@@ -81,28 +85,28 @@ export class Election {
    * });
    * ```
    */
-  async lead<Result>(
-    value: Value,
+  async lead<Result, Given = Value>(
+    value: ValueInput<Given>,
     body: (leadership: Leadership) => Promise<Result> | Result,
     options: AcquireOptions = {},
   ): Promise<Result | undefined> {
-    checkSignal(options.signal);
-    const row = this.#row;
+    checkValue(value);
+    checkWait(options, 'leaseMs');
+    if (typeof body !== 'function') throw new InvalidArgumentError('body', 'a function', body);
     const { closing, client } = this.#holds.runtime;
     const stop = deriveAbort(options.signal, closing, client.invocations.current?.ended);
+    const start = (leadership: Leadership) => {
+      stop.signal.throwIfAborted();
+      return body(leadership);
+    };
     try {
       while (true) {
-        stop.signal.throwIfAborted();
-        const leadership = await this.campaign(value, options).catch((error: unknown) => {
-          // An outage may last longer than a campaign waits. But if the table has never responded,
-          // the address is probably wrong. And an invocation has no time to wait.
-          const canWait = row.last !== undefined && client.invocations.current === undefined;
-          if (!canWait || !isHoldfastError(error, 'store-unavailable')) throw error;
-        });
-        if (leadership === undefined) continue;
+        const leadership = await forCallback(() =>
+          this.#campaignThroughFaults(value, options, stop.signal),
+        );
         const stopListening = onAbort([options.signal], (reason) => leadership.close(reason));
         try {
-          return await runWith(client.clock, leadership, body, [leadership]);
+          return await runWith(client.clock, leadership, start, [leadership]);
         } catch (error) {
           if (leadership.grant.loss === undefined) throw error;
         } finally {
@@ -136,7 +140,8 @@ export class Election {
    * Each poll costs half a read unit. Continues through outages, and ends when the signal aborts,
    * when the instance closes, or shortly before the deadline of an invocation.
    *
-   * @throws `invalid-argument`, `table-missing`, `access-denied`
+   * @throws `invalid-argument`, `table-missing`, `access-denied`, or `store-unavailable` if the
+   *   instance has never had a response
    *
    * @example
    * ```ts
@@ -173,6 +178,23 @@ export class Election {
     return (await this.explain()).waiting;
   }
 
+  #campaignThroughFaults(
+    value: Value,
+    options: AcquireOptions,
+    stop: AbortSignal,
+  ): Promise<Leadership> {
+    const { client } = this.#holds;
+    const { clock } = client;
+    const dueMs = clock.monotonicMs() + (options.timeoutMs ?? Infinity);
+    let { timeoutMs } = options;
+    return outlast(client, stop, () =>
+      this.campaign(value, { ...options, timeoutMs }).finally(() => {
+        // All attempts together have `timeoutMs`.
+        timeoutMs &&= Math.max(0, Math.ceil(dueMs - clock.monotonicMs()));
+      }),
+    );
+  }
+
   get #row(): HeldRow {
     return this.#holds.row({ kind: KIND, name: this.name });
   }
@@ -184,7 +206,7 @@ export class Election {
       units: 1,
       limit: 1,
       value,
-      make: (parts) => new Leadership(parts),
+      make: (parts) => new Leadership(parts, this.#holds.runtime),
     });
   }
 }

@@ -1,9 +1,11 @@
 import { liveWaiters } from '../hold/decide.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
-import { Hold } from '../hold/hold.ts';
+import { Hold, type HoldParts } from '../hold/hold.ts';
 import { labelOf } from '../hold/rows.ts';
 import { checkName, checkValue } from '../runtime/options.ts';
-import type { Value } from '../table/value.ts';
+import { retryInTurn } from '../runtime/retry-turns.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import type { Value, ValueInput } from '../table/value.ts';
 
 /** Result of transferring a leadership. */
 export type TransferResult =
@@ -13,6 +15,14 @@ export type TransferResult =
 
 /** One term as the leader. */
 export class Leadership extends Hold {
+  readonly #runtime: Runtime;
+
+  /** @internal */
+  constructor(parts: HoldParts, runtime: Runtime) {
+    super(parts);
+    this.#runtime = runtime;
+  }
+
   /** Number of the term, which is also the fencing token. Larger than every earlier term. */
   get term(): number {
     return this.token;
@@ -29,10 +39,11 @@ export class Leadership extends Hold {
    * @throws `hold-ended`, `invalid-argument`, or `store-unavailable` if the table does not respond
    *   for 5 seconds. The leadership then continues, and observers may see either value.
    */
-  async proclaim(value: Value): Promise<void> {
+  async proclaim<Given = Value>(value: ValueInput<Given>): Promise<void> {
     checkValue(value);
     this.throwIfEnded();
-    await this.grant.proclaim(value);
+    const { overdue } = this.#runtime;
+    await retryInTurn(this.#runtime, this.name, overdue, () => this.grant.proclaim(value));
     this.throwIfEnded();
   }
 

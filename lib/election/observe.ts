@@ -3,7 +3,10 @@ import type { HeldRow } from '../hold/held-row.ts';
 import { labelOf, type Row } from '../hold/rows.ts';
 import { checkObserveOptions, DEFAULT_POLL_MS, type ObserveOptions } from '../runtime/options.ts';
 import { errorOf } from '../table/failure.ts';
+import { isPassingFault } from '../table/outlast.ts';
+import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
 import type { Value } from '../table/value.ts';
+import { raceAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import { ClosedError } from '../util/errors.ts';
 import { msUntilPoll } from '../watch/decide.ts';
@@ -35,14 +38,23 @@ export async function* observeLeaders(
   const { pollMs = DEFAULT_POLL_MS, signal } = options;
   const { clock, random, invocations } = held.client;
   const stop = invocations.deadline(undefined, () => new ClosedError(), signal, closing);
+  const firstResponse = new RetryLoop(held.client, held.name, OUTAGE_MAX_MS.wait, stop.signal);
+  /** Returns `undefined` while the table does not respond. */
+  const poll = async ({ consistent }: { consistent: boolean }): Promise<Sight | undefined> => {
+    const reply = await raceAbort(held.readLive(consistent), stop.signal, () => undefined);
+    if (!('failure' in reply)) return { leader: leaderOf(reply.row) };
+    const isPassing = isPassingFault(held.client, errorOf(held.name, reply.failure));
+    if (!isPassing) await firstResponse.backOffOrThrow(reply.failure);
+    return undefined;
+  };
   let shown: Sight | undefined;
   let failures = 0;
   try {
     while (!stop.signal.aborted) {
-      let sight = await poll(held, shown === undefined);
+      let sight = await poll({ consistent: shown === undefined });
       // The replica may lag behind, so confirm a change with a consistent read.
       if (shown !== undefined && sight !== undefined && !isDeepStrictEqual(sight, shown)) {
-        sight = await poll(held, true);
+        sight = await poll({ consistent: true });
       }
       failures = sight === undefined ? failures + 1 : 0;
       if (sight !== undefined && !isDeepStrictEqual(sight, shown)) {
@@ -53,6 +65,8 @@ export async function* observeLeaders(
       const pauseMs = msUntilPoll({ pollMs, isHinted: false, failures, fraction });
       await sleep(clock, pauseMs, stop.signal);
     }
+  } catch (error) {
+    if (!stop.signal.aborted) throw error;
   } finally {
     stop.dispose();
   }
@@ -60,12 +74,4 @@ export async function* observeLeaders(
 
 interface Sight {
   readonly leader: Leader | undefined;
-}
-
-/** Returns `undefined` while the table does not respond. */
-async function poll(held: HeldRow, consistent: boolean): Promise<Sight | undefined> {
-  const reply = await held.readLive(consistent);
-  if (!('failure' in reply)) return { leader: leaderOf(reply.row) };
-  if (reply.failure.retryable) return undefined;
-  throw errorOf(held.name, reply.failure);
 }

@@ -1,8 +1,10 @@
 import { checkLease } from '../hold/holdable.ts';
+import { firstAttemptMs, withPatience } from '../runtime/patience.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+import { outlast } from '../table/outlast.ts';
 import type { ValueMap } from '../table/value.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
-import { checkWait, type WaitOptions } from '../util/option-checks.ts';
+import { checkWait, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import { Balancer, type BalancerOptions } from './balancer.ts';
 import { Membership } from './membership.ts';
 import {
@@ -11,8 +13,10 @@ import {
   checkWatch,
   type GroupOptions,
   type JoinOptions,
+  type MetaInput,
   type WatchOptions,
 } from './options.ts';
+import type { GroupPace } from './pace.ts';
 import type { Roster } from './roster.ts';
 import type { GroupEvent, GroupView } from './view.ts';
 
@@ -56,18 +60,20 @@ export interface Following extends AsyncDisposable {
  * const reply = await servers.using((member) => fetch(`http://${member.address}/upload`));
  * ```
  */
-export class Group<Meta extends ValueMap = ValueMap> {
+export class Group<Meta extends object = ValueMap> {
   /** Name of the group. */
   readonly name: string;
   readonly #runtime: Runtime;
   readonly #roster: Roster;
+  readonly #pace: GroupPace;
   readonly #schema: GroupOptions<Meta>['schema'];
 
   /** @internal */
-  constructor(roster: Roster, schema: GroupOptions<Meta>['schema']) {
+  constructor(roster: Roster, pace: GroupPace, schema: GroupOptions<Meta>['schema']) {
     this.name = roster.store.group;
     this.#runtime = roster.store.runtime;
     this.#roster = roster;
+    this.#pace = pace;
     this.#schema = schema;
   }
 
@@ -76,27 +82,30 @@ export class Group<Meta extends ValueMap = ValueMap> {
    * date only while {@link follow} or {@link watch} is active in this process.
    */
   get current(): GroupView | undefined {
-    return this.#roster.view;
+    return this.#roster.view(this.#pace);
   }
 
   /**
-   * Joins the group, and stays in it by a heartbeat in the background.
+   * Joins the group, and stays in it by a heartbeat in the background. Once the instance has had a
+   * response, it waits for the end of an outage, or until `timeoutMs` or `signal`.
    *
    * Joining costs two write units and two read units, and a write unit for each older process with
    * the same id. The heartbeat costs three write units for each lease and group. Locks with the
    * same lease share it. In a function with `holdfast.handler`, the member leaves at its end.
    *
    * @throws `invalid-argument`; `store-unavailable`; `clock-unknown`; `access-denied`;
-   *   `table-missing`; `closed`
+   *   `table-missing`; `closed`; the signal's reason
    * @example
    * ```ts
    * await using membership = await images.join({ address: '10.0.0.7:8080', zone: 'a' });
    * process.once('SIGTERM', () => void membership.drain(10_000));
    * ```
    */
-  async join(options: JoinOptions<Meta> = {}): Promise<Membership<Meta>> {
+  async join<Given = never>(
+    options: JoinOptions<MetaInput<Meta, Given>> = {},
+  ): Promise<Membership<Meta>> {
     checkJoinOptions(options as JoinOptions<never>);
-    const { leaseMs, address, zone, weight = 1 } = options;
+    const { leaseMs, address, zone, weight = 1, timeoutMs, signal } = options;
     checkLease({ leaseMs });
     const id = options.id ?? this.#runtime.client.random.id();
     const parts = {
@@ -106,10 +115,11 @@ export class Group<Meta extends ValueMap = ValueMap> {
       leaseMs: () => leaseMs ?? this.#runtime.defaultLeaseMs(),
       renews: this.#runtime.renews || this.#runtime.client.invocations.current?.isWrapped === true,
       rejoins: options.onLost !== 'end',
-      checkMeta: (value: ValueMap) => checkMeta(this.#schema, value),
+      checkMeta: (value: object) => checkMeta(this.#schema, value),
     };
     const meta = await parts.checkMeta(options.meta ?? {});
-    return Membership.begin<Meta>(parts, { state: 'active', address, zone, weight, meta });
+    const details = { state: 'active', address, zone, weight, meta } as const;
+    return Membership.begin<Meta>(parts, details, { timeoutMs, signal });
   }
 
   /**
@@ -119,17 +129,23 @@ export class Group<Meta extends ValueMap = ValueMap> {
    * If this process does not follow the group and no other process has recently searched for dead
    * members, it also does that, for one write and one query.
    *
-   * @throws `store-unavailable`; `access-denied`; `table-missing`; `row-invalid`; `closed`
+   * @throws `store-unavailable`; `access-denied`; `table-missing`; `row-invalid`; `closed`; the
+   *   signal's reason
    */
-  async view(): Promise<GroupView> {
-    this.#runtime.closing.throwIfAborted();
-    return this.#roster.read();
+  async view(options?: WaitOptions): Promise<GroupView> {
+    warnUnknown('view()', options, ['timeoutMs', 'signal']);
+    return withPatience(this.#runtime, this.#roster.store.title, options, (signal) =>
+      this.#roster.read({ ...this.#pace, signal, timeoutMs: options?.timeoutMs }),
+    );
   }
 
   /**
    * Keeps {@link current} up to date in the background, and takes part in searching for dead
    * members. Resolves once there is a view. Costs half a read unit for each poll, no matter how
    * many followers the process has, and a query for each change.
+   *
+   * Once the instance has had a response, it waits for the end of an outage. `timeoutMs` and
+   * `signal` only bound the wait for the first view.
    *
    * @throws the same errors as {@link view}; `invalid-argument` in Lambda mode, where nothing
    *   runs in the background
@@ -139,10 +155,14 @@ export class Group<Meta extends ValueMap = ValueMap> {
    * console.log(images.current?.members.length);
    * ```
    */
-  async follow(): Promise<Following> {
+  async follow(options?: WaitOptions): Promise<Following> {
+    warnUnknown('follow()', options, ['timeoutMs', 'signal']);
     this.#needBackground();
-    await this.view();
-    const stop = this.#roster.follow();
+    await withPatience(this.#runtime, this.#roster.store.title, options, (signal) => {
+      const reader = { ...this.#pace, signal, timeoutMs: options?.timeoutMs };
+      return outlast(this.#runtime.client, signal, () => this.#roster.read(reader));
+    });
+    const stop = this.#roster.follow(this.#pace);
     return { stop, [Symbol.asyncDispose]: async () => stop() };
   }
 
@@ -152,7 +172,8 @@ export class Group<Meta extends ValueMap = ValueMap> {
    * are one event.
    *
    * @throws `invalid-argument` in Lambda mode; while iterating, `invalid-argument` for a cursor
-   *   of another group, `table-missing` and `access-denied`
+   *   of another group, `table-missing`, `access-denied`, and `store-unavailable` if the instance
+   *   has never had a response
    * @example
    * ```ts
    * for await (const event of images.watch()) {
@@ -163,14 +184,15 @@ export class Group<Meta extends ValueMap = ValueMap> {
   watch(options: WatchOptions = {}): AsyncIterable<GroupEvent> {
     checkWatch(options);
     this.#needBackground();
-    return this.#roster.events(options.signal, options.cursor);
+    return this.#roster.events(this.#pace, { ...options });
   }
 
   /**
-   * Waits until the group has at least `count` active members.
+   * Waits until the group has at least `count` active members. With a `timeoutMs` of 0, it reads
+   * the group once.
    *
    * @throws {@link TooFewMembersError} after `timeoutMs`; the signal's reason;
-   *   `invalid-argument`; `closed`; `table-missing`; `access-denied`
+   *   `invalid-argument`; `closed`; the errors of {@link watch}
    */
   async atLeast(count: number, options: WaitOptions = {}): Promise<GroupView> {
     if (!Number.isSafeInteger(count) || count < 0) {
@@ -178,19 +200,34 @@ export class Group<Meta extends ValueMap = ValueMap> {
     }
     checkWait(options);
     this.#needBackground();
-    const { closing } = this.#runtime;
-    const { invocations } = this.#runtime.client;
-    const timeOut = (timeoutMs: number) =>
-      new TooFewMembersError(this.name, count, activeIn(this.current), timeoutMs);
-    const stop = invocations.deadline(options.timeoutMs, timeOut, options.signal, closing);
+    const { timeoutMs } = options;
+    const { closing, client } = this.#runtime;
+    const isEnough = (view: GroupView | undefined): view is GroupView =>
+      view !== undefined && activeIn(view) >= count;
+    const timeOut = (limitMs: number) =>
+      new TooFewMembersError(this.name, count, activeIn(this.current), timeoutMs ?? limitMs);
+    const stopAfter = (limitMs: number | undefined) =>
+      client.invocations.deadline(limitMs, timeOut, options.signal, closing);
+
+    const startedMs = client.clock.monotonicMs();
+    let stop = stopAfter(firstAttemptMs(this.#runtime, timeoutMs));
     try {
-      for await (const { view } of this.#roster.events(stop.signal)) {
-        if (activeIn(view) >= count) return view;
+      stop.signal.throwIfAborted();
+      const { current } = this;
+      if (this.#roster.isFollowed && isEnough(current)) return current;
+      const first = await this.#roster.tryRead({ ...this.#pace, signal: stop.signal, timeoutMs });
+      if (isEnough(first)) return first;
+      stop.signal.throwIfAborted();
+      stop.dispose();
+      const spentMs = client.clock.monotonicMs() - startedMs;
+      stop = stopAfter(timeoutMs && Math.max(0, timeoutMs - spentMs));
+      for await (const { view } of this.#roster.states(this.#pace, stop.signal, startedMs)) {
+        if (isEnough(view)) return view;
       }
+      throw stop.signal.reason;
     } finally {
       stop.dispose();
     }
-    throw stop.signal.reason;
   }
 
   /**

@@ -15,8 +15,10 @@ import {
   isPresent,
   leave,
   MEMBERSHIP,
+  type MemberRow,
   memberRowOf,
 } from './rows.ts';
+import { chooseBase, versionsToSkip } from './sequence.ts';
 import type { GroupStore } from './store.ts';
 
 /** Settings that all incarnations of a member share. */
@@ -99,6 +101,14 @@ export class Incarnation implements SessionListener {
     return this.#loss;
   }
 
+  /** Returns what follows this incarnation if a newer process has its id: one that never begins. */
+  supersede(): Incarnation {
+    const next = new Incarnation(this.#parts, this.session, this.member);
+    next.isReplaced = true;
+    next.lose('taken', 'a newer process took its id');
+    return next;
+  }
+
   /** Writes the member's details, and announces the change. */
   async update(details: Details): Promise<void> {
     if (this.lost !== undefined) throw this.lost;
@@ -116,6 +126,14 @@ export class Incarnation implements SessionListener {
       this.sessionChanged();
       throw error;
     }
+    await store.announce();
+  }
+
+  /** Writes the same details with a later version. Unlike {@link update}, it accepts a refusal. */
+  async skipVersions(count: number): Promise<void> {
+    const { store } = this.#parts;
+    this.member = { ...this.member, version: this.member.version + count };
+    await store.write(change(store.addressOf(this.member), this.member));
     await store.announce();
   }
 
@@ -156,17 +174,21 @@ export class Incarnation implements SessionListener {
  * Begins an incarnation: writes its row, announces it, and removes older incarnations with the same
  * id from the group. If two processes join with one id at the same moment, at least one of them
  * sees the other's row, and both agree on which is newer.
+ *
+ * @param earlier the rows of this id, as just read
  */
 export async function beginIncarnation(
   parts: MemberParts,
   details: Details,
   generation: number,
+  earlier: readonly MemberRow[],
 ): Promise<Incarnation> {
   const { store, id, title, leaseMs, renews } = parts;
   const { client } = store.runtime;
   const { random } = client;
   const holds = holdsOf(store.runtime);
   const member = { id, incarnation: random.id(), generation, version: 1, ...details };
+  const sequenceBase = chooseBase(generation, earlier, client.time.known()?.earliest ?? 0);
   const leaseEnds: number[] = [];
   const session = await holds.beginSession(
     memberSessionId(store.group, id, member.incarnation),
@@ -174,7 +196,7 @@ export async function beginIncarnation(
     title,
     (row, beat) => {
       leaseEnds.push(beat.until);
-      return enter(row, beat, member);
+      return enter(row, beat, member, sequenceBase);
     },
   );
   const current = new Incarnation(parts, session, member);
@@ -192,6 +214,8 @@ export async function beginIncarnation(
       const now = client.time.latest();
       const older = others.filter((other) => isNewer(member, other));
       await Promise.all(older.map((each) => store.write(leave(store.addressOf(each), now))));
+      const skipped = versionsToSkip(member.incarnation, rows);
+      if (skipped > 0) await current.skipVersions(skipped);
     }
     return current;
   } catch (error) {

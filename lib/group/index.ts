@@ -29,7 +29,13 @@ export type { MetaSchema, Strategy } from './deprecated.ts';
 export { type Following, type Group, TooFewMembersError } from './group.ts';
 export type { LeaveResult } from './incarnation.ts';
 export type { Membership, MembershipState } from './membership.ts';
-export type { GroupOptions, JoinOptions, MemberDetails, WatchOptions } from './options.ts';
+export type {
+  GroupOptions,
+  JoinOptions,
+  MemberDetails,
+  MetaInput,
+  WatchOptions,
+} from './options.ts';
 export type { GroupMember, MemberState } from './rows.ts';
 export type { GroupEvent, GroupView, MemberChange, MemberEvent, ResetReason } from './view.ts';
 
@@ -37,7 +43,7 @@ export type { GroupEvent, GroupView, MemberChange, MemberEvent, ResetReason } fr
  * Returns the group with this name. Sends no requests.
  *
  * @param name any string of 1 to 1,024 bytes
- * @param options the first call for a group sets `pollMs` and `sweepMs` for the whole instance
+ * @param options apply to the returned object. Objects for one group share their requests
  * @throws `invalid-argument`
  * @example
  * ```ts
@@ -52,7 +58,7 @@ export type { GroupEvent, GroupView, MemberChange, MemberEvent, ResetReason } fr
  * await servers.using((member) => fetch(`http://${member.address}/upload`));
  * ```
  */
-export function group<Meta extends ValueMap = ValueMap>(
+export function group<Meta extends object = ValueMap>(
   holdfast: HoldfastInstance,
   name: string,
   options: GroupOptions<Meta> = {},
@@ -60,7 +66,7 @@ export function group<Meta extends ValueMap = ValueMap>(
   checkName(name);
   checkGroupOptions(options as GroupOptions<never>);
   const { pollMs = DEFAULT_POLL_MS, sweepMs = DEFAULT_SWEEP_MS, schema } = options;
-  return new Group<Meta>(rosterOf(runtimeOf(holdfast), name, { pollMs, sweepMs }), schema);
+  return new Group<Meta>(rosterOf(runtimeOf(holdfast), name), { pollMs, sweepMs }, schema);
 }
 
 /** @deprecated Use `PickedMember`. */

@@ -1,14 +1,16 @@
+import { SharedCalls, type Sharer } from '../runtime/shared-calls.ts';
+import type { WaitOptions } from '../util/option-checks.ts';
 import type { HeadState } from '../watch/decide.ts';
+import type { GroupPace } from './pace.ts';
 import { type GroupHead, type GroupMember, isPresent, lapsedAmong } from './rows.ts';
 import type { Snapshot } from './snapshot.ts';
-import { LARGE_GROUP, SNAPSHOT_AGE_MAX_MS, SnapshotCache } from './snapshot-cache.ts';
+import {
+  LARGE_GROUP,
+  type LoadTerms,
+  SNAPSHOT_AGE_MAX_MS,
+  SnapshotCache,
+} from './snapshot-cache.ts';
 import type { GroupStore } from './store.ts';
-
-/** Intervals between polls, and between searches for dead members. */
-export interface GroupPace {
-  readonly pollMs: number;
-  readonly sweepMs: number;
-}
 
 /** The members of a group as this process last read them. */
 export interface Known {
@@ -26,17 +28,30 @@ export interface Known {
  */
 export type LeaseCheck = 'never' | 'if-small' | 'always';
 
+const CHECKS_BY_STRICTNESS: readonly LeaseCheck[] = ['always', 'if-small', 'never'];
+
+/** A caller that needs the members. Its `timeoutMs` only shortens the wait for other processes. */
+export type Reader = GroupPace & WaitOptions;
+
+interface Demand extends Sharer, GroupPace {
+  readonly wanted: HeadState<GroupHead>;
+  readonly check: LeaseCheck;
+  readonly waitMs: number;
+}
+
+/** A load that satisfies several demands. */
+type Load = Demand & LoadTerms;
+
 /** Longest wait for another follower's query. */
 const SHARED_QUERY_MS = 8_000;
 
 /** Keeps this process's copy of a group's members as new as the head, with few queries. */
 export class MemberList {
   readonly #store: GroupStore;
-  readonly #pace: GroupPace;
+  readonly #loads: SharedCalls<void, Demand>;
   #cache: SnapshotCache | undefined;
   #snapshot: Snapshot | undefined;
   #known: Known | undefined;
-  #loading: Promise<void> | undefined;
   /** Number of sweeps, as of the last poll. */
   #sweeps = 0;
   /** Table time until which checking the leases again would show nothing new. */
@@ -44,9 +59,9 @@ export class MemberList {
   /** Members left out because of their lease, with the table time at which that was last seen. */
   readonly #lapsed = new Map<string, number>();
 
-  constructor(store: GroupStore, pace: GroupPace) {
+  constructor(store: GroupStore) {
     this.#store = store;
-    this.#pace = pace;
+    this.#loads = new SharedCalls(store.runtime, store.title);
   }
 
   /** The members, or `undefined` if they were never read. */
@@ -59,23 +74,22 @@ export class MemberList {
   }
 
   /**
-   * Makes the members at least as new as `state`. Callers at the same time share their requests.
+   * Makes the members at least as new as `wanted`. Callers at the same time share their requests.
    *
    * @throws as {@link GroupStore.memberRows}
    */
-  async catchUp(state: HeadState<GroupHead>, check: LeaseCheck): Promise<void> {
+  catchUp(wanted: HeadState<GroupHead>, check: LeaseCheck, reader: Reader): Promise<void> {
     const { invocations } = this.#store.runtime.client;
-    // Leaves half of an invocation's time for a query of its own.
-    const waitMs = invocations.limitMs(2 * SHARED_QUERY_MS) / 2;
-    while (this.#loading !== undefined) await this.#loading;
-    const loading = invocations.withoutDeadline(() => this.#load(state, check, waitMs));
-    this.#loading = loading.finally(() => {
-      this.#loading = undefined;
-    });
-    await this.#loading;
+    const { pollMs, sweepMs, signal, timeoutMs = Number.POSITIVE_INFINITY } = reader;
+    // Leaves half of the caller's time for a query of its own.
+    const waitMs = invocations.limitMs(Math.min(2 * SHARED_QUERY_MS, timeoutMs)) / 2;
+    return this.#loads.share({ wanted, check, waitMs, pollMs, sweepMs, signal }, (over, demands) =>
+      this.#load({ ...demands.reduce(mergeDemands), signal: over }),
+    );
   }
 
-  async #load(wanted: HeadState<GroupHead>, check: LeaseCheck, waitMs: number): Promise<void> {
+  async #load(load: Load): Promise<void> {
+    const { wanted, check } = load;
     const { poller, runtime } = this.#store;
     const { time } = runtime.client;
     // Note the revision before reading the members: a view may be newer than it, but never older.
@@ -93,28 +107,31 @@ export class MemberList {
     if (snapshot !== undefined && isCurrent && !isVoid) {
       if (wanted.revision > (this.#known?.revision ?? 0)) this.#adopt(snapshot, wanted);
     } else if (isVoid || sizeMax < LARGE_GROUP || check === 'always') {
-      await this.#query(state, checks());
+      await this.#query(state, { ...load, checksLeases: checks() });
     } else {
-      this.#cache ??= new SnapshotCache(this.#store, this.#pace.pollMs);
-      const loaded = await this.#cache.load(state.revision, snapshot, waitMs);
+      this.#cache ??= new SnapshotCache(this.#store);
+      const loaded = await this.#cache.load(state.revision, snapshot, load);
       this.#checkedUntil = loaded.leasesEnd ?? 0;
       this.#adopt(loaded, state);
     }
-    if (checks() && time.now().earliest > this.#checkedUntil) await this.#query(state, true);
+    if (checks() && time.now().earliest > this.#checkedUntil) {
+      await this.#query(state, { ...load, checksLeases: true });
+    }
     this.#sweeps = sweeps;
   }
 
-  async #query(state: HeadState<GroupHead>, checksLeases: boolean): Promise<void> {
-    const { snapshot, rows } = await this.#store.snapshot(state.revision);
+  async #query(
+    state: HeadState<GroupHead>,
+    { checksLeases, sweepMs, signal }: Load & { readonly checksLeases: boolean },
+  ): Promise<void> {
+    const { snapshot, rows } = await this.#store.snapshot(state.revision, { signal });
     const { from } = snapshot.stamp;
     this.#checkedUntil = snapshot.leasesEnd ?? 0;
     if (checksLeases) {
-      const lapsed = lapsedAmong(rows, from, this.#pace.sweepMs);
+      const lapsed = lapsedAmong(rows, from, sweepMs);
       for (const { incarnation } of lapsed) this.#lapsed.set(incarnation, from);
       const shown = rows.filter((row) => isPresent(row) && !this.#lapsed.has(row.incarnation));
-      const ends = shown.map(
-        ({ expiresAt }) => expiresAt + (expiresAt < from ? this.#pace.sweepMs : 0),
-      );
+      const ends = shown.map(({ expiresAt }) => expiresAt + (expiresAt < from ? sweepMs : 0));
       this.#checkedUntil = Math.min(...ends);
     }
     this.#adopt(snapshot, state);
@@ -133,4 +150,15 @@ export class MemberList {
     this.#snapshot = snapshot;
     this.#known = { revision, restarts, members, expired };
   }
+}
+
+function mergeDemands(earlier: Demand, later: Demand): Demand {
+  const checks = [earlier.check, later.check];
+  return {
+    wanted: later.wanted,
+    check: CHECKS_BY_STRICTNESS.find((check) => checks.includes(check)) ?? 'never',
+    waitMs: Math.min(earlier.waitMs, later.waitMs),
+    pollMs: Math.max(earlier.pollMs, later.pollMs),
+    sweepMs: Math.min(earlier.sweepMs, later.sweepMs),
+  };
 }

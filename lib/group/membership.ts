@@ -1,9 +1,13 @@
+import { withPatience } from '../runtime/patience.ts';
 import type { CloseReport } from '../runtime/runtime.ts';
-import { RetryLoop } from '../table/retry-loop.ts';
+import { failureOf } from '../table/failure.ts';
+import { outlast } from '../table/outlast.ts';
+import { NO_TIME, RetryLoop } from '../table/retry-loop.ts';
 import type { ValueMap } from '../table/value.ts';
-import { onAbort } from '../util/abort.ts';
+import { deriveAbort } from '../util/abort.ts';
 import { sleep, type Timer } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import { Queue } from '../util/queue.ts';
 import {
   beginIncarnation,
@@ -12,11 +16,12 @@ import {
   type LeaveResult,
   type MemberParts,
 } from './incarnation.ts';
-import { checkChange, type MemberDetails } from './options.ts';
+import { checkChange, type MemberDetails, type MetaInput } from './options.ts';
+import { isPresent } from './rows.ts';
 
 interface MembershipParts extends MemberParts {
   /** Validates a `meta` with the group's schema, and returns the schema's output. */
-  readonly checkMeta: (meta: ValueMap) => Promise<ValueMap>;
+  readonly checkMeta: (meta: object) => Promise<ValueMap>;
   readonly rejoins: boolean;
 }
 
@@ -50,7 +55,7 @@ const GENERATION_STEP = 1_000;
  * process.once('SIGTERM', () => void membership.drain(10_000));
  * ```
  */
-export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDisposable {
+export class Membership<Meta extends object = ValueMap> implements AsyncDisposable {
   readonly #parts: MembershipParts;
   readonly #onEnd: () => void;
   #current: Incarnation;
@@ -76,43 +81,56 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
   }
 
   /** @internal Joins, and leaves when the instance closes. */
-  static async begin<Meta extends ValueMap>(
+  static async begin<Meta extends object>(
     parts: MembershipParts,
     details: Details,
+    patience: WaitOptions,
   ): Promise<Membership<Meta>> {
-    const { client, closers, closing, renews } = parts.store.runtime;
-    const { invocations } = client;
-    const invocation = renews ? undefined : invocations.current;
+    const { runtime } = parts.store;
+    const { client, closers, closing, renews } = runtime;
+    const invocation = renews ? undefined : client.invocations.current;
     closing.throwIfAborted();
-    const join = async () => {
-      const rows = await parts.store.memberRows(parts.id);
+    const attempt = async (signal: AbortSignal) => {
+      const rows = await parts.store.memberRows(parts.id, { signal });
+      signal.throwIfAborted();
       const before = rows.map(({ member }) => (member?.generation ?? 0) + GENERATION_STEP);
       // Based on the table's time, because the rows of members that left are gone.
       const generation = Math.max(1_000 * client.time.latest(), ...before);
-      const current = await beginIncarnation(parts, details, generation);
+      const current = await beginIncarnation(parts, details, generation, rows);
       return new Membership<Meta>(parts, details, current, unregister);
     };
+    let joining: Promise<Membership<Meta>> | undefined;
+    const join = (signal: AbortSignal) => {
+      const retries = deriveAbort(signal, invocation?.ended);
+      const step = () =>
+        attempt(signal).catch((error: unknown) => {
+          // An endpoint that sends no date is no outage, and waiting would never end.
+          if (failureOf(error) === NO_TIME) retries.abort(error);
+          throw error;
+        });
+      joining = outlast(client, retries.signal, step).finally(retries.dispose);
+      return joining;
+    };
     const close = async (): Promise<CloseReport> => {
-      const membership = await joining.catch(() => undefined);
+      const membership = await joining?.catch(() => undefined);
       const left = await membership?.leave();
       if (membership === undefined || left?.outcome !== 'unknown') return { unreleased: [] };
       return { unreleased: [{ name: parts.title, token: membership.generation }] };
     };
     closers.add(close);
-    const joining = join();
-    const stopListening = onAbort([invocation?.ended], () =>
-      parts.store.runtime.track(close(), invocation),
-    );
+    const joined = withPatience(runtime, parts.title, patience, join);
+    const stopListening = invocation?.atExit(close);
     const unregister = () => {
       closers.delete(close);
-      stopListening();
+      stopListening?.();
     };
     try {
-      const membership = await joining;
+      const membership = await joined;
       if (!parts.renews) membership.#endWithLease();
       return membership;
     } catch (error) {
-      unregister();
+      // An attempt may succeed after the caller has given up, who then has no way to leave.
+      runtime.track(close().finally(unregister));
       throw error;
     }
   }
@@ -165,15 +183,27 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
    * is not lost either: the next heartbeat sends it again.
    *
    * @throws `invalid-argument`; HoldEndedError if the member was removed; `store-unavailable`;
-   *   `closed` if it left
+   *   `closed` if it left; the signal's reason
    */
-  async update(details: MemberDetails<Meta>): Promise<void> {
+  async update<Given = never>(
+    details: MemberDetails<MetaInput<Meta, Given>>,
+    options?: WaitOptions,
+  ): Promise<void> {
     checkChange(details as MemberDetails<never>);
-    const { title, checkMeta } = this.#parts;
+    warnUnknown('update()', options, ['timeoutMs', 'signal']);
+    const { store, title, checkMeta } = this.#parts;
     if (this.#state === 'left') throw new HoldfastError('closed', `${title} has left already`);
-    const meta = details.meta && (await checkMeta(details.meta));
-    const given = Object.entries({ ...details, meta }).filter(([, value]) => value !== undefined);
-    await this.#changes.run(() => this.#change(Object.fromEntries(given)));
+    const { meta: unchecked, ...others } = details;
+    await withPatience(store.runtime, title, options, (signal) => {
+      // Awaited in its turn, or a later call without a `meta` would overtake this one.
+      const checking = unchecked && checkMeta(unchecked);
+      const turn = this.#changes.run(async () => {
+        const given = Object.entries({ ...others, meta: await checking });
+        signal.throwIfAborted();
+        await this.#change(Object.fromEntries(given.filter(([, value]) => value !== undefined)));
+      });
+      return Promise.all([checking, turn]);
+    });
   }
 
   /**
@@ -182,13 +212,16 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
    *
    * @param forMs time to wait, in milliseconds: your longest request, plus 1.2 times the followers'
    *   `pollMs`, plus two seconds in a group of 64 or more
+   * @param options `signal` cuts the wait short, and the member leaves at once
    */
-  async drain(forMs: number): Promise<LeaveResult> {
+  async drain(forMs: number, options?: Pick<WaitOptions, 'signal'>): Promise<LeaveResult> {
+    warnUnknown('drain()', options, ['signal']);
     const { closing } = this.#parts.store.runtime;
     const { clock, invocations } = this.#parts.store.runtime.client;
     // Leave even if the announcement fails.
     await this.#changes.run(() => this.#change({ state: 'draining' })).catch(() => undefined);
-    await sleep(clock, invocations.limitMs(forMs), closing);
+    const stop = deriveAbort(closing, options?.signal);
+    await sleep(clock, invocations.limitMs(forMs), stop.signal).finally(stop.dispose);
     return this.leave();
   }
 
@@ -274,7 +307,13 @@ export class Membership<Meta extends ValueMap = ValueMap> implements AsyncDispos
 
   async #beginAnew(generation: number): Promise<void> {
     if (this.#state !== 'rejoining') return;
-    this.#current = await beginIncarnation(this.#parts, this.#details, generation);
+    const rows = await this.#parts.store.memberRows(this.id);
+    if (this.#state !== 'rejoining') return;
+    // A row of its own would tell consumers of events that the id has joined and left.
+    const isReplaced = rows.filter(isPresent).some(({ member }) => member.generation > generation);
+    this.#current = isReplaced
+      ? this.#current.supersede()
+      : await beginIncarnation(this.#parts, this.#details, generation, rows);
     this.#isChangePending = false;
     if (this.#state === 'rejoining') this.#state = 'joined';
     this.#follow(this.#current);

@@ -1,13 +1,13 @@
 import { attributesBytes } from '../table/attribute.ts';
 import { decodeItem, encodeArgument } from '../table/codec.ts';
-import { hasTag, type ValueMap } from '../table/value.ts';
+import { hasTag, type ValueInput, type ValueMap } from '../table/value.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
-import { checkKnown, checkNumber, checkSignal } from '../util/option-checks.ts';
+import { checkKnown, checkNumber, checkSignal, checkWait } from '../util/option-checks.ts';
 import { describeIssues, type StandardSchema, validate } from '../util/standard-schema.ts';
 
 /** Options of a group. */
-export interface GroupOptions<Meta extends ValueMap = ValueMap> {
+export interface GroupOptions<Meta extends object = ValueMap> {
   /**
    * Schema of the members' `meta`, from any library that implements
    * [Standard Schema](https://standardschema.dev), such as zod, valibot or ArkType. It is checked
@@ -31,8 +31,20 @@ export interface GroupOptions<Meta extends ValueMap = ValueMap> {
   readonly sweepMs?: number | undefined;
 }
 
+/**
+ * The `meta` that a group accepts. Without a type of its own, that is any JSON object: `Given` is
+ * inferred, and admits interfaces and optional fields.
+ */
+export type MetaInput<Meta extends object, Given> =
+  | Meta
+  | (ValueMap extends Meta ? ValueInput<Given> & object & NoList : never);
+
+interface NoList {
+  readonly [Symbol.iterator]?: never;
+}
+
 /** Details that a member publishes about itself. */
-export interface MemberDetails<Meta extends ValueMap = ValueMap> {
+export interface MemberDetails<Meta extends object = ValueMap> {
   /**
    * Address at which others reach the member: at most 256 bytes.
    *
@@ -60,7 +72,7 @@ export interface MemberDetails<Meta extends ValueMap = ValueMap> {
 }
 
 /** Options of {@link Group.join}. */
-export interface JoinOptions<Meta extends ValueMap = ValueMap> extends MemberDetails<Meta> {
+export interface JoinOptions<Meta extends object = ValueMap> extends MemberDetails<Meta> {
   /**
    * Id of the member, 1 to 128 bytes. Joining with the id of another member replaces that one, and
    * its process notices with its next heartbeat.
@@ -75,6 +87,14 @@ export interface JoinOptions<Meta extends ValueMap = ValueMap> extends MemberDet
    * @default 15000; after `beginInvocation` the rest of the invocation
    */
   readonly leaseMs?: number | undefined;
+  /**
+   * Longest time to wait for the table, in milliseconds. The first attempt is always made.
+   *
+   * @default no limit, once the instance has had a response
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the wait, with the signal's reason. It has no effect on a member that has joined. */
+  readonly signal?: AbortSignal | undefined;
   /** @deprecated Instead of `end`, call `leave()` when the member's signal aborts. */
   readonly onLost?: 'rejoin' | 'end' | undefined;
 }
@@ -113,7 +133,7 @@ export function checkGroupOptions(options: GroupOptions<never>): void {
 
 /** Checks everything but `leaseMs`. @throws `invalid-argument` */
 export function checkJoinOptions(options: JoinOptions<never>): void {
-  checkKnown(withoutDeprecated(options, 'onLost'), [...DETAILS, 'id', 'leaseMs']);
+  checkWait(withoutDeprecated(options, 'onLost'), ...DETAILS, 'id', 'leaseMs');
   const { id, onLost = 'rejoin' } = options;
   if (onLost !== 'rejoin' && onLost !== 'end') {
     throw new InvalidArgumentError('onLost', "'rejoin' or 'end'", onLost);
@@ -138,9 +158,9 @@ export function checkWatch(options: WatchOptions): void {
 }
 
 /** Validates a `meta` and returns the schema's output. @throws `invalid-argument` */
-export async function checkMeta<Meta extends ValueMap>(
+export async function checkMeta<Meta extends object>(
   schema: StandardSchema<unknown, Meta> | undefined,
-  meta: ValueMap,
+  meta: object,
 ): Promise<ValueMap> {
   const result = await validate(schema, meta);
   if (result.issues !== undefined) {

@@ -1,15 +1,18 @@
 import type { Runtime } from '../runtime/runtime.ts';
-import { errorOf } from '../table/failure.ts';
+import { isPassingFault } from '../table/outlast.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { Instant } from '../table/table-clock.ts';
 import { instantOf } from '../table/table-clock.ts';
-import { onAbort } from '../util/abort.ts';
+import { aborted, deriveAbort, onAbort, raceAbort } from '../util/abort.ts';
 import { isHoldfastError } from '../util/errors.ts';
+import { invariant } from '../util/invariant.ts';
 import { HINTED_FACTOR } from '../watch/decide.ts';
-import { ageOf, beforeDeadline, OUT_OF_TIME } from '../watch/freshness.ts';
-import { type PollResult, SHARED_POLLS } from '../watch/head-poller.ts';
+import { ageOf } from '../watch/freshness.ts';
+import { type PollResult, sharedPollSlot } from '../watch/head-poller.ts';
 import { SharedPoll } from '../watch/shared-poll.ts';
-import { type GroupPace, type Known, type LeaseCheck, MemberList } from './member-list.ts';
+import { type Known, type LeaseCheck, MemberList, type Reader } from './member-list.ts';
+import type { WatchOptions } from './options.ts';
+import { FollowerPaces, type GroupPace } from './pace.ts';
 import type { GroupHead } from './rows.ts';
 import { GroupStore } from './store.ts';
 import { Sweeper } from './sweeper.ts';
@@ -26,7 +29,7 @@ const STALE_MIN_MS = 3_000;
 export class Roster {
   readonly store: GroupStore;
   readonly sweeper: Sweeper;
-  readonly #pace: GroupPace;
+  readonly #paces = new FollowerPaces();
   readonly #list: MemberList;
   /** When the table last confirmed the members, on the local clocks and on its own. */
   #confirmed: (Instant & { readonly tableMs: number | undefined }) | undefined;
@@ -34,14 +37,17 @@ export class Roster {
   #outage: Instant | undefined;
   /** True if the last read of the head or the members had no response. */
   #isFailing = false;
-  #followers = 0;
-  #waiting: (() => void)[] = [];
+  /** Wake the watchers after the next poll. */
+  readonly #waiting = new Set<() => void>();
 
-  constructor(store: GroupStore, pace: GroupPace) {
+  constructor(store: GroupStore) {
     this.store = store;
-    this.#pace = pace;
-    this.#list = new MemberList(store, pace);
-    this.sweeper = new Sweeper(store, this.#list, pace.sweepMs);
+    this.#list = new MemberList(store);
+    this.sweeper = new Sweeper(store, this.#list);
+  }
+
+  get isFollowed(): boolean {
+    return this.#paces.fastest !== undefined;
   }
 
   /** The members, or `undefined` if they were never read. */
@@ -49,11 +55,12 @@ export class Roster {
     return this.#list.known;
   }
 
-  get view(): GroupView | undefined {
+  /** Returns the last known view. The caller's pace decides when that is stale. */
+  view({ pollMs }: GroupPace): GroupView | undefined {
     const { runtime, poller } = this.store;
     if (this.known === undefined) return undefined;
     const { revision, members } = this.known;
-    const failingMs = POLLS_UNTIL_STALE * this.#pace.pollMs;
+    const failingMs = POLLS_UNTIL_STALE * Math.max(pollMs, this.#paces.fastest?.pollMs ?? 0);
     const quietMs = Math.max(STALE_MIN_MS, failingMs * (poller.isHinted ? HINTED_FACTOR : 1));
     const stale =
       ageOf(runtime.client.clock, this.#confirmed) >= (this.#isFailing ? failingMs : quietMs);
@@ -66,53 +73,73 @@ export class Roster {
    *
    * @throws HoldfastError
    */
-  async read(): Promise<GroupView> {
+  async read(reader: Reader & { readonly signal: AbortSignal }): Promise<GroupView> {
     const { poller, title, runtime } = this.store;
-    const isUnattended = this.#followers === 0;
+    const { signal } = reader;
+    const isUnattended = !this.isFollowed;
     try {
-      await this.store.table.send(() => poller.fresh());
+      await runtime.retrying(title, { signal }).send(() => poller.fresh());
     } catch (error) {
-      this.#noteOutage();
+      if (!signal.aborted) this.#noteOutage();
       throw error;
     }
-    if (isUnattended) await this.#sweepInPassing();
-    const view = await beforeDeadline(
-      runtime,
-      this.#catchUp(isUnattended).then(() => this.view),
-    );
-    if (view === undefined) throw errorOf(title, OUT_OF_TIME);
+    signal.throwIfAborted();
+    if (isUnattended) await this.#sweepInPassing(reader);
+    await this.#catchUp(reader, { isUnattended });
+    const view = this.view(reader);
+    invariant(view !== undefined, 'a read that succeeds loads the members');
     return view;
   }
 
+  /**
+   * The first read of a call that goes on to poll. Returns `undefined` if the signal aborts, or
+   * after a fault that the polls can outlast.
+   */
+  async tryRead(reader: Reader & { readonly signal: AbortSignal }): Promise<GroupView | undefined> {
+    try {
+      return await raceAbort(this.read(reader), reader.signal, () => undefined);
+    } catch (error) {
+      if (reader.signal.aborted || isPassingFault(this.store.runtime.client, error))
+        return undefined;
+      throw error;
+    }
+  }
+
   /** A read needs no write: it goes on if the sweep fails, or takes 5 s or half the time left. */
-  async #sweepInPassing(): Promise<void> {
+  async #sweepInPassing({ sweepMs, signal, timeoutMs = Infinity }: Reader): Promise<void> {
     const { invocations } = this.store.runtime.client;
-    const sweep = this.sweeper.sweepIfDue().catch((error: unknown) => {
+    const sweep = this.sweeper.sweepIfDue(sweepMs).catch((error: unknown) => {
       if (isHoldfastError(error, 'store-unavailable')) this.#noteOutage();
     });
     this.store.runtime.track(sweep);
-    const waitMs = invocations.limitMs(2 * OUTAGE_MAX_MS.try) / 2;
-    const stop = invocations.deadline(waitMs, () => new Error('the sweep is slow'));
-    await unlessAborted(sweep, [stop.signal]).finally(stop.dispose);
+    const waitMs = invocations.limitMs(Math.min(2 * OUTAGE_MAX_MS.try, timeoutMs)) / 2;
+    const stop = invocations.deadline(waitMs, () => new Error('the sweep is slow'), signal);
+    await Promise.race([sweep, aborted(stop.signal)]).finally(stop.dispose);
   }
 
   /** Polls and takes part in the sweeps until the returned function is called. */
-  follow(keepsProcessAlive = false): () => void {
-    const { poller } = this.store;
-    const options = { pollMs: this.#pace.pollMs, keepsProcessAlive };
-    const stop = poller.follow(options, (result) => void this.#take(result));
-    this.#followers += 1;
-    if (this.#followers === 1) this.sweeper.start();
-    this.#sharePolls();
+  follow(pace: GroupPace, { keepsProcessAlive = false } = {}): () => void {
+    const { poller, runtime } = this.store;
+    const stop = poller.follow({ pollMs: pace.pollMs, keepsProcessAlive }, (result) => {
+      // The result may come from a write, whose invocation doesn't bound this follower.
+      void runtime.client.invocations.withoutDeadline(() => this.#take(result, pace));
+    });
+    this.#countFollower(pace, 1);
     let isOver = false;
     return () => {
       if (isOver) return;
       isOver = true;
       stop();
-      this.#followers -= 1;
-      if (this.#followers === 0) this.sweeper.stop();
-      this.#sharePolls();
+      this.#countFollower(pace, -1);
     };
+  }
+
+  #countFollower(pace: GroupPace, change: 1 | -1): void {
+    this.#paces.count(pace, change);
+    const { fastest } = this.#paces;
+    if (fastest === undefined) this.sweeper.stop();
+    else this.sweeper.start(fastest.sweepMs);
+    this.#sharePolls();
   }
 
   /**
@@ -120,30 +147,48 @@ export class Roster {
    * last members that it saw and the newest, so no events pile up.
    */
   async *events(
-    signal: AbortSignal | undefined,
-    cursor?: string,
+    pace: GroupPace,
+    { signal: own, cursor }: WatchOptions,
   ): AsyncGenerator<GroupEvent, void, undefined> {
     const { runtime, group } = this.store;
-    const signals = [signal, runtime.closing];
-    let sinceMs = Number.NEGATIVE_INFINITY;
-    if (this.#followers === 0) {
-      // The known members may be hours old, and possibly no process removed dead ones since.
-      sinceMs = runtime.client.clock.monotonicMs();
-      await unlessAborted(this.read().catch(ignoreOutage), signals);
+    const { signal, dispose } = deriveAbort(own, runtime.closing);
+    try {
+      let sinceMs = Number.NEGATIVE_INFINITY;
+      // The known members may be hours old, or older than those that another process showed.
+      if (!this.isFollowed || cursor !== undefined) {
+        sinceMs = runtime.client.clock.monotonicMs();
+        await this.tryRead({ ...pace, signal });
+      }
+      let seen: Known | undefined;
+      for await (const { known, view } of this.states(pace, signal, sinceMs)) {
+        yield* eventsBetween(`${runtime.client.namespace}#${group}`, { seen, cursor }, known, view);
+        seen = known;
+      }
+    } finally {
+      dispose();
     }
-    const stop = this.follow(true);
+  }
+
+  /** Follows until `signal` aborts, and yields each new state that was confirmed after `sinceMs`. */
+  async *states(
+    pace: GroupPace,
+    signal: AbortSignal,
+    sinceMs: number,
+  ): AsyncGenerator<{ readonly known: Known; readonly view: GroupView }, void, undefined> {
+    if (signal.aborted) return;
+    const stop = this.follow(pace, { keepsProcessAlive: true });
     try {
       let seen: Known | undefined;
-      while (!signals.some((each) => each?.aborted === true)) {
-        const { known, view } = this;
+      while (!signal.aborted) {
+        const { known } = this;
+        const view = this.view(pace);
         const isUnreported =
           known !== seen && (this.#confirmed?.monotonicMs ?? sinceMs - 1) >= sinceMs;
         if (known === undefined || view === undefined || !isUnreported) {
-          const nextPoll = new Promise<void>((resolve) => this.#waiting.push(resolve));
-          await unlessAborted(nextPoll, signals);
+          await this.#nextPoll(signal);
           continue;
         }
-        yield* eventsBetween(`${runtime.client.namespace}#${group}`, { seen, cursor }, known, view);
+        yield { known, view };
         seen = known;
       }
     } finally {
@@ -151,24 +196,37 @@ export class Roster {
     }
   }
 
-  async #take(result: PollResult<GroupHead>): Promise<void> {
+  #nextPoll(signal: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const wake = () => {
+        this.#waiting.delete(wake);
+        stopListening();
+        resolve();
+      };
+      this.#waiting.add(wake);
+      const stopListening = onAbort([signal], wake);
+    });
+  }
+
+  async #take(result: PollResult<GroupHead>, pace: GroupPace): Promise<void> {
     // If the members can't be read now, the next poll tries again.
-    if (result.kind === 'head') await this.#catchUp(false).catch(() => undefined);
-    else if (this.#isFailing) this.#noteOutage();
+    if (result.kind === 'head') {
+      await this.#catchUp(pace, { isUnattended: false }).catch(() => undefined);
+    } else if (this.#isFailing) this.#noteOutage();
     else this.#isFailing = true;
-    for (const resolve of this.#waiting.splice(0)) resolve();
+    for (const wake of [...this.#waiting]) wake();
   }
 
   /** Makes the members as new as the newest known head. */
-  async #catchUp(isUnattended: boolean): Promise<void> {
+  async #catchUp(reader: Reader, { isUnattended }: { isUnattended: boolean }): Promise<void> {
     const { poller, runtime } = this.store;
     const { state, asOf, ageMs } = poller;
     if (state === undefined || asOf === undefined) return;
     const time = runtime.client.time.known();
     try {
-      await this.#list.catchUp(state, this.#leaseCheck(state.head, isUnattended));
+      await this.#list.catchUp(state, this.#leaseCheck(state.head, reader, isUnattended), reader);
     } catch (error) {
-      this.#noteOutage();
+      if (reader.signal?.aborted !== true) this.#noteOutage();
       throw error;
     }
     // Each date is a lower bound, and the new one may be less exact than the last.
@@ -179,14 +237,14 @@ export class Roster {
     this.#sharePolls();
   }
 
-  #leaseCheck({ heldBack, sweeps }: GroupHead, isUnattended: boolean): LeaseCheck {
-    const { pollMs, sweepMs } = this.#pace;
+  #leaseCheck({ heldBack, sweeps }: GroupHead, pace: GroupPace, isUnattended: boolean): LeaseCheck {
+    const { pollMs, sweepMs } = pace;
     // An outage ends every lease. An empty view would stop all traffic, so let members rejoin
     // first.
     if (ageOf(this.store.runtime.client.clock, this.#outage) < pollMs + 2 * sweepMs) return 'never';
-    const { isOverdue, isDenied } = this.sweeper;
+    const isOverdue = this.sweeper.isOverdue(sweepMs);
     if (isUnattended) return isOverdue || heldBack === sweeps ? 'always' : 'if-small';
-    return isOverdue && isDenied ? 'always' : 'never';
+    return isOverdue && this.sweeper.isDenied ? 'always' : 'never';
   }
 
   #noteOutage(): void {
@@ -197,40 +255,21 @@ export class Roster {
   /** Shares polls only while a large group is followed, so a small fleet pays no write for it. */
   #sharePolls(): void {
     const { runtime, group } = this.store;
-    const shared = SHARED_POLLS.get(runtime) ?? new SharedPoll(runtime);
-    SHARED_POLLS.set(runtime, shared);
-    if (this.#followers > 0 && this.#list.isLarge) shared.largeGroups.add(group);
+    const shared = sharedPollSlot(runtime).poll ?? new SharedPoll(runtime);
+    sharedPollSlot(runtime).poll = shared;
+    if (this.isFollowed && this.#list.isLarge) shared.largeGroups.add(group);
     else shared.largeGroups.delete(group);
   }
 }
-
-/** Waits for `work`, or until one of `signals` aborts. */
-async function unlessAborted(
-  work: Promise<unknown>,
-  signals: readonly (AbortSignal | undefined)[],
-): Promise<void> {
-  let stopListening = () => {};
-  const aborted = new Promise<void>((resolve) => {
-    stopListening = onAbort(signals, () => resolve());
-  });
-  await Promise.race([work, aborted]).finally(stopListening);
-}
-
-/** A watch that starts during an outage waits for its end. Closing the instance ends it quietly. */
-function ignoreOutage(error: unknown): void {
-  const isOutage = isHoldfastError(error, 'store-unavailable') || isHoldfastError(error, 'closed');
-  if (!isOutage) throw error;
-}
-
-const ROSTERS = new WeakMap<object, Roster>();
 
 /**
  * Returns the roster of a group. An instance has one for each group, because a second one would
  * poll and sweep, too. It is forgotten together with its poller, when the group is idle.
  */
-export function rosterOf(runtime: Runtime, group: string, pace: GroupPace): Roster {
+export function rosterOf(runtime: Runtime, group: string): Roster {
+  const rosters = runtime.shared('rosters', () => new WeakMap<object, Roster>());
   const store = new GroupStore(runtime, group);
-  const roster = ROSTERS.get(store.poller) ?? new Roster(store, pace);
-  ROSTERS.set(store.poller, roster);
+  const roster = rosters.get(store.poller) ?? new Roster(store);
+  rosters.set(store.poller, roster);
   return roster;
 }

@@ -21,6 +21,8 @@ export interface MemberRow extends SessionRow {
   readonly incarnation: string;
   /** `undefined` once the end of this incarnation has been announced. */
   readonly member: GroupMember | undefined;
+  /** Start of the numbers of its events, see `sequence.ts`. 1.0.0-rc.2 sets none. */
+  readonly sequenceBase?: number | undefined;
   /** True if the join was the last write. */
   readonly isNew: boolean;
   /** True if the member has left, and the row stays only to refuse a late copy of its join. */
@@ -77,7 +79,7 @@ const OUT = { '#out': `drop:${MEMBERSHIP}` };
  */
 const ENTER = updateText(
   'SET #beat = :n, #expiresAt = :until, #label = :label, #ttl = :ttl, #member = :member, ' +
-    '#event = :event',
+    '#sequenceBase = :sequenceBase, #event = :event',
   '(attribute_not_exists(#beat) OR #beat < :n) AND attribute_not_exists(#endedAt)',
 );
 
@@ -126,9 +128,13 @@ export function headOf(item: Attributes | undefined): GroupHead {
 /** @throws HoldfastError `row-invalid` if the library didn't write the row */
 export function memberRowOf(item: Attributes): MemberRow {
   checkFormat(item);
-  const { sk, member, event, tombstone } = decodeItem(item, Number);
+  const { sk, member, event, tombstone, sequenceBase } = decodeItem(item, Number);
   const [name = '', incarnation = ''] = `${sk}`.slice(MEMBER.length).split('#');
-  const marks = { isNew: event === 'joined', isTombstone: tombstone === true };
+  const marks = {
+    isNew: event === 'joined',
+    isTombstone: tombstone === true,
+    ...(typeof sequenceBase === 'number' && { sequenceBase }),
+  };
   const row = { id: decodeURIComponent(name), incarnation, ...sessionRowOf(item), ...marks };
   if (member === undefined) return { ...row, member };
   const details = member as unknown as GroupMember;
@@ -140,9 +146,18 @@ export function memberRowOf(item: Attributes): MemberRow {
   throw new HoldfastError('row-invalid', `${sk}: Holdfast did not write this row`);
 }
 
-export function enter(row: ItemAddress, beat: Beat, member: GroupMember): WriteStatement {
+export function enter(
+  row: ItemAddress,
+  beat: Beat,
+  member: GroupMember,
+  sequenceBase = member.generation,
+): WriteStatement {
   const { n, until, label } = beat;
-  const details = { ':member': detailsOf(member), ':event': 'joined' };
+  const details = {
+    ':member': detailsOf(member),
+    ':sequenceBase': sequenceBase,
+    ':event': 'joined',
+  };
   const values = {
     ':n': n,
     ':until': until,

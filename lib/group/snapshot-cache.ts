@@ -19,6 +19,16 @@ const CLAIM_AHEAD_MAX_MS = 5_000;
 /** `wait`: another process is about to store a snapshot. `query`: the cache is of no use. */
 type Lookup = Snapshot | 'wait' | 'query';
 
+/** The terms of those who wait for a snapshot. */
+export interface LoadTerms {
+  /** Longest wait for another process's query. */
+  readonly waitMs: number;
+  /** Time between their polls, which the log has to bridge. */
+  readonly pollMs: number;
+  /** Aborts when none of them waits any more. */
+  readonly signal: AbortSignal;
+}
+
 /**
  * Lets the followers of a large group share one query, through three cache rows: the latest
  * snapshot, a small log of its last changes, and a claim that limits how often they are rebuilt.
@@ -28,17 +38,15 @@ type Lookup = Snapshot | 'wait' | 'query';
  */
 export class SnapshotCache {
   readonly #store: GroupStore;
-  readonly #keepMs: number;
   readonly #snapshot: CacheRow<Snapshot & Log>;
   /** `null` if the group has become too small or too large for the cache. */
   readonly #log: CacheRow<Log | null>;
   /** Time of the last rebuild. */
   readonly #claim: CacheRow<number>;
 
-  constructor(store: GroupStore, pollMs: number) {
+  constructor(store: GroupStore) {
     const { runtime, head } = store;
     this.#store = store;
-    this.#keepMs = 1.2 * pollMs + 2 * REBUILD_MS;
     this.#snapshot = new CacheRow(runtime, 'members', [head]);
     this.#log = new CacheRow(runtime, 'members-log', [head]);
     this.#claim = new CacheRow(runtime, 'members-claim', [head]);
@@ -50,39 +58,39 @@ export class SnapshotCache {
    *
    * @throws as {@link GroupStore.memberRows}
    */
-  async load(revision: number, known: Snapshot | undefined, waitMs: number): Promise<Snapshot> {
-    const { closing } = this.#store.runtime;
+  async load(revision: number, known: Snapshot | undefined, terms: LoadTerms): Promise<Snapshot> {
+    const { waitMs, signal } = terms;
     const { clock, random } = this.#store.runtime.client;
     const untilMs = clock.monotonicMs() + waitMs;
     const retry = this.#store.table.loop();
     while (true) {
-      const found = await this.#lookUp(revision, known);
+      const found = await this.#lookUp(revision, known, terms);
       if (typeof found === 'object') return found;
       const pauseMs = REBUILD_MS * (0.7 + 0.4 * random.fraction());
       const mayWait = clock.monotonicMs() + pauseMs <= untilMs;
       try {
-        if (found === 'query' || !mayWait) return await this.#query(revision);
+        if (found === 'query' || !mayWait) return await this.#query(revision, terms);
       } catch (error) {
         // A crowd is querying. Those that got through fill the cache, so each retry starts there.
         const failure = failureOf(error);
         if (failure?.reason !== 'throttled') throw error;
-        if (!mayWait) await retry.backOffOrThrow(failure);
+        if (!mayWait) await retry.backOffOrThrow(failure, signal);
       }
-      if (mayWait) await sleep(clock, pauseMs, closing);
-      closing.throwIfAborted();
+      if (mayWait) await sleep(clock, pauseMs, signal);
+      signal.throwIfAborted();
     }
   }
 
   /** Queries the group, and fills the cache if it is large. */
-  async #query(revision: number): Promise<Snapshot> {
-    const { snapshot } = await this.#store.snapshot(revision, { retriesThrottling: false });
+  async #query(revision: number, terms: LoadTerms): Promise<Snapshot> {
+    const options = { retriesThrottling: false, signal: terms.signal };
+    const { snapshot } = await this.#store.snapshot(revision, options);
     if (!this.#fits(snapshot)) return snapshot;
-    const rebuilt = await this.#rebuild().catch(() => undefined);
+    const rebuilt = await this.#rebuild(terms).catch(() => undefined);
     return typeof rebuilt === 'object' ? rebuilt : snapshot;
   }
 
-  async #lookUp(revision: number, known: Snapshot | undefined): Promise<Lookup> {
-    const { closing } = this.#store.runtime;
+  async #lookUp(revision: number, known: Snapshot | undefined, terms: LoadTerms): Promise<Lookup> {
     const { clock, random } = this.#store.runtime.client;
     const reply = await this.#log.read(false);
     if ('failure' in reply) return reply.failure.retryable ? 'wait' : 'query';
@@ -96,8 +104,8 @@ export class SnapshotCache {
         : undefined;
       if (whole !== undefined) return whole;
     }
-    await sleep(clock, SPLAY_MS * random.fraction(), closing);
-    return this.#rebuild();
+    await sleep(clock, SPLAY_MS * random.fraction(), terms.signal);
+    return this.#rebuild(terms);
   }
 
   async #readWhole(log: Log, revision: number, known?: Snapshot): Promise<Lookup | undefined> {
@@ -120,7 +128,8 @@ export class SnapshotCache {
   }
 
   /** Queries the group for all followers, unless another process has just done that. */
-  async #rebuild(): Promise<Lookup> {
+  async #rebuild({ pollMs, signal }: LoadTerms): Promise<Lookup> {
+    signal.throwIfAborted();
     const store = this.#store;
     const claim = await this.#claim.read(false);
     if ('failure' in claim) return 'wait';
@@ -136,7 +145,8 @@ export class SnapshotCache {
     const [stored, head] = await Promise.all([this.#snapshot.read(true), store.readHead()]);
     const { snapshot } = await store.snapshot(head.revision);
     const before = 'failure' in stored ? undefined : stored.row;
-    const deltas = before?.content ? deltasUpTo(snapshot, before.content, this.#keepMs) : [];
+    const keepMs = 1.2 * pollMs + 2 * REBUILD_MS;
+    const deltas = before?.content ? deltasUpTo(snapshot, before.content, keepMs) : [];
     // A crowd may throttle reads of the snapshot. The chain of deltas then starts over.
     const replaces = 'failure' in stored ? undefined : (before ?? {});
     if (!this.#fits(snapshot, deltas)) await this.#log.write(null);

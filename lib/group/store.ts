@@ -25,6 +25,8 @@ import type { Snapshot } from './snapshot.ts';
 interface QueryOptions {
   /** False to give up at once on a throttled key. @default true */
   readonly retriesThrottling?: boolean;
+  /** Ends the attempts early. @default when the instance closes */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Reads and writes the rows of one group. */
@@ -64,7 +66,7 @@ export class GroupStore {
    */
   async memberRows(
     id?: string,
-    { retriesThrottling = true }: QueryOptions = {},
+    { retriesThrottling = true, signal }: QueryOptions = {},
   ): Promise<readonly MemberRow[]> {
     const { client } = this.runtime;
     const prefix = id === undefined ? MEMBER : `${MEMBER}${encodeURIComponent(id)}#`;
@@ -74,7 +76,7 @@ export class GroupStore {
       if (reply.failure.reason === 'throttled') throw errorOf(this.title, reply.failure);
       return reply;
     };
-    const { items } = await this.table.send(list);
+    const { items } = await this.runtime.retrying(this.title, { signal }).send(list);
     return items.map(memberRowOf);
   }
 

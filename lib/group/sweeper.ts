@@ -3,6 +3,7 @@ import { sleep } from '../util/clock.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { READ_ONLY_MS } from '../watch/cache-row.ts';
 import type { MemberList } from './member-list.ts';
+import { DEFAULT_SWEEP_MS } from './options.ts';
 import {
   claim,
   forget,
@@ -32,7 +33,7 @@ const AT_ONCE = 16;
 export class Sweeper {
   readonly #store: GroupStore;
   readonly #list: MemberList;
-  readonly #intervalMs: number;
+  #intervalMs = DEFAULT_SWEEP_MS;
   /** Sessions that were alive at this process's last sweep. */
   #living: readonly MemberRow[] = [];
   /** Number of them that may be ended before the next sweep. */
@@ -44,14 +45,15 @@ export class Sweeper {
    * to all members, so the next sweep ends none.
    */
   #skipNextEviction = false;
+  /** The sweep that was found due, while it runs. Callers who find the same make no claim. */
+  #due: Promise<void> | undefined;
   #stop: AbortController | undefined;
   /** Monotonic time at which the last claim was denied, if it was. */
   #deniedMs: number | undefined;
 
-  constructor(store: GroupStore, list: MemberList, intervalMs: number) {
+  constructor(store: GroupStore, list: MemberList) {
     this.#list = list;
     this.#store = store;
-    this.#intervalMs = intervalMs;
   }
 
   /** True if this process's credentials don't allow it to sweep. */
@@ -60,12 +62,16 @@ export class Sweeper {
   }
 
   /** True if the last poll has shown that the next sweep is late. */
-  get isOverdue(): boolean {
+  isOverdue(intervalMs: number): boolean {
     const { state, ageMs } = this.#store.poller;
-    return state !== undefined && this.#untilDueMs(state.head, this.#intervalMs) + ageMs <= 0;
+    return state !== undefined && this.#untilDueMs(state.head, intervalMs) + ageMs <= 0;
   }
 
-  start(): void {
+  /** Takes part in the sweeps until {@link stop}. Calling it again changes the interval. */
+  start(intervalMs: number): void {
+    if (this.#stop?.signal.aborted === false && intervalMs === this.#intervalMs) return;
+    this.stop();
+    this.#intervalMs = intervalMs;
     this.#stop = new AbortController();
     void this.#run(AbortSignal.any([this.#stop.signal, this.#store.runtime.closing]));
   }
@@ -80,9 +86,13 @@ export class Sweeper {
    *
    * @throws `store-unavailable`; `closed`
    */
-  async sweepIfDue(intervalMs = this.#intervalMs): Promise<void> {
+  async sweepIfDue(intervalMs: number): Promise<void> {
     const head = this.#store.poller.state?.head;
-    if (head !== undefined && this.#untilDueMs(head, intervalMs) <= 0) await this.#sweep(head);
+    if (head === undefined || this.#untilDueMs(head, intervalMs) > 0) return;
+    this.#due ??= this.#sweep(head).finally(() => {
+      this.#due = undefined;
+    });
+    await this.#due;
   }
 
   async #run(over: AbortSignal): Promise<void> {
@@ -109,7 +119,7 @@ export class Sweeper {
       // Only a poll that was sent after the sweep was due can show that it is missing.
       const result = await poller.recent(lateMs);
       if (result.kind === 'failed') this.#skipNextEviction = true;
-      else await this.sweepIfDue();
+      else await this.sweepIfDue(this.#intervalMs);
     } else if (runtime.client.clock.monotonicMs() >= this.#own.claimedMs + this.#intervalMs) {
       await this.#sweep(this.#own.head);
     } else {

@@ -57,6 +57,9 @@ export type MemberChange =
  */
 export type ResetReason = 'cursor-outdated' | 'table-restored';
 
+/** Stands in a cursor where the hash of a view would. */
+const NO_VIEW = '-';
+
 /** The state that a watcher has seen. */
 interface Shown {
   readonly members: readonly GroupMember[];
@@ -87,11 +90,12 @@ export function* eventsBetween(
     yield { type: 'reset', reason: 'table-restored', view, cursor: after };
   } else {
     const changes = changesBetween(seen.members, now.members, now.expired);
-    // A cursor stands for a whole view, so a watcher that stops between two events gets both again.
-    const before = cursorOf(group, seen.members);
+    // A watcher that stops between two events has neither view, so its cursor must match none.
+    const between = `${NO_VIEW}.${group}`;
     const last = changes.at(-1);
-    for (const change of changes)
-      yield { ...change, view, cursor: change === last ? after : before };
+    for (const change of changes) {
+      yield { ...change, view, cursor: change === last ? after : between };
+    }
   }
 }
 

@@ -46,6 +46,10 @@ export interface Attempt {
   /** Longest time without any response. */
   readonly outageMaxMs: number;
   readonly stop: AbortSignal;
+  /** Ends the ids of its entries, so that another process can recognize them. */
+  readonly idSuffix?: string | undefined;
+  /** Called when it has to wait for others, or for the table. It may abort `stop`. */
+  readonly onWait?: () => void;
   /** Makes closing wait for background work. */
   readonly track: (work: Promise<unknown>) => void;
 }
@@ -84,7 +88,7 @@ export class Acquisition {
     const policy = isTry ? { readBackOutageMaxMs: outageMaxMs } : { outageMaxMs };
     this.#retry = new RetryLoop(row.client, row.name, policy);
     this.#waiting = new Waiting(row, attempt.stop);
-    this.#contender = { ...request, id: row.client.newId() };
+    this.#contender = { ...request, id: this.#newId() };
   }
 
   /** The table's current problem, if there is one. */
@@ -126,7 +130,10 @@ export class Acquisition {
       const granted = { claim: this.#contender, entry, deadline: this.#deadlineOf(entry) };
       return { kind: 'done', value: { kind: 'granted', ...granted, row: next.row } };
     }
-    if (isTry && ['join', 'draw', 'wait'].includes(step.kind)) {
+    const mustWait = ['join', 'draw', 'wait'].includes(step.kind);
+    // The first step comes from a remembered row, which may be outdated.
+    if ((mustWait && next.kind === 'seen') || step === READ_BACK) this.#attempt.onWait?.();
+    if (isTry && mustWait) {
       await this.#withdraw();
       return { kind: 'done', value: { kind: 'refused', row: row.last } };
     }
@@ -218,7 +225,7 @@ export class Acquisition {
       case 'take':
         return row.write(take(address, claim, this.#propose(), now));
       case 'take-turn':
-        return row.write(takeFromQueue(address, claim, this.#propose(), step.need, now));
+        return row.write(takeFromQueue(address, claim, this.#propose(), step, now));
       case 'clear': {
         const hold = { ...this.#propose(), id: claim.id };
         return row.replace(step.row, { event: 'taken', gone: step.gone, hold }, step.gone);
@@ -234,7 +241,7 @@ export class Acquisition {
       case 'check-in':
         return row.write(checkIn(address, step.waiter, now));
       case 'release':
-        this.#contender = { ...claim, id: row.client.newId() };
+        this.#contender = { ...claim, id: this.#newId() };
         this.#deadlines.clear();
         await this.#withdraw(claim, { mayBeQueued: false, mayHold: true });
         return { kind: 'read', row: row.last };
@@ -248,6 +255,11 @@ export class Acquisition {
       case 'read-back':
         return row.read(true);
     }
+  }
+
+  #newId(): string {
+    const { row, idSuffix = '' } = this.#attempt;
+    return row.client.newId() + idSuffix;
   }
 
   #propose(): Entry {

@@ -1,17 +1,23 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Runtime } from '../runtime/runtime.ts';
+import { raceAbort } from '../util/abort.ts';
 import type { Clock } from '../util/clock.ts';
-import { HoldEndedError, isHoldfastError } from '../util/errors.ts';
+import {
+  AcquireTimeoutError,
+  ClosedError,
+  HoldEndedError,
+  isHoldfastError,
+} from '../util/errors.ts';
+import type { WaitOptions } from '../util/option-checks.ts';
+import { Callback } from './callback.ts';
+import { awaitBriefly } from './cleanup.ts';
 import type { HeldRow } from './held-row.ts';
 import type { Hold } from './hold.ts';
 import { keepProcessAlive } from './keep-alive.ts';
 
-/** Holds whose `using` callbacks the running code was called from. */
-const AROUND = new AsyncLocalStorage<readonly Hold[]>();
-
 /** Returns the holds of a row that the running code already has through `using`. */
 export function holdsAround(row: HeldRow): readonly Hold[] {
-  const holds = AROUND.getStore() ?? [];
-  return holds.filter((hold) => hold.grant.row === row && hold.ended === undefined);
+  const holds = new Set(Callback.around<Hold>().flatMap((callback) => callback.holds));
+  return [...holds].filter((hold) => hold.grant.row === row && hold.ended === undefined);
 }
 
 /** A single hold, or several that are held together. */
@@ -26,9 +32,17 @@ export function isInterruption(error: unknown, { aborted, reason }: AbortSignal)
   return aborted && (isAbort || isOver);
 }
 
+/** Marks a wait as that of a callback, so that no handler's return takes it for forgotten. */
+export function forCallback<Made>(acquire: () => Promise<Made>): Promise<Made> {
+  return new Promise((resolve, reject) => {
+    // Resolves from inside, so that the mark lasts until the caller has started its callback.
+    void new Callback([]).run(() => acquire().then(resolve, reject));
+  });
+}
+
 /**
- * Runs `body` and then releases the hold, whether the body succeeded or not. Keeps the process
- * alive until then. Does not wait for the release of a hold that was lost.
+ * Runs `body`, and releases the hold when its work has ended, with or without success. Keeps the
+ * process alive until then. Does not wait for the release of a hold that was lost.
  *
  * @param parts the individual holds that `hold` consists of
  * @throws whatever `body` throws, or `hold-ended` if it succeeded although the hold was lost
@@ -40,20 +54,80 @@ export async function runWith<Made extends Held, Result>(
   parts: readonly Hold[],
 ): Promise<Result> {
   const alive = keepProcessAlive(clock);
-  const around = [...(AROUND.getStore() ?? []), ...parts];
+  const callback = new Callback(parts);
+  for (const part of parts) part.callback = callback;
   try {
-    const result = await AROUND.run(around, () => body(hold));
-    // The body itself may have released a hold, or converted it into another one.
+    const result = await callback
+      .run(() => {
+        // The end of a scope may have taken it for forgotten, just after it was granted.
+        for (const part of parts) part.throwIfEnded();
+        return body(hold);
+      })
+      .finally(() => (callback.isUnderWay ? awaitRemainingWork(callback) : undefined));
+    throwIfLost(parts);
+    // The body itself may have released a hold. For one that it has converted into another, this
+    // only shows a loss that the conversion has found.
     const kept = parts.filter(({ ended }) => ended?.reason !== 'released');
-    for (const part of kept) if (part.ended?.reason !== 'converted') part.throwIfEnded();
-    // For a converted hold, this only shows a loss that the conversion has found.
-    await Promise.all(kept.map(releaseOrThrow));
+    if (!callback.isUnderWay) await Promise.all(kept.map(releaseOrThrow));
     return result;
   } finally {
-    const isHeld = hold.remainingMs() > 0;
-    const released = hold.release();
-    if (isHeld) await released;
+    if (callback.isUnderWay) void callback.ended.then(() => hold.release());
+    else if (hold.remainingMs() > 0) await hold.release();
+    else void hold.release();
     alive.cancel();
+  }
+}
+
+/** Asks the work that outlives its callback's function to stop, and waits for it a while. */
+async function awaitRemainingWork(callback: Callback<Hold>): Promise<void> {
+  const { holds, ended, patienceMs } = callback;
+  const reason = new ClosedError('the call that acquired the hold is over');
+  for (const hold of holds) hold.close(reason);
+  await awaitBriefly((holds[0] as Hold).grant.row.client, ended, true, patienceMs);
+  if (callback.isUnderWay) for (const hold of holds) hold.leaveToLease(reason);
+}
+
+/**
+ * Runs `body` under a hold that the running code already has through `using`. Reentrant calls that
+ * one callback makes side by side exclude each other as they would elsewhere, if the hold does.
+ *
+ * @throws as {@link runWith}, `acquire-timeout`, or the reason of `signal`
+ */
+export async function runAgainWith<Made extends Hold, Result>(
+  { client, closeTimeoutMs }: Runtime,
+  hold: Made,
+  body: (hold: Made) => Promise<Result> | Result,
+  { timeoutMs, signal }: WaitOptions,
+): Promise<Result> {
+  signal?.throwIfAborted();
+  const outer = Callback.around<Hold>().find(({ holds }) => holds.includes(hold));
+  const { inner, earlier } = (outer as Callback<Hold>).reenter(hold);
+  (hold.callback as Callback<Hold>).patienceMs = closeTimeoutMs;
+  if (earlier !== undefined && hold.grant.isExclusive) {
+    const timeOut = (ms: number) => new AcquireTimeoutError(hold.name, ms, client.label, undefined);
+    const wait = client.invocations.deadline(timeoutMs, timeOut, signal);
+    try {
+      await raceAbort(earlier.ended, wait.signal, () => undefined);
+    } catch (error) {
+      // The next call waits for this one, and so for the earlier one.
+      void earlier.ended.then(() => inner.skip());
+      throw error;
+    } finally {
+      wait.dispose();
+    }
+  }
+  const result = await inner.run(() => {
+    hold.throwIfEnded();
+    return body(hold);
+  });
+  throwIfLost([hold]);
+  return result;
+}
+
+/** @throws `hold-ended`, unless the program itself has released or converted the hold */
+function throwIfLost(holds: readonly Hold[]): void {
+  for (const { ended } of holds) {
+    if (ended !== undefined && !['released', 'converted'].includes(ended.reason)) throw ended;
   }
 }
 

@@ -1,6 +1,6 @@
 import type { PlainValue } from '../table/codec.ts';
 import type { TableTime } from '../table/table-clock.ts';
-import { CHECK_IN_MS, hasLapsed } from './presence.ts';
+import { CHECK_IN_MS, hasLapsed, lapsesAt } from './presence.ts';
 import { type Entry, type Holder, type Row, unitsOf, type Waiter } from './rows.ts';
 import { type Admission, admit, type Ticket } from './tickets.ts';
 
@@ -69,7 +69,7 @@ export type Step =
   | { readonly kind: 'release' }
   | { readonly kind: 'take' }
   /** Take from our place in the queue, if `need` units are free. */
-  | { readonly kind: 'take-turn'; readonly need: number }
+  | { readonly kind: 'take-turn'; readonly need: number; readonly order: number }
   /** Remove dead holders and absent waiters, and take in the same write. */
   | { readonly kind: 'clear'; readonly row: Row; readonly gone: readonly string[] }
   /** A holder's session may be over. Find out, and end it if so. */
@@ -93,9 +93,10 @@ export function decide(
   const queue = liveWaiters(row, contender.id, known.time);
   const lapsed = row.queue.filter((waiter) => !queue.includes(waiter));
   const place = queue.findIndex(({ id }) => id === contender.id);
+  const waiter = queue[place];
   const ahead = place < 0 ? queue : queue.slice(0, place);
   const available = findAvailability(row, known);
-  const grace = findGracePeriod(row, available, ahead.length, front);
+  const grace = findGracePeriod(row, available, ahead.length, front, known.time);
   const firstPresent = ahead.findIndex((waiter) => !isAbsent(waiter, available, grace, known));
   const present = firstPresent < 0 ? [] : ahead.slice(firstPresent);
   const need = contender.units + unitsOf(present);
@@ -104,7 +105,7 @@ export function decide(
     const gone = [...available.dead, ...ahead.slice(0, ahead.length - present.length), ...lapsed];
     if (gone.length === 0) {
       if (queue.length === 0) return { kind: 'take' };
-      if (place >= 0) return { kind: 'take-turn', need };
+      if (waiter !== undefined) return { kind: 'take-turn', need, order: waiter.order };
     } else if (present.length === 0) {
       // Only the first waiter still present cleans up. Others would refuse each other's writes.
       return { kind: 'clear', row, gone: gone.map(({ id }) => id) };
@@ -115,7 +116,6 @@ export function decide(
     contender.ticket !== undefined && queue.some((each) => silentMs(each, known) < WATCHING_MS);
   const [suspect] = isWatched ? [] : suspectsAmong(available.alive, known);
   if (suspect !== undefined) return { kind: 'check-session', session: suspect };
-  const waiter = queue[place];
   if (waiter === undefined) {
     const atMostMs = msUntilChange([], grace, ahead.length, known);
     return admit(row, queue, contender.ticket) ?? { kind: 'wait', atMostMs };
@@ -123,7 +123,10 @@ export function decide(
   if (waiter.presence !== undefined && silentMs(waiter, known) > CHECK_IN_MS) {
     return { kind: 'check-in', waiter };
   }
-  const ends = available.alive.map((holder) => endOf(holder, known));
+  const ends = [
+    ...available.alive.map((holder) => endOf(holder, known)),
+    ...ahead.map(({ presence }) => lapsesAt(presence)),
+  ];
   return { kind: 'wait', atMostMs: msUntilChange(ends, grace, ahead.length, known) };
 }
 
@@ -254,10 +257,15 @@ function findGracePeriod(
   available: Availability,
   ahead: number,
   front: FirstWaiterSeen | undefined,
+  time: TableTime,
 ): GracePeriod {
+  // Those behind a dead waiter could not take before it lapsed, however many units were free.
+  const lapses = row.queue
+    .map(({ presence }) => lapsesAt(presence))
+    .filter((at) => at < time.earliest);
   const changedAt = Math.min(row.changedAt, front?.change?.seenAt ?? Infinity);
   return {
-    since: Math.max(changedAt, available.lastDeathAt),
+    since: Math.max(changedAt, available.lastDeathAt, ...lapses),
     graceMs: TURN_MS + TURN_PER_PLACE_MS * ahead,
     front,
   };

@@ -1,4 +1,5 @@
 import { fieldsOf, isPlainObject } from '../table/value.ts';
+import { sharedByCopies } from '../util/copies.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 
 /** The parts of a put or an update, for either client, that {@link Hold.fence} uses. */
@@ -38,13 +39,16 @@ const TOKEN = ':holdfastToken';
  * By table, the change that makes transactions notice a write. Only `transactions()` adds tables:
  * in any other, an attribute `_v` belongs to the user.
  */
-export const versionRemovers = new Map<
-  unknown,
-  <Input extends FenceableInput>(input: Input) => Input
->();
+export const versionRemovers = sharedByCopies(
+  'version removers',
+  () => new Map<unknown, <Input extends FenceableInput>(input: Input) => Input>(),
+);
 
 /** The first attributes that this process has fenced with. Its transactions keep them. */
-export const usedFenceAttributes = new Set([DEFAULT_FENCE_ATTRIBUTE]);
+export const usedFenceAttributes = sharedByCopies(
+  'fence attributes',
+  () => new Set([DEFAULT_FENCE_ATTRIBUTE]),
+);
 const USED_MAX = 64;
 
 /**

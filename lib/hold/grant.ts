@@ -5,6 +5,7 @@ import type { UpdateStatement } from '../table/statement.ts';
 import { instantOf } from '../table/table-clock.ts';
 import type { Deadline } from '../table/time.ts';
 import type { Timer } from '../util/clock.ts';
+import { Queue } from '../util/queue.ts';
 import { awaitBriefly, Cleanup, type Removal } from './cleanup.ts';
 import { planHandOver } from './hand-over.ts';
 import type { HeldRow } from './held-row.ts';
@@ -15,6 +16,7 @@ import {
   type Entry,
   type Holder,
   isHeld,
+  isWhole,
   proposeToken,
   type Row,
   release,
@@ -92,9 +94,14 @@ export class Grant implements SessionListener {
   /** Final once a bind was sent: a late copy must not bind the entry to another session. */
   #session: Session | undefined;
   #isInDoubt = false;
+  #isRemoved = false;
   #proclaimed: PlainValue | undefined;
   #removal: Promise<ReleaseResult> | undefined;
 
+  /** Its changes, such as conversions and exports. The response to one must not pass for another's. */
+  readonly changes = new Queue();
+  /** True once a change was begun. That may still arrive, so no later caller must get the grant. */
+  isAmended = false;
   /** Id of the waiter to hand over to, regardless of the queue. */
   successor: string | undefined;
   /** Called once, before another process can be granted the units. */
@@ -126,6 +133,21 @@ export class Grant implements SessionListener {
   /** True if the heartbeats of a session keep it alive. */
   get isBound(): boolean {
     return this.#state.kind === 'bound';
+  }
+
+  /** True if it excludes all other holders. */
+  get isExclusive(): boolean {
+    return isWhole({ units: this.entry.units, limit: this.#granted.claim.limit });
+  }
+
+  /** True from its release until the table confirms that. */
+  get isReleaseUnconfirmed(): boolean {
+    return this.#state.kind === 'released' && !this.#isRemoved;
+  }
+
+  /** True while its release is unconfirmed, and the entry has not expired by itself. */
+  get isReleaseInDoubt(): boolean {
+    return this.isReleaseUnconfirmed && this.#mayBlock();
   }
 
   /** Reason why the units were lost, if that has been noticed. */
@@ -200,6 +222,7 @@ export class Grant implements SessionListener {
    * @throws `store-unavailable` if the table does not respond for 5 seconds
    */
   async amend(event: string, plan: (own: Holder, row: Row) => Holder | undefined): Promise<void> {
+    this.isAmended = true;
     const isOwn = ({ id }: Holder) => id === this.id;
     const row = await this.row.amend((seen) => {
       const own = seen.holders.find(isOwn);
@@ -240,7 +263,10 @@ export class Grant implements SessionListener {
   async release(): Promise<ReleaseResult> {
     this.#dispatch({ kind: 'released' });
     this.#timers.watch?.cancel();
-    this.#removal ??= this.#remove(true);
+    this.#removal ??= this.#remove(true).then((result) => {
+      this.#isRemoved = result.outcome !== 'unknown' || result.failure === undefined;
+      return result;
+    });
     const result = await awaitBriefly(this.row.client, this.#removal, true);
     return result ?? { outcome: 'unknown', failure: this.row.failure };
   }
@@ -272,11 +298,7 @@ export class Grant implements SessionListener {
     // No caller has to release a lost hold, and its session could keep the entry alive forever.
     // But the work may still rely on the time that `remainingMs()` promised before a clock step.
     const promisedMs = before.deadline.monotonicMs - this.row.client.clock.monotonicMs();
-    // A leftover that nothing renews keeps its lease: a function may use it as a cooldown.
-    const isOrdered =
-      state.loss === LOSSES.revoked ||
-      (state.loss === LOSSES.leftOver && before.kind !== 'expiring');
-    const delayMs = isOrdered ? 0 : Math.max(0, promisedMs) + GRACE_MS;
+    const delayMs = state.loss === LOSSES.revoked ? 0 : Math.max(0, promisedMs) + GRACE_MS;
     this.#startTimer('watch', delayMs, () => this.#removeLost());
     this.onLoss();
   }
@@ -333,13 +355,22 @@ export class Grant implements SessionListener {
   async #renew(session: Session | undefined): Promise<void> {
     const { row } = this;
     const retry = new RetryLoop(row.client, row.name, { isBackground: true });
+    let { token } = this.entry;
     while (this.#renews) {
       // The row must outlive the time of its tokens, or later tokens could be smaller.
       const now = Math.max(row.client.time.latest(), timeOfToken(this.entry.token));
-      const statement = session && bind(row.address, this.id, session.id, now);
-      const reply = await (statement ? row.write(statement) : row.read(true));
+      const statement = session && bind(row.address, { id: this.id, token }, session.id, now);
+      // Just before a deadline, each request would time out at once, and be repeated at once.
+      const reply = await row.client.invocations.withoutDeadline(() =>
+        statement ? row.write(statement) : row.read(true),
+      );
       if ('row' in reply) {
-        this.verify(reply.row);
+        const own = this.verify(reply.row);
+        if (reply.kind === 'refused' && own !== undefined) {
+          // A conversion has given it another token.
+          token = own.token;
+          continue;
+        }
         const deadline = session?.deadline;
         if (deadline !== undefined) this.#dispatch({ kind: 'bound', deadline });
         return;

@@ -6,6 +6,8 @@ import type { TransactionalRelease } from '../table/joining.ts';
 import { type ClosedError, HoldEndedError, type HoldEndReason } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { warnUnknown } from '../util/option-checks.ts';
+import { warn } from '../util/warn.ts';
+import type { Callback } from './callback.ts';
 import { DEFAULT_FENCE_ATTRIBUTE, type FenceableInput, type Fenced, fenceInput } from './fence.ts';
 import type { Grant, ReleaseResult } from './grant.ts';
 import { awaitEnd } from './keep-alive.ts';
@@ -39,6 +41,8 @@ export interface HoldOrigin {
   giveUp(hold: Hold): Promise<ReleaseResult>;
   /** Forgets a hold that was converted into another one, here or in another process. */
   spent(hold: Hold): void;
+  /** Stops waiting for a hold whose work goes on. */
+  left(hold: Hold): void;
 }
 
 /** Parts of a hold. */
@@ -64,10 +68,16 @@ export type SharedHold = Omit<Hold, 'fence'>;
 export class Hold implements AsyncDisposable {
   /** Kind and name for messages, such as `lock 'album/7'`. */
   readonly name: string;
-  /** Fencing token. Larger than the tokens of all earlier holds of the same lock. */
+  /** Fencing token. That of an exclusive hold is larger than those of all earlier exclusive ones. */
   readonly token: number;
   /** @internal */
   readonly grant: Grant;
+  /**
+   * The callback that runs under it, or else the one that acquired it.
+   *
+   * @internal
+   */
+  callback: Callback<Hold> | undefined;
   readonly #number: number;
   readonly #origin: HoldOrigin;
   #controller: AbortController | undefined;
@@ -103,8 +113,8 @@ export class Hold implements AsyncDisposable {
    * Aborts when the hold ends or should end: before another process can get it, when it is
    * released, and when the instance closes. Pass it to everything that needs the hold.
    *
-   * The reason is a {@link HoldEndedError}, or a `ClosedError` while the closing instance waits for
-   * the work to finish.
+   * The reason is a {@link HoldEndedError}, or a `ClosedError` while an instance, an invocation or an
+   * outer call that is over waits for the work to finish.
    */
   get signal(): AbortSignal {
     const reason = this.ended ?? this.#closed;
@@ -179,17 +189,7 @@ export class Hold implements AsyncDisposable {
   /** Returns the `ConditionCheck` for the document client. */
   guard(): Guard;
   guard(options?: { readonly marshalled: true }): Guard<object> {
-    const convert = (item: Attributes) => (options?.marshalled ? item : decodeItem(item, Number));
-    const { table, key, condition, names = {}, values = {} } = this.check();
-    return {
-      ConditionCheck: {
-        TableName: table,
-        Key: convert(key),
-        ConditionExpression: condition,
-        ExpressionAttributeNames: names,
-        ExpressionAttributeValues: convert(values),
-      },
-    };
+    return buildGuard(this.check(), options);
   }
 
   /**
@@ -288,7 +288,7 @@ export class Hold implements AsyncDisposable {
    * @internal
    */
   get next(): number | undefined {
-    return this.#isGuarded ? undefined : this.#number + 1;
+    return this.#isGuarded || this.grant.isAmended ? undefined : this.#number + 1;
   }
 
   /** @internal */
@@ -316,6 +316,24 @@ export class Hold implements AsyncDisposable {
     if (this.#end !== undefined) return;
     this.#isGuarded = true;
     this.grant.abandon();
+  }
+
+  /**
+   * Leaves it to work that has outlived its scope, until that ends or the lease runs out.
+   *
+   * @internal
+   */
+  leaveToLease(reason: Error): void {
+    if (this.ended !== undefined) return;
+    this.close(reason);
+    this.abandon();
+    this.#origin.left(this);
+    const advice =
+      'It keeps its lease, but is not renewed. Await the work, and pass it hold.signal';
+    warn(
+      'HOLDFAST_STILL_RUNNING',
+      `${this.name} is still in use, but ${reason.message}. ${advice}`,
+    );
   }
 
   #endAs(reason: HoldEndReason, detail: string): void {
@@ -352,7 +370,7 @@ export class Hold implements AsyncDisposable {
    * @internal
    */
   close(reason: unknown): void {
-    this.#closed = reason;
+    this.#closed ??= reason;
     this.#controller?.abort(reason);
   }
 
@@ -361,4 +379,26 @@ export class Hold implements AsyncDisposable {
     if (this.#released !== undefined) return;
     await new Promise<void>((resolve) => this.#onRelease.push(resolve));
   }
+}
+
+/**
+ * Writes a condition in the notation of one of the SDK's two clients.
+ *
+ * @internal
+ */
+export function buildGuard(
+  check: CheckStatement,
+  options?: { readonly marshalled: true },
+): Guard<object> {
+  const convert = (item: Attributes) => (options?.marshalled ? item : decodeItem(item, Number));
+  const { table, key, condition, names = {}, values = {} } = check;
+  return {
+    ConditionCheck: {
+      TableName: table,
+      Key: convert(key),
+      ConditionExpression: condition,
+      ExpressionAttributeNames: names,
+      ExpressionAttributeValues: convert(values),
+    },
+  };
 }

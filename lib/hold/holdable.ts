@@ -6,7 +6,7 @@ import {
   type WaitOptions,
   warnUnknown,
 } from '../util/option-checks.ts';
-import { holdsAround, runWith } from './body.ts';
+import { forCallback, holdsAround, runAgainWith, runWith } from './body.ts';
 import type { Hold } from './hold.ts';
 import type { Holds, Terms } from './holds.ts';
 import type { LocalQueue } from './local-queue.ts';
@@ -32,7 +32,7 @@ export interface AcquireOptions extends LeaseOptions, WaitOptions {}
 export interface UsingOptions extends AcquireOptions {
   /**
    * If the calling code already has the hold through `using`, reuses it instead of failing with
-   * `already-held`.
+   * `already-held`. The outer call then releases it only after this one has ended.
    * @default false
    */
   readonly reentrant?: boolean | undefined;
@@ -176,9 +176,9 @@ export class Holdable<Made extends Hold = Hold> {
   ): Promise<Result> {
     const { reentrant = false, ...options } = usingOptions;
     const around = reentrant ? this.#around() : undefined;
-    if (around !== undefined) return body(around);
     checkWait(usingOptions, 'leaseMs', 'reentrant');
-    const hold = await this.acquire(options);
+    if (around !== undefined) return runAgainWith(this.#holds.runtime, around, body, options);
+    const hold = await forCallback(() => this.acquire(options));
     return runWith(this.#holds.client.clock, hold, body, [hold]);
   }
 

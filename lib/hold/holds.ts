@@ -2,13 +2,14 @@ import type { CloseReport, Runtime } from '../runtime/runtime.ts';
 import type { Resource, TableClient } from '../table/client.ts';
 import type { PlainValue } from '../table/codec.ts';
 import type { Invocation } from '../table/invocation.ts';
-import { deriveAbort, onAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import { ClosedError } from '../util/errors.ts';
 import { IdleCache } from '../util/idle-cache.ts';
+import type { Grant } from './grant.ts';
 import { HeldRow } from './held-row.ts';
 import { Hold, type HoldParts } from './hold.ts';
-import { LocalQueue } from './local-queue.ts';
+import { InvocationHolds } from './invocation-holds.ts';
+import { type HoldRegistry, LocalQueue } from './local-queue.ts';
 import { OtherSessions } from './other-sessions.ts';
 import { Session } from './session.ts';
 import type { beat } from './session-rows.ts';
@@ -49,10 +50,11 @@ export class Holds {
   /** New holds are bound to the newest open session with their lease. */
   readonly #sessions = new Set<Session>();
   readonly #holds = new Set<Hold>();
-  /** Holds that end with a wrapped invocation. */
-  readonly #owners = new WeakMap<Hold, Invocation>();
-  /** For each wrapped invocation, a signal that aborts when it ends or the instance closes. */
-  readonly #scopes = new WeakMap<Invocation, AbortSignal>();
+  /** Holds whose release the table may not have confirmed yet. */
+  readonly #releasing = new Set<Hold>();
+  readonly #scopes = new WeakMap<Invocation, InvocationHolds>();
+  /** The invocation that acquired a grant keeps it, whichever converts it. */
+  readonly #owners = new WeakMap<Grant, InvocationHolds>();
 
   constructor(runtime: Runtime) {
     this.runtime = runtime;
@@ -74,27 +76,29 @@ export class Holds {
     if (known !== undefined) return known as unknown as LocalQueue<Made>;
     const { defaultLeaseMs } = this.runtime;
     const owner = invocation?.isWrapped ? invocation : undefined;
+    const scope = owner && this.#scopeOf(owner);
     const renews = this.runtime.renews || owner !== undefined;
     const leaseNow = () =>
       Math.max(leaseMs ?? defaultLeaseMs(invocation), this.client.shortestLeaseMs);
     const queue = new LocalQueue<Made>({
       row,
-      make: (parts) => {
-        const hold = terms.make?.(parts) ?? (new Hold(parts) as Made);
-        if (owner !== undefined) this.#owners.set(hold, owner);
-        // The request for it was in progress when the invocation ended.
-        if (owner?.ended.aborted) owner.track(Promise.resolve(hold).then(releaseLeftover));
-        return hold;
-      },
+      make: (parts) => terms.make?.(parts) ?? (new Hold(parts) as Made),
       canGrow: terms.canGrow ?? false,
       request: () => ({ units, limit, leaseMs: leaseNow(), value, isFinal: !renews }),
       sessionNow: renews ? () => this.#session(leaseNow()) : undefined,
-      closing: owner === undefined ? this.runtime.closing : this.#scopeOf(owner),
-      holds: this.#holds,
+      closing: scope?.signal ?? this.runtime.closing,
+      invocation: owner,
+      holds: this.#registryOf(scope),
       track: (work) => this.runtime.track(work, owner),
     });
     queues.set(key, queue as unknown as LocalQueue);
     return queue;
+  }
+
+  /** The holds that are open, and those whose release the table has not confirmed. */
+  get unreleased(): CloseReport['unreleased'] {
+    const inDoubt = [...this.#releasing].filter(({ grant }) => grant.isReleaseUnconfirmed);
+    return [...this.#holds, ...inDoubt].map(({ name, token }) => ({ name, token }));
   }
 
   /** Returns the row of a resource, to read it or to change it by force. */
@@ -108,20 +112,39 @@ export class Holds {
     this.#sessions.clear();
   }
 
-  /** Returns the signal that ends the waits of an invocation, and releases its holds at its end. */
-  #scopeOf(invocation: Invocation): AbortSignal {
-    const known = this.#scopes.get(invocation);
-    if (known !== undefined) return known;
-    // Subscribes first, so that no hold is passed on to a waiter of the same invocation.
-    const scope = deriveAbort(this.runtime.closing, invocation.ended);
-    this.#scopes.set(invocation, scope.signal);
-    onAbort([invocation.ended], () => {
-      scope.dispose();
-      for (const hold of this.#holds) {
-        if (this.#owners.get(hold) === invocation) invocation.track(releaseLeftover(hold));
-      }
-    });
-    return scope.signal;
+  /** Returns the holds of the wrapped invocation that the calling code belongs to. */
+  ofInvocation(): readonly Hold[] {
+    const invocation = this.client.invocations.current;
+    return (invocation && this.#scopes.get(invocation)?.holds) ?? [];
+  }
+
+  #scopeOf(invocation: Invocation): InvocationHolds {
+    const scope = this.#scopes.get(invocation) ?? new InvocationHolds(this.runtime, invocation);
+    this.#scopes.set(invocation, scope);
+    return scope;
+  }
+
+  #registryOf(scope: InvocationHolds | undefined): HoldRegistry {
+    const leave = (hold: Hold) => this.#owners.get(hold.grant)?.delete(hold);
+    return {
+      add: (hold) => {
+        const owner = this.#owners.get(hold.grant) ?? scope;
+        if (owner !== undefined) this.#owners.set(hold.grant, owner);
+        this.#holds.add(hold);
+        owner?.add(hold);
+      },
+      delete: (hold) => {
+        leave(hold);
+        if (!this.#holds.delete(hold)) return;
+        for (const each of this.#releasing) {
+          if (each.grant.isReleaseInDoubt || this.runtime.closing.aborted) break;
+          this.#releasing.delete(each);
+        }
+        // By then, it is known whether the grant was passed on in this process.
+        queueMicrotask(() => hold.grant.isReleaseInDoubt && this.#releasing.add(hold));
+      },
+      leave,
+    };
   }
 
   /**
@@ -130,14 +153,17 @@ export class Holds {
    */
   async close(timeoutMs: number): Promise<CloseReport> {
     const reason = new ClosedError();
+    // A lease that runs out from here on is no release, so only those before are left out.
+    for (const hold of this.#releasing)
+      if (!hold.grant.isReleaseInDoubt) this.#releasing.delete(hold);
     this.runtime.abort('closing', reason);
     for (const hold of this.#holds) hold.close(reason);
     const done = new AbortController();
     const timeout = sleep(this.client.clock, timeoutMs, done.signal);
     await Promise.race([this.#settle(), timeout]);
     done.abort();
-    for (const { grant } of this.#holds) grant.abandon();
-    return { unreleased: [...this.#holds].map(({ name, token }) => ({ name, token })) };
+    for (const hold of this.#holds) hold.leaveToLease(reason);
+    return { unreleased: this.unreleased };
   }
 
   async #settle(): Promise<void> {
@@ -189,10 +215,4 @@ export class Holds {
     this.#known.set(key, found);
     return found;
   }
-}
-
-function releaseLeftover(hold: Hold): Promise<unknown> {
-  // Work that still runs under the hold must not report success.
-  hold.grant.expire();
-  return hold.release();
 }

@@ -1,10 +1,12 @@
+import type { Invocation } from '../table/invocation.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { onAbort } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { Acquisition } from './acquire.ts';
 import { holdsAround } from './body.ts';
-import { awaitWithdrawal } from './cleanup.ts';
+import { Callback } from './callback.ts';
+import { awaitBriefly, awaitWithdrawal } from './cleanup.ts';
 import { FULL_LEASE, type HoldRequest } from './decide.ts';
 import { Grant, type Granted, type ReleaseResult } from './grant.ts';
 import type { HeldRow } from './held-row.ts';
@@ -26,10 +28,12 @@ interface QueueOptions<Made extends Hold> {
   readonly canGrow: boolean;
   /** Returns the process's session. `undefined` where nothing may run in the background. */
   readonly sessionNow: (() => Session) | undefined;
-  /** Aborts when the instance closes. */
+  /** Ends the waits: aborts when the instance closes, or the invocation ends. */
   readonly closing: AbortSignal;
-  /** All holds of the instance, for closing it. */
-  readonly holds: Set<Hold>;
+  /** The wrapped invocation that the callers belong to. */
+  readonly invocation: Invocation | undefined;
+  /** Keeps track of the holds, for the ends of their scopes. */
+  readonly holds: HoldRegistry;
   /** Makes closing wait for background work. */
   readonly track: (work: Promise<unknown>) => void;
 }
@@ -38,7 +42,19 @@ type TryResult<Made extends Hold> =
   | { readonly acquired: true; readonly hold: Made }
   | { readonly acquired: false; readonly row: Row | undefined };
 
+/** Hears of every hold when it begins, and when nothing has to wait for it any more. */
+export interface HoldRegistry {
+  add(hold: Hold): void;
+  /** It was released, converted or lost. */
+  delete(hold: Hold): void;
+  /** Its work has outlived its scope. */
+  leave(hold: Hold): void;
+}
+
 interface Caller<Made extends Hold> {
+  /** The callback that it was called from. */
+  readonly callback: Callback<Hold> | undefined;
+  readonly timeOut: () => void;
   readonly leaseMs: number;
   readonly granted: (hold: Made) => void;
   readonly failed: (error: unknown) => void;
@@ -50,7 +66,11 @@ interface Caller<Made extends Hold> {
  */
 export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   readonly #options: QueueOptions<Made>;
-  readonly #callers: Caller<Made>[] = [];
+  readonly #callers = new Set<Caller<Made>>();
+  /** Callers whose time is up, while the first attempt for them is under way. */
+  readonly #overdue = new Set<Caller<Made>>();
+  /** True if the callers wait for others or for an outage, and not only for a first attempt. */
+  #isWaiting = false;
   readonly #grants = new Set<Grant>();
   /** The acquisition in progress, for the first caller in the queue. */
   #acquisition: Acquisition | undefined;
@@ -74,20 +94,28 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
 
   /** True if the queue can be forgotten. */
   get isIdle(): boolean {
-    return this.#grants.size === 0 && this.#callers.length === 0 && this.#acquisition === undefined;
+    return this.#grants.size === 0 && this.#callers.size === 0 && this.#acquisition === undefined;
   }
 
   /** Takes the units if they are free and no one waits for them. */
-  tryAcquire(outageMaxMs: number = OUTAGE_MAX_MS.try): Promise<TryResult<Made>> {
-    const result = this.#try(outageMaxMs);
+  tryAcquire(outageMaxMs: number = OUTAGE_MAX_MS.try, idSuffix?: string): Promise<TryResult<Made>> {
+    const result = this.#try(outageMaxMs, idSuffix);
     this.#options.track(result);
     return result;
   }
 
-  async #try(outageMaxMs: number): Promise<TryResult<Made>> {
+  async #try(outageMaxMs: number, idSuffix?: string): Promise<TryResult<Made>> {
     const { row, request, closing, track } = this.#options;
     closing.throwIfAborted();
-    const attempt = { row, request: request(), isTry: true, outageMaxMs, stop: closing, track };
+    const attempt = {
+      row,
+      request: request(),
+      isTry: true,
+      outageMaxMs,
+      idSuffix,
+      stop: closing,
+      track,
+    };
     const result = await new Acquisition(attempt).run();
     if (result.kind === 'stopped') throw closing.reason;
     if (result.kind === 'refused') return { acquired: false, row: result.row };
@@ -102,7 +130,9 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   /** Waits in the queue until the units are acquired. */
   async acquire({ timeoutMs: askedMs, signal }: WaitOptions = {}): Promise<Made> {
     const { row, closing } = this.#options;
-    const timeoutMs = row.client.invocations.limitMs(askedMs);
+    const { invocations, requestTimeoutMs } = row.client;
+    const timeoutMs = invocations.limitMs(askedMs);
+    const lateMs = invocations.limitMs((timeoutMs ?? 0) + requestTimeoutMs) - (timeoutMs ?? 0);
     signal?.throwIfAborted();
     closing.throwIfAborted();
     this.#refuseToWaitForOurselves();
@@ -118,35 +148,68 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
         });
         timer?.cancel();
         stopListening();
-        const position = this.#callers.indexOf(caller);
-        if (position >= 0) this.#callers.splice(position, 1);
-        if (this.#callers.length === 0) this.#stop?.abort('nobody waits');
+        stopWatchingExit?.();
+        this.#callers.delete(caller);
+        this.#overdue.delete(caller);
+        if (this.#callers.size === 0) {
+          this.#isWaiting = false;
+          this.#stop?.abort('nobody waits');
+        }
         report();
       };
       const caller: Caller<Made> = {
         leaseMs,
+        callback: Callback.around<Hold>()[0],
+        timeOut: () => {
+          const heldBy = row.last?.holders[0] && labelOf(row.last.holders[0].id);
+          const { outage } = this.#acquisition ?? {};
+          caller.failed(new AcquireTimeoutError(row.name, timeoutMs ?? 0, heldBy, outage));
+        },
         granted: (hold) => settle('granted', () => resolve(hold)),
         failed: (error) => settle('given-up', () => this.#afterWithdrawal(() => reject(error))),
       };
-      const timeOut = () => {
-        const heldBy = row.last?.holders[0] && labelOf(row.last.holders[0].id);
-        const { outage } = this.#acquisition ?? {};
-        caller.failed(new AcquireTimeoutError(row.name, timeoutMs ?? 0, heldBy, outage));
+      const startTimer = (delayMs: number, callback: () => void) =>
+        row.client.clock.startTimer(delayMs, callback, { keepsProcessAlive: true });
+      // A first attempt may finish late, so that even the shortest timeout gets what is free.
+      const onTimeout = () => {
+        timer = startTimer(lateMs, caller.timeOut);
+        this.#overdue.add(caller);
+        if (this.#isWaiting) caller.timeOut();
       };
-      const timer =
-        timeoutMs === undefined
-          ? undefined
-          : row.client.clock.startTimer(timeoutMs, timeOut, { keepsProcessAlive: true });
+      let timer = timeoutMs ? startTimer(timeoutMs, onTimeout) : undefined;
       const stopListening = onAbort([signal, closing], caller.failed);
-      this.#callers.push(caller);
+      const stopWatchingExit = this.#failIfForgotten(caller);
+      this.#callers.add(caller);
+      if (timeoutMs === 0) onTimeout();
       this.#pursue();
     });
   }
 
-  /** Without the wrapper, Lambda may freeze us once the caller knows, and our entry would stay. */
+  /** Reports a failed wait. Its entry would stay if the process were frozen or exited right after. */
   #afterWithdrawal(report: () => void): void {
-    if (this.#options.sessionNow !== undefined || this.#callers.length > 0) report();
-    else void awaitWithdrawal(this.row.client, this.#work).then(report);
+    const { sessionNow, closing } = this.#options;
+    const { client } = this.row;
+    if (closing.aborted) {
+      const withdrawal = Promise.allSettled([this.#work]);
+      void awaitBriefly(client, withdrawal, true, client.requestTimeoutMs).then(report);
+    } else if (sessionNow !== undefined || this.#callers.size > 0) report();
+    else void awaitWithdrawal(client, this.#work).then(report);
+  }
+
+  /** A handler's exit ends its waits for `acquire()`, even where callbacks go on. */
+  #failIfForgotten(caller: Caller<Made>): (() => void) | undefined {
+    const { invocation } = this.#options;
+    return invocation?.atExit(async () => {
+      if (caller.callback?.isUnderWay) return;
+      caller.failed(invocation.endReason);
+      if (this.#callers.size === 0) await this.#work;
+    });
+  }
+
+  /** Notes that the callers have to wait for others, and fails those whose time is up. */
+  #wait(): void {
+    this.#isWaiting = true;
+    for (const caller of [...this.#overdue]) caller.timeOut();
   }
 
   #refuseToWaitForOurselves(): void {
@@ -164,18 +227,24 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   /** Starts an acquisition for the first caller, unless it could not succeed now. */
   #pursue(): void {
     const { row, request, sessionNow, canGrow, track } = this.#options;
-    if (this.#acquisition !== undefined || this.#callers.length === 0) return;
+    if (this.#acquisition !== undefined || this.#callers.size === 0) return;
     // A caller here that holds everything will pass it on. Without timers, its end could go
     // unnoticed.
     const isHeldHere = this.#grants.size > 0 && isWhole(request()) && !canGrow;
-    if (isHeldHere && sessionNow !== undefined) return;
-    this.#stop = new AbortController();
+    if (isHeldHere && sessionNow !== undefined) {
+      this.#wait();
+      return;
+    }
+    this.#isWaiting = false;
+    const stop = new AbortController();
+    this.#stop = stop;
     const attempt = {
       row,
       request: request(),
       isTry: false,
       outageMaxMs: OUTAGE_MAX_MS.wait,
-      stop: this.#stop.signal,
+      stop: stop.signal,
+      onWait: () => void (stop.signal.aborted || this.#wait()),
       track,
     };
     this.#acquisition = new Acquisition(attempt);
@@ -197,7 +266,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
 
   /** Accepts units acquired elsewhere: with other rows, or by another process. */
   receive(granted: Granted): Made {
-    return this.#hold(this.#keep(granted), 0);
+    return this.#hold(this.#keep(granted), 0, Callback.around<Hold>()[0]);
   }
 
   #keep(granted: Granted): Grant {
@@ -210,7 +279,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   adopt(hold: Hold): Made {
     const grant = hold.spend();
     this.#grants.add(grant);
-    const converted = this.#hold(grant, 0);
+    const converted = this.#hold(grant, 0, hold.callback);
     const { closing } = this.#options;
     if (closing.aborted) converted.close(closing.reason);
     return converted;
@@ -226,6 +295,10 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     this.#publish(() => ({ event: 'ended' }));
     this.#options.holds.delete(hold);
     this.#letGo(hold.grant);
+  }
+
+  left(hold: Hold): void {
+    this.#options.holds.leave(hold);
   }
 
   /** Forgets a grant that this queue no longer has, and serves the next caller without it. */
@@ -247,7 +320,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     // A new grant has a full lease. One that earlier callers have used may not.
     const neededMs = number === 0 ? 0 : FULL_LEASE * (caller?.leaseMs ?? 0) - MARGIN_MS;
     if (caller !== undefined && number < TOKENS_PER_GRANT && grant.remainingMs() > neededMs) {
-      caller.granted(this.#hold(grant, number));
+      caller.granted(this.#hold(grant, number, caller.callback));
       return { outcome: 'released' };
     }
     const result = await grant.release();
@@ -255,9 +328,10 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     return result;
   }
 
-  #hold(grant: Grant, number: number): Made {
+  #hold(grant: Grant, number: number, callback: Callback<Hold> | undefined): Made {
     const { row, make, holds } = this.#options;
     const hold = make({ name: row.name, grant, number, origin: this });
+    hold.callback = callback;
     this.#publish(() => ({ event: 'held' }));
     grant.onLoss = () => {
       this.#publish(() => ({ event: 'lost', reason: grant.loss?.reason }));

@@ -39,7 +39,8 @@ export class OtherSessions {
     // An outdated read does no harm: the write checks again that the session has expired.
     const { earliest } = time.now();
     if (!Number.isFinite(earliest)) return NO_TIME;
-    const end = endSession(address, Math.floor(earliest), time.latest());
+    // Ends are whole milliseconds. Rounded down, it would be refused for one that has just passed.
+    const end = endSession(address, Math.ceil(earliest), time.latest());
     const ended = await this.#client.write(end, sessionRowOf);
     if ('failure' in ended) {
       const { reason, retryable } = ended.failure;

@@ -46,7 +46,12 @@ export function decodePresence(text: string): Presence | undefined {
   };
 }
 
+/** Returns the table time at which a waiter lapses, unless it checks in before. */
+export function lapsesAt(presence: Presence | undefined): number {
+  return presence === undefined ? Number.POSITIVE_INFINITY : presence.seenAt + LAPSE_MS;
+}
+
 /** Returns true for a waiter that has missed its check-ins, so that others pass it at once. */
 export function hasLapsed(presence: Presence | undefined, time: TableTime): boolean {
-  return presence !== undefined && time.earliest - presence.seenAt > LAPSE_MS;
+  return time.earliest > lapsesAt(presence);
 }

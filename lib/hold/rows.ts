@@ -203,12 +203,16 @@ const TAKE_TURN = updateText(
   'attribute_exists(#wait) AND #free >= :need AND revision < :token',
 );
 
-/** The same for a part of the units. Without the last condition, so that many can take at once. */
+/**
+ * The same for a part of the units. Without the last condition, so that many can take at once.
+ *
+ * - `#wait < :behind`: a late copy must not take from a place that a late copy of the join has made.
+ */
 const TAKE_SHARE = updateText(
   'SET #held = :entry, #free = #free - :units, waiting = waiting - :one, ' +
     'revision = revision + :one, changedAt = :now, #ttl = if_not_exists(keep, :ttl), ' +
     'event = :event REMOVE #wait',
-  'attribute_exists(#wait) AND #free >= :need',
+  '#wait < :behind AND #free >= :need',
 );
 
 /** Takes from the queue if `need` units are free, enough for us and everyone ahead of us. */
@@ -216,11 +220,15 @@ export function takeFromQueue(
   row: ItemAddress,
   claim: Claim,
   entry: Entry,
-  need: number,
+  { need, order }: { readonly need: number; readonly order: number },
   now: number,
 ): WriteStatement {
   const text = isWhole(claim) ? TAKE_TURN : TAKE_SHARE;
-  return updateOf(row, text, namesOf(claim), { ...granting(entry, now), ':need': need });
+  return updateOf(row, text, namesOf(claim), {
+    ...granting(entry, now),
+    ':need': need,
+    ':behind': Math.floor(order) + 1,
+  });
 }
 
 /** Releases units. A second copy finds no `#held`, and so can't free what others hold. */
@@ -261,15 +269,22 @@ export function handOver(
 /**
  * Binds the hold to a session. Raises `revision`, so that a process which saw the hold unbound and
  * expired can no longer remove it.
+ *
+ * - `token = :token`: a late copy must not keep alive an entry that a late copy of a take has made.
  */
 const BIND = updateText(
   'SET #held.#session = :session, revision = revision + :one, ' +
     '#ttl = if_not_exists(keep, :ttl), event = :event',
-  'attribute_exists(#held)',
+  '#held.#token = :token',
 );
 
-export function bind(row: ItemAddress, id: string, session: string, now: number): WriteStatement {
-  const values = { ...common(now), ':session': session, ':event': 'bound' };
+export function bind(
+  row: ItemAddress,
+  { id, token }: Pick<Holder, 'id' | 'token'>,
+  session: string,
+  now: number,
+): WriteStatement {
+  const values = { ...common(now), ':token': token, ':session': session, ':event': 'bound' };
   return updateOf(row, BIND, { '#held': HELD + id }, values);
 }
 

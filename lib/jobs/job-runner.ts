@@ -1,17 +1,15 @@
 import { runWith } from '../hold/body.ts';
-import type { Hold } from '../hold/hold.ts';
-import {
-  Holdable,
-  type HolderInfo,
-  type LeaseOptions,
-  type TryAcquireResult,
-} from '../hold/holdable.ts';
+import type { Hold, HoldParts } from '../hold/hold.ts';
+import { Holdable, type HolderInfo, type LeaseOptions } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
 import type { Resource } from '../table/client.ts';
+import type { Failure } from '../table/engine.ts';
 import { failureOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { raceAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import { isHoldfastError } from '../util/errors.ts';
+import { JobHold } from './job-hold.ts';
 
 /** Pauses grow with the wait, so that a long wait takes few reads and ends at most 1/16 late. */
 const PART_OF_THE_WAIT = 1 / 16;
@@ -46,13 +44,24 @@ export class JobRunner {
   /**
    * Runs `body` if the lock is free.
    *
-   * @throws the errors of `body` and of `Lock.tryAcquire`
+   * @param signal ends the attempt to acquire it
+   * @throws the errors of `body` and of `Lock.tryAcquire`, or the signal's reason
    */
   async tryRun<Value>(
     lease: LeaseOptions,
     body: (hold: Hold) => Promise<Value>,
+    signal = this.#signal,
   ): Promise<RunAttempt<Value>> {
-    const attempt = await this.#tryAcquire(lease);
+    const make = (parts: HoldParts) => new JobHold(parts);
+    const lock = new Holdable(this.#holds, { ...this.#resource, units: 1, limit: 1, make });
+    const retry = new RetryLoop(
+      this.#holds.client,
+      this.#holds.row(this.#resource).name,
+      RETRIES_MS,
+      signal,
+    );
+    const trying = retry.send(() => lock.tryAcquire(lease).catch(asFailure));
+    const attempt = await raceAbort(trying, signal, (late) => late.acquired && late.hold.release());
     if (!attempt.acquired) return { kind: 'busy', holder: attempt.holders[0] };
     const { hold } = attempt;
     try {
@@ -95,16 +104,18 @@ export class JobRunner {
     }
   }
 
-  async #tryAcquire(lease: LeaseOptions): Promise<TryAcquireResult<Hold>> {
-    const lock = new Holdable(this.#holds, { ...this.#resource, units: 1, limit: 1 });
-    const retry = new RetryLoop(this.#holds.client, lock.name, RETRIES_MS, this.#signal);
-    while (true) {
-      try {
-        return await lock.tryAcquire(lease);
-      } catch (error) {
-        const failure = isHoldfastError(error, 'store-unavailable') && failureOf(error);
-        if (!failure || !(await retry.backOff(failure)) || this.#signal.aborted) throw error;
-      }
-    }
+  /** True if the hold with this token has the lock, dead or alive. Costs one consistent read. */
+  async isHeldWith(token: number): Promise<boolean> {
+    const held = this.#holds.row(this.#resource);
+    const retry = new RetryLoop(held.client, held.name, OUTAGE_MAX_MS.wait, this.#signal);
+    const { row } = await retry.send(() => held.read(true));
+    return row?.holders.some((holder) => holder.token === token) ?? false;
   }
+}
+
+/** Turns an error of the table back into a reply, and throws any other. */
+function asFailure(error: unknown): { readonly failure: Failure } {
+  const failure = failureOf(error);
+  if (failure === undefined) throw error;
+  return { failure };
 }

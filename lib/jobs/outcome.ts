@@ -1,11 +1,10 @@
-import { convertToJson, hasTag } from '../table/value.ts';
+import { convertToJson } from '../table/value.ts';
 import { HoldfastError } from '../util/errors.ts';
 import type { Success, Thrown } from './rows.ts';
+import { describeError } from './stored-error.ts';
 
 /** DynamoDB allows 400 KB for the whole item. */
 const JSON_BYTES_MAX = 300 * 1_024;
-/** Number of characters to keep of an error's name and message. */
-const MESSAGE_MAX = 10_000;
 
 /**
  * Runs a user's function, and returns its result or error in a form that can be stored. Only an
@@ -38,17 +37,6 @@ function unstored(cause: string): Success {
     kind: 'unstored',
     message: `the function succeeded, but its result can't be stored (${cause})`,
   };
-}
-
-function describeError(error: unknown): Omit<Thrown, 'kind'> {
-  try {
-    const isError = error instanceof Error || hasTag(error, 'Error');
-    const { name, message } = isError ? (error as Error) : new Error(String(error));
-    // Some errors have an object as their message.
-    return { name: `${name}`.slice(0, MESSAGE_MAX), message: `${message}`.slice(0, MESSAGE_MAX) };
-  } catch {
-    return { name: 'Error', message: "a value that can't be converted to text" };
-  }
 }
 
 /** @throws `result-not-stored` */

@@ -1,6 +1,7 @@
 import type { Attributes } from '../table/attribute.ts';
 import { decodeItem, encodeItem } from '../table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';
+import type { StoredError } from './stored-error.ts';
 
 /** A function that returned. `json` is `undefined` for no result. */
 export type Success =
@@ -8,10 +9,8 @@ export type Success =
   | { readonly kind: 'unstored'; readonly message: string };
 
 /** A function that threw. */
-export interface Thrown {
+export interface Thrown extends StoredError {
   readonly kind: 'threw';
-  readonly name: string;
-  readonly message: string;
 }
 
 export type Outcome = Success | Thrown;
@@ -34,8 +33,11 @@ export function resultOf(item: Attributes): Result {
   const { token, until, json, name, message, unstored, fingerprint } = decodeItem(item, Number);
   let outcome: Outcome = { kind: 'returned', json: json as string | undefined };
   if (unstored === true) outcome = { kind: 'unstored', message: `${message}` };
-  else if (message !== undefined)
-    outcome = { kind: 'threw', name: `${name}`, message: `${message}` };
+  else if (message !== undefined) {
+    // Decoded again, because the fields of an error may hold keys with long numbers.
+    const details = decodeItem(item).details as Partial<StoredError> | undefined;
+    outcome = { ...details, kind: 'threw', name: `${name}`, message: `${message}` };
+  }
   return {
     token: Number(token),
     until: Number(until),
@@ -82,7 +84,10 @@ export function putResult(
 
 function attributesOf(outcome: Outcome): object {
   if (outcome.kind === 'returned') return { json: outcome.json };
-  if (outcome.kind === 'threw') return { name: outcome.name, message: outcome.message };
+  if (outcome.kind === 'threw') {
+    const { name, message, code, fields, cause } = outcome;
+    return { name, message, details: code === undefined ? undefined : { code, fields, cause } };
+  }
   // 1.0.0-rc.1 reads this as an error that is kept, so it doesn't run the function again either.
   return { unstored: true, name: 'ResultNotStoredError', message: outcome.message };
 }

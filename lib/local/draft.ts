@@ -1,79 +1,99 @@
-import type { Database, Dynalite, DynaliteStore, Item, Message, Write } from './dynalite.ts';
+import { type Attributes, attributesBytes, sameAttributes } from '../table/attribute.ts';
+import { writeUnits } from '../table/memory/capacity.ts';
+import { ITEM_BYTES_MAX, itemTooLarge } from '../table/memory/limits.ts';
+import type { Charge, Collection } from './consumed.ts';
+import type { Dynalite, Item, Write } from './dynalite.ts';
+import { buildIndexEntry, listIndexes, type Schema, type TableIndex } from './schema.ts';
+import { decodeItem, encodeItem } from './wire.ts';
 
 /** Prefix of the keys under which dynalite stores a table's items. */
 export function itemPrefix(table: string): string {
   return `item-${table}~`;
 }
 
+/** Moves the index entries that dynalite itself has stored, whose keys end in a hash. */
+export async function upgradeIndexes(dynalite: Dynalite): Promise<void> {
+  const { db } = dynalite.store;
+  const writes: Write[] = [];
+  for await (const [old, value] of db.iterator({ gt: 'index-', lt: 'index.' })) {
+    if (old.endsWith('/')) continue;
+    const [, tableName] = old.split('~');
+    const table = (await db.get(`table~${tableName}`)) as Schema | undefined;
+    if (table === undefined) continue;
+    const key = old.slice(0, old.lastIndexOf('/') + 1) + dynalite.buildKey(table, value);
+    writes.push({ type: 'del', key: old }, { type: 'put', key, value });
+  }
+  if (writes.length > 0) await db.batch(writes);
+}
+
+export function shareAnItem(drafts: readonly Draft[]): boolean {
+  const keys = drafts.flatMap(({ items }) => [...items.keys()]);
+  return new Set(keys).size < keys.length;
+}
+
 /**
- * Runs one operation without storing anything. Reads go to dynalite's store, writes are only
- * collected, so the caller can store them together with others, or drop them.
+ * The effects of one operation. Reads go to dynalite's store, writes are only collected, so the
+ * caller can store them together with others, or drop them.
  */
 export class Draft {
   readonly writes: Write[] = [];
   /** Items that the operation read, as they were before it. */
   readonly items = new Map<string, Item | undefined>();
+  readonly charges: Charge[] = [];
+  /** Size of the item that the operation read or wrote. */
+  bytes = 0;
+  /** The written item's collection, if its table has local indexes. */
+  collection: Collection | undefined;
   readonly #dynalite: Dynalite;
-  #crash: (error: unknown) => void = () => undefined;
 
   constructor(dynalite: Dynalite) {
     this.#dynalite = dynalite;
   }
 
-  /** @throws ServiceError, with the item that failed the condition if the request asks for it */
-  async run(operation: string, request: Message): Promise<Message> {
-    const crashed = new Promise<never>((_, reject) => {
-      this.#crash = reject;
-    });
-    try {
-      const view = this.#view(this.#dynalite.store);
-      return await Promise.race([this.#dynalite.run(operation, request, view), crashed]);
-    } catch (error) {
-      const { body } = error as { body?: { __type: string; Item?: Item | undefined } };
-      const isRefused = body?.__type.endsWith('ConditionalCheckFailedException') === true;
-      if (isRefused && request.ReturnValuesOnConditionCheckFailure === 'ALL_OLD') {
-        [body.Item] = this.items.values();
-      }
-      throw error;
+  /** @param key may have other attributes too */
+  async read(table: Schema, key: Attributes): Promise<Attributes | undefined> {
+    const place = this.#locate(table, key);
+    const item = await this.#dynalite.store.db.get(place);
+    this.items.set(place, item);
+    return item && decodeItem(item);
+  }
+
+  /** Replaces or deletes an item, and its copies in indexes. */
+  write(table: Schema, before: Attributes | undefined, after: Attributes | undefined): void {
+    this.bytes = attributesBytes(after);
+    let bytesWithCopies = this.bytes;
+    for (const index of listIndexes(table)) {
+      const [old, entry] = [before, after].map((item) => buildIndexEntry(table, index, item));
+      if (index.kind === 'Local') bytesWithCopies += attributesBytes(entry);
+      if (!sameAttributes(old, entry)) this.#replace(table, old, entry, index);
     }
+    if (bytesWithCopies > ITEM_BYTES_MAX) throw itemTooLarge('update');
+    this.#replace(table, before, after);
   }
 
-  #view(store: DynaliteStore): DynaliteStore {
-    return {
-      ...store,
-      tableDb: this.#over(store.tableDb, 'table~'),
-      getItemDb: (table) => this.#over(store.getItemDb(table), itemPrefix(table)),
-      getIndexDb: (kind, table, index) => {
-        const prefix = `index-${kind.toLowerCase()}~${table}~${index}~`;
-        return this.#over(store.getIndexDb(kind, table, index), prefix);
-      },
-    };
+  #replace(
+    table: Schema,
+    before: Attributes | undefined,
+    after: Attributes | undefined,
+    index?: TableIndex,
+  ): void {
+    const [old, key] = [before, after].map((item) => item && this.#locate(table, item, index));
+    const charge = (bytes: number) =>
+      this.charges.push({ table: table.TableName, index, units: writeUnits(bytes) });
+    if (old !== undefined && old !== key) this.writes.push({ type: 'del', key: old });
+    if (key !== undefined && after !== undefined) {
+      this.writes.push({ type: 'put', key, value: encodeItem(after) });
+    }
+    const sizes = [attributesBytes(before), attributesBytes(after)];
+    // An entry that moves within its index is deleted and put, and both are billed.
+    if (old !== undefined && key !== undefined && old !== key) sizes.forEach(charge);
+    else charge(Math.max(...sizes));
   }
 
-  /** @param prefix dynalite's prefix for the keys of this database */
-  #over(database: Database, prefix: string): Database {
-    return {
-      ...database,
-      // Requests are served one at a time, so no lock is needed.
-      lock: (_, run) => run((done) => done),
-      get: (key, done) =>
-        database.get(key, (error, item) => {
-          this.items.set(prefix + key, item);
-          try {
-            done(error, item);
-          } catch (bug) {
-            // A bug in dynalite, as with `SET a.b = a`. Thrown here, it would end the process.
-            this.#crash(bug);
-          }
-        }),
-      put: (key, value, done) => {
-        this.writes.push({ type: 'put', key: prefix + key, value });
-        done(null);
-      },
-      del: (key, done) => {
-        this.writes.push({ type: 'del', key: prefix + key });
-        done(null);
-      },
-    };
+  #locate(table: Schema, item: Attributes, index?: TableIndex): string {
+    const { TableName } = table;
+    const key = this.#dynalite.buildKey(table, encodeItem(item), index);
+    if (index === undefined) return itemPrefix(TableName) + key;
+    return `index-${index.kind.toLowerCase()}~${TableName}~${index.IndexName}~${key}`;
   }
 }

@@ -1,7 +1,11 @@
+import { InvalidRequest } from '../table/memory/invalid-request.ts';
 import { HoldfastError } from '../util/errors.ts';
-import { withDocumentEquality } from './document-equality.ts';
+import { completeCopy } from './json.ts';
+import { correctKeyOrder } from './key-order.ts';
+import { requireWithRealTimers } from './real-timer-modules.ts';
+import type { Index, Schema } from './schema.ts';
 
-/** An item in DynamoDB's own notation, `{ id: { S: '7' } }`. */
+/** An item in DynamoDB's own notation, `{ id: { S: '7' } }`, with bytes in base64. */
 export type Item = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
 /** JSON input or output of an operation. */
@@ -9,10 +13,10 @@ export type Message = Readonly<Record<string, unknown>>;
 
 type Done = (error: unknown, value?: unknown) => void;
 
-/** Part of dynalite's store: the items of a table or an index, or descriptions of tables. */
+/** Part of dynalite's store, such as the descriptions of tables. */
 export interface Database {
   lock(key: string, run: (release: (done: Done) => Done) => void): void;
-  get(key: string, done: (error: unknown, value?: Item) => void): void;
+  get(key: string, done: Done): void;
   put(key: string, value: Item, done: Done): void;
   del(key: string, done: Done): void;
 }
@@ -24,17 +28,18 @@ export interface Write {
 }
 
 /** The parts of dynalite's store that are used here. */
-export interface DynaliteStore {
+interface DynaliteStore {
   readonly db: {
     open(): Promise<void>;
+    get(key: string): Promise<Item | undefined>;
+    iterator(range: { gt: string; lt: string }): AsyncIterable<[key: string, value: Item]>;
     /** Stores all writes or none, even if the process is killed meanwhile. */
     batch(writes: readonly Write[]): Promise<void>;
     close(): Promise<void>;
   };
   readonly tableDb: Database;
-  getItemDb(table: string): Database;
-  getIndexDb(kind: string, table: string, index: string): Database;
-  getTable(name: string, done: Done): void;
+  /** The last argument is the callback. */
+  getTable(name: string, ...rest: unknown[]): void;
 }
 
 /** Validation rules for an input, in dynalite's own format. */
@@ -45,11 +50,18 @@ export interface Dynalite {
   readonly store: DynaliteStore;
   /** @throws ServiceError that lists every broken rule */
   check(input: Message, rules: Rules): void;
-  /** Validates an input and returns it as a request. @throws ServiceError if it is invalid */
-  parse(operation: string, input: Message, rules?: Rules): Message;
-  /** Runs a request on `store`, or on a view of it. @throws ServiceError */
-  run(operation: string, request: Message, on?: DynaliteStore): Promise<Message>;
-  sizeOf(item: Item): number;
+  /** Checks the types and ranges of parameters, and returns the known ones. @throws ServiceError */
+  checkShape(operation: string, input: Message, rules?: Rules): Message;
+  /** Checks the values of an input without expressions, and normalizes its numbers in place. */
+  checkContent(operation: string, input: Message): void;
+  /** Returns what is wrong with an attribute, if anything. */
+  findInValue(value: Item[string]): string | undefined;
+  /** @throws ServiceError `ResourceNotFoundException` */
+  describe(table: string): Promise<Schema>;
+  /** Returns the key under which an item is stored, within its table or an index. */
+  buildKey(table: Schema, item: Item, index?: Index): string;
+  /** Runs a valid input, optionally on other descriptions of tables. @throws ServiceError */
+  run(operation: string, input: Message, tableDb?: Database): Promise<Message>;
 }
 
 /** An error in DynamoDB's format. Errors that dynalite throws have such a `body` too. */
@@ -65,7 +77,7 @@ export class ServiceError extends Error {
 interface Operation {
   readonly run: (store: DynaliteStore, request: Message, done: Done) => void;
   readonly types: Rules;
-  readonly custom: unknown;
+  readonly custom?: (input: Message, store: DynaliteStore) => string | undefined;
 }
 
 const OPERATIONS = [
@@ -80,6 +92,21 @@ const ADDED_RULES: Rules = {
   ReturnValuesOnConditionCheckFailure: { type: 'String', enum: ['ALL_OLD', 'NONE'] },
 };
 
+/** Parameters that hold expressions, in the order of DynamoDB's messages. */
+export const EXPRESSION_PARAMETERS = [
+  'UpdateExpression',
+  'ConditionExpression',
+  'ProjectionExpression',
+  'FilterExpression',
+  'KeyConditionExpression',
+];
+
+/** Parameters that DynamoDB had before expressions. A request has one kind or the other. */
+const LEGACY_PARAMETERS = [
+  ...['AttributesToGet', 'AttributeUpdates', 'Expected', 'QueryFilter', 'ScanFilter'],
+  ...['ConditionalOperator', 'KeyConditions'],
+];
+
 /**
  * Opens the store in `directory`, or an empty one in memory.
  *
@@ -87,6 +114,7 @@ const ADDED_RULES: Rules = {
  */
 export async function openDynalite(directory: string | undefined): Promise<Dynalite> {
   const [databases, validations] = [await load('db/index'), await load('validations/index')];
+  correctKeyOrder(databases);
   const operations = new Map<string, Operation>();
   for (const name of OPERATIONS) operations.set(name, await loadOperation(name));
   // By default, dynalite takes half a second to create, change or delete a table.
@@ -102,35 +130,86 @@ export async function openDynalite(directory: string | undefined): Promise<Dynal
   return {
     store,
     check: (input, rules) => validations.checkValidations(input, rules, undefined, store),
-    parse(name, input, rules) {
-      const { types, custom } = find(name);
-      const all = { ...types, ...ADDED_RULES, ...rules };
-      const request = validations.checkTypes({ ...input }, all);
-      validations.checkValidations(request, all, custom, store);
-      const condition = request._condition;
-      if (condition) condition.expression = withDocumentEquality(condition.expression);
-      return request;
+    checkShape(name, input, rules) {
+      const all: Rules = { ...find(name).types, ...ADDED_RULES, ...rules };
+      return validate(() => {
+        const typed = validations.checkTypes({ ...input }, all);
+        completeCopy(typed);
+        validations.checkValidations(typed, all, undefined, store);
+        const expressions = EXPRESSION_PARAMETERS.filter((parameter) => parameter in all);
+        refuse(validations.validateExpressionParams(typed, expressions, [...LEGACY_PARAMETERS]));
+        return typed;
+      });
     },
-    run: (name, request, on = store) =>
+    checkContent: (name, input) => validate(() => refuse(find(name).custom?.(input, store))),
+    findInValue: (value) => validate(() => validations.validateAttributeValue(value)),
+    describe: (name) =>
       new Promise((resolve, reject) => {
-        find(name).run(on, request, (error, output) => {
+        store.getTable(name, (error: unknown, table: Schema) =>
+          error ? reject(error) : resolve(table),
+        );
+      }),
+    buildKey: (table, item, index) =>
+      index === undefined
+        ? databases.createKey(item, table)
+        : databases.createIndexKey(item, table, index.KeySchema),
+    run: (name, input, tableDb = store.tableDb) =>
+      new Promise((resolve, reject) => {
+        find(name).run(guardCallbacks({ ...store, tableDb }, reject), input, (error, output) => {
           if (error) reject(error);
           else resolve(output as Message);
         });
       }),
-    sizeOf: databases.itemSize,
+  };
+}
+
+function refuse(problem: string | undefined): void {
+  if (problem) throw new InvalidRequest(problem);
+}
+
+/** dynalite's validation trips over some malformed inputs, such as a key without a type. */
+function validate<Result>(check: () => Result): Result {
+  try {
+    return check();
+  } catch (cause) {
+    if ((cause as Error).name !== 'TypeError') throw cause;
+    throw new InvalidRequest('A parameter is missing or has the wrong form', { cause });
+  }
+}
+
+/** Reports what dynalite throws in its callbacks, where it would end the process. */
+function guardCallbacks(store: DynaliteStore, onCrash: (bug: unknown) => void): DynaliteStore {
+  const guard =
+    (done: Done): Done =>
+    (error, value) => {
+      try {
+        done(error, value);
+      } catch (bug) {
+        onCrash(bug);
+      }
+    };
+  const { tableDb } = store;
+  return {
+    ...store,
+    tableDb: { ...tableDb, get: (name, done) => tableDb.get(name, guard(done)) },
+    getTable: (name, ...rest) =>
+      store.getTable(name, ...rest.slice(0, -1), guard(rest.at(-1) as Done)),
   };
 }
 
 async function loadOperation(name: string): Promise<Operation> {
   const file = name.charAt(0).toLowerCase() + name.slice(1);
-  return { run: await load(`actions/${file}`), ...(await load(`validations/${file}`)) };
+  const { types, custom } = await load(`validations/${file}`);
+  // dynalite's rule for the tables of a batch would refuse ARNs.
+  const { keys, ...RequestItems } = types.RequestItems ?? {};
+  const run = await load(`actions/${file}`);
+  return { run, types: keys === undefined ? types : { ...types, RequestItems }, custom };
 }
 
 /** Imports on demand, because dynalite is an optional peer that production programs don't need. */
 async function load(file: string) {
   try {
-    return (await import(/* @vite-ignore */ `dynalite/${file}.js`)).default;
+    return requireWithRealTimers(`dynalite/${file}.js`);
   } catch (cause) {
     const { code, message } = cause as { readonly code?: unknown; readonly message?: unknown };
     // dynalite itself must be missing, not one of its files or dependencies. The message differs

@@ -1,5 +1,20 @@
-/** A table on this machine, for development and tests. Needs no Java, Docker or AWS account. */
+/**
+ * The table and the stack on this machine, for development and tests. Needs no Java, Docker or AWS
+ * account.
+ *
+ * @module
+ */
 
+export type { LocalSubscription } from '../../functions/local/bus.ts';
+export type { InvokeOptions, LocalContext, LocalHandler } from '../../functions/local/invoke.ts';
+export {
+  type LocalEnvironment,
+  type LocalStack,
+  type LocalStackOptions,
+  type SubscribeOptions,
+  startLocalStack,
+} from '../../functions/local/stack.ts';
+export type { LocalTableDefinition } from '../../functions/local/tables.ts';
 export { LocalHints } from './local-hints.ts';
 export { localHoldfast } from './local-holdfast.ts';
 export {

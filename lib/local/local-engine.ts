@@ -1,11 +1,18 @@
 import { hash } from 'node:crypto';
+import { InvalidRequest } from '../table/memory/invalid-request.ts';
 import { type Clock, systemClock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
-import { yieldToEventLoop } from '../util/event-loop.ts';
 import { Queue } from '../util/queue.ts';
-import { Draft, itemPrefix } from './draft.ts';
+import { readBatch, writeBatch } from './batches.ts';
+import { reportCapacity, reportCollections } from './consumed.ts';
+import { Draft, itemPrefix, upgradeIndexes } from './draft.ts';
 import { type Dynalite, type Message, openDynalite, ServiceError } from './dynalite.ts';
+import { type Outcome, runOnItem } from './items.ts';
+import { prepareJson } from './json.ts';
+import { readPage } from './pages.ts';
+import { parseRequest } from './request.ts';
 import { ChangeFeed } from './stream-bridge/change-feed.ts';
+import { changeTable } from './table-changes.ts';
 import { transact } from './transaction.ts';
 import { LocalUsage } from './usage.ts';
 
@@ -19,8 +26,8 @@ interface Feed {
 }
 
 /**
- * DynamoDB's API: dynalite's operations, plus transactions. Serves one request at a time, which
- * makes each of them atomic.
+ * DynamoDB's API on dynalite's store, with the memory engine's rules for items and expressions.
+ * Serves one request at a time, which makes each of them atomic.
  */
 export class LocalEngine {
   readonly #dynalite: Dynalite;
@@ -39,7 +46,9 @@ export class LocalEngine {
   }
 
   static async open(directory?: string, clock = systemClock): Promise<LocalEngine> {
-    return new LocalEngine(await openDynalite(directory), clock);
+    const dynalite = await openDynalite(directory);
+    await upgradeIndexes(dynalite);
+    return new LocalEngine(dynalite, clock);
   }
 
   /** @throws ServiceError */
@@ -47,24 +56,42 @@ export class LocalEngine {
     if (operation === 'GetMetricData') return this.#usage.metrics(input);
     const { ReturnConsumedCapacity = 'NONE' } = input;
     const isAsked = ReturnConsumedCapacity !== 'NONE';
-    const measured = isAsked ? input : { ...input, ReturnConsumedCapacity: 'TOTAL' };
     const { ConsumedCapacity, ...output } = await this.#requests.run(() =>
-      this.#carryOut(operation, measured),
+      this.#carryOut(operation, input).catch((error: unknown) => {
+        if (!(error instanceof InvalidRequest)) throw error;
+        throw new ServiceError('ValidationException', error.message);
+      }),
     );
     this.#usage.count(operation, ConsumedCapacity);
     return isAsked ? { ...output, ConsumedCapacity } : output;
   }
 
   async #carryOut(operation: string, input: Message): Promise<Message> {
+    prepareJson(input);
     if (operation === 'TransactWriteItems') return this.#transactOnce(input);
-    if (operation === 'TransactGetItems') return (await transact(this.#dynalite, input)).output;
-    const draft = new Draft(this.#dynalite);
-    const output = await draft.run(operation, this.#dynalite.parse(operation, input));
-    // dynalite responds before the change is complete, and writes the final state a moment later.
-    const changesTable = /^(Create|Update|Delete)Table$/.test(operation);
-    while (changesTable && draft.writes.length < 2) await yieldToEventLoop();
-    await this.#store([draft]);
+    const { drafts, output } = await this.#draft(operation, input);
+    await this.#store(drafts);
     return output;
+  }
+
+  async #draft(operation: string, input: Message): Promise<Outcome> {
+    const dynalite = this.#dynalite;
+    if (operation === 'TransactGetItems') return transact(dynalite, operation, input);
+    if (operation === 'BatchGetItem') return readBatch(dynalite, input);
+    if (operation === 'BatchWriteItem') return writeBatch(dynalite, input);
+    const request = parseRequest(dynalite, operation, input);
+    if (/^(Create|Update|Delete)Table$/.test(operation)) return changeTable(dynalite, request);
+    if (/^(Query|Scan)$/.test(operation)) {
+      return { drafts: [], output: await readPage(dynalite, request) };
+    }
+    if (!operation.endsWith('Item')) {
+      return { drafts: [], output: await dynalite.run(operation, request.input) };
+    }
+    const draft = new Draft(dynalite);
+    const output = await runOnItem(dynalite, draft, request);
+    const [ConsumedCapacity] = reportCapacity(draft.charges, input);
+    const [ItemCollectionMetrics] = Object.values(reportCollections([draft], input) ?? {}).flat();
+    return { drafts: [draft], output: { ...output, ConsumedCapacity, ItemCollectionMetrics } };
   }
 
   /** All writes to the table since the first call. @throws HoldfastError `table-missing` */
@@ -108,14 +135,14 @@ export class LocalEngine {
           'idempotency window',
       );
     }
-    const { drafts, output } = await transact(this.#dynalite, input);
+    const { drafts, output } = await transact(this.#dynalite, 'TransactWriteItems', input);
     await this.#store(drafts);
     if (token !== undefined) this.#accepted.set(token, { digest, atMs: nowMs });
     return output;
   }
 
   /** Stores the writes of all drafts, or none. */
-  async #store(drafts: readonly Draft[]): Promise<void> {
+  async #store(drafts: Outcome['drafts']): Promise<void> {
     const writes = drafts.flatMap((draft) => draft.writes);
     if (writes.length === 0) return;
     await this.#dynalite.store.db.batch(writes);

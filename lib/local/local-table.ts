@@ -1,10 +1,9 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkWhole } from '../util/option-checks.ts';
-import { ServiceError } from './dynalite.ts';
+import { type Message, ServiceError } from './dynalite.ts';
 import { LocalEngine } from './local-engine.ts';
 import type { StreamSource } from './stream-bridge/stream-source.ts';
 
@@ -56,6 +55,7 @@ export interface LocalClientConfig {
 }
 
 const HOST = '127.0.0.1';
+const REQUEST_BYTES_MAX = 16 * 1_024 * 1_024;
 
 /**
  * Serves DynamoDB's API from this process, with dynalite. There are no tables at first: create one
@@ -121,7 +121,7 @@ async function serve(engine: LocalEngine, request: IncomingMessage, response: Se
     if (request.headers.origin !== undefined) {
       throw new ServiceError('AccessDeniedException', 'a web page may not use the local table');
     }
-    output = await engine.respond(operation, JSON.parse(await text(request)));
+    output = await engine.respond(operation, await readInput(request));
   } catch (error) {
     const { body, message } = error as ServiceError;
     status = body === undefined ? 500 : 400;
@@ -133,6 +133,26 @@ async function serve(engine: LocalEngine, request: IncomingMessage, response: Se
     'Content-Length': Buffer.byteLength(json),
   };
   response.writeHead(status, headers).end(json);
+}
+
+async function readInput(request: IncomingMessage): Promise<Message> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  // Reads to the end in any case, or the client would see a broken connection and retry.
+  for await (const chunk of request) {
+    bytes += chunk.length;
+    if (bytes <= REQUEST_BYTES_MAX) chunks.push(chunk);
+  }
+  if (bytes > REQUEST_BYTES_MAX) {
+    throw new ServiceError('ValidationException', 'Request size exceeded the limit of 16 MB');
+  }
+  try {
+    const input = JSON.parse(Buffer.concat(chunks).toString());
+    if (typeof input === 'object' && input !== null && !Array.isArray(input)) return input;
+  } catch {
+    // Reported below.
+  }
+  throw new ServiceError('SerializationException', 'The body of a request must be a JSON object');
 }
 
 async function openEngine(directory: string | undefined): Promise<LocalEngine> {

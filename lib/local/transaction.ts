@@ -1,11 +1,14 @@
-import { Draft } from './draft.ts';
-import { type Dynalite, type Item, type Message, type Rules, ServiceError } from './dynalite.ts';
-
-const BYTES_MAX = 4 * 1024 * 1024;
+import { InvalidRequest } from '../table/memory/invalid-request.ts';
+import { TRANSACTION_BYTES_MAX } from '../table/memory/limits.ts';
+import { reportCapacity, reportCollections } from './consumed.ts';
+import { Draft, shareAnItem } from './draft.ts';
+import { type Dynalite, type Message, type Rules, ServiceError } from './dynalite.ts';
+import { type Outcome, runOnItem } from './items.ts';
+import { parseRequest, type Request } from './request.ts';
 
 const INPUT_RULES: Rules = {
   TransactItems: { notNull: true, lengthGreaterThanOrEqual: 1, lengthLessThanOrEqual: 100 },
-  ClientRequestToken: { lengthLessThanOrEqual: 36 },
+  ClientRequestToken: { lengthGreaterThanOrEqual: 1, lengthLessThanOrEqual: 36 },
   ReturnConsumedCapacity: { enum: ['INDEXES', 'TOTAL', 'NONE'] },
 };
 
@@ -21,73 +24,89 @@ const KINDS = new Map<string, { readonly operation: string; readonly needs?: str
 
 interface Entry {
   readonly kind: string;
-  readonly operation: string;
-  readonly request: Message;
+  readonly request: Request;
 }
 
 /**
  * Runs the entries of a `TransactGetItems` or `TransactWriteItems`, each on a draft of its own.
- * Returns the drafts to store together, and the response to send after that.
  *
  * @throws ServiceError `TransactionCanceledException` with a reason for each entry, if one failed
  */
 export async function transact(
   dynalite: Dynalite,
+  operation: 'TransactGetItems' | 'TransactWriteItems',
   input: Message,
-): Promise<{ readonly drafts: readonly Draft[]; readonly output: Message }> {
+): Promise<Outcome> {
   dynalite.check(input, INPUT_RULES);
-  const entries = (input.TransactItems as Message[]).map((each) =>
-    parse(dynalite, each, input.ReturnConsumedCapacity),
-  );
+  if (!Array.isArray(input.TransactItems)) {
+    throw new ServiceError('SerializationException', 'TransactItems must be a list');
+  }
+  const entries = input.TransactItems.map((each) => parse(dynalite, operation, each));
   const drafts: Draft[] = [];
   const outputs: Message[] = [];
   const reasons: Message[] = [];
-  for (const { operation, request } of entries) {
+  for (const { request } of entries) {
     const draft = new Draft(dynalite);
     drafts.push(draft);
     try {
-      outputs.push(await draft.run(operation, request));
+      outputs.push(await runOnItem(dynalite, draft, request));
       reasons.push({ Code: 'None' });
     } catch (error) {
       reasons.push(reasonOf(error));
     }
   }
 
-  const keys = drafts.flatMap(({ items }) => [...items.keys()]);
-  if (new Set(keys).size < keys.length) {
-    throw invalid('Transaction request cannot include multiple operations on one item');
+  if (shareAnItem(drafts)) {
+    throw new InvalidRequest('Transaction request cannot include multiple operations on one item');
   }
   if (outputs.length < entries.length) throw cancellation(reasons);
-  refuseLarge(dynalite, drafts, outputs);
-  const responses = entries[0]?.kind === 'Get' && {
-    Responses: outputs.map(({ Item }) => ({ Item })),
-  };
+  if (drafts.reduce((sum, { bytes }) => sum + bytes, 0) > TRANSACTION_BYTES_MAX) {
+    throw new InvalidRequest(
+      'Collection size of items exceeded, which can also be caused by the aggregate size of the ' +
+        'items in the transaction exceeding the 4MB limit',
+    );
+  }
+  const isCheck = (position: number) => entries[position]?.kind === 'ConditionCheck';
+  // An item costs twice as much as outside a transaction. Indexes are updated afterwards.
+  const charges = drafts.flatMap((draft, position) =>
+    draft.charges.flatMap((charge) => {
+      if (charge.index === undefined) return { ...charge, units: 2 * charge.units };
+      return isCheck(position) ? [] : charge;
+    }),
+  );
+  const writing = drafts.filter((_, position) => !isCheck(position));
   return {
-    drafts: drafts.filter((_, index) => entries[index]?.kind !== 'ConditionCheck'),
-    output: { ...responses, ConsumedCapacity: capacityOf(outputs) },
+    drafts: writing,
+    output: {
+      ...(operation === 'TransactGetItems' && { Responses: outputs }),
+      ConsumedCapacity: reportCapacity(charges, input),
+      ItemCollectionMetrics: reportCollections(writing, input),
+    },
   };
 }
 
-function parse(dynalite: Dynalite, entry: Message, ReturnConsumedCapacity: unknown): Entry {
-  const [[kind = '', input] = [], ...others] = Object.entries(entry);
+function parse(dynalite: Dynalite, transaction: string, entry: Message | null): Entry {
+  const [[kind = '', input] = [], ...others] = Object.entries(entry ?? {});
   const known = KINDS.get(kind);
-  if (known === undefined || others.length > 0) {
-    throw invalid('TransactItems can only contain one of Check, Put, Update or Delete');
+  const isRead = transaction === 'TransactGetItems';
+  if (known === undefined || others.length > 0 || isRead !== (kind === 'Get')) {
+    const kinds = isRead ? 'Get' : 'one of Check, Put, Update or Delete';
+    throw new InvalidRequest(`TransactItems can only contain ${kinds}`);
   }
   const { operation, needs } = known;
   const rules = needs === undefined ? {} : { [needs]: { type: 'String', notNull: true } };
   // Reads in a transaction are always consistent, and cost as much.
-  const asked = { ...(input as Message), ReturnConsumedCapacity, ConsistentRead: true };
-  return { kind, operation, request: dynalite.parse(operation, asked, rules) };
+  const asked = { ...(input as Message), ConsistentRead: true };
+  return { kind, request: parseRequest(dynalite, operation, asked, rules) };
 }
 
 /** The cancellation reason for a failed entry. Rethrows other errors, such as a missing table. */
 function reasonOf(error: unknown): Message {
+  if (error instanceof InvalidRequest) return { Code: 'ValidationError', Message: error.message };
   const { __type: type = '', message: Message, Item } = (error as ServiceError).body ?? {};
   if (`${type}`.endsWith('#ConditionalCheckFailedException')) {
     return { Code: 'ConditionalCheckFailed', Message, Item };
   }
-  if (`${type}`.endsWith('#ValidationException')) return { Code: 'ValidationError', Message };
   throw error;
 }
 
@@ -98,39 +117,4 @@ function cancellation(CancellationReasons: readonly Message[]): ServiceError {
     `Transaction cancelled, please refer cancellation reasons for specific reasons [${codes}]`,
     { CancellationReasons },
   );
-}
-
-function invalid(message: string): ServiceError {
-  return new ServiceError('ValidationException', message);
-}
-
-function refuseLarge(
-  dynalite: Dynalite,
-  drafts: readonly Draft[],
-  outputs: readonly Message[],
-): void {
-  // dynalite writes the copies in indexes first, and the item last.
-  const written = drafts.map(({ writes }) => writes.at(-1)?.value);
-  const read = outputs.map(({ Item }) => Item as Item | undefined);
-  const items = [...written, ...read].filter((item) => item !== undefined);
-  const bytes = items.reduce((sum, item) => sum + dynalite.sizeOf(item), 0);
-  if (bytes <= BYTES_MAX) return;
-  throw invalid(
-    'Collection size of items exceeded, which can also be caused by the aggregate size of the ' +
-      'items in the transaction exceeding the 4MB limit',
-  );
-}
-
-/** A transaction costs twice as much as its operations do on their own. */
-function capacityOf(outputs: readonly Message[]): readonly Message[] | undefined {
-  const units = new Map<string, number>();
-  for (const { ConsumedCapacity } of outputs) {
-    if (ConsumedCapacity === undefined) return undefined;
-    const { TableName, CapacityUnits } = ConsumedCapacity as {
-      readonly TableName: string;
-      readonly CapacityUnits: number;
-    };
-    units.set(TableName, (units.get(TableName) ?? 0) + 2 * CapacityUnits);
-  }
-  return [...units].map(([TableName, CapacityUnits]) => ({ TableName, CapacityUnits }));
 }

@@ -1,60 +1,126 @@
 /**
- * An export is an entry that no process renews. A repeatable adoption renames it, and keeps its
- * `until`, so the units stay reserved if the adopter dies. The new name carries the export's id and
- * the end of the adopter's own lease, because 1.0.0-rc.1 strips unknown fields from entries.
+ * The statements that change an export's entry. Each depends on that entry alone, so the other
+ * holders of a semaphore can't starve it. `export-state.ts` has the states between them.
  */
-import type { Entry, Holder, Row } from '../hold/rows.ts';
+import { type Entry, garbageAt, type Holder, TOKENS_PER_GRANT, timeOfToken } from '../hold/rows.ts';
+import { defined, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { type UpdateStatement, updateOf, updateText } from '../table/statement.ts';
 
-const ADOPTER = /\+([^+/]+)\+(\d+)$/;
+/**
+ * The entry is as it was seen.
+ *
+ * - `token`: an export comes back under its name with a larger one, so a late copy can't take it.
+ * - `session`: a borrower that seemed dead may have bound its entry since.
+ */
+const AS_SEEN =
+  '#from.#token = :seen AND ' +
+  '(attribute_not_exists(#from.#session) OR #from.#session = :session)';
 
-/** Returns the id of a repeatable adoption whose lease ends at `until`. */
-export function adopterId(id: string, exportId: string, until: number): string {
-  return `${id}+${withoutLabel(exportId)}+${until}`;
+/**
+ * - no `isEnding`: an operator's end must not be escaped.
+ * - no `#to`: the units of an entry that is overwritten would never return.
+ */
+const MAY_MOVE = `${AS_SEEN} AND attribute_not_exists(#from.isEnding)`;
+const MOVING =
+  'SET #to = :entry, changedAt = :now, #ttl = if_not_exists(keep, :ttl), event = :event';
+
+const MOVE = updateText(
+  `${MOVING}, revision = revision + :one REMOVE #from`,
+  `${MAY_MOVE} AND attribute_not_exists(#to)`,
+);
+
+/** The same for all units. As in any such grant, the revision keeps later tokens larger. */
+const MOVE_WHOLE = updateText(
+  `${MOVING}, revision = :token + :spare REMOVE #from`,
+  `${MAY_MOVE} AND revision < :token`,
+);
+
+/** The units of one entry go to another, without a moment in which they are free. */
+export interface Move {
+  readonly event: 'exported' | 'adopted';
+  readonly from: Holder;
+  readonly to: Holder;
+  /** True for a new grant that excludes all others. */
+  readonly isExclusiveGrant: boolean;
 }
 
-/** Returns the entry of an export's repeatable adoption, and the end of the adopter's own lease. */
-export function findAdopter(
-  row: Row,
-  exportId: string,
-): { readonly holder: Holder; readonly until: number } | undefined {
-  for (const holder of row.holders) {
-    const [, of, until] = ADOPTER.exec(holder.id) ?? [];
-    if (of === withoutLabel(exportId)) return { holder, until: Number(until) };
-  }
-  return undefined;
+export function moveEntry(row: ItemAddress, move: Move, now: number): UpdateStatement {
+  const { event, from, to, isExclusiveGrant } = move;
+  return updateOf(row, isExclusiveGrant ? MOVE_WHOLE : MOVE, buildNames(from.id, to.id), {
+    ...buildValues(event, from),
+    ':entry': encodeEntry(to),
+    ':token': to.token,
+    ':spare': TOKENS_PER_GRANT - 1,
+    ':now': now,
+    ':ttl': garbageAt(Math.max(now, timeOfToken(to.token))),
+  });
+}
+
+/** Makes DynamoDB refuse every move of an entry that is still under way. */
+const CANCEL = updateText(
+  'SET #from.#token = :seen + :one, revision = revision + :one, event = :event',
+  MAY_MOVE,
+);
+
+export function cancelMove(row: ItemAddress, from: Holder): UpdateStatement {
+  return updateOf(row, CANCEL, buildNames(from.id), buildValues('cancelled', from));
 }
 
 /**
- * Turns an adopter's entry into the export again.
+ * Gives the units of an entry back to where they came from.
  *
- * - `#held`: a late copy must not bring back an export that has been released.
- * - no `isEnding`: an operator's end must not be undone.
+ * - `#from`: a late copy must not bring back an export that has been released.
+ * - no `isEnding`, no `isReleased`: neither an operator's end nor a release must be undone.
+ * - `changedAt`: if the export has expired, the waiters' turn begins now, and not back then.
  */
 const RESTORE = updateText(
-  'SET #export = :entry, revision = revision + :one, event = :event REMOVE #held',
-  'attribute_exists(#held) AND attribute_not_exists(#held.isEnding)',
+  'SET #to = :entry, revision = revision + :one, changedAt = :now, event = :event REMOVE #from',
+  'attribute_exists(#from) AND attribute_not_exists(#from.isEnding) ' +
+    'AND attribute_not_exists(#from.isReleased)',
 );
 
-export function restoreExport(
+export function restoreEntry(
   row: ItemAddress,
   id: string,
-  exportId: string,
-  { units, until, token }: Entry,
+  to: Holder,
+  now: number,
 ): UpdateStatement {
-  const names = { '#held': `held:${id}`, '#export': `held:${exportId}` };
-  const entry = { units, until, token, isFinal: true };
-  return updateOf(row, RESTORE, names, { ':entry': entry, ':one': 1, ':event': 'exported' });
+  const values = { ':entry': encodeEntry(to), ':one': 1, ':now': now, ':event': 'exported' };
+  return updateOf(row, RESTORE, buildNames(id, to.id), values);
 }
 
-/** An export or adoption is conditional on the revision that it saw. This write makes that fail. */
-const CANCEL = updateText('SET revision = revision + :one, event = :event', 'revision = :seen');
+/** Frees the units of an entry that no process uses. */
+const FREE = updateText(
+  'SET #free = #free + #from.units, revision = revision + :one, changedAt = :now, ' +
+    'event = :event REMOVE #from',
+  AS_SEEN,
+);
 
-export function cancelAmendment(row: ItemAddress, seen: number): UpdateStatement {
-  return updateOf(row, CANCEL, {}, { ':seen': seen, ':one': 1, ':event': 'cancelled' });
+export function freeEntry(row: ItemAddress, from: Holder, now: number): UpdateStatement {
+  const values = { ...buildValues('released', from), ':now': now };
+  return updateOf(row, FREE, buildNames(from.id), values);
 }
 
-function withoutLabel(id: string): string {
-  return id.slice(id.lastIndexOf('/') + 1);
+/** Notes a release on an adopter's entry. If its adoption has failed, it must not put it back. */
+const MARK_RELEASED = updateText(
+  'SET #from.isReleased = :yes, revision = revision + :one, event = :event',
+  'attribute_exists(#from)',
+);
+
+export function markReleased(row: ItemAddress, id: string): UpdateStatement {
+  const values = { ':yes': true, ':one': 1, ':event': 'marked' };
+  return updateOf(row, MARK_RELEASED, buildNames(id), values);
+}
+
+function buildNames(from: string, to = ''): Record<string, string> {
+  return { '#from': `held:${from}`, '#to': `held:${to}` };
+}
+
+function buildValues(event: string, { token, session = 'none' }: Holder): PlainItem {
+  return { ':seen': token, ':session': session, ':one': 1, ':event': event };
+}
+
+function encodeEntry({ units, until, token, isFinal }: Entry): PlainItem {
+  return defined({ units, until, token, isFinal });
 }

@@ -2,8 +2,9 @@
 
 import type { Grant } from '../hold/grant.ts';
 import type { Terms } from '../hold/holds.ts';
+import { type Holder, labelOf } from '../hold/rows.ts';
 import { checkName } from '../runtime/options.ts';
-import { InvalidArgumentError } from '../util/errors.ts';
+import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { Slot, slotResource } from './slots.ts';
 
 /** The exported hold of a lock, as plain JSON. */
@@ -41,13 +42,14 @@ export type Exported = ExportedHold | ExportedPermits | ExportedSlot;
 
 /** @throws `invalid-argument` for a kind of hold that can't be exported */
 export function exportedOf(
-  hold: { readonly name: string; readonly grant: Grant },
+  hold: { readonly name: string; readonly grant: Grant; readonly number?: number },
   id: string,
 ): Exported {
   const { row, entry } = hold.grant;
   const { kind, name } = row.resource;
   if (kind === 'lock') return { lock: name, id };
-  if (hold instanceof Slot) return { slots: name, number: hold.number, id };
+  if (kind === 'slots' && hold.number !== undefined)
+    return { slots: name, number: hold.number, id };
   if (kind === 'semaphore') {
     return { semaphore: name, permits: entry.units, limit: row.last?.declared ?? entry.units, id };
   }
@@ -62,6 +64,11 @@ export function termsOf(exported: Exported): Terms {
   }
   checkName(terms.name);
   return terms;
+}
+
+export function busyError(name: string, borrower: Holder): HoldfastError {
+  const message = `${labelOf(borrower.id)} has adopted the export; retry when its hold is over`;
+  return new HoldfastError('export-busy', `${name}: ${message}`);
 }
 
 function parse(fields: Partial<ExportedHold & ExportedPermits & ExportedSlot>): Terms | undefined {

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
-import { runWith } from '../hold/body.ts';
-import { awaitWithdrawal } from '../hold/cleanup.ts';
+import { forCallback, runWith } from '../hold/body.ts';
+import { awaitBriefly, awaitWithdrawal } from '../hold/cleanup.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
 import type { Guard, Hold, MarshalledGuard } from '../hold/hold.ts';
 import {
@@ -18,6 +18,7 @@ import {
   type ClosedError,
   type HoldEndedError,
   InvalidArgumentError,
+  isHoldfastError,
 } from '../util/errors.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
 import { withFullLease } from './full-lease.ts';
@@ -38,6 +39,14 @@ export type TryLocksResult =
       /** Name of a lock that others hold or wait for. */
       readonly name: string;
     } & HoldStatus);
+
+/** Limits of one round of acquiring the locks one by one. */
+interface RoundLimits {
+  readonly deadlineMs: number;
+  readonly holdAndWaitMs: number;
+  /** Ends the attempts that begin after the deadline, which together get one request timeout. */
+  readonly late: AbortSignal;
+}
 
 const LOCKS_MAX = 100;
 /** Longest wait for a further lock while holding others, in the first round. */
@@ -131,7 +140,9 @@ export class Locks {
       const outage = last === undefined ? retry.outage : last.cause;
       return new AcquireTimeoutError(this.#title, timeoutMs ?? 0, last?.heldBy, outage);
     };
-    const stop = invocations.deadline(timeoutMs, () => timeOut(), signal, closing);
+    // The first attempt may finish late, so that even the shortest timeout gets free locks.
+    const lateMs = timeoutMs === undefined ? undefined : timeoutMs + client.requestTimeoutMs;
+    const stop = invocations.deadline(lateMs, () => timeOut(), signal, closing);
     try {
       stop.signal.throwIfAborted();
       const asking = this.#together(lease, stop.signal, retry);
@@ -143,16 +154,17 @@ export class Locks {
         },
       );
       if (together.kind === 'granted') return this.#holdOf(together.holds);
+      for (let round = 0; ; round += 1) {
+        const longestMs = Math.min(HOLD_AND_WAIT_MS * 2 ** round, HOLD_AND_WAIT_MS_MAX);
+        // Random, or two callers waiting for each other could keep giving up at the same moment.
+        const holdAndWaitMs = longestMs * (0.5 + random.fraction() / 2);
+        const limits = { deadlineMs, holdAndWaitMs, late: stop.signal };
+        const result = await this.#takeEach({ ...lease, signal }, limits);
+        if (result instanceof LocksHold) return result;
+        if (clock.monotonicMs() >= deadlineMs) throw timeOut(result);
+      }
     } finally {
       stop.dispose();
-    }
-    for (let round = 0; ; round += 1) {
-      const longestMs = Math.min(HOLD_AND_WAIT_MS * 2 ** round, HOLD_AND_WAIT_MS_MAX);
-      // Random, or two callers waiting for each other could keep giving up at the same moment.
-      const holdAndWaitMs = longestMs * (0.5 + random.fraction() / 2);
-      const result = await this.#takeEach({ ...lease, signal }, deadlineMs, holdAndWaitMs);
-      if (result instanceof LocksHold) return result;
-      if (clock.monotonicMs() >= deadlineMs) throw timeOut(result);
     }
   }
 
@@ -166,7 +178,7 @@ export class Locks {
     body: (hold: LocksHold) => Promise<Result> | Result,
     options: AcquireOptions = {},
   ): Promise<Result> {
-    const hold = await this.acquire(options);
+    const hold = await forCallback(() => this.acquire(options));
     const parts = this.names.map((name) => hold.hold(name));
     return runWith(this.#holds.client.clock, hold, body, parts);
   }
@@ -187,8 +199,7 @@ export class Locks {
    */
   async #takeEach(
     { signal, ...lease }: AcquireOptions,
-    deadlineMs: number,
-    holdAndWaitMs: number,
+    { deadlineMs, holdAndWaitMs, late }: RoundLimits,
   ): Promise<LocksHold | AcquireTimeoutError | undefined> {
     const { clock } = this.#holds.client;
     const holds: Hold[] = [];
@@ -197,7 +208,7 @@ export class Locks {
         const leftMs = Math.max(0, deadlineMs - clock.monotonicMs());
         const waitMs = holds.length === 0 ? leftMs : Math.min(leftMs, holdAndWaitMs);
         // Stops waiting for further locks once one of those held is lost.
-        const stop = deriveAbort(signal, ...holds.map((hold) => hold.signal));
+        const stop = deriveAbort(leftMs > 0 ? signal : late, ...holds.map((hold) => hold.signal));
         const timeoutMs = Number.isFinite(waitMs) ? waitMs : undefined;
         const wait = { ...lease, timeoutMs, signal: stop.signal };
         holds.push(await lock.acquire(wait).finally(() => stop.dispose()));
@@ -209,11 +220,21 @@ export class Locks {
       return this.#holdOf(holds);
     } catch (error) {
       const wasLost = holds.some((hold) => hold.remainingMs() === 0);
-      await releaseAll(holds);
-      if (error instanceof AcquireTimeoutError) return error;
+      await this.#giveBack(holds, deadlineMs, signal);
+      if (isHoldfastError(error, 'acquire-timeout')) return error;
       if (wasLost && signal?.aborted !== true) return undefined;
       throw error;
     }
+  }
+
+  /** Releases the locks of a failed round. If the table is slow, that goes on without the caller. */
+  async #giveBack(holds: readonly Hold[], deadlineMs: number, signal?: AbortSignal): Promise<void> {
+    const { client } = this.#holds;
+    const released = releaseAll(holds);
+    const leftMs = Math.max(0, deadlineMs + client.requestTimeoutMs - client.clock.monotonicMs());
+    const inTime = awaitBriefly(client, released, true, Math.min(leftMs, OUTAGE_MAX_MS.try));
+    if (signal === undefined) await inTime;
+    else await raceAbort(inTime, signal, () => {}).catch(() => awaitWithdrawal(client, released));
   }
 
   #holdOf(holds: readonly Hold[]): LocksHold {

@@ -7,7 +7,6 @@ import type { Failure } from '../table/engine.ts';
 import { failureOf } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { isHoldfastError } from '../util/errors.ts';
-import { Queue } from '../util/queue.ts';
 
 /** A reader holds one unit, a writer holds all of them. */
 const UNITS = HOLDERS_MAX;
@@ -19,7 +18,7 @@ const UNITS = HOLDERS_MAX;
  * - While one writes, no other reads or writes, as long as monotonic clocks are off by less than
  *   500 parts per million.
  * - Readers and writers share one queue, so neither starves. Order is as for a lock.
- * - Each writer has a larger token than all earlier ones, and {@link Hold.fence} makes DynamoDB
+ * - Each writer has a larger token than all earlier writers, and {@link Hold.fence} makes DynamoDB
  *   refuse the writes of a stale one. A stale *reader* is only refused by its {@link Hold.guard}.
  *
  * At most 64 callers read at a time; others wait.
@@ -67,8 +66,6 @@ function sidesOf(holds: Holds, name: string): Sides {
 /** Hold for reading. Others can read at the same time. */
 export class ReadHold extends Hold {
   readonly #toWrite: (hold: Hold) => WriteHold;
-  /** Conversions take turns, or the response to one could pass for the result of a later one. */
-  readonly #conversions = new Queue();
 
   /** @internal */
   constructor(parts: HoldParts, toWrite: (hold: Hold) => WriteHold) {
@@ -112,7 +109,7 @@ export class ReadHold extends Hold {
 
   /** @throws `hold-ended` */
   #inTurn<Result>(convert: () => Promise<Result>): Promise<Result> {
-    return this.#conversions.run(() => {
+    return this.grant.changes.run(() => {
       this.throwIfEnded();
       return convert();
     });

@@ -9,8 +9,10 @@ import {
   type UsingOptions,
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
+import type { LocalQueue } from '../hold/local-queue.ts';
 import { unitsOf } from '../hold/rows.ts';
 import { checkName } from '../runtime/options.ts';
+import { retryInTurn } from '../runtime/retry-turns.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { checkKnown, checkWait, checkWhole, warnUnknown } from '../util/option-checks.ts';
 import { type PermitHolder, permitHoldersOf } from './deprecated.ts';
@@ -124,6 +126,16 @@ export class Semaphore {
    */
   async resize(permits: number): Promise<void> {
     checkWhole('permits', permits, 1, PERMITS_MAX);
+    const { runtime } = this.#holds;
+    const title = `semaphore '${this.name}'`;
+    const held = await retryInTurn(runtime, title, runtime.overdue, () => this.#resize(permits));
+    if (held <= permits) return;
+    const message = `${title}: ${held} permits are held, more than ${permits}`;
+    throw new HoldfastError('permits-held', message);
+  }
+
+  /** Changes the size unless more permits are held. Returns the number of those. */
+  async #resize(permits: number): Promise<number> {
     let held = 0;
     let firstRevision: number | undefined;
     const resize = () =>
@@ -141,14 +153,17 @@ export class Semaphore {
       if (first.acquired) await first.hold.release();
       await resize();
     }
-    if (held <= permits) return;
-    const message = `semaphore '${this.name}': ${held} permits are held, more than ${permits}`;
-    throw new HoldfastError('permits-held', message);
+    return held;
   }
 
   /** @deprecated Use {@link explain}. */
   async holders(): Promise<readonly PermitHolder[]> {
     return permitHoldersOf(await this.explain());
+  }
+
+  /** @internal */
+  queue({ permits, ...lease }: PermitOptions & LeaseOptions): LocalQueue {
+    return this.#some(permits).queue(lease);
   }
 
   #some(permits = 1): Holdable {

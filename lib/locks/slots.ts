@@ -22,6 +22,13 @@ export interface SlotHolder extends HolderInfo {
   readonly number: number;
 }
 
+declare module '../util/errors.ts' {
+  interface HoldfastErrorTypes {
+    /** Lists the holders. */
+    'slots-full': SlotsFullError;
+  }
+}
+
 /** Thrown with code `slots-full` when all slots are held. */
 export class SlotsFullError extends HoldfastError {
   /** Holders of all slots. */
@@ -96,15 +103,19 @@ export class Slots {
    */
   async acquire(options: LeaseOptions = {}): Promise<Slot> {
     checkLease(options);
+    const invocation = this.#holds.client.invocations.current;
     for (let reads = 1; ; reads += 1) {
       const rows = await this.#rows();
       const free = await this.#free(rows);
-      for await (const number of this.#candidates(free)) {
-        const make = (parts: HoldParts) => new Slot(parts, number);
-        const terms = { ...this.#resource(number), ...options, units: 1, limit: 1, make };
-        const result = await this.#holds.queue(terms).tryAcquire(RACE.outageMaxMs);
-        if (result.acquired) return result.hold;
+      const left: Promise<unknown>[] = [];
+      for await (const number of this.#candidates(free, left)) {
+        // A read may have been frozen with its function, and the slot would be nobody's.
+        invocation?.ended.throwIfAborted();
+        const slot = await this.#take(number, options);
+        if (slot !== undefined) return slot;
       }
+      // The next query shows if the other callers here have got the slots that were left to them.
+      await Promise.allSettled(left);
       if (free.length > 0 && reads < READS_MAX) continue;
       throw new SlotsFullError(this.name, this.size, holdersOf(rows));
     }
@@ -115,11 +126,24 @@ export class Slots {
     return holdersOf(await this.#rows());
   }
 
+  async #take(number: number, options: LeaseOptions): Promise<Slot | undefined> {
+    const make = (parts: HoldParts) => new Slot(parts, number);
+    const terms = { ...this.#resource(number), ...options, units: 1, limit: 1, make };
+    const result = await this.#holds.queue(terms).tryAcquire(RACE.outageMaxMs);
+    return result.acquired ? result.hold : undefined;
+  }
+
   /**
    * Yields the next number after each lost race. After several, it pauses, and skips those taken
    * meanwhile. A crowd that tried every number would send writes by the square of its size.
+   *
+   * @param left receives the attempts of other callers in this process, whose numbers it skips
    */
-  async *#candidates(free: readonly number[]): AsyncGenerator<number> {
+  async *#candidates(free: readonly number[], left: Promise<unknown>[]): AsyncGenerator<number> {
+    const attempts = this.#holds.runtime.shared(
+      'slot attempts',
+      () => new Map<string, Promise<void>>(),
+    );
     const { client, closing } = this.#holds.runtime;
     const retry = new RetryLoop(client, this.#title, RACE, closing);
     let hasPaused = false;
@@ -129,7 +153,25 @@ export class Slots {
       if (hasPaused && block?.prefix !== prefix)
         block = { prefix, rows: await this.#rows(prefix, retry) };
       if (!this.#isFree(block?.rows.get(number))) continue;
-      yield number;
+      const key = `${number} ${this.name}`;
+      const attempt = attempts.get(key);
+      if (attempt !== undefined) {
+        left.push(attempt);
+        continue;
+      }
+      let finish = () => {};
+      attempts.set(
+        key,
+        new Promise((resolve) => {
+          finish = resolve;
+        }),
+      );
+      try {
+        yield number;
+      } finally {
+        attempts.delete(key);
+        finish();
+      }
       if (number === free.at(-1)) return;
       hasPaused = await retry.refused();
       block = undefined;

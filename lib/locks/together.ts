@@ -6,7 +6,6 @@ import type { Hold } from '../hold/hold.ts';
 import type { Holds } from '../hold/holds.ts';
 import type { LocalQueue } from '../hold/local-queue.ts';
 import { amend, type Holder, rowOf, take } from '../hold/rows.ts';
-import type { TableClient } from '../table/client.ts';
 import type { CancellationReason, FailureReason, WriteStatement } from '../table/engine.ts';
 import type { RetryLoop } from '../table/retry-loop.ts';
 import { hasFullLease } from './full-lease.ts';
@@ -28,10 +27,8 @@ interface Bid extends Proposal {
   readonly evicted?: readonly Holder[];
 }
 
-/** With these failures, no later transaction will succeed either. */
-const LASTING: readonly FailureReason[] = ['unsupported', 'access-denied'];
-/** Connections whose table does not support transactions, or does not permit them. */
-const LACKING = new WeakSet<TableClient>();
+/** No later transaction will succeed either. A strongly consistent global table calls it invalid. */
+const LASTING: readonly FailureReason[] = ['unsupported', 'access-denied', 'invalid-request'];
 /** After this many cancellations, it is cheaper to queue for each lock separately. */
 const ATTEMPTS_MAX = 5;
 
@@ -49,7 +46,7 @@ export async function takeTogether(
   retry: RetryLoop,
 ): Promise<Together> {
   const { client } = owner;
-  for (let attempt = 0; attempt < ATTEMPTS_MAX && !LACKING.has(client); attempt += 1) {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX && support(owner).hasTransactions; attempt += 1) {
     signal.throwIfAborted();
     const bids = await bidForAll(queues, attempt === 0);
     if (typeof bids === 'number') return { kind: 'held', index: bids };
@@ -77,6 +74,11 @@ export async function takeTogether(
     }
   }
   return { kind: 'one-by-one' };
+}
+
+/** Remembers if the table of an instance supports and permits transactions. */
+function support({ runtime }: Holds): { hasTransactions: boolean } {
+  return runtime.shared('locks together', () => ({ hasTransactions: true }));
 }
 
 /** Returns the part of the request for each row, or the index of a row that is not available. */
@@ -141,7 +143,7 @@ async function send(
       if (result.kind === 'applied') return [];
       if (result.kind === 'cancelled') return result.reasons;
       if (result.kind === 'failed' && !result.failure.retryable) {
-        if (LASTING.includes(result.failure.reason)) LACKING.add(holds.client);
+        if (LASTING.includes(result.failure.reason)) support(holds).hasTransactions = false;
         if (takeInDoubt) await withdraw(bids);
         return undefined;
       }

@@ -3,8 +3,9 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { JoiningStep } from '../table/joining.ts';
 import { deriveAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
-import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
-import { checkWhole } from '../util/option-checks.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
+import { checkWhole, type WaitOptions } from '../util/option-checks.ts';
+import { NameTakenError } from './errors.ts';
 import type { ClaimOptions, NamedEntry, ReleaseNameOptions } from './name-entry.ts';
 
 /** @deprecated Use the option `slotBits`. */
@@ -103,28 +104,27 @@ export function alsoIterable<Entry>(
 /** The calls of `Names` that the deprecated ones are made of. */
 interface NameCalls {
   readonly scope: string;
-  resolve(name: string): Promise<NamedEntry | undefined>;
-  claim(name: string, options: ClaimOptions): Promise<NamedEntry>;
+  resolve(name: string, options: WaitOptions): Promise<NamedEntry | undefined>;
   release(name: string, options: ReleaseNameOptions): Promise<unknown>;
   list(): Promise<readonly NamedEntry[]>;
 }
 
+/** @param claim replaces the spelling of a name that the owner has already */
 export async function renameClaim(
   names: NameCalls,
+  claim: (name: string, options: ClaimOptions) => Promise<NamedEntry>,
   from: string,
   to: string,
   options: ReleaseNameOptions,
 ): Promise<NamedEntry> {
-  const { owner } = options;
-  const old = await names.resolve(from);
+  const { owner, timeoutMs, signal } = options;
+  const wait = { timeoutMs, signal };
+  const old = await names.resolve(from, wait);
   if (old?.owner !== owner) {
     // An earlier call may have finished, and lost only its response.
-    const target = await names.resolve(to);
+    const target = await names.resolve(to, wait);
     if (target?.owner === owner) return target;
-    throw new HoldfastError(
-      'name-taken',
-      `names '${names.scope}': '${from}' does not belong to this owner`,
-    );
+    throw new NameTakenError(names.scope, from, 'does not belong to this owner');
   }
   if (old.hold !== undefined) {
     throw new InvalidArgumentError(
@@ -133,7 +133,7 @@ export async function renameClaim(
       from,
     );
   }
-  const entry = await names.claim(to, { owner, meta: old.meta });
+  const entry = await claim(to, { owner, meta: old.meta, ...wait });
   if (entry.form !== old.form) await names.release(from, options);
   return entry;
 }

@@ -23,6 +23,15 @@ interface ReservationTerms {
   readonly reserveMs: number;
 }
 
+/** One write that reserves the timestamps from `from` to `slot.until`. */
+interface Bid {
+  readonly seen: IdSlot;
+  readonly slot: IdSlot;
+  readonly from: number;
+  /** `restores` of the instance when the bid was made. */
+  readonly restores: number;
+}
+
 /** Reserves timestamps in the table, and passes them to an issuer. Calls must not overlap. */
 export class IdReservation {
   readonly #runtime: Runtime;
@@ -30,6 +39,8 @@ export class IdReservation {
   readonly #terms: ReservationTerms;
   /** This process's slot, as last written. */
   #slot: IdSlot | undefined;
+  /** A write without a response. If it was applied, the slot would look like another process's. */
+  #inDoubt: Bid | undefined;
   #hasLayout = false;
 
   constructor(runtime: Runtime, issuer: IdIssuer, terms: ReservationTerms) {
@@ -46,6 +57,7 @@ export class IdReservation {
     const retry = this.#runtime.retrying(this.#terms.title).loop();
     // The response also tells the table's time.
     if (!this.#hasLayout || !client.time.isKnown) await this.#checkLayout(retry);
+    if (this.#inDoubt !== undefined) await this.#send(this.#inDoubt, retry);
     if (this.#slot !== undefined && (await this.#take(this.#slot, retry))) return;
     if (this.#issuer.isSuspended) this.#issuer.stop();
     const size = 2 ** this.#terms.layout.slot;
@@ -68,6 +80,7 @@ export class IdReservation {
   async release(): Promise<void> {
     const { usedUntil } = this.#issuer;
     this.#issuer.stop();
+    this.#inDoubt = undefined;
     if (this.#slot === undefined) return;
     // If this fails, the slot is free once its timestamps have passed.
     const request = releaseSlot(this.#addressOf(this.#slot), this.#slot, usedUntil);
@@ -101,13 +114,20 @@ export class IdReservation {
       id: client.random.id(),
       label: client.label,
     };
+    return this.#send({ seen, slot, from, restores: client.invocations.restores }, retry);
+  }
+
+  async #send(bid: Bid, retry: RetryLoop): Promise<boolean> {
+    const { client } = this.#runtime;
+    const { seen, slot, from, restores } = bid;
     const request = reserve(this.#addressOf(seen), seen, slot);
-    const { restores } = client.invocations;
+    this.#inDoubt = bid;
     const { row } = await retry.send(() => client.write(request, idSlotOf));
+    this.#inDoubt = undefined;
     // If the snapshot was taken meanwhile, every copy finds its id in the row.
     if (row?.id !== slot.id || restores !== client.invocations.restores) return false;
     this.#slot = slot;
-    this.#issuer.add(slot, from, earliest);
+    this.#issuer.add(slot, from, client.time.sure(this.#terms.title).earliest);
     return true;
   }
 

@@ -1,14 +1,19 @@
+import { withPatience } from '../runtime/patience.ts';
 import type { CloseReport, Runtime } from '../runtime/runtime.ts';
-import { errorOf } from '../table/failure.ts';
+import { waitAs } from '../runtime/shared-calls.ts';
+import { failureOf } from '../table/failure.ts';
+import { isPassingFault, outlast } from '../table/outlast.ts';
 import type { Timer } from '../util/clock.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
-import { checkKnown, checkWhole } from '../util/option-checks.ts';
-import { beforeDeadline, OUT_OF_TIME } from '../watch/freshness.ts';
+import { checkKnown, checkWhole, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import { customLayout, type DeprecatedIdOptions, type IdLayout, toBase32 } from './deprecated.ts';
 import { IdIssuer } from './id-issuer.ts';
 import { type DecodedId, decodeId, layoutOf, textOfId } from './id-layout.ts';
 import { IdReservation } from './id-reservation.ts';
+
+/** Pause after a renewal that the table has failed, which has had retries of its own. */
+const RETRY_MS = 250;
 
 /** Types of ids, by the value of the option `as`. */
 export interface IdKinds {
@@ -136,19 +141,20 @@ export class Ids<Id extends bigint | string | number> {
    * left. Afterwards they are renewed in the background. In Lambda mode, that happens only inside
    * `holdfast.handler`, so call this in each invocation.
    *
+   * If the instance has had a response before, this waits through outages and expired credentials.
+   *
    * @throws `slots-full` if too many processes make ids; `layout-mismatch` if earlier ids had other
    *   options; `clock-unknown`; `store-unavailable`; `table-missing`; `access-denied`; `closed`
    */
-  async ready(): Promise<void> {
-    const { closing, renews } = this.#runtime;
+  async ready(options?: WaitOptions): Promise<void> {
+    warnUnknown('ids.ready()', options, ['timeoutMs', 'signal']);
+    const { client, closing } = this.#runtime;
     closing.throwIfAborted();
-    this.#suspendIfRestored();
-    if (this.#issuer.leftMs() < this.#reserveMs / 2) {
-      const reserved = this.#topUp().then(() => true);
-      if (!(await beforeDeadline(this.#runtime, reserved))) throw errorOf(this.#title, OUT_OF_TIME);
-    } else if (!renews) {
-      this.#schedule();
-    }
+    await withPatience(this.#runtime, this.#title, options, (signal) => {
+      const reserve = () => this.#ensureReserved(signal);
+      // A program that can't get through its start should say so.
+      return client.hasResponded ? outlast(client, signal, reserve) : reserve();
+    });
     closing.throwIfAborted();
   }
 
@@ -180,6 +186,22 @@ export class Ids<Id extends bigint | string | number> {
     return this.close();
   }
 
+  async #ensureReserved(signal: AbortSignal): Promise<void> {
+    const { client, renews } = this.#runtime;
+    this.#suspendIfRestored();
+    if (this.#issuer.leftMs() >= this.#reserveMs / 2) {
+      if (!renews) this.#schedule();
+      return;
+    }
+    try {
+      await waitAs(this.#runtime, this.#title, { signal }, this.#topUp());
+    } catch (error) {
+      // The caller needn't wait for the end of an outage while there are timestamps to use.
+      const canGoOn = this.#issuer.leftMs() > this.#reserveMs / 10;
+      if (!(canGoOn && isPassingFault(client, error))) throw error;
+    }
+  }
+
   /** Every copy of a snapshot has the timestamps. They go to the first that renews the slot. */
   #suspendIfRestored(): void {
     const { restores } = this.#runtime.client.invocations;
@@ -196,24 +218,34 @@ export class Ids<Id extends bigint | string | number> {
   }
 
   #topUp(): Promise<void> {
-    const { invocations } = this.#runtime.client;
-    this.#reserving ??= invocations
-      .withoutDeadline(() => this.#reservation.renew())
-      .finally(() => {
-        this.#reserving = undefined;
-        this.#schedule();
-      });
+    this.#reserving ??= this.#runtime.client.invocations.withoutDeadline(() => this.#renew());
     return this.#reserving;
   }
 
+  async #renew(): Promise<void> {
+    const { client } = this.#runtime;
+    let delayMs: number | undefined;
+    try {
+      await this.#reservation.renew();
+    } catch (error) {
+      // Other failures of the table may pass too, such as a denial while a key is replaced.
+      const mayPass = client.hasResponded && failureOf(error) !== undefined;
+      if (mayPass) delayMs = isPassingFault(client, error) ? RETRY_MS : 4 * RETRY_MS;
+      throw error;
+    } finally {
+      this.#reserving = undefined;
+      this.#schedule(delayMs);
+    }
+  }
+
   /** Reserves three times as often as necessary, which leaves time to try again after a failure. */
-  #schedule(): void {
+  #schedule(delayMs = this.#reserveMs / 3): void {
     const { renews, closing } = this.#runtime;
     const { clock, invocations } = this.#runtime.client;
     const mayRenew = () => renews || invocations.isRunning;
     if (!mayRenew() || closing.aborted) return;
     this.#timer?.cancel();
-    this.#timer = clock.startTimer(this.#reserveMs / 3, () => {
+    this.#timer = clock.startTimer(delayMs, () => {
       if (mayRenew()) this.#topUp().catch(() => undefined);
     });
   }

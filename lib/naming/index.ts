@@ -11,7 +11,7 @@ import { holdsOf } from '../hold/holds.ts';
 import { Slots, type SlotsOptions } from '../locks/slots.ts';
 import { checkName } from '../runtime/options.ts';
 import type { HoldfastInstance } from '../runtime/runtime.ts';
-import { type Runtime, runtimeOf } from '../runtime/runtime.ts';
+import { runtimeOf } from '../runtime/runtime.ts';
 import { type IdKind, type IdKinds, type IdOptions, Ids } from './ids.ts';
 import { Names } from './names.ts';
 import { Sequence, type SequenceOptions } from './sequence.ts';
@@ -24,9 +24,15 @@ export {
   type SlotsOptions,
 } from '../locks/slots.ts';
 export type { IdBits, IdLayout, NameChange, TransactionHandle } from './deprecated.ts';
+export { NameTakenError } from './errors.ts';
 export type { DecodedId } from './id-layout.ts';
 export type { IdKind, IdKinds, IdOptions, Ids } from './ids.ts';
-export type { ClaimOptions, NamedEntry, ReleaseNameOptions } from './name-entry.ts';
+export type {
+  ClaimOptions,
+  ListNamesOptions,
+  NamedEntry,
+  ReleaseNameOptions,
+} from './name-entry.ts';
 export type { Names } from './names.ts';
 export type { HoldReference } from './rows.ts';
 export type { Sequence, SequenceOptions } from './sequence.ts';
@@ -89,17 +95,14 @@ export function ids<Kind extends IdKind = 'bigint'>(
 ): Ids<IdKinds[Kind]> {
   checkName(name);
   const runtime = runtimeOf(holdfast);
-  const all = IDS.get(runtime) ?? new Map<string, unknown>();
-  IDS.set(runtime, all);
+  // Each `Ids` reserves timestamps until its instance closes, so a second one would cost twice.
+  const all = runtime.shared('ids', () => new Map<string, unknown>());
   const key = JSON.stringify([options, name]);
   const known = all.get(key) as Ids<IdKinds[Kind]> | undefined;
   const made = known ?? new Ids<IdKinds[Kind]>(runtime, name, options);
   all.set(key, made);
   return made;
 }
-
-/** Each `Ids` reserves timestamps until its instance closes, so a second one would cost twice. */
-const IDS = new WeakMap<Runtime, Map<string, unknown>>();
 
 /**
  * Returns a directory of names, each of which belongs to one owner: user names, host names or

@@ -1,9 +1,10 @@
 import type { Hold } from '../hold/hold.ts';
 import type { Value } from '../table/value.ts';
+import type { WaitOptions } from '../util/option-checks.ts';
 import type { HoldReference } from './rows.ts';
 
 /** Options of {@link Names.claim}. */
-export interface ClaimOptions {
+export interface ClaimOptions<Meta = Value> extends WaitOptions {
   /** Owner of the name, such as the id of an account or a service: 1 to 256 characters. */
   readonly owner: string;
   /**
@@ -11,7 +12,7 @@ export interface ClaimOptions {
    *
    * @default none
    */
-  readonly meta?: Value | undefined;
+  readonly meta?: Meta | undefined;
   /**
    * Time after which the claim ends unless the owner renews it, in milliseconds: 2,000 to
    * 86,400,000.
@@ -28,7 +29,7 @@ export interface ClaimOptions {
 }
 
 /** Options of {@link Names.release}. */
-export interface ReleaseNameOptions {
+export interface ReleaseNameOptions extends WaitOptions {
   /** Owner of the name, as given to {@link Names.claim}. */
   readonly owner: string;
   /**
@@ -39,9 +40,19 @@ export interface ReleaseNameOptions {
   readonly holdMs?: number | undefined;
 }
 
+/** Options of {@link Names.list}. */
+export interface ListNamesOptions extends WaitOptions {
+  /**
+   * Lists only the names that start with it.
+   *
+   * @default all names
+   */
+  readonly prefix?: string | undefined;
+}
+
 /** A name that has an owner. */
 export interface NamedEntry {
-  /** The name as its owner wrote it. */
+  /** The name as its owner first wrote it. */
   readonly name: string;
   /** The normalized name. Names with the same form are the same name. */
   readonly form: string;

@@ -1,14 +1,29 @@
 import type { Hold } from '../hold/hold.ts';
 import { holdsOf } from '../hold/holds.ts';
 import { checkValue, type ObserveOptions } from '../runtime/options.ts';
+import { withPatience } from '../runtime/patience.ts';
+import { retryInTurn } from '../runtime/retry-turns.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { stringOf } from '../table/attribute.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import type { JoiningStep } from '../table/joining.ts';
+import type { Value, ValueInput } from '../table/value.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
-import { checkKnown, checkLength, checkWhole, warnUnknown } from '../util/option-checks.ts';
+import {
+  checkLength,
+  checkWait,
+  checkWhole,
+  type WaitOptions,
+  warnUnknown,
+} from '../util/option-checks.ts';
 import { alsoIterable, type NameChange, renameClaim, watchNames } from './deprecated.ts';
-import type { ClaimOptions, NamedEntry, ReleaseNameOptions } from './name-entry.ts';
+import { NameTakenError } from './errors.ts';
+import type {
+  ClaimOptions,
+  ListNamesOptions,
+  NamedEntry,
+  ReleaseNameOptions,
+} from './name-entry.ts';
 import {
   checkUnchanged,
   type HoldReference,
@@ -21,10 +36,13 @@ import {
 /** Turns a name's row into its next content. `undefined` leaves the row as it is. */
 type Change = (seen: NameRow | undefined) => Promise<NameContent> | NameContent | undefined;
 
+/** The spelling that a renewed claim shows. */
+type Spelling = 'first' | 'last';
+
 const LEASE_MS_MAX = 86_400_000;
 const HOLD_MS_MAX = 366 * 86_400_000;
-/** Longest normalized name, in UTF-8 bytes. A sort key can have 1,024. */
-const FORM_BYTES_MAX = 512;
+/** Longest name, as written and normalized, in UTF-8 bytes. A sort key can have 1,024. */
+const NAME_BYTES_MAX = 512;
 /** Keeps names apart from the sort keys of other rows. */
 const PREFIX = '=';
 
@@ -34,7 +52,7 @@ const PREFIX = '=';
  *
  * If two owners claim a name at the same moment, only one gets it. Names are compared in a
  * normalized form (NFKC, case folded, single spaces), so `Zoë` and ` ZOË` are the same, and shown
- * as they were written. A scope can take 1,000 writes a second.
+ * as they were first written. A scope can take 1,000 writes a second.
  *
  * @example
  * ```ts
@@ -55,23 +73,19 @@ export class Names {
   }
 
   /**
-   * Claims a free name. If the owner has it already, renews the claim and replaces `meta`. Costs
-   * one read unit and one write unit.
+   * Claims a free name. If the owner has it already, renews the claim, replaces `meta`, and keeps
+   * the spelling. Costs one read unit and one write unit.
    *
    * With `under`, the claim lasts as long as the given hold. Its signal aborts before another owner
    * can claim the name.
    *
-   * @throws `name-taken`; HoldEndedError if the hold given as `under` has ended; `clock-unknown`,
+   * @throws NameTakenError; HoldEndedError if the hold given as `under` has ended; `clock-unknown`,
    *   with `leaseMs` only; `outcome-unknown` if another owner changed the name before the table
    *   responded; `invalid-argument`; `store-unavailable`; `table-missing`; `access-denied`;
    *   `closed`
    */
-  async claim(name: string, options: ClaimOptions): Promise<NamedEntry> {
-    const form = formOf(name);
-    const row = await this.#write(form, this.#claiming(name, options));
-    // If the hold has ended meanwhile, others may take the name at once.
-    options.under?.throwIfEnded();
-    return entryOf(form, row ?? {});
+  claim<Meta = Value>(name: string, options: ClaimOptions<ValueInput<Meta>>): Promise<NamedEntry> {
+    return this.#claim(name, options, 'first');
   }
 
   /**
@@ -79,9 +93,9 @@ export class Names {
    *
    * @internal
    */
-  joining(name: string, options: ClaimOptions): JoiningStep<NamedEntry> {
+  joining(name: string, options: ClaimOptions<Value | object>): JoiningStep<NamedEntry> {
     const form = formOf(name);
-    return this.#step(form, this.#claiming(name, options), (content = {}) =>
+    return this.#step(form, this.#claiming(name, options, 'first'), (content = {}) =>
       entryOf(form, content),
     );
   }
@@ -101,12 +115,17 @@ export class Names {
    * @returns `undefined` if the name is free
    * @throws `invalid-argument`; `store-unavailable`; `table-missing`; `access-denied`; `closed`
    */
-  async resolve(name: string): Promise<NamedEntry | undefined> {
+  async resolve(name: string, options?: WaitOptions): Promise<NamedEntry | undefined> {
     const form = formOf(name);
     const { client } = this.#runtime;
     const read = () => client.read(this.#addressOf(form), true, nameRowOf);
-    const { row } = await this.#runtime.retrying(`name '${form}'`).send(read);
-    return row?.display !== undefined && (await this.#isKept(row)) ? entryOf(form, row) : undefined;
+    const title = `name '${form}'`;
+    warnUnknown('names.resolve()', options, ['timeoutMs', 'signal']);
+    return withPatience(this.#runtime, title, options, async (signal) => {
+      const { row } = await this.#runtime.retrying(title, { signal }).send(read);
+      const isClaimed = row?.display !== undefined && (await this.#isKept(row));
+      return isClaimed ? entryOf(form, row) : undefined;
+    });
   }
 
   /**
@@ -117,19 +136,20 @@ export class Names {
    *   `store-unavailable`; `table-missing`; `access-denied`; `closed`
    */
   async release(name: string, options: ReleaseNameOptions): Promise<boolean> {
-    return (await this.#write(formOf(name), this.#releasing(options))) !== undefined;
+    return (await this.#write(formOf(name), this.#releasing(options), options)) !== undefined;
   }
 
   /**
    * Lists the claimed names, sorted by their normalized form. Costs a read unit for each 4 KB.
    *
-   * @param options `prefix` lists only the names that start with it
    * @throws the same errors as {@link resolve}
    */
-  list(
-    options: { readonly prefix?: string | undefined } = {},
-  ): Promise<readonly NamedEntry[]> & AsyncIterable<NamedEntry> {
-    return alsoIterable(this.#list(options));
+  list(options: ListNamesOptions = {}): Promise<readonly NamedEntry[]> & AsyncIterable<NamedEntry> {
+    return alsoIterable(
+      withPatience(this.#runtime, `names '${this.scope}'`, options, (signal) =>
+        this.#list(options, signal),
+      ),
+    );
   }
 
   /**
@@ -139,7 +159,8 @@ export class Names {
    */
   async rename(from: string, to: string, options: ReleaseNameOptions): Promise<NamedEntry> {
     checkRelease(options);
-    return renameClaim(this, from, to, options);
+    const claim = (name: string, given: ClaimOptions) => this.#claim(name, given, 'last');
+    return renameClaim(this, claim, from, to, options);
   }
 
   /** @deprecated Poll {@link list}, as this does, or use a group. */
@@ -147,26 +168,37 @@ export class Names {
     return watchNames(this, this.#runtime, options);
   }
 
-  async #list(options: { readonly prefix?: string | undefined }): Promise<readonly NamedEntry[]> {
-    warnUnknown('names.list()', options, ['prefix']);
+  async #list(options: ListNamesOptions, signal: AbortSignal): Promise<readonly NamedEntry[]> {
+    warnUnknown('names.list()', options, ['prefix', 'timeoutMs', 'signal']);
     const { prefix } = options;
     const start = prefix === undefined ? '' : formOf(prefix);
     const { client } = this.#runtime;
     const list = () => client.list(this.#addressOf(''), PREFIX + start);
-    const { items } = await this.#runtime.retrying(`names '${this.scope}'`).send(list);
+    const { items } = await this.#runtime.retrying(`names '${this.scope}'`, { signal }).send(list);
     const lasting = new Map<string, Promise<boolean>>();
     const entries: NamedEntry[] = [];
     for (const item of items) {
       const row = nameRowOf(item);
+      if (row.hold !== undefined) signal.throwIfAborted();
       if (row.display === undefined || !(await this.#isKept(row, lasting))) continue;
       entries.push(entryOf(stringOf(item.sk).slice(PREFIX.length), row));
     }
     return entries;
   }
 
+  async #claim(name: string, options: ClaimOptions<unknown>, spelling: Spelling) {
+    const form = formOf(name);
+    const row = await this.#write(form, this.#claiming(name, options, spelling), options);
+    // If the hold has ended meanwhile, others may take the name at once.
+    options.under?.throwIfEnded();
+    return entryOf(form, row ?? {});
+  }
+
   /** Checks the options, and returns a function that turns the current row into the next one. */
-  #claiming(name: string, options: ClaimOptions) {
-    checkKnown(options, ['owner', 'meta', 'leaseMs', 'under']);
+  #claiming(name: string, options: ClaimOptions<unknown>, spelling: Spelling) {
+    checkWait(options, 'owner', 'meta', 'leaseMs', 'under');
+    const written = name.trim();
+    checkBytes(written, name);
     const { owner, meta, leaseMs, under } = options;
     checkLength('owner', owner, 256);
     if (meta !== undefined) checkValue(meta, 'meta');
@@ -174,12 +206,17 @@ export class Names {
     const hold = under && this.#referenceTo(under);
     return async (seen: NameRow | undefined): Promise<NameContent> => {
       const isOthers = seen?.owner !== undefined && seen.owner !== owner;
-      if (isOthers && (await this.#isKept(seen))) {
-        const message = `names '${this.scope}': '${name}' belongs to another owner`;
-        throw new HoldfastError('name-taken', message);
-      }
+      if (isOthers && (await this.#isKept(seen))) throw new NameTakenError(this.scope, name);
+      const isRespelled = seen?.owner === owner && (seen.display ?? written) !== written;
+      const keeps = spelling === 'first' && isRespelled && (await this.#isKept(seen));
       const until = leaseMs === undefined ? undefined : this.#afterNow(leaseMs);
-      return { owner, display: name.trim(), meta, until, hold };
+      return {
+        owner,
+        display: keeps ? seen.display : written,
+        meta: meta as Value | undefined,
+        until,
+        hold,
+      };
     };
   }
 
@@ -233,27 +270,38 @@ export class Names {
    * Replaces a name's row with what `plan` returns, and starts over if another process was faster.
    * Writes nothing if `plan` returns `undefined`.
    */
-  async #write(form: string, plan: Change): Promise<NameRow | undefined> {
+  #write(form: string, plan: Change, options: WaitOptions): Promise<NameRow | undefined> {
     const { client } = this.#runtime;
     const address = this.#addressOf(form);
-    const retry = this.#runtime.retrying(`name '${form}'`).loop();
-    const change = client.random.id();
-    let { row: seen } = await retry.send(() => client.read(address, true, nameRowOf));
-    while (true) {
-      const content = await plan(seen);
-      if (content === undefined) return undefined;
-      const statement = writeName(address, seen, content, change, client.time.latest());
-      const reply = await retry.send(() => client.write(statement, nameRowOf));
-      if (reply.row?.change === change) return reply.row;
-      if (reply.isInDoubt && reply.row?.changeBefore !== seen?.change) {
-        const message =
-          `name '${form}': another owner changed it before the table responded, ` +
-          'so this call may or may not have had an effect; look the name up';
-        throw new HoldfastError('outcome-unknown', message);
+    const title = `name '${form}'`;
+    return withPatience(this.#runtime, title, options, async (signal) => {
+      const retry = this.#runtime.retrying(title, { signal }).loop();
+      const change = client.random.id();
+      const read = async () => (await retry.send(() => client.read(address, true, nameRowOf))).row;
+      const attempt = async (seen: NameRow | undefined) => {
+        const content = await plan(seen);
+        if (content === undefined) return { isDone: true, row: undefined };
+        const statement = writeName(address, seen, content, change, client.time.latest());
+        const reply = await retry.send(() => client.write(statement, nameRowOf));
+        if (reply.row?.change === change) return { isDone: true, row: reply.row };
+        if (reply.isInDoubt && reply.row?.changeBefore !== seen?.change) {
+          const message =
+            `${title}: another owner changed it before the table responded, ` +
+            'so this call may or may not have had an effect; look the name up';
+          throw new HoldfastError('outcome-unknown', message);
+        }
+        await retry.refused();
+        return { isDone: false, row: reply.row };
+      };
+      let last = await attempt(await read());
+      // The refusal shows the row, which usually settles it: the name is taken.
+      if (!last.isDone) last = await attempt(last.row);
+      const row = `${title} in '${this.scope}'`;
+      while (!last.isDone) {
+        last = await retryInTurn(this.#runtime, row, signal, async () => attempt(await read()));
       }
-      await retry.refused();
-      seen = reply.row;
-    }
+      return last.row;
+    });
   }
 
   /**
@@ -284,7 +332,7 @@ function entryOf(form: string, { owner = '', display = form, meta, until, hold }
 }
 
 function checkRelease(options: ReleaseNameOptions): void {
-  checkKnown(options, ['owner', 'holdMs']);
+  checkWait(options, 'owner', 'holdMs');
   checkLength('owner', options.owner, 256);
   checkWhole('holdMs', options.holdMs ?? 0, 0, HOLD_MS_MAX);
 }
@@ -312,8 +360,11 @@ export function formOf(name: unknown): string {
   const folded = visible.normalize('NFKC').toUpperCase().toLowerCase().normalize('NFKC');
   const form = folded.replaceAll('\u03c2', '\u03c3').replaceAll(/\s+/gu, ' ').trim();
   if (form === '') throw new InvalidArgumentError('name', 'more than white space', name);
-  if (new TextEncoder().encode(form).length > FORM_BYTES_MAX) {
-    throw new InvalidArgumentError('name', `at most ${FORM_BYTES_MAX} bytes of UTF-8`, name);
-  }
+  checkBytes(form, name);
   return form;
+}
+
+function checkBytes(stored: string, name: string): void {
+  if (new TextEncoder().encode(stored).length <= NAME_BYTES_MAX) return;
+  throw new InvalidArgumentError('name', `at most ${NAME_BYTES_MAX} bytes of UTF-8`, name);
 }

@@ -1,11 +1,11 @@
+import { withPatience } from '../runtime/patience.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import type { ItemAddress } from '../table/engine.ts';
-import { errorOf } from '../table/failure.ts';
+import { waitAs } from '../runtime/shared-calls.ts';
+import type { Failure, ItemAddress } from '../table/engine.ts';
 import type { JoiningStep } from '../table/joining.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError } from '../util/errors.ts';
-import { checkKnown, checkWhole } from '../util/option-checks.ts';
-import { beforeDeadline, OUT_OF_TIME } from '../watch/freshness.ts';
+import { checkKnown, checkWhole, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import {
   blockLimiter,
   type DeprecatedSequenceOptions,
@@ -53,8 +53,11 @@ interface Block {
   takenMs: number;
   /** `restores` of the instance when the block was made. */
   readonly restores: number;
-  loading: Promise<void> | undefined;
+  loading: Promise<Loaded> | undefined;
 }
+
+/** Result of one request for a block. */
+type Loaded = { readonly failure: Failure } | { readonly kind: 'loaded' };
 
 /**
  * Returns the current block of a sequence. All `Sequence` objects with this name share it, because
@@ -119,8 +122,8 @@ export class Sequence {
    * @throws `sequence-exhausted` above 2^53 - 1; `store-unavailable` if the table does not respond
    *   for 5 seconds; `table-missing`; `access-denied`; `closed`
    */
-  async next(): Promise<number> {
-    const [number] = await this.take(1);
+  async next(options?: WaitOptions): Promise<number> {
+    const [number] = await this.take(1, options);
     return number as number;
   }
 
@@ -130,21 +133,24 @@ export class Sequence {
    * @param count 1 to 100,000
    * @throws `invalid-argument`, and the same errors as {@link next}
    */
-  async take(count: number): Promise<number[]> {
+  async take(count: number, options?: WaitOptions): Promise<number[]> {
     checkWhole('count', count, 1, TAKE_MAX);
-    const numbers: number[] = [];
-    while (numbers.length < count) {
-      this.#runtime.closing.throwIfAborted();
-      const block = blockOf(this.#runtime, this.name);
-      block.next = Math.max(block.next, this.#start);
-      if (block.next >= block.end) {
-        await this.#load(block, count - numbers.length);
-      } else {
-        numbers.push(block.next);
-        block.next += 1;
+    warnUnknown(this.#title, options, ['timeoutMs', 'signal']);
+    return withPatience(this.#runtime, this.#title, options, async (signal) => {
+      const numbers: number[] = [];
+      while (numbers.length < count) {
+        signal.throwIfAborted();
+        const block = blockOf(this.#runtime, this.name);
+        block.next = Math.max(block.next, this.#start);
+        if (block.next >= block.end) {
+          await this.#load(block, count - numbers.length, signal);
+        } else {
+          numbers.push(block.next);
+          block.next += 1;
+        }
       }
-    }
-    return numbers;
+      return numbers;
+    });
   }
 
   /**
@@ -155,10 +161,13 @@ export class Sequence {
    * @returns the smallest number that no process has taken
    * @throws `invalid-argument`; `store-unavailable`; `table-missing`; `access-denied`; `closed`
    */
-  async advanceTo(number: number): Promise<number> {
+  async advanceTo(number: number, options?: WaitOptions): Promise<number> {
     checkWhole('number', number, 1, START_MAX);
     const request = () => this.#runtime.client.write(advance(this.#address, number), nextNumberOf);
-    const { row: next = number } = await this.#runtime.retrying(this.#title).send(request);
+    warnUnknown(this.#title, options, ['timeoutMs', 'signal']);
+    const send = (signal: AbortSignal) =>
+      this.#runtime.retrying(this.#title, { signal }).send(request);
+    const { row: next = number } = await withPatience(this.#runtime, this.#title, options, send);
     const block = blockOf(this.#runtime, this.name);
     block.next = Math.max(block.next, number);
     return next;
@@ -186,27 +195,31 @@ export class Sequence {
     return tx.next(this);
   }
 
-  /** Sends one request at a time, because a second block could have smaller numbers. */
-  async #load(block: Block, wanted: number): Promise<void> {
-    block.loading ??= this.#runtime.client.invocations
-      .withoutDeadline(() => this.#take(block, wanted))
-      .finally(() => {
-        block.loading = undefined;
-      });
-    const isLoaded = await beforeDeadline(
-      this.#runtime,
-      block.loading.then(() => true),
-    );
-    if (!isLoaded) throw errorOf(this.#title, OUT_OF_TIME);
+  /**
+   * Sends one request at a time, because a second block could have smaller numbers. Callers share
+   * that request, but each retries on its own, so that one who came late has its full patience.
+   */
+  async #load(block: Block, wanted: number, signal: AbortSignal): Promise<void> {
+    const runtime = this.#runtime;
+    await runtime.retrying(this.#title, { signal }).send<Loaded>(async () => {
+      if (block.next < block.end) return { kind: 'loaded' };
+      block.loading ??= runtime.client.invocations
+        .withoutDeadline(() => this.#take(block, wanted))
+        .finally(() => {
+          block.loading = undefined;
+        });
+      return waitAs(runtime, this.#title, { signal }, block.loading);
+    });
   }
 
-  async #take(block: Block, wanted: number): Promise<void> {
+  async #take(block: Block, wanted: number): Promise<Loaded> {
     const { client } = this.#runtime;
     const nowMs = client.clock.monotonicMs();
     const usual = nextBlockSize(block.size, nowMs - block.takenMs);
     const size = Math.max(this.#limitBlock(usual), wanted);
-    const request = () => client.write(takeBlock(this.#address, size, this.#start), nextNumberOf);
-    const { kind, row: end } = await this.#runtime.retrying(this.#title).send(request);
+    const reply = await client.write(takeBlock(this.#address, size, this.#start), nextNumberOf);
+    if ('failure' in reply) return reply;
+    const { kind, row: end } = reply;
     if (kind === 'refused' || end === undefined) throw this.#exhausted();
     // The sequence was in use before it got its `start`.
     if (end < this.#start) await this.advanceTo(this.#start);
@@ -214,6 +227,7 @@ export class Sequence {
     block.end = end;
     block.size = usual;
     block.takenMs = nowMs;
+    return { kind: 'loaded' };
   }
 
   #exhausted(): HoldfastError {

@@ -1,5 +1,5 @@
 import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
-import { encodeValue } from '../table/codec.ts';
+import { checkFieldNames, encodeValue } from '../table/codec.ts';
 import { type DynamoClient, isClient } from '../table/dynamo/client.ts';
 import type { Engine } from '../table/engine.ts';
 import { NAME_BYTES_MAX, NAMESPACE_PATTERN } from '../table/schema.ts';
@@ -35,7 +35,8 @@ export interface HoldfastOptions {
   /**
    * Identifies this process to people and to other processes, for example as the holder of a lock.
    * At most 128 characters.
-   * @default host name and process id, such as `web-1/4711`
+   * @default host name and process id, such as `web-1/4711`. In Lambda, parts of the function's
+   *   name and log stream, such as `resize/5f2e9c1a`
    */
   readonly label?: string | undefined;
 
@@ -201,10 +202,10 @@ export function checkName(name: string): void {
 }
 
 /** Checks the value that a leader publishes. */
-export function checkValue(value: Value, argument = 'value'): void {
+export function checkValue(value: unknown, argument = 'value'): asserts value is Value {
   checkJson(argument, value);
   // DynamoDB has stricter rules: at most 32 levels, and only exact numbers.
-  encodeValue(value, argument);
+  checkFieldNames(argument, encodeValue(value, argument));
   const text = JSON.stringify(value);
   if (new TextEncoder().encode(text).length <= VALUE_BYTES_MAX) return;
   throw new InvalidArgumentError(argument, `at most ${VALUE_BYTES_MAX} bytes of JSON`, text);

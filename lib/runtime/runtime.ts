@@ -2,6 +2,7 @@ import type { TableClient } from '../table/client.ts';
 import type { DynamoConnection } from '../table/dynamo/connection.ts';
 import type { Invocation, InvocationContext } from '../table/invocation.ts';
 import { RetryingClient, type RetryingOptions } from '../table/retrying-client.ts';
+import { VERSION } from '../util/copies.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import type { HintTransport } from './hints.ts';
 
@@ -35,6 +36,8 @@ interface RuntimeParts {
   readonly renews: boolean;
   /** Lease in milliseconds for callers that do not set one. */
   readonly defaultLeaseMs: (invocation?: Invocation) => number;
+  /** Longest wait for work under way when an instance, an invocation or a call ends. */
+  readonly closeTimeoutMs: number;
   /** Connection to DynamoDB, for what the client can't send. `undefined` if an engine was given. */
   readonly connection?: DynamoConnection | undefined;
   /** Delivers hints that a head row has changed. */
@@ -89,18 +92,26 @@ export function createRuntime(parts: RuntimeParts): Runtime {
   };
 }
 
-const RUNTIMES = new WeakMap<object, Runtime>();
+/** A property of each instance. Registered, so that other copies of the package find it too. */
+const RUNTIME = Symbol.for('holdfast.runtime');
+
+interface Shared {
+  readonly [RUNTIME]?: { readonly version: string; readonly runtime: Runtime };
+}
 
 /** Lets primitives outside the core, such as `holdfast/group`, reach the instance's runtime. */
 export function shareRuntime(instance: object, runtime: Runtime): void {
-  RUNTIMES.set(instance, runtime);
+  Object.defineProperty(instance, RUNTIME, { value: { version: VERSION, runtime } });
 }
 
-/** @throws `invalid-argument` for anything but an instance created by this copy of the package */
+/** @throws `invalid-argument` for anything but an instance of this version of the package */
 export function runtimeOf(instance: object): Runtime {
-  const runtime = RUNTIMES.get(instance);
-  if (runtime !== undefined) return runtime;
-  throw new InvalidArgumentError('holdfast', 'a Holdfast from this copy of the package', instance);
+  const shared = (instance as Shared | undefined)?.[RUNTIME];
+  if (shared?.version === VERSION) return shared.runtime;
+  const expected =
+    `a Holdfast of version ${VERSION}, like this import. If \`npm ls holdfast\` shows several ` +
+    'versions, install one, or create an instance with each';
+  throw new InvalidArgumentError('holdfast', expected, shared?.version ?? instance);
 }
 
 /**

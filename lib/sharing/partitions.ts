@@ -8,8 +8,9 @@ import type { Row } from '../hold/rows.ts';
 import { checkName } from '../runtime/options.ts';
 import type { HoldfastInstance } from '../runtime/runtime.ts';
 import { lastingRuntimeOf } from '../runtime/runtime.ts';
+import { outlast } from '../table/outlast.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
-import { aborted, deriveAbort, onAbort } from '../util/abort.ts';
+import { aborted, deriveAbort, onAbort, raceAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import { HoldfastError, InvalidArgumentError, isHoldfastError } from '../util/errors.ts';
 import { host } from '../util/host.ts';
@@ -47,12 +48,6 @@ const QUEUED_MAX = 2;
 const QUEUED_MS = 30_000;
 
 /**
- * Number of partitions in all sets that an instance has joined. Each set starts its assignment
- * where the one before has stopped, so that small sets don't all go to the same processes.
- */
-const ASSIGNED = new WeakMap<Holds, number>();
-
-/**
  * Divides partitions, such as tenants, shards or connections, evenly among all processes that call
  * this, and runs `work` for each partition of this process. Resolves when `signal` aborts or the
  * instance closes, after all `work` has ended.
@@ -67,7 +62,7 @@ const ASSIGNED = new WeakMap<Holds, number>();
  * @param name any string of 1 to 1,024 bytes
  * @throws without `onError`, the error of `work`, after all other work has ended;
  *   `invalid-argument`, also in Lambda mode; `table-missing`; `access-denied`;
- *   `store-unavailable`, at the start only
+ *   `store-unavailable` if the instance has never had a response
  * @example
  * ```ts
  * await partitions(holdfast, 'shards', ({ signal }, shard) => serve(shard, signal), { count: 9 });
@@ -89,9 +84,9 @@ export async function partitions(
   checkWhole('count', count, 1, 10_000);
   checkLease({ leaseMs });
   checkSignal(options.signal);
-  const { closing } = lastingRuntimeOf(holdfast, 'slots(), or a lock for each partition');
-  const holds = holdsOf(lastingRuntimeOf(holdfast, 'slots(), or a lock for each partition'));
-  const stop = deriveAbort(options.signal, closing);
+  const runtime = lastingRuntimeOf(holdfast, 'slots(), or a lock for each partition');
+  const holds = holdsOf(runtime);
+  const stop = deriveAbort(options.signal, runtime.closing);
   const { signal } = stop;
   let failure: { readonly error: unknown } | undefined;
   const report: PartitionSet['report'] = async (error, partition) => {
@@ -99,18 +94,15 @@ export async function partitions(
     failure ??= { error };
     stop.abort(error);
   };
-  const rotation = ASSIGNED.get(holds) ?? 0;
-  ASSIGNED.set(holds, rotation + count);
+  // Each set of an instance starts its assignment where the one before has stopped, so that small
+  // sets don't all go to the same processes.
+  const assigned = runtime.shared('partitions', () => ({ count: 0 }));
+  const rotation = assigned.count;
+  assigned.count = rotation + count;
   const terms = { kind: KIND, name, units: 1, limit: HOLDERS_MAX, leaseMs, value: rotation };
-  const members = holds.row(terms);
-  const outlive = (error: unknown) => {
-    if (isHoldfastError(error, 'acquire-timeout')) return;
-    const hasReachedTable = members.last !== undefined;
-    if (!hasReachedTable || !isHoldfastError(error, 'store-unavailable')) throw error;
-  };
   try {
     while (!signal.aborted) {
-      const membership = await join(holds, terms, signal).catch(outlive);
+      const membership = await outlast(holds.client, signal, () => join(holds, terms, signal));
       if (membership === undefined) continue;
       await takePart({ holds, name, count, leaseMs, work, report }, membership, signal);
     }
@@ -122,12 +114,17 @@ export async function partitions(
   if (failure !== undefined) throw failure.error;
 }
 
-/** Waits until this process is one of the members. */
-async function join(holds: Holds, terms: Terms, signal: AbortSignal): Promise<Hold> {
+/** Waits until this process is one of the members, or has been in the queue for a while. */
+async function join(holds: Holds, terms: Terms, signal: AbortSignal): Promise<Hold | undefined> {
   const hasPlace = ({ holders, queue }: Row) =>
     holders.length < HOLDERS_MAX || queue.length < QUEUED_MAX;
-  await awaitPlace(holds.row(terms), hasPlace, signal);
-  return holds.queue(terms).acquire({ signal, timeoutMs: QUEUED_MS });
+  await raceAbort(awaitPlace(holds.row(terms), hasPlace, signal), signal, () => undefined);
+  try {
+    return await holds.queue(terms).acquire({ signal, timeoutMs: QUEUED_MS });
+  } catch (error) {
+    if (isHoldfastError(error, 'acquire-timeout')) return undefined;
+    throw error;
+  }
 }
 
 interface PartitionSet extends PartitionsOptions {
@@ -144,9 +141,12 @@ async function takePart(set: PartitionSet, membership: Hold, signal: AbortSignal
   let seen: Row | undefined;
   let assignedFor = '';
   let owners: readonly string[] = [];
+  // The work must learn of the end at once, also while the table is slow to respond.
+  const unlessStopped = <Value>(request: Promise<Value>) =>
+    raceAbort(request, signal, () => undefined).catch(() => undefined);
   while (!signal.aborted && membership.remainingMs() > 0) {
-    const reply = await members.read(false);
-    const row = 'failure' in reply ? undefined : reply.row;
+    const reply = await unlessStopped(members.read(false));
+    const row = reply === undefined || 'failure' in reply ? undefined : reply.row;
     const ids = row?.holders.map((member) => member.id) ?? [];
     // Ignore replicas that lag, or partitions would move back and forth.
     if (row !== undefined && row.revision > (seen?.revision ?? 0) && ids.includes(id)) {
@@ -157,6 +157,7 @@ async function takePart(set: PartitionSet, membership: Hold, signal: AbortSignal
       if (inputs !== assignedFor) owners = ownersOf(ids, set.count, rotation);
       assignedFor = inputs;
     }
+    if (signal.aborted) break;
     for (const [number, owner] of owners.entries()) {
       const known = owned.get(number);
       if (owner !== id && known?.stop.signal.aborted === false) {
@@ -168,7 +169,7 @@ async function takePart(set: PartitionSet, membership: Hold, signal: AbortSignal
       const ended = own(set, number, stop.signal).finally(() => owned.delete(number));
       owned.set(number, { stop, ended });
     }
-    if (seen !== undefined) await evictDeadNeighbor(membership, seen);
+    if (seen !== undefined) await unlessStopped(evictDeadNeighbor(membership, seen));
     await sleep(set.holds.client.clock, POLL_MS, signal);
   }
   // Leave first, so that the new owners already wait in the queue when the work here ends.
@@ -186,6 +187,7 @@ async function own(set: PartitionSet, number: number, signal: AbortSignal): Prom
   const body = async (hold: Hold): Promise<'failed' | undefined> => {
     const startMs = clock.monotonicMs();
     try {
+      hold.signal.throwIfAborted();
       await work(hold, number);
     } catch (error) {
       if (isInterruption(error, hold.signal)) return undefined;

@@ -29,9 +29,6 @@ const CREATE = updateText(
 /** An unchanged entry is rewritten this often, so that TTL doesn't delete a row in use. */
 const REWRITE_MS = 24 * 60 * 60 * 1_000;
 
-/** Quotas of an instance that have the same lease share a heartbeat. */
-const SESSIONS = new WeakMap<Holds, Map<number, Promise<Session>>>();
-
 /**
  * Reads an entry. A reservation is a demand written as text, with its ticket in `token`, because
  * 1.0.0-rc.1 drops other fields. It reads the text as an ordinary demand.
@@ -87,8 +84,9 @@ export class QuotaEntry {
   async keepAlive(): Promise<void> {
     if (this.#session?.state === 'open') return;
     this.abandon();
-    const sessions = SESSIONS.get(this.#holds) ?? new Map<number, Promise<Session>>();
-    SESSIONS.set(this.#holds, sessions);
+    // Quotas of an instance that have the same lease share a heartbeat.
+    const { runtime } = this.#holds;
+    const sessions = runtime.shared('quota sessions', () => new Map<number, Promise<Session>>());
     const orBegin = (known: Session | undefined) =>
       known?.state === 'open'
         ? known

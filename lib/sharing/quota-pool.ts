@@ -2,8 +2,9 @@ import { holdsOf } from '../hold/holds.ts';
 import { type Holder, type Row, unitsOf, type Waiter } from '../hold/rows.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Resource } from '../table/client.ts';
-import { deriveAbort, onAbort } from '../util/abort.ts';
+import { aborted, deriveAbort, onAbort } from '../util/abort.ts';
 import { sleep, type Timer } from '../util/clock.ts';
+import { Fifo } from '../util/fifo.ts';
 import { warn } from '../util/warn.ts';
 import { peerOf, QuotaEntry } from './quota-entry.ts';
 import { type Allocation, allocate } from './shares.ts';
@@ -28,8 +29,19 @@ const TURN_MS = 10_000;
 /** A waiter in the row's queue counts as dead if it leaves a free unit alone for this long. */
 const ABSENT_MS = 5_000;
 
-interface Caller {
+/** The limits of a wait for units. */
+export interface Patience {
+  /** Ends the wait at once. */
+  readonly signal: AbortSignal;
+  /** Ends the wait as soon as the table has shown that the units are not free. */
+  readonly timeout: AbortSignal;
+}
+
+interface Caller extends Pick<Patience, 'timeout'> {
   readonly units: number;
+  readonly sinceMs: number;
+  /** True once this process has asked the table for the units. */
+  wasRefused: boolean;
   readonly serve: () => void;
   readonly fail: (error: unknown) => void;
 }
@@ -41,7 +53,7 @@ export class Pool {
   readonly #resource: Resource;
   /** Time for which units stay in use after they are taken. 0 means until they are freed. */
   readonly #useMs: number;
-  readonly #callers: Caller[] = [];
+  readonly #callers = new Fifo<Caller>();
   /** Set while the quota is in use. */
   #entry: QuotaEntry | undefined;
   /** Units that may be used. Fewer than the entry has while some are being released. */
@@ -53,7 +65,8 @@ export class Pool {
   /** The first waiter in the row's queue, and the time since which a unit has been free for it. */
   #front: { readonly id: string; readonly sinceMs: number } | undefined;
   /** Ends the pause between two polls. */
-  #wake = () => {};
+  #wake: (options?: { readonly isUrgent: boolean }) => void = () => {};
+  #onUnused: (() => void) | undefined;
 
   constructor(runtime: Runtime, resource: Resource, limit: number, useMs: number) {
     this.#runtime = runtime;
@@ -62,27 +75,37 @@ export class Pool {
     this.#useMs = useMs;
   }
 
-  async take(units: number, signal: AbortSignal | undefined): Promise<void> {
-    const { closing } = this.#runtime;
+  async take(units: number, { signal, timeout }: Patience): Promise<void> {
     const { clock } = this.#runtime.client;
-    let stopListening = () => {};
-    const taken = new Promise<void>((serve, fail) => {
-      const caller = { units, serve, fail };
-      this.#callers.push(caller);
-      stopListening = onAbort([signal, closing], (reason) => {
-        const place = this.#callers.indexOf(caller);
-        if (place >= 0) this.#callers.splice(place, 1);
-        fail(reason);
-      });
+    signal.throwIfAborted();
+    const listeners: (() => void)[] = [];
+    const taken = new Promise<void>((serve, reject) => {
+      const fail = (error: unknown) => {
+        if (!this.#callers.delete(caller)) return;
+        reject(error);
+        // The next caller may want fewer units. Later, because it may leave with the same signal.
+        queueMicrotask(() => this.#serve());
+      };
+      const sinceMs = clock.monotonicMs();
+      const caller: Caller = { units, timeout, sinceMs, wasRefused: false, serve, fail };
+      const timeOut = (reason: unknown) => {
+        if (caller.wasRefused || this.#inUse + units > this.limit || this.#isCrowded) fail(reason);
+        else this.#wake({ isUrgent: true });
+      };
+      this.#callers.add(caller);
+      listeners.push(onAbort([signal], fail), onAbort([timeout], timeOut));
     });
     this.#serve();
     if (this.#entry === undefined) this.#runtime.track(this.#run());
-    await taken.finally(stopListening);
+    await taken.finally(() => {
+      for (const stopListening of listeners) stopListening();
+    });
     if (this.#useMs > 0) clock.startTimer(this.#useMs, () => this.free(units));
   }
 
   free(units: number): void {
     this.#inUse -= units;
+    if (this.#inUse === 0) this.#onUnused?.();
     this.#serve();
   }
 
@@ -91,17 +114,17 @@ export class Pool {
     // used last must be out of the window.
     const isSafe = this.#entry !== undefined && this.#entry.remainingMs() > this.#useMs;
     while (isSafe) {
-      const [first] = this.#callers;
+      const { first } = this.#callers;
       if (first === undefined || this.#inUse + first.units > this.#allowance) break;
-      this.#callers.shift();
+      this.#callers.delete(first);
       this.#inUse += first.units;
       first.serve();
     }
-    if (this.#callers.length > 0) this.#wake();
+    if (this.#callers.size > 0) this.#wake();
   }
 
   get #isNeeded(): boolean {
-    return this.#callers.length + this.#inUse > 0 || this.#need >= 1;
+    return this.#callers.size + this.#inUse > 0 || this.#need >= 1;
   }
 
   /** Keeps an entry in the row while the quota is in use. */
@@ -115,6 +138,8 @@ export class Pool {
       this.#entry = entry;
       await this.#takePart(entry);
       this.#allowance = 0;
+      // Calls that are still running while the instance closes keep their places.
+      if (this.#useMs === 0 && closing.aborted) await this.#whenUnused();
       entry.abandon();
       // The entry is left only if the instance closes. Used units stay taken until its lease ends.
       if (entry.mayExist && this.#inUse === 0) {
@@ -122,6 +147,13 @@ export class Pool {
       }
     }
     this.#entry = undefined;
+  }
+
+  async #whenUnused(): Promise<void> {
+    const unused = deriveAbort(this.#runtime.overdue);
+    this.#onUnused = () => unused.abort('unused');
+    if (this.#inUse > 0) await aborted(unused.signal);
+    unused.dispose();
   }
 
   /** Enters the row, and returns when the entry is gone again or the instance closes. */
@@ -132,12 +164,13 @@ export class Pool {
     let isRetiring = false;
     do {
       let allocation: Allocation | undefined;
-      this.#need = Math.max(this.#inUse + unitsOf(this.#callers), DECAY * this.#need - 0.1);
+      const beganMs = clock.monotonicMs();
+      this.#need = Math.max(this.#inUse + unitsOf([...this.#callers]), DECAY * this.#need - 0.1);
       try {
         if (!entry.mayExist && entry.row.last !== undefined) {
           await awaitPlace(
             entry.row,
-            (row) => this.#hasPlace(row) || this.#callers.length === 0,
+            (row) => this.#hasPlace(row) || this.#callers.size === 0,
             closing,
           );
           enteredMs = clock.monotonicMs();
@@ -147,9 +180,14 @@ export class Pool {
         await entry.keepAlive();
         allocation = await this.#rebalance(entry, isRetiring);
       } catch (error) {
-        if (entry.remainingMs() <= 0) for (const { fail } of this.#callers.splice(0)) fail(error);
+        // Callers that came during the attempt get one of their own.
+        const failed = [...this.#callers].filter(({ sinceMs }) => sinceMs <= beganMs + POLL_MS);
+        if (entry.remainingMs() <= 0) for (const { fail } of failed) fail(error);
       }
       this.#serve();
+      for (const { wasRefused, timeout, fail } of this.#callers) {
+        if (wasRefused && timeout.aborted) fail(timeout.reason);
+      }
       await this.#pause(entry, allocation);
     } while (!closing.aborted && entry.mayExist);
     // Stays out until every standby has polled, or it would take its own place back.
@@ -161,7 +199,9 @@ export class Pool {
     const { closing } = this.#runtime;
     const { clock } = this.#runtime.client;
     let next: Allocation | undefined;
+    let asked: readonly Caller[] = [];
     await entry.update((row, own) => {
+      asked = [...this.#callers];
       const stays = this.#isNeeded && !isRetiring && (own !== undefined || this.#hasPlace(row));
       next = stays ? this.#allocate(entry.id, row, own) : undefined;
       const allowance = next?.allowance ?? 0;
@@ -170,6 +210,7 @@ export class Pool {
       if (next === undefined && units === 0) return undefined;
       return { units, demand: next?.demand ?? 0, isReservation: next?.kind === 'reservation' };
     }, closing);
+    for (const caller of asked) caller.wasRefused = true;
     this.#allowance = next?.allowance ?? 0;
     if (next?.kind === 'turn') {
       this.#turn = { units: next.allowance, endMs: clock.monotonicMs() + TURN_MS };
@@ -181,7 +222,7 @@ export class Pool {
     const { client } = this.#runtime;
     const { clock } = client;
     const { limit } = this;
-    const busy = this.#inUse + unitsOf(this.#callers);
+    const busy = this.#inUse + unitsOf([...this.#callers]);
     // Rounded up to a power of two, so that small variations cost no write.
     const rounded = 2 ** Math.ceil(Math.log2(Math.max(1, busy, this.#need)));
     const demand = Math.min(limit, Math.max(rounded, Math.floor(DEMAND_MIN * limit)));
@@ -208,6 +249,12 @@ export class Pool {
     return nowMs - (this.#front?.sinceMs ?? nowMs) > ABSENT_MS ? queue.slice(1) : queue;
   }
 
+  /** True if the row had no place for this process when it was last read. */
+  get #isCrowded(): boolean {
+    const holders = holdsOf(this.#runtime).row(this.#resource).last?.holders ?? [];
+    return holders.length >= SHARERS_MAX && this.#entry?.mayExist !== true;
+  }
+
   #hasPlace({ holders }: Row): boolean {
     if (holders.length < SHARERS_MAX) return true;
     warn(
@@ -225,17 +272,19 @@ export class Pool {
     const holders = entry.row.last?.holders ?? [];
     const longestMs = Math.max(POLL_MS, POLL_MS_PER_SHARER * holders.length);
     const pollMs = longestMs * (0.9 + 0.1 * random.fraction());
-    const wasIdle = this.#callers.length === 0;
+    const wasIdle = this.#callers.size === 0;
     const wasInUse = this.#inUse > 0;
     const hadPlenty = allocation !== undefined && allocation.allowance === allocation.demand;
     const woken = deriveAbort(closing);
     // The pauses don't keep the process alive, but a caller that waits during them must.
     let alive: Timer | undefined;
-    this.#wake = () => {
+    this.#wake = (options) => {
       alive ??= clock.startTimer(2 * pollMs, () => {}, { keepsProcessAlive: true });
-      if ((wasIdle && hadPlenty) || (wasInUse && this.#inUse === 0)) woken.abort('blocked');
+      const isBlocked = (wasIdle && hadPlenty) || (wasInUse && this.#inUse === 0);
+      if (isBlocked || options?.isUrgent) woken.abort('blocked');
     };
-    if (!wasIdle) this.#wake();
+    if (!wasIdle)
+      this.#wake({ isUrgent: [...this.#callers].some(({ timeout }) => timeout.aborted) });
     const background = { keepsProcessAlive: false };
     await sleep(clock, pollMs / HURRY, closing, background);
     if (allocation?.kind !== 'turn' && !isNextInTurn(entry.id, holders)) {

@@ -1,8 +1,10 @@
 import { checkName } from '../runtime/options.ts';
-import type { HoldfastInstance } from '../runtime/runtime.ts';
+import type { HoldfastInstance, Runtime } from '../runtime/runtime.ts';
 import { lastingRuntimeOf } from '../runtime/runtime.ts';
-import { checkKnown, checkSignal, checkWhole } from '../util/option-checks.ts';
-import { Pool } from './quota-pool.ts';
+import { deriveDeadline } from '../util/clock.ts';
+import { AcquireTimeoutError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { checkKnown, checkWait, checkWhole, type WaitOptions } from '../util/option-checks.ts';
+import { type Patience, Pool } from './quota-pool.ts';
 
 /** Limits of a quota, for all processes together. Use the same in every process. */
 export interface QuotaOptions {
@@ -45,16 +47,20 @@ export function quota(holdfast: HoldfastInstance, name: string, options: QuotaOp
   const budget = pool(`${limit} in ${perMs} ms`, limit, Math.ceil(1.001 * perMs));
   const calls =
     concurrency === undefined ? undefined : pool(`${concurrency} calls`, concurrency, 0);
-  return new Quota(budget, calls);
+  return new Quota(runtime, `quota '${name}'`, budget, calls);
 }
 
 /** A quota that all processes share. Create it with {@link quota}. */
 export class Quota {
+  readonly #runtime: Runtime;
+  readonly #name: string;
   readonly #budget: Pool;
   readonly #calls: Pool | undefined;
 
   /** @internal */
-  constructor(budget: Pool, calls: Pool | undefined) {
+  constructor(runtime: Runtime, name: string, budget: Pool, calls: Pool | undefined) {
+    this.#runtime = runtime;
+    this.#name = name;
     this.#budget = budget;
     this.#calls = calls;
   }
@@ -68,22 +74,45 @@ export class Quota {
    * request, but a process that uses the quota reads its row once a second.
    *
    * @param units 1 to `limit`
-   * @param options `signal` ends the wait, with its reason
-   * @throws the error of `call`; the signal's reason; `invalid-argument`; `store-unavailable`;
-   *   `table-missing`; `access-denied`; `closed`
+   * @param options `timeoutMs` and `signal` end the wait, but not a call that has started
+   * @throws the error of `call`; `acquire-timeout`; the signal's reason; `invalid-argument`;
+   *   `store-unavailable`; `table-missing`; `access-denied`; `closed`
    */
   async use<Result>(
     units: number,
     call: () => Promise<Result> | Result,
-    options: { readonly signal?: AbortSignal } = {},
+    options: WaitOptions = {},
   ): Promise<Result> {
     checkWhole('units', units, 1, this.#budget.limit);
-    checkKnown(options, ['signal']);
-    checkSignal(options.signal);
+    if (typeof call !== 'function') throw new InvalidArgumentError('call', 'a function', call);
+    checkWait(options);
+    const { client, closing } = this.#runtime;
+    const { timeoutMs } = options;
+    const timedOut = (cause?: HoldfastError) =>
+      new AcquireTimeoutError(this.#name, timeoutMs ?? 0, undefined, cause);
+    const silent = () => timedOut(new HoldfastError('store-unavailable', 'no response yet'));
+    // Even a caller that doesn't wait has time for an attempt.
+    const giveUpMs = timeoutMs === undefined ? undefined : timeoutMs + client.requestTimeoutMs;
+    const giveUp = deriveDeadline(client.clock, giveUpMs, silent, options.signal, closing);
+    const timeout = deriveDeadline(client.clock, timeoutMs, () => timedOut());
+    const using = this.#use(units, call, { signal: giveUp.signal, timeout: timeout.signal });
+    this.#runtime.track(using);
+    return using.finally(() => {
+      giveUp.dispose();
+      timeout.dispose();
+    });
+  }
+
+  async #use<Result>(
+    units: number,
+    call: () => Promise<Result> | Result,
+    patience: Patience,
+  ): Promise<Result> {
     // The budget comes last, because the window of its units starts when they are taken.
-    await this.#calls?.take(1, options.signal);
+    await this.#calls?.take(1, patience);
     try {
-      await this.#budget.take(units, options.signal);
+      await this.#budget.take(units, patience);
+      patience.signal.throwIfAborted();
       return await call();
     } finally {
       this.#calls?.free(1);

@@ -17,7 +17,7 @@ export interface Peer {
 export interface Local extends Peer {
   readonly inUse: number;
   /** Its waiting calls, in order. */
-  readonly calls: readonly { readonly units: number }[];
+  readonly calls: Iterable<{ readonly units: number }>;
   /** Units of a granted reservation that it may still reuse, or 0. */
   readonly turnUnits: number;
 }

@@ -84,14 +84,29 @@ function attributeBytes(attribute: Attribute): number {
   return 1;
 }
 
+/** One byte for each pair of digits, counted from the point, without zeros at either end. */
 function numberBytes(text: string): number {
   let digits = 0;
+  let first = -1;
+  let last = -1;
+  let point = -1;
+  let exponent = 0;
   for (let index = 0; index < text.length; index += 1) {
     const character = text[index] as string;
-    if (character === 'e' || character === 'E') break;
-    if (character >= '0') digits += 1;
+    if (character === 'e' || character === 'E') {
+      exponent = Number(text.slice(index + 1)) || 0;
+      break;
+    }
+    if (character === '.') point = digits;
+    if (character < '0') continue;
+    if (character !== '0') last = digits;
+    if (first === -1) first = last;
+    digits += 1;
   }
-  return Math.ceil(digits / 2) + (text.startsWith('-') ? 2 : 1);
+  if (first === -1) return 1;
+  const highest = (point === -1 ? digits : point) + exponent - 1;
+  const pairs = Math.floor((highest - first) / 2) - Math.floor((highest - last) / 2) + 1;
+  return pairs + (text.startsWith('-') ? 2 : 1);
 }
 
 function sum<Member>(members: readonly Member[], bytesOf: (member: Member) => number): number {

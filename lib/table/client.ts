@@ -46,7 +46,7 @@ export interface TableClientOptions {
   readonly table: string;
   readonly namespace: string;
   /** Identifies the process to people who read the table. */
-  readonly label: string;
+  readonly label: string | (() => string);
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;
@@ -66,22 +66,23 @@ export class TableClient {
   readonly random: Random;
   readonly time: TimeKeeper;
   readonly invocations: Invocations;
-  readonly label: string;
   readonly engine: Engine;
   /** Name of the library's own table. */
   readonly table: string;
   readonly namespace: string;
   readonly requestTimeoutMs: number;
+  readonly #label: string | (() => string);
   readonly #tableClock: TableClock;
   /** Reused unless they have aborted: creating one takes longer than signing a request. */
   readonly #idle: AbortController[] = [];
   #roundTripMs: number;
   #isMeasured = false;
+  #hasResponded = false;
 
   constructor(options: TableClientOptions) {
     this.clock = options.clock;
     this.random = options.random;
-    this.label = options.label;
+    this.#label = options.label;
     this.engine = options.engine;
     this.table = options.table;
     this.namespace = options.namespace;
@@ -91,6 +92,16 @@ export class TableClient {
     this.invocations = options.invocations ?? new Invocations(options.clock);
     this.invocations.thawListeners.add(() => this.#tableClock.reset());
     this.#roundTripMs = options.requestTimeoutMs;
+  }
+
+  /** Don't keep it: a copy of a snapshot gets a label of its own. */
+  get label(): string {
+    return typeof this.#label === 'string' ? this.#label : this.#label();
+  }
+
+  /** True once a request has succeeded, which shows that the address and the credentials were right. */
+  get hasResponded(): boolean {
+    return this.#hasResponded;
   }
 
   /** Round trip to the table without delays. */
@@ -250,6 +261,7 @@ export class TableClient {
         if (!late.signal.aborted) this.#idle.push(late);
         const received = instantOf(clock);
         this.#isMeasured = true;
+        this.#hasResponded ||= !('failure' in response);
         // Ignores single slow responses, and adapts to a way that has become longer.
         this.#roundTripMs = Math.min(
           received.monotonicMs - sent.monotonicMs,

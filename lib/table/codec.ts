@@ -24,6 +24,9 @@ export type PlainValue =
 /** An item or a key: values by name. */
 export type PlainItem = Readonly<Record<string, PlainValue>>;
 
+/** Registered, so that a number that one copy of the package has read is written by another. */
+const EXACT = Symbol.for('holdfast.exact-number');
+
 /** A decimal with up to 38 digits, which DynamoDB can store and a JavaScript number can't. */
 export class ExactNumber {
   readonly text: string;
@@ -34,6 +37,16 @@ export class ExactNumber {
 
   toString(): string {
     return this.text;
+  }
+
+  /** @internal */
+  get [EXACT](): true {
+    return true;
+  }
+
+  /** @internal */
+  static [Symbol.hasInstance](value: unknown): boolean {
+    return typeof value === 'object' && value !== null && EXACT in value;
   }
 }
 
@@ -56,7 +69,28 @@ export function encodeItem(item: Readonly<Record<string, unknown>>): Attributes 
 
 /** Like {@link encodeItem}, for an argument that a user passed, which may be anything. */
 export function encodeArgument(argument: string, item: unknown): Attributes {
-  return encodeMap(fieldsOf(argument, item), argument, 0);
+  const attributes = encodeMap(fieldsOf(argument, item), argument, 0);
+  checkFieldNames(argument, { M: attributes });
+  return attributes;
+}
+
+/**
+ * Refuses a field named `__proto__` at any depth of a user's value. DynamoDB could store it, but the
+ * SDK drops it from requests and responses.
+ *
+ * @throws `invalid-argument`
+ */
+export function checkFieldNames(where: string, attribute: Attribute): void {
+  for (const [at, member] of 'L' in attribute ? attribute.L.entries() : []) {
+    checkFieldNames(`${where}[${at}]`, member);
+  }
+  for (const [name, member] of 'M' in attribute ? Object.entries(attribute.M) : []) {
+    if (name === '__proto__') {
+      const expected = 'another name, because the AWS SDK drops this one (or store JSON text)';
+      throw new InvalidArgumentError(`${where}.${name}`, expected, name);
+    }
+    checkFieldNames(`${where}.${name}`, member);
+  }
 }
 
 function encodeMap(map: Record<string, unknown>, where: string, depth: number): Attributes {

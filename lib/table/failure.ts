@@ -8,20 +8,20 @@ const CODES: Partial<Record<FailureReason, HoldfastErrorCode>> = {
   unsupported: 'native-unsupported',
 };
 
-const FAILURES = new WeakMap<object, Failure>();
+/** Registered, so that another bundle of the package finds the failure, too. */
+const FAILURE = Symbol.for('holdfast.failure');
 
 /** Converts a failure to the error that callers get. */
 export function errorOf(name: string, failure: Failure): HoldfastError {
   const { reason, message, cause } = failure;
   const code = CODES[reason] ?? 'store-unavailable';
   const error = new HoldfastError(code, `${name}: ${reason}: ${message}`, { cause });
-  FAILURES.set(error, failure);
-  return error;
+  return Object.defineProperty(error, FAILURE, { value: failure });
 }
 
 /** Returns the failure that an error was made from, if any. */
 export function failureOf(error: unknown): Failure | undefined {
-  return FAILURES.get(error as object);
+  return (error as { readonly [FAILURE]?: Failure } | null | undefined)?.[FAILURE];
 }
 
 /** True for a missing table, permission or region, which no request can get past. */

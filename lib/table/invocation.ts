@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import type { DerivedAbort } from '../util/abort.ts';
-import type { Clock } from '../util/clock.ts';
+import { type DerivedAbort, onAbort } from '../util/abort.ts';
+import type { Clock, Timer } from '../util/clock.ts';
 import { deriveDeadline } from '../util/clock.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
 
@@ -12,6 +12,19 @@ export interface InvocationContext {
 
 export function isContext(value: unknown): value is InvocationContext {
   return typeof (value as InvocationContext | undefined)?.getRemainingTimeInMillis === 'function';
+}
+
+const DURABLE_ADVICE =
+  'put holdfast.handler() around withDurableExecution(), and hold locks with usingDurably()';
+
+/** @throws `invalid-argument` */
+function remainingMsOf(context: InvocationContext): number {
+  const leftMs = isContext(context) ? context.getRemainingTimeInMillis() : Number.NaN;
+  if (Number.isFinite(leftMs)) return leftMs;
+  // Only from outside can the wrapper see that a durable execution suspends.
+  const isDurable = 'lambdaContext' in Object(context);
+  const advice = isDurable ? ` (${DURABLE_ADVICE})` : '';
+  throw new InvalidArgumentError('context', `a Lambda handler's context${advice}`, context);
 }
 
 /** Behavior of the platform between invocations. */
@@ -32,34 +45,51 @@ const SCOPES = new AsyncLocalStorage<ReadonlyMap<Invocations, Invocation>>();
 /** Set in work that several invocations may wait for. */
 const WITHOUT_DEADLINE = new AsyncLocalStorage<true>();
 
-/** One invocation of a function: its deadline, and the work that must finish before it returns. */
+/** Lambda's longest timeout. It limits work that belongs to no invocation that still runs. */
+const TIMEOUT_MS_MAX = 900_000;
+
+/**
+ * One invocation of a function: its deadline, and the work that must finish before it returns.
+ *
+ *     running --> exit --> ended --> overdue      A timeout skips the exit.
+ */
 export class Invocation {
   /** Counts the invocations of an instance, from 1. */
   readonly number: number;
-  /** True inside `holdfast.handler`. Timers may then run until {@link ended}. */
+  /** True inside `holdfast.handler`. Timers may then run until {@link overdue}. */
   readonly isWrapped: boolean;
+  /** Set when the handler is done. */
+  exit: 'returned' | 'threw' | undefined;
   /** True once the wrapper has returned. */
   hasReturned = false;
   readonly #clock: Clock;
-  readonly #deadlineMs: number;
   readonly #end = new AbortController();
+  readonly #overdue = new AbortController();
   readonly #work = new Set<Promise<unknown>>();
+  readonly #cleanups = new Set<() => Promise<unknown>>();
+  #deadlineMs: number;
+  #timer: Timer | undefined;
 
-  /** @throws `invalid-argument` */
-  constructor(clock: Clock, context: InvocationContext, number: number, isWrapped: boolean) {
-    const leftMs = isContext(context) ? context.getRemainingTimeInMillis() : Number.NaN;
-    if (!Number.isFinite(leftMs)) {
-      throw new InvalidArgumentError('context', "a Lambda handler's context", context);
-    }
+  constructor(clock: Clock, leftMs: number, number: number, isWrapped: boolean) {
     this.number = number;
     this.isWrapped = isWrapped;
     this.#clock = clock;
     this.#deadlineMs = clock.monotonicMs() + leftMs;
+    if (isWrapped) this.lastAtLeast(leftMs);
   }
 
-  /** Aborts with `closed` when a wrapped handler has returned, thrown or reached its deadline. */
+  /** Aborts with `closed` when its waits end, and its work is asked to stop. */
   get ended(): AbortSignal {
     return this.#end.signal;
+  }
+
+  /** Aborts when nothing waits for its work any more, so that renewals stop. */
+  get overdue(): AbortSignal {
+    return this.#overdue.signal;
+  }
+
+  get endReason(): ClosedError {
+    return this.ended.reason ?? new ClosedError('the invocation is over');
   }
 
   /** Milliseconds until the deadline, or 0. */
@@ -67,17 +97,57 @@ export class Invocation {
     return Math.max(0, this.#deadlineMs - this.#clock.monotonicMs());
   }
 
-  /** Makes a wrapped handler wait for `work` before it returns. */
+  /** Times it out no earlier. Managed Instances let a handler run on, but not keep its locks. */
+  lastAtLeast(durationMs: number): void {
+    this.#deadlineMs = Math.max(this.#deadlineMs, this.#clock.monotonicMs() + durationMs);
+    this.#timer?.cancel();
+    this.#timer = this.#clock.startTimer(this.remainingMs(), () => this.giveUp());
+  }
+
+  /** Makes a wrapped handler wait for `work` before the process can be frozen. */
   track(work: Promise<unknown>): void {
     this.#work.add(work);
     const forget = () => this.#work.delete(work);
     work.then(forget, forget);
   }
 
-  /** Aborts {@link ended}, and waits for tracked work, including any that the abort starts. */
-  async end(): Promise<void> {
-    this.#end.abort(new ClosedError('the invocation is over'));
+  /**
+   * Registers the release of something that a handler may forget. Returns a function that takes it
+   * back.
+   */
+  atExit(cleanup: () => Promise<unknown>): () => void {
+    this.#cleanups.add(cleanup);
+    return () => this.#cleanups.delete(cleanup);
+  }
+
+  /** Releases what the handler has forgotten. */
+  cleanUp(): Promise<unknown> {
+    const work = Promise.allSettled([...this.#cleanups].map((cleanup) => cleanup()));
+    this.#cleanups.clear();
+    this.track(work);
+    return work;
+  }
+
+  end(): void {
+    if (!this.ended.aborted) this.#end.abort(this.endReason);
+  }
+
+  /** Waits for tracked work, including any that starts meanwhile. */
+  async settle(): Promise<void> {
     while (this.#work.size > 0) await Promise.allSettled(this.#work);
+  }
+
+  /** Ends it without waiting for its work. */
+  giveUp(): void {
+    this.end();
+    this.retire();
+    void this.cleanUp();
+  }
+
+  /** Stops keeping its time. Waits that are still under way have deadlines of their own. */
+  retire(): void {
+    this.#timer?.cancel();
+    this.#overdue.abort(this.endReason);
   }
 }
 
@@ -102,6 +172,11 @@ export class Invocations {
   readonly #running = new Map<Invocation, InvocationContext>();
   /** Invocation of code that has no asynchronous context, such as a listener of an old emitter. */
   #fallback: Invocation | undefined;
+  /** Invocations whose work goes on after their wrapper has returned, beside other handlers. */
+  readonly #lingering = new Set<Invocation>();
+  #background: Invocation | undefined;
+  /** The invocation whose wrapper has returned in this turn of the event loop, before a freeze. */
+  #returning: Invocation | undefined;
   #count = 0;
 
   constructor(clock: Clock, isLambda = false, platform = { overlaps: false, snapshots: false }) {
@@ -115,12 +190,23 @@ export class Invocations {
     const own = SCOPES.getStore()?.get(this);
     // A worker loop keeps the context of the invocation that started it, and serves later ones.
     const isLive = own && (own.isWrapped ? !own.hasReturned : own.remainingMs() > 0);
-    return isLive ? own : this.#fallback;
+    if (isLive) return own;
+    const isAwake = this.platform.overlaps || (this.#isLambda && this.hasHandlers);
+    if (this.#fallback !== undefined || !own?.isWrapped) return this.#fallback;
+    if (isAwake) return this.#afterReturn();
+    // Calls must fail with `closed`, or they would be frozen with an entry in the table.
+    return this.#returning;
   }
 
   /** True while a wrapped handler runs, so that the process is not about to be frozen. */
   get isRunning(): boolean {
     return this.#running.size > 0;
+  }
+
+  /** True while a wrapped handler has not yet returned or thrown. */
+  get hasHandlers(): boolean {
+    for (const { exit } of this.#running.keys()) if (exit === undefined) return true;
+    return false;
   }
 
   /**
@@ -140,7 +226,7 @@ export class Invocations {
 
   /**
    * Starts the deadline of a wait. It aborts with the error from `makeReason` after
-   * {@link limitMs}, with any of `parents`, and when a wrapped handler returns. Dispose of it.
+   * {@link limitMs}, with any of `parents`, and when its invocation ends. Dispose of it.
    */
   deadline(
     timeoutMs: number | undefined,
@@ -158,60 +244,107 @@ export class Invocations {
 
   /** Starts an invocation whose end is not reported. Has no effect inside a wrapped handler. */
   begin(context: InvocationContext): void {
-    const invocation = this.#create(context, false);
+    const invocation = this.#create(remainingMsOf(context), { isWrapped: false });
     if (this.current?.isWrapped) return;
     this.#fallback = invocation;
     if (this.platform.overlaps) SCOPES.enterWith(this.#scopesWith(invocation));
     else if (!this.isRunning) this.#thaw();
   }
 
-  /** Runs a handler as an invocation, and then waits up to `cleanupMs` for its tracked work. */
+  /** Runs a handler as an invocation, and then waits up to `cleanupMs` for its work. */
   async run<Result>(
     context: InvocationContext,
     handler: () => Result,
     cleanupMs: number,
   ): Promise<Awaited<Result>> {
-    const invocation = this.#create(context, true);
+    const invocation = this.#create(remainingMsOf(context), { isWrapped: true });
     // Middleware may have responded for a handler that timed out, which was then frozen.
     for (const [earlier, itsContext] of this.#running) {
-      if (itsContext.getRemainingTimeInMillis() <= 0) this.#timeOut(earlier);
+      if (itsContext.getRemainingTimeInMillis() <= 0) earlier.giveUp();
     }
     if (this.#isLambda && !this.platform.overlaps && !this.isRunning) {
       this.#fallback = invocation;
       this.#thaw();
     }
     this.#running.set(invocation, context);
-    // Managed Instances let a handler run on after its timeout. It must not keep its locks forever.
-    let timer = this.#clock.startTimer(invocation.remainingMs(), () => this.#timeOut(invocation));
+    onAbort([invocation.overdue], () => this.#running.delete(invocation));
+    const scopes = this.#scopesWith(invocation);
     try {
-      return await SCOPES.run(this.#scopesWith(invocation), handler);
+      const result = await SCOPES.run(scopes, handler);
+      invocation.exit = 'returned';
+      return result;
     } finally {
-      timer.cancel();
+      invocation.exit ??= 'threw';
       const waitMs = Math.min(cleanupMs, invocation.remainingMs() - RESERVE_MS.request);
-      await new Promise<void>((resolve) => {
-        timer = this.#clock.startTimer(waitMs, resolve, { keepsProcessAlive: true });
-        void this.#end(invocation).then(resolve);
-      });
-      timer.cancel();
+      // In its own scope, so that it waits for the cleanup that this starts.
+      await SCOPES.run(scopes, () => this.#finish(invocation, waitMs));
       invocation.hasReturned = true;
       this.#running.delete(invocation);
       if (this.#fallback === invocation) this.#fallback = undefined;
     }
   }
 
-  #timeOut(invocation: Invocation): void {
-    this.#running.delete(invocation);
-    void this.#end(invocation);
+  async #finish(invocation: Invocation, waitMs: number): Promise<void> {
+    if (this.platform.overlaps || this.hasHandlers) {
+      // Nothing is frozen now, and through a shared queue its work may be that of another handler.
+      if (!invocation.ended.aborted) this.#linger(invocation);
+      const cleanup = invocation.cleanUp();
+      invocation.hasReturned = true;
+      void invocation.settle().then(() => invocation.retire());
+      await this.#within(waitMs, cleanup);
+      return;
+    }
+    const all = [invocation, ...this.#lingering];
+    // First, so that no hold is passed on to a waiter of these invocations.
+    for (const each of all) each.end();
+    for (const each of all) {
+      each.exit ??= invocation.exit;
+      void each.cleanUp();
+    }
+    await this.#within(waitMs, Promise.all(all.map((each) => each.settle())));
+    for (const each of all) each.giveUp();
+    if (!this.#isLambda) return;
+    this.#returning = invocation;
+    this.#clock.startTimer(0, () => (this.#returning = undefined));
   }
 
-  /** Ends an invocation in its own scope, so that it waits for the cleanup that this starts. */
-  #end(invocation: Invocation): Promise<void> {
-    return SCOPES.run(this.#scopesWith(invocation), () => invocation.end());
+  /** Lets work go on for as long as any of the handlers that may be waiting for it. */
+  #linger(invocation: Invocation): void {
+    invocation.lastAtLeast(this.#longestMs());
+    this.#lingering.add(invocation);
+    onAbort([invocation.overdue], () => this.#lingering.delete(invocation));
   }
 
-  #create(context: InvocationContext, isWrapped: boolean): Invocation {
+  /** Returns the scope of calls from the asynchronous context of a handler that has returned. */
+  #afterReturn(): Invocation {
+    const longestMs = this.#longestMs();
+    const known = this.#background;
+    const neededMs = longestMs === 0 ? TIMEOUT_MS_MAX / 2 : longestMs - MARGIN_MS / 2;
+    const leftMs = known?.ended.aborted === false ? known.remainingMs() : 0;
+    if (known !== undefined && leftMs > Math.max(0, neededMs)) return known;
+    this.#background = this.#create(longestMs || TIMEOUT_MS_MAX, { isWrapped: true });
+    this.#linger(this.#background);
+    return this.#background;
+  }
+
+  /** Time until the last deadline of the running invocations, or 0. */
+  #longestMs(): number {
+    return [...this.#running.keys()].reduce((ms, each) => Math.max(ms, each.remainingMs()), 0);
+  }
+
+  #within(waitMs: number, work: Promise<unknown>): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#clock.startTimer(waitMs, resolve, { keepsProcessAlive: true });
+      void work.then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  #create(leftMs: number, { isWrapped }: Pick<Invocation, 'isWrapped'>): Invocation {
     this.#count += 1;
-    return new Invocation(this.#clock, context, this.#count, isWrapped);
+    return new Invocation(this.#clock, leftMs, this.#count, isWrapped);
   }
 
   #scopesWith(invocation: Invocation): ReadonlyMap<Invocations, Invocation> {

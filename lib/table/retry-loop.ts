@@ -56,6 +56,8 @@ interface RetryParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly invocations?: Invocations;
+  /** True if the credentials have worked before. */
+  readonly hasResponded?: boolean;
 }
 
 /** Pace and limit of the retries of one operation. */
@@ -208,7 +210,8 @@ export class RetryLoop {
     // Throttling is no outage: a crowd that starts together is served one after the other.
     const usualMs = OUTAGE_MAX_MS[failure.reason === 'throttled' ? 'wait' : 'try'];
     const { isBackground, outageMaxMs = isBackground ? Infinity : usualMs } = this.#policy;
-    const isDenied = failure.reason === 'access-denied' && !this.#hasResponse && !isBackground;
+    const hasWorked = this.#hasResponse || this.#parts.hasResponded === true;
+    const isDenied = failure.reason === 'access-denied' && !hasWorked && !isBackground;
     const isOver = nowMs - this.#failingSinceMs > (isDenied ? CREDENTIALS_MAX_MS : outageMaxMs);
     return failure.retryable && !isOver && this.pause(undefined, signal);
   }

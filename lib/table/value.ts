@@ -14,6 +14,23 @@ export interface ValueMap {
   readonly [name: string]: Value;
 }
 
+/**
+ * An argument that takes a {@link Value}. `Given` is inferred, and admits what TypeScript would
+ * refuse although it is JSON: interfaces, and optional fields.
+ */
+export type ValueInput<Given> = Value | (Given & JsonShape<Given>);
+
+/** `Given`, with `never` in place of everything that JSON can't hold. */
+type JsonShape<Given> = Given extends Value
+  ? Given
+  : Given extends readonly (infer Member)[]
+    ? readonly JsonShape<Member>[]
+    : Given extends (...parameters: never) => unknown
+      ? never
+      : Given extends object
+        ? { readonly [Name in keyof Given]: JsonShape<Given[Name]> | undefined }
+        : never;
+
 /** Tests for a built-in type. Unlike `instanceof`, it accepts other realms, such as Jest's. */
 export function hasTag(value: unknown, tag: string): boolean {
   return Object.prototype.toString.call(value) === `[object ${tag}]`;

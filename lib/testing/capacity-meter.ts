@@ -99,7 +99,10 @@ export class CapacityMeter implements Capacity {
     const { readUnitsPerSecond = 3_000, writeUnitsPerSecond = 1_000 } = options;
     for (const [name, limit] of Object.entries({ readUnitsPerSecond, writeUnitsPerSecond })) {
       if (typeof limit === 'number' && limit > 0) continue;
-      throw new HoldfastError('invalid-argument', `${name} must be a number above 0, got ${limit}`);
+      throw Object.assign(
+        new HoldfastError('invalid-argument', `${name} must be a number above 0, got ${limit}`),
+        { argument: name },
+      );
     }
     this.throttles = options.throttles ?? true;
     this.#clock = options.clock ?? systemClock;

@@ -5,7 +5,7 @@ import type { Engine } from '../table/engine.ts';
 import type { InvocationContext } from '../table/invocation.ts';
 import { type Clock, sleep } from '../util/clock.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
-import { checkKnown, checkWhole } from '../util/option-checks.ts';
+import { checkKnown, checkNumber, checkWhole } from '../util/option-checks.ts';
 import type { Random } from '../util/random.ts';
 import type { FaultEngine } from './fault-engine.ts';
 import { Sandbox, type Snapshot } from './sandbox.ts';
@@ -14,6 +14,8 @@ import { Sandbox, type Snapshot } from './sandbox.ts';
 export interface VirtualFunctionOptions {
   /** Time limit of an invocation, in milliseconds, up to 900,000. @default 3000, as in Lambda */
   readonly timeoutMs?: number | undefined;
+  /** Time for which an environment runs on after a timeout, in milliseconds. @default 10 */
+  readonly killDelayMs?: number | undefined;
   /** Behavior of the monotonic clock while an environment is frozen. @default 'runs' */
   readonly frozenClock?: 'runs' | 'stops' | undefined;
   /**
@@ -90,6 +92,7 @@ interface Environment<Event, Result> {
   readonly running: Set<(error: unknown) => void>;
 }
 
+const KILL_DELAY_MS = 10;
 /** Lambda's waits before the second and the third attempt at an asynchronous event. */
 const RETRY_DELAYS_MS = [60_000, 120_000];
 
@@ -118,9 +121,17 @@ export class VirtualFunction<Event = unknown, Result = unknown> {
     init: VirtualInit<Event, Result>,
     options: VirtualFunctionOptions = {},
   ) {
-    checkKnown(options, ['timeoutMs', 'frozenClock', 'concurrency', 'snapshot', 'namespace']);
+    checkKnown(options, [
+      'timeoutMs',
+      'killDelayMs',
+      'frozenClock',
+      'concurrency',
+      'snapshot',
+      'namespace',
+    ]);
     const { timeoutMs = 3_000, concurrency = 1, frozenClock = 'runs', snapshot } = options;
     checkWhole('timeoutMs', timeoutMs, 1, 900_000);
+    checkNumber('killDelayMs', options.killDelayMs, 0, 900_000);
     checkWhole('concurrency', concurrency, 1, 10_000);
     if (frozenClock !== 'runs' && frozenClock !== 'stops') {
       throw new InvalidArgumentError('frozenClock', "'runs' or 'stops'", frozenClock);
@@ -195,7 +206,11 @@ export class VirtualFunction<Event = unknown, Result = unknown> {
       const fail = (error: unknown) => finish(() => reject(error));
       const timeOut = () => {
         reject(new InvocationError(this.name, 'timed-out'));
-        if (this.#concurrency === 1) this.#kill(environment);
+        if (this.#concurrency > 1) return;
+        // Lambda's kill is not exact, so the function's own timers for the deadline fire before it.
+        const { killDelayMs = KILL_DELAY_MS } = this.#options;
+        this.#environments.delete(environment);
+        clock.startTimer(killDelayMs, () => this.#kill(environment));
       };
       const call = async () => {
         const handler = await environment.handler;
@@ -206,11 +221,15 @@ export class VirtualFunction<Event = unknown, Result = unknown> {
         const deadlineMs = clock.monotonicMs() + this.#timeoutMs;
         const timer = clock.startTimer(this.#timeoutMs, timeOut, { keepsProcessAlive: true });
         cancelTimeout = () => timer.cancel();
-        const result = await handler(event, {
-          functionName: this.name,
-          awsRequestId,
-          getRemainingTimeInMillis: () => Math.round(deadlineMs - clock.monotonicMs()),
-        });
+        const getRemainingTimeInMillis = () => Math.round(deadlineMs - clock.monotonicMs());
+        const context = { functionName: this.name, awsRequestId, getRemainingTimeInMillis };
+        let result: Result;
+        try {
+          result = await handler(event, context);
+        } finally {
+          // AWS's runtime client responds a turn of the event loop later. Requests can leave in it.
+          await sleep(sandbox.clock, 0);
+        }
         finish(() => resolve(result));
       };
       running.add(fail);

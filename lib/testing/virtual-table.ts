@@ -1,6 +1,7 @@
 import { Holdfast } from '../api/holdfast.ts';
 import type { HoldfastOptions } from '../runtime/options.ts';
 import type { Engine } from '../table/engine.ts';
+import { checkKeyNames } from '../table/key-names.ts';
 import { MemoryEngine } from '../table/memory/engine.ts';
 import { MEMORY_TABLES, type MemoryTablesOptions } from '../table/memory/tables.ts';
 import { warnUnknown } from '../util/option-checks.ts';
@@ -21,8 +22,12 @@ const VERSIONS_MAX = 1_000;
 
 /** Options of a {@link VirtualTable}. */
 export interface VirtualTableOptions extends Pick<MemoryTablesOptions, 'onRequest'> {
-  /** Key attributes of your own tables, which exist beside Holdfast's. @default none */
-  readonly tables?: MemoryTablesOptions['tables'];
+  /**
+   * Your own tables, each with the name of its partition key and, if it has one, its sort key:
+   * `{ stock: ['sku'], orders: ['customer', 'number'] }`. They exist beside Holdfast's.
+   * @default none
+   */
+  readonly tables?: Readonly<Record<string, readonly (string | undefined)[]>> | undefined;
 }
 
 /** Options of {@link VirtualTable.connect}. */
@@ -78,7 +83,11 @@ export class VirtualTable {
 
   constructor(options: VirtualTableOptions = {}) {
     warnUnknown('VirtualTable', options, ['tables', 'onRequest']);
-    const tables = { ...MEMORY_TABLES, ...options.tables };
+    const tables = { ...MEMORY_TABLES };
+    for (const [table, names] of Object.entries(options.tables ?? {})) {
+      checkKeyNames(table, names);
+      tables[table] = names;
+    }
     this.#history = new ItemHistory(this.clock, tables, VERSIONS_MAX);
     this.engine = new MemoryEngine({
       tables,
@@ -100,7 +109,9 @@ export class VirtualTable {
     options: Pick<HoldfastOptions, 'namespace' | 'mode'> = {},
   ): VirtualProcess {
     const { clock, network, random } = this.connect();
-    const holdfast = new Holdfast({ ...options, label, engine: network, clock, random });
+    // Not by the environment, which may be that of a local stack's functions.
+    const { mode = 'service' } = options;
+    const holdfast = new Holdfast({ ...options, mode, label, engine: network, clock, random });
     return { holdfast, clock, network };
   }
 

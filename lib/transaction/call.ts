@@ -1,3 +1,6 @@
+import { Callback } from '../hold/callback.ts';
+import { withTimeToSettle } from '../runtime/patience.ts';
+import { retryInTurn } from '../runtime/retry-turns.ts';
 import { sameAttribute, sameAttributes } from '../table/attribute.ts';
 import type {
   CancellationReason,
@@ -6,26 +9,20 @@ import type {
   WriteStatement,
 } from '../table/engine.ts';
 import { isSetupMistake } from '../table/failure.ts';
-import type { TransactionalRelease } from '../table/joining.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { raceAbort } from '../util/abort.ts';
-import { describeValue } from '../util/errors.ts';
+import { describeValue, HoldfastError } from '../util/errors.ts';
 import { invariant } from '../util/invariant.ts';
 import { warn } from '../util/warn.ts';
 import type { DeprecatedTransactOptions } from './deprecated.ts';
-import { nameOf, TransactionConflictError } from './errors.ts';
+import { nameOf, OutcomeUnknownError, TransactionConflictError } from './errors.ts';
 import type { Fences } from './fences.ts';
 import { checkCount } from './limits.ts';
 import { Marker } from './marker.ts';
-import {
-  isContention,
-  newId,
-  readItem,
-  readTogether,
-  send,
-  throwFailure,
-  writeAlone,
-} from './requests.ts';
+import { readTogether, writeTogether } from './native.ts';
+import { PendingCalls } from './pending-calls.ts';
+import type { Releases } from './releases.ts';
+import { isContention, newId, readItem, send, throwFailure, writeAlone } from './requests.ts';
 import { encodeResult } from './result.ts';
 import {
   adoption,
@@ -55,10 +52,15 @@ export interface CallParts<Value> extends Pick<DeprecatedTransactOptions, 'onRet
   readonly runtime: TransactionRuntime;
   readonly tables: Tables;
   readonly fences: Fences;
+  readonly releases: Releases;
   readonly body: Body<Value>;
   readonly signal: AbortSignal;
   readonly key: string | undefined;
+  /** Hash of the payload that the key stands for. */
+  readonly fingerprint: string | undefined;
   readonly maxAttempts: number;
+  /** Called before each wait for other writers. May abort the signal. */
+  readonly onConflict: () => void;
 }
 
 /** Number of times that a commit is corrected and sent again without running the function. */
@@ -75,8 +77,8 @@ export class Call<Value> {
   readonly #returned = new Map<number, Returned<Value>>();
   /** The attempt that was applied. */
   #applied: Returned<Value> | undefined;
-  /** Holds that any attempt wanted to release. */
-  readonly #endings = new Set<TransactionalRelease>();
+  /** Set while the function runs, which may be longer than the call if its signal aborts. */
+  #running: Promise<unknown> | undefined;
   /** Reason why the last attempt failed, for the error message. */
   #obstacle = '';
   #comparesValues = true;
@@ -91,19 +93,37 @@ export class Call<Value> {
   }
 
   async run(): Promise<Committed<Value>> {
+    const { runtime, signal, key = this.#id } = this.#parts;
+    const inDoubt = () =>
+      this.#isOpen ? new OutcomeUnknownError(key, signal.reason) : signal.reason;
+    let committed: Committed<Value>;
+    try {
+      committed = await withTimeToSettle(runtime, signal, inDoubt, (late) => this.#decide(late));
+    } finally {
+      const settle = () => this.#parts.releases.settle(this.#applied?.endings);
+      // A function that is still running relies on its holds.
+      if (this.#running === undefined) await settle();
+      else Callback.extendUntil(this.#running.then(settle), this.#parts.runtime.closeTimeoutMs);
+    }
+    return committed;
+  }
+
+  /** Runs the callbacks of the commit that {@link run} has returned. */
+  async announce(committed: Committed<Value>): Promise<Committed<Value>> {
+    const onCommitErrors = await runCallbacks(this.#applied?.afterCommit ?? []);
+    return onCommitErrors.length === 0 ? committed : { ...committed, onCommitErrors };
+  }
+
+  async #decide(late: AbortSignal): Promise<Committed<Value>> {
     let committed: Committed<Value> | undefined;
     try {
       committed = await this.#repeat();
     } catch (error) {
       // Without this, the caller could hear "sold out" and then a late request places the order.
-      committed = await this.#close(error);
+      committed = await this.#close(error, late);
       if (committed === undefined) throw error;
-    } finally {
-      const released = new Set(this.#applied?.endings);
-      await Promise.all([...this.#endings].map((ending) => ending.settle(released.has(ending))));
     }
-    const onCommitErrors = await runCallbacks(this.#applied?.afterCommit ?? []);
-    return onCommitErrors.length === 0 ? committed : { ...committed, onCommitErrors };
+    return committed;
   }
 
   async #repeat(): Promise<Committed<Value>> {
@@ -113,11 +133,15 @@ export class Call<Value> {
     const retry = new RetryLoop(runtime.client, 'transaction', {}, signal);
     let conflicts = 0;
     for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
-      const result = await this.#attempt(attempt);
+      const run = () => this.#attempt(attempt);
+      const result = await (conflicts === 0
+        ? run()
+        : retryInTurn(runtime, this.#obstacle, signal, run));
       if (typeof result === 'object') return result;
       if (attempt < maxAttempts) this.#parts.onRetry?.({ attempts: attempt, item: this.#obstacle });
       if (result === 'conflict' && attempt < maxAttempts) {
         conflicts += 1;
+        this.#parts.onConflict();
         // Pauses get shorter, so that old transactions get ahead of new ones.
         const longestMs = Math.max(50, 400 / conflicts);
         await retry.pause({ firstMs: longestMs, longestMs });
@@ -130,10 +154,17 @@ export class Call<Value> {
   async #attempt(attempt: number): Promise<Attempted<Value>> {
     const { runtime, tables, body, signal, key, maxAttempts } = this.#parts;
     const read = (address: Row['address']) => readItem(runtime, address, signal);
-    const tx = new Transaction({ tables, read, assumesAbsence: attempt === 1 && maxAttempts > 1 });
+    const calls = new PendingCalls(runtime.client.clock, signal);
+    const assumesAbsence = attempt === 1 && maxAttempts > 1;
+    const tx = new Transaction({ tables, calls, read, assumesAbsence });
+    const running = calls.run(() => body(tx));
+    this.#running = Promise.allSettled([running]).then(() => {
+      this.#parts.releases.add(tx.end().endings);
+      this.#running = undefined;
+    });
     let value: Value;
     try {
-      value = await raceAbort((async () => body(tx))(), signal, () => undefined);
+      value = await raceAbort(running, signal, () => undefined);
     } catch (error) {
       // The function may have thrown because it saw half of another transaction.
       if (await this.#isOfOneMoment(this.#end(tx).rows)) throw error;
@@ -148,12 +179,13 @@ export class Call<Value> {
     }
     const result = key === undefined ? undefined : encodeResult(value, warnOfMethods);
     if (rows.some(lacksVersion) && !(await this.#adopt(rows))) return 'conflict';
-    return this.#commit(rows, { run: this.#id, attempt, result });
+    const { fingerprint } = this.#parts;
+    return this.#commit(rows, { run: this.#id, attempt, result, fingerprint });
   }
 
   #end(tx: Transaction): Draft {
     const draft = tx.end();
-    for (const ending of draft.endings) this.#endings.add(ending);
+    this.#parts.releases.add(draft.endings);
     checkCount(draft.rows);
     return draft;
   }
@@ -182,7 +214,7 @@ export class Call<Value> {
     const statements = rows.map(({ address }) => adoption(address, newId(runtime)));
     // The marker keeps a late copy from bringing back a version that others have removed.
     const marker = new Marker(runtime, newId(runtime)).put({ run: this.#id, attempt: 1 });
-    const response = await this.#send([...statements, marker]);
+    const response = await this.#send([...statements, marker], rows);
     if (isRejected(response) && isLoneWrite(all)) {
       const statement = statements[0] as WriteStatement;
       const alone = await send(runtime, (engine, how) => engine.write(statement, how), signal);
@@ -228,10 +260,10 @@ export class Call<Value> {
       fences,
       comparesValues: this.#comparesValues,
     });
-    for (const hold of this.#endings) hold.stop();
+    this.#parts.releases.stop();
     const wasOpen = this.#isOpen;
     this.#isOpen = true;
-    const response = await this.#send(statements);
+    const response = await this.#send(statements, rows);
     if (!isRejected(response)) return response;
     this.#isOpen = wasOpen;
     if (wasOpen || !isLoneWrite(rows)) return response;
@@ -245,10 +277,14 @@ export class Call<Value> {
     return alone;
   }
 
-  /** Sends a request with a marker. Repeats it up to three times if other transactions are busy. */
-  #send(statements: readonly Statement[]) {
+  /** Sends a request with a marker. */
+  #send(statements: readonly Statement[], rows: readonly Row[]) {
     const { runtime, signal } = this.#parts;
-    return send(runtime, (engine, options) => engine.transactWrite(statements, options), signal, 3);
+    return writeTogether(runtime, statements, this.#addressesWithMarker(rows), signal);
+  }
+
+  #addressesWithMarker(rows: readonly Row[]): Row['address'][] {
+    return [...rows.map(({ address }) => address), this.#marker.address];
   }
 
   /** Throws if a request failed for a reason that another attempt can't overcome. */
@@ -258,12 +294,7 @@ export class Call<Value> {
       if (!('failure' in part)) continue;
       this.#obstacle = part.failure.message;
       if (isContention(part.failure)) continue;
-      await throwFailure(
-        runtime,
-        part.failure,
-        [...rows.map(({ address }) => address), this.#marker.address],
-        signal,
-      );
+      await throwFailure(runtime, part.failure, this.#addressesWithMarker(rows), signal);
     }
   }
 
@@ -310,13 +341,21 @@ export class Call<Value> {
   /** Returns the commit that a marker names: of this call or, with a key, of another one. */
   #found(commit: Committed<unknown>): Committed<Value> {
     if (commit.id === this.#id) return this.#committed(commit.attempts);
-    return commit as Committed<Value>;
+    // The marker of that commit refuses every request of this call.
+    this.#isOpen = false;
+    const [own, stored] = [this.#parts.fingerprint, this.#marker.fingerprint];
+    if (own === undefined || stored === undefined || own === stored)
+      return commit as Committed<Value>;
+    const message =
+      `transaction '${this.#parts.key}': the key was already used with another fingerprint. ` +
+      'Use a new key for a new payload';
+    throw new HoldfastError('fingerprint-mismatch', message);
   }
 
   /** Stops all requests that are under way. Returns the commit, if one of them was applied. */
-  async #close(cause?: unknown): Promise<Committed<Value> | undefined> {
+  async #close(cause?: unknown, late?: AbortSignal): Promise<Committed<Value> | undefined> {
     if (!this.#isOpen) return undefined;
-    const faster = await this.#marker.close(this.#id, cause);
+    const faster = await this.#marker.close(this.#id, cause, late);
     return faster && this.#found(faster);
   }
 }

@@ -1,6 +1,16 @@
 import { textOfAttributes } from '../table/attribute.ts';
+import { decodeItem, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { HoldfastError } from '../util/errors.ts';
+
+declare module '../util/errors.ts' {
+  interface HoldfastErrorTypes {
+    /** Names the item. */
+    'check-failed': CheckFailedError;
+    /** Has the key for `outcome()`, if a transaction threw it. */
+    'outcome-unknown': OutcomeUnknownError;
+  }
+}
 
 /**
  * Thrown with code `transaction-conflict` when other programs changed the same items in each
@@ -68,12 +78,18 @@ export class FenceLostError extends HoldfastError {
  * transaction had no effect.
  */
 export class CheckFailedError extends HoldfastError {
-  /** @deprecated Use `message`. */
+  /** Table of the item. */
+  readonly table: string;
+  /** Key of the item, such as `{ sku: 'tea' }`. */
+  readonly key: PlainItem;
+  /** @deprecated Use `table` and `key`. */
   readonly item: string;
 
   /** @internal */
   constructor(item: ItemAddress, statement: string) {
     super('check-failed', `${nameOf(item)}: ${statement}`);
+    this.table = item.table;
+    this.key = decodeItem(item.key);
     this.item = nameOf(item);
   }
 }

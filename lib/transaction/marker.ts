@@ -1,4 +1,4 @@
-import { type Attributes, sameAttributes } from '../table/attribute.ts';
+import { type Attributes, sameAttributes, stringOf } from '../table/attribute.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { OutcomeUnknownError } from './errors.ts';
@@ -21,6 +21,8 @@ export class Marker {
   readonly #runtime: TransactionRuntime;
   readonly #name: string;
   readonly address: ItemAddress;
+  /** Fingerprint of the commit that was last seen, if its call had one. */
+  fingerprint: string | undefined;
   /** Closed marker of an earlier call. The next request replaces it. */
   #closed: Attributes | undefined;
 
@@ -52,6 +54,7 @@ export class Marker {
   learn(item: Attributes | undefined): Committed<unknown> | undefined {
     const committed = item && parseMarker(item);
     if (committed === undefined) this.#closed = item;
+    else this.fingerprint = item?.fingerprint && stringOf(item.fingerprint);
     return committed;
   }
 
@@ -59,13 +62,20 @@ export class Marker {
    * Makes sure that no earlier request can be applied any more. If one was already, returns its
    * commit.
    *
+   * @param signal ends the retries
    * @throws OutcomeUnknownError if the table does not respond
    */
-  async close(run: string, cause?: unknown): Promise<Committed<unknown> | undefined> {
+  async close(
+    run: string,
+    cause?: unknown,
+    signal?: AbortSignal,
+  ): Promise<Committed<unknown> | undefined> {
     for (;;) {
       const statement = this.put({ run });
-      const result = await send(this.#runtime, (engine, options) =>
-        engine.write(statement, options),
+      const result = await send(
+        this.#runtime,
+        (engine, options) => engine.write(statement, options),
+        signal,
       );
       if (result.kind === 'applied') return undefined;
       if (result.kind !== 'refused') {

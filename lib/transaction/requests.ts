@@ -108,16 +108,6 @@ export async function readItem(
   return result.kind === 'found' ? result.item : undefined;
 }
 
-/** Reads up to 100 items as they were at the same moment. */
-export async function readTogether(
-  runtime: TransactionRuntime,
-  items: readonly ItemAddress[],
-  signal: AbortSignal,
-): Promise<readonly (Attributes | undefined)[]> {
-  const result = await send(runtime, (engine, how) => engine.transactGet(items, how), signal);
-  return 'failure' in result ? throwFailure(runtime, result.failure, items, signal) : result.items;
-}
-
 /** Throws the error of a failed request for `items`. If the caller gave up, that is its reason. */
 export async function throwFailure(
   runtime: TransactionRuntime,
@@ -129,7 +119,9 @@ export async function throwFailure(
   const { reason, message, cause } = failure;
   if (reason === 'invalid-request') {
     const text = `DynamoDB refused the transaction: ${message}`;
-    throw new HoldfastError('invalid-argument', text, { cause });
+    throw Object.assign(new HoldfastError('invalid-argument', text, { cause }), {
+      argument: 'transaction',
+    });
   }
   if (reason === 'unsupported') {
     const advice =

@@ -14,6 +14,7 @@ export interface Row {
    */
   seen?: { readonly item: Attributes | undefined; readonly isAssumed?: true };
   change?:
+    | undefined
     | { readonly kind: 'put'; readonly item: Attributes }
     /** An attribute that is `undefined` is removed. */
     | { readonly kind: 'update'; readonly attributes: Partial<Attributes> }
@@ -115,6 +116,8 @@ export interface MarkerContent {
   readonly attempt?: number | undefined;
   /** The function's return value, if the call has an idempotency key. */
   readonly result?: StoredResult | undefined;
+  /** Hash of the payload that the key stands for. */
+  readonly fingerprint?: string | undefined;
 }
 
 export function markerAddress(table: string, namespace: string, name: string): ItemAddress {
@@ -126,13 +129,15 @@ export function markerAddress(table: string, namespace: string, name: string): I
 export function markerPut(
   { table, key }: ItemAddress,
   seen: Attributes | undefined,
-  { run, attempt, result, version, nowMs }: MarkerContent & { version: string; nowMs: number },
+  content: MarkerContent & { version: string; nowMs: number },
 ) {
+  const { run, attempt, result, fingerprint, version, nowMs } = content;
   const item = {
     run: { S: run },
     ...(attempt === undefined ? { closed: { BOOL: true } } : { attempt: { N: `${attempt}` } }),
     ...(result?.json !== undefined && { result: { S: result.json } }),
     ...(result?.exact !== undefined && { exact: { S: result.exact } }),
+    ...(fingerprint !== undefined && { fingerprint: { S: fingerprint } }),
     [VERSION]: { S: version },
     // Much longer than a copy of a request can take to arrive.
     [TTL_ATTRIBUTE]: { N: `${Math.ceil(nowMs / 1_000) + DAY_SECONDS}` },

@@ -1,6 +1,7 @@
 import { versionRemovers } from '../hold/fence.ts';
 import { encodeValue, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress } from '../table/engine.ts';
+import { checkKeyNames } from '../table/key-names.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { removeVersion } from './fences.ts';
 
@@ -15,10 +16,7 @@ export class Tables {
   constructor(tables: Readonly<Record<string, KeyNames>>, ownTable: string) {
     this.#keys = new Map(Object.entries(tables ?? {}));
     for (const [table, key] of this.#keys) {
-      const isKey = Array.isArray(key) && (key.length === 1 || key.length === 2);
-      if (!isKey || !key.every((name) => typeof name === 'string' && name !== '')) {
-        throw new InvalidArgumentError(`tables.${table}`, "['partition key', 'sort key']", key);
-      }
+      checkKeyNames(table, key);
       // Holdfast's own rows have no versions, so transactions could not protect them.
       if (table !== ownTable) continue;
       throw new InvalidArgumentError('tables', "your own tables, not Holdfast's", table);

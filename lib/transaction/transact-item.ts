@@ -1,6 +1,6 @@
 import { type FenceableInput, isMarshalled, withoutVersion } from '../hold/fence.ts';
 import type { Attributes } from '../table/attribute.ts';
-import { decodeItem, encodeArgument } from '../table/codec.ts';
+import { checkFieldNames, decodeItem, defined, encodeArgument } from '../table/codec.ts';
 import type { ItemAddress, Statement } from '../table/engine.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import type { Tables } from './tables.ts';
@@ -47,9 +47,9 @@ export function parseTransactItem(
   }
   const encode = (field: 'Item' | 'Key' | 'ExpressionAttributeValues') => {
     const given = input[field] ?? {};
-    return isMarshalled(input)
-      ? (given as Attributes)
-      : encodeArgument(`${action}.${field}`, given);
+    if (!isMarshalled(input)) return encodeArgument(`${action}.${field}`, given);
+    checkFieldNames(`${action}.${field}`, { M: defined(given) as Attributes });
+    return given as Attributes;
   };
   const {
     TableName: table = '',

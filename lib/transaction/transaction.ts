@@ -10,10 +10,12 @@ import type {
 } from '../table/joining.ts';
 import { VERSION } from '../table/schema.ts';
 import { isPlainObject } from '../table/value.ts';
-import { describeValue, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { describeValue, InvalidArgumentError } from '../util/errors.ts';
 import { warnUnknown } from '../util/option-checks.ts';
+import { Queue } from '../util/queue.ts';
 import { warn } from '../util/warn.ts';
 import { CheckFailedError, FenceLostError, nameOf } from './errors.ts';
+import type { PendingCalls } from './pending-calls.ts';
 import { changed, imageOf, type Row, shown } from './rows.ts';
 import type { Tables } from './tables.ts';
 import { parseTransactItem, type TransactItem } from './transact-item.ts';
@@ -31,6 +33,7 @@ export type ItemKey<Key extends object = PlainItem> = readonly [table: string, k
 
 interface TransactionParts {
   readonly tables: Tables;
+  readonly calls: PendingCalls;
   readonly read: (address: ItemAddress) => Promise<Attributes | undefined>;
   /** Lets inserts assume that the item does not exist. Saves a read, or costs another attempt. */
   readonly assumesAbsence: boolean;
@@ -48,15 +51,16 @@ export interface Draft {
  * The parameter of a transaction's function. Use it for all reads and writes of the transaction.
  *
  * Reads return committed items, with the function's own changes. Writes are sent when the function
- * returns. If other programs change an item that the function has read, the function runs again,
- * and its result or error is forgotten.
+ * has returned and all its calls have ended. If other programs change an item that the function has
+ * read, the function runs again, and its result or error is forgotten.
  */
 export class Transaction {
   readonly #parts: TransactionParts;
   readonly #rows = new Map<string, Row>();
   readonly #endings: TransactionalRelease[] = [];
   readonly #afterCommit: (() => unknown)[] = [];
-  #isOver = false;
+  /** Steps on one row, such as the release and the claim of a name, build on each other. */
+  readonly #steps = new Map<string, Queue>();
 
   /** @internal */
   constructor(parts: TransactionParts) {
@@ -73,10 +77,8 @@ export class Transaction {
   get(table: string, key: object): Promise<PlainItem | undefined>;
   /** Reads an item of a type of yours. The type is not checked. */
   get<Item extends object = PlainItem>(table: string, key: object): Promise<Item | undefined>;
-  async get(table: string, key: object): Promise<PlainItem | undefined> {
-    const row = this.#row(this.#parts.tables.addressOf(table, key));
-    if (row.change === undefined || row.change.kind === 'update') await this.#read(row);
-    return shown(imageOf(row));
+  get(table: string, key: object): Promise<PlainItem | undefined> {
+    return this.#parts.calls.track('read', () => this.#get(table, key));
   }
 
   /**
@@ -90,7 +92,12 @@ export class Transaction {
     keys: readonly ItemKey<object>[],
   ): Promise<(Item | undefined)[]>;
   getAll(keys: readonly ItemKey<object>[]): Promise<(PlainItem | undefined)[]> {
-    return Promise.all(keys.map(([table, key]) => this.get(table, key)));
+    return this.#parts.calls.track('read', async () => {
+      const reads = keys.map(([table, key]) => this.#get(table, key));
+      // A failure must not leave the other reads running unseen.
+      await Promise.allSettled(reads);
+      return Promise.all(reads);
+    });
   }
 
   /**
@@ -99,8 +106,10 @@ export class Transaction {
    * @throws `invalid-argument`
    */
   put(table: string, item: object): void {
-    const row = this.#row(this.#parts.tables.addressOf(table, item));
-    row.change = { kind: 'put', item: encodeWritten('item', item) };
+    this.#parts.calls.write(() => {
+      const row = this.#row(this.#parts.tables.addressOf(table, item));
+      row.change = { kind: 'put', item: encodeWritten('item', item) };
+    });
   }
 
   /**
@@ -109,11 +118,24 @@ export class Transaction {
    *
    * @throws {@link CheckFailedError} if the item exists, and the same errors as {@link get}
    */
-  async insert(table: string, item: object): Promise<void> {
-    const row = this.#row(this.#parts.tables.addressOf(table, item));
-    if (this.#parts.assumesAbsence) row.seen ??= { item: undefined, isAssumed: true };
-    await this.check(table, item, (before) => before === undefined, 'the item exists already');
-    this.put(table, item);
+  insert(table: string, item: object): Promise<void> {
+    return this.#parts.calls.track('write', async () => {
+      const row = this.#row(this.#parts.tables.addressOf(table, item));
+      const before = row.change;
+      // Written at once, so that the calls after it build on it even if it is not awaited.
+      const change = { kind: 'put', item: encodeWritten('item', item) } as const;
+      row.change = change;
+      if (this.#parts.assumesAbsence) row.seen ??= { item: undefined, isAssumed: true };
+      try {
+        if (needsRead(before)) await this.#read(row);
+        if (imageOf({ ...row, change: before }) === undefined) return;
+        throw new CheckFailedError(row.address, 'the item exists already');
+      } catch (error) {
+        if (row.change === change) row.change = before;
+        else this.#parts.calls.fail(error);
+        throw error;
+      }
+    });
   }
 
   /**
@@ -122,6 +144,10 @@ export class Transaction {
    * @throws `invalid-argument`
    */
   update(table: string, key: object, changes: Changes<object>): void {
+    this.#parts.calls.write(() => this.#update(table, key, changes));
+  }
+
+  #update(table: string, key: object, changes: Changes<object>): void {
     warnUnknown('tx.update()', changes, ['set', 'remove']);
     const { set = {}, remove = [] } = changes;
     const row = this.#row(this.#parts.tables.addressOf(table, key));
@@ -145,7 +171,9 @@ export class Transaction {
    * @throws `invalid-argument`
    */
   delete(table: string, key: object): void {
-    this.#row(this.#parts.tables.addressOf(table, key)).change = { kind: 'delete' };
+    this.#parts.calls.write(() => {
+      this.#row(this.#parts.tables.addressOf(table, key)).change = { kind: 'delete' };
+    });
   }
 
   /**
@@ -154,14 +182,23 @@ export class Transaction {
    * @param statement text for the error, such as `'the account is open'`
    * @throws {@link CheckFailedError}, and the same errors as {@link get}
    */
-  async check<Item extends object = PlainItem>(
+  check<Item extends object = PlainItem>(
     table: string,
     key: object,
     holds: (item: Item | undefined) => boolean,
     statement = 'a condition of the transaction does not hold',
   ): Promise<void> {
-    if (holds(await this.get<Item>(table, key))) return;
-    throw new CheckFailedError(this.#parts.tables.addressOf(table, key), statement);
+    return this.#parts.calls.track('write', async () => {
+      const row = this.#row(this.#parts.tables.addressOf(table, key));
+      const before = row.change;
+      const reading = needsRead(before) ? this.#read(row) : undefined;
+      await undefined;
+      // An unawaited check is about the item before the write that follows it.
+      const isOvertaken = row.change !== before;
+      await reading;
+      const item = shown(imageOf(isOvertaken ? { ...row, change: before } : row));
+      if (!holds(item as Item | undefined)) throw new CheckFailedError(row.address, statement);
+    });
   }
 
   /**
@@ -169,8 +206,10 @@ export class Transaction {
    * Otherwise `transact` throws a {@link FenceLostError}. Costs two write units.
    */
   guard(hold: { guard(): Guard }): void {
-    const { address, statement } = parseTransactItem(hold.guard(), this.#parts.tables);
-    this.#row(address, true).joined = { statement, refused: () => new FenceLostError(address) };
+    this.#parts.calls.write(() => {
+      const { address, statement } = parseTransactItem(hold.guard(), this.#parts.tables);
+      this.#row(address, true).joined = { statement, refused: () => new FenceLostError(address) };
+    });
   }
 
   /**
@@ -178,14 +217,16 @@ export class Transaction {
    * already, `transact` throws a {@link FenceLostError}. If the transaction fails, the hold is
    * released anyway.
    *
-   * The hold's signal aborts before the commit is sent. Costs two write units, one more than a
-   * plain release.
+   * The hold's signal aborts before the commit is sent, which doesn't end a transaction that has it
+   * as its `signal`. Costs two write units, one more than a plain release.
    */
   release(hold: SharedHold): void {
-    const ending = hold.ending();
-    this.#endings.push(ending);
-    const statement = ending.statement();
-    this.add(statement, () => new FenceLostError(statement));
+    this.#parts.calls.write(() => {
+      const ending = hold.ending();
+      this.#endings.push(ending);
+      const statement = ending.statement();
+      this.#add(statement, () => new FenceLostError(statement));
+    });
   }
 
   /**
@@ -197,7 +238,7 @@ export class Transaction {
    * @throws `sequence-exhausted`, and the same errors as {@link get}
    */
   next(sequence: { joining(): JoiningStep<number> }): Promise<number> {
-    return this.#join(sequence.joining());
+    return this.#parts.calls.track('write', () => this.#join(sequence.joining()));
   }
 
   /**
@@ -217,7 +258,7 @@ export class Transaction {
     name: string,
     options: Options,
   ): Promise<Entry> {
-    return this.#join(names.joining(name, options));
+    return this.#parts.calls.track('write', () => this.#join(names.joining(name, options)));
   }
 
   /**
@@ -232,7 +273,7 @@ export class Transaction {
     name: string,
     options: Options,
   ): Promise<boolean> {
-    return this.#join(names.releasing(name, options));
+    return this.#parts.calls.track('write', () => this.#join(names.releasing(name, options)));
   }
 
   /**
@@ -243,12 +284,14 @@ export class Transaction {
    * @returns number of the version
    * @throws the errors of the document's `publish`, and the same errors as {@link get}
    */
-  async publish<Value, Options>(
+  publish<Value, Options>(
     document: { joining(value: Value, options?: Options): Promise<JoiningStep<number>> },
     value: Value,
     options?: Options,
   ): Promise<number> {
-    return this.#join(await document.joining(value, options));
+    return this.#parts.calls.track('write', async () =>
+      this.#join(await document.joining(value, options)),
+    );
   }
 
   /**
@@ -265,6 +308,10 @@ export class Transaction {
    * @throws `invalid-argument`
    */
   add(given: TransactItem | KeyedStatement, refused?: JoiningStatement['refused']): void {
+    this.#parts.calls.write(() => this.#add(given, refused));
+  }
+
+  #add(given: TransactItem | KeyedStatement, refused: JoiningStatement['refused']): void {
     if (isStatement(given)) {
       this.#row({ table: given.table, key: given.key }, true).joined = {
         statement: given,
@@ -287,18 +334,16 @@ export class Transaction {
    * `onCommitErrors` of the result, and cause a warning.
    */
   onCommit(callback: () => unknown): void {
-    this.#throwIfOver();
-    this.#afterCommit.push(callback);
+    this.#parts.calls.write(() => this.#afterCommit.push(callback));
   }
 
   /**
-   * Returns what the function did. From now on, every use of the transaction throws.
+   * Returns what the function did.
    *
    * @internal
    */
   end(): Draft {
-    this.#isOver = true;
-    // Leaves out items whose read the function did not await.
+    // Leaves out items whose only call failed.
     const rows = [...this.#rows.values()].filter(
       (row) => row.seen ?? row.change ?? row.joined ?? row.added,
     );
@@ -312,7 +357,6 @@ export class Transaction {
 
   /** @param isNew true if the row must not be part of the transaction yet */
   #row(address: ItemAddress, isNew = false): Row {
-    this.#throwIfOver();
     const name = nameOf(address);
     const row = this.#rows.get(name) ?? { address };
     if (row.joined ?? row.added ?? (isNew && this.#rows.has(name))) throw usedTwice(address);
@@ -321,8 +365,14 @@ export class Transaction {
   }
 
   /** Adds the write of another primitive that depends on its row. */
-  async #join<Value>(step: JoiningStep<Value>): Promise<Value> {
-    this.#throwIfOver();
+  #join<Value>(step: JoiningStep<Value>): Promise<Value> {
+    const name = nameOf(step.address);
+    const queue = this.#steps.get(name) ?? new Queue();
+    this.#steps.set(name, queue);
+    return queue.run(() => this.#plan(step));
+  }
+
+  async #plan<Value>(step: JoiningStep<Value>): Promise<Value> {
     const earlier = step.isRepeatable && this.#rows.get(nameOf(step.address));
     const row = earlier?.joined ? earlier : this.#row(step.address, true);
     await this.#read(row);
@@ -332,8 +382,14 @@ export class Transaction {
     );
     row.joined = joined;
     if (also !== undefined) this.#row(also.address, true).joined = { statement: also.statement };
-    if (announce !== undefined) this.onCommit(announce);
+    if (announce !== undefined) this.#afterCommit.push(announce);
     return value;
+  }
+
+  async #get(table: string, key: object): Promise<PlainItem | undefined> {
+    const row = this.#row(this.#parts.tables.addressOf(table, key));
+    if (needsRead(row.change)) await this.#read(row);
+    return shown(imageOf(row));
   }
 
   async #read(row: Row): Promise<void> {
@@ -342,12 +398,11 @@ export class Transaction {
     // If two reads run at once, the first response counts, so that both show the same state.
     row.seen ??= { item };
   }
+}
 
-  #throwIfOver(): void {
-    if (!this.#isOver) return;
-    const message = 'the function of this transaction has returned already: await everything in it';
-    throw new HoldfastError('invalid-argument', message);
-  }
+/** True if the item after a change depends on the stored one. */
+function needsRead(change: Row['change']): boolean {
+  return change === undefined || change.kind === 'update';
 }
 
 /** Encodes the attributes of a put or an update, and reports those that wouldn't come back. */

@@ -1,13 +1,23 @@
+import { Callback } from '../hold/callback.ts';
 import { checkName } from '../runtime/options.ts';
+import { firstAttemptMs, withPatience } from '../runtime/patience.ts';
+import { retryInTurn } from '../runtime/retry-turns.ts';
 import type { PlainItem } from '../table/codec.ts';
+import { isOutage } from '../table/failure.ts';
+import { digestOf } from '../table/fingerprint.ts';
+import { raceAbort } from '../util/abort.ts';
+import { deriveDeadline, type Timer } from '../util/clock.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
-import { HoldfastError } from '../util/errors.ts';
-import { checkKnown, checkNumber, checkSignal, TIMEOUT_MS_MAX } from '../util/option-checks.ts';
+import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { checkNumber, checkWait, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import { Call } from './call.ts';
 import { DEPRECATED_OPTIONS, type DeprecatedTransactOptions, fenced } from './deprecated.ts';
+import { nameOf, OutcomeUnknownError } from './errors.ts';
 import type { Fences } from './fences.ts';
 import { Marker } from './marker.ts';
-import { newId, readTogether } from './requests.ts';
+import { readTogether } from './native.ts';
+import { Releases } from './releases.ts';
+import { newId } from './requests.ts';
 import { type Committed, shown } from './rows.ts';
 import type { TransactionRuntime } from './runtime.ts';
 import type { Tables } from './tables.ts';
@@ -25,6 +35,14 @@ export interface TransactOptions extends DeprecatedTransactOptions {
   readonly key?: string | undefined;
 
   /**
+   * The payload that `key` stands for: any JSON value, or bytes. If the key was committed with
+   * another one, the call throws `fingerprint-mismatch`. Only a hash is stored.
+   *
+   * @default none: nothing is compared
+   */
+  readonly fingerprint?: unknown;
+
+  /**
    * Number of times that the function may run because of conflicts: 1 to 10,000.
    *
    * @default 500
@@ -32,7 +50,8 @@ export interface TransactOptions extends DeprecatedTransactOptions {
   readonly maxAttempts?: number | undefined;
 
   /**
-   * Longest duration of the call, in milliseconds.
+   * Longest time for all attempts, in milliseconds. The first one gets at least `requestTimeoutMs`,
+   * so 0 means one attempt.
    *
    * @default no limit; in Lambda, until shortly before the deadline
    */
@@ -75,8 +94,8 @@ export class Transactions {
    *
    * @throws the error of `body`; {@link TransactionConflictError}; {@link OutcomeUnknownError};
    *   {@link CheckFailedError}; {@link FenceLostError}; {@link TransactionTooLargeError};
-   *   `invalid-argument`; `transaction-timeout`; the signal's reason; `native-unsupported`;
-   *   `store-unavailable`; `table-missing`; `access-denied`; `closed`
+   *   `fingerprint-mismatch`; `invalid-argument`; `transaction-timeout`; the signal's reason;
+   *   `native-unsupported`; `store-unavailable`; `table-missing`; `access-denied`; `closed`
    * @example
    * ```ts
    * const { value } = await shop.transact(async (tx) => {
@@ -91,37 +110,48 @@ export class Transactions {
     body: (tx: Transaction) => Promise<Value> | Value,
     options: TransactOptions = {},
   ): Promise<Committed<Value>> {
-    checkKnown(withoutDeprecated(options, ...DEPRECATED_OPTIONS), [
-      'key',
-      'maxAttempts',
-      'timeoutMs',
-      'signal',
-    ]);
+    const current = withoutDeprecated(options, ...DEPRECATED_OPTIONS);
+    checkWait(current, 'key', 'fingerprint', 'maxAttempts');
     const { key = options.idempotencyKey, onRetry } = options;
     const guarded = fenced(body, options.fence);
     const { signal, timeoutMs, maxAttempts = DEFAULT_MAX_ATTEMPTS } = options;
     if (key !== undefined) checkName(key);
     checkNumber('maxAttempts', maxAttempts, 1, 10_000, true);
-    checkNumber('timeoutMs', timeoutMs, 1, TIMEOUT_MS_MAX);
-    checkSignal(signal);
+    const fingerprint =
+      options.fingerprint === undefined ? undefined : digestOf(options.fingerprint);
+    if (fingerprint !== undefined && key === undefined) {
+      throw new InvalidArgumentError('key', 'the key that the fingerprint belongs to', key);
+    }
     const { closers, overdue } = this.#runtime;
     const { invocations } = this.#runtime.client;
     overdue.throwIfAborted();
     signal?.throwIfAborted();
-    const timeout = (ms: number) =>
-      new HoldfastError('transaction-timeout', `the transaction was not committed within ${ms} ms`);
-    const ending = invocations.deadline(timeoutMs, timeout, signal, overdue);
+    const releases = new Releases();
+    const caller = releases.follow(signal);
+    const ending = this.#deadline(timeoutMs, caller.signal);
     const parts = {
       runtime: this.#runtime,
       tables: this.#tables,
       fences: this.#fences,
+      releases,
       signal: ending.signal,
+      onConflict: ending.onConflict,
     };
-    const work = new Call({ body: guarded, onRetry, key, maxAttempts, ...parts }).run();
+    const call = new Call({
+      body: guarded,
+      onRetry,
+      key,
+      fingerprint,
+      maxAttempts,
+      ...parts,
+    });
+    const decided = call.run();
+    const work = decided.then((committed) => call.announce(committed));
     // Closing waits for the transaction. Closing the connection now would leave its outcome
     // unknown.
     const closer = async () => {
-      await Promise.allSettled([work]);
+      // A callback of the commit may be slow, or may itself be waiting for closing.
+      await Promise.allSettled([decided, raceAbort(work, overdue, () => undefined)]);
       return { unreleased: [] };
     };
     closers.add(closer);
@@ -131,27 +161,39 @@ export class Transactions {
     } finally {
       closers.delete(closer);
       ending.dispose();
+      caller.dispose();
     }
   }
 
   /**
-   * Reads up to 100 items as they were at the same moment. Costs two read units for each 4 KB of
-   * each item.
+   * Reads up to 100 different items as they were at the same moment. Costs two read units for each
+   * 4 KB of each item.
    *
    * @returns the items in the order of `keys`, with `undefined` for those that do not exist
    * @throws `invalid-argument`; `native-unsupported`; `store-unavailable`; `table-missing`;
    *   `access-denied`; `closed`
    */
-  read(keys: readonly ItemKey<object>[]): Promise<(PlainItem | undefined)[]>;
+  read(keys: readonly ItemKey<object>[], options?: WaitOptions): Promise<(PlainItem | undefined)[]>;
   /** Reads items of a type of yours. The type is not checked. */
   read<Item extends object = PlainItem>(
     keys: readonly ItemKey<object>[],
+    options?: WaitOptions,
   ): Promise<(Item | undefined)[]>;
-  async read(keys: readonly ItemKey<object>[]): Promise<(PlainItem | undefined)[]> {
+  async read(
+    keys: readonly ItemKey<object>[],
+    options?: WaitOptions,
+  ): Promise<(PlainItem | undefined)[]> {
     const { overdue } = this.#runtime;
     overdue.throwIfAborted();
+    warnUnknown('read()', options, ['timeoutMs', 'signal']);
     const addresses = keys.map(([table, key]) => this.#tables.addressOf(table, key));
-    return (await readTogether(this.#runtime, addresses, overdue)).map(shown);
+    // DynamoDB refuses a request that names an item twice.
+    const distinct = new Map(addresses.map((address) => [nameOf(address), address]));
+    const read = (signal: AbortSignal) =>
+      readTogether(this.#runtime, [...distinct.values()], signal);
+    const items = await withPatience(this.#runtime, 'transaction', options, read, overdue);
+    const found = new Map([...distinct.keys()].map((name, index) => [name, items[index]]));
+    return addresses.map((address) => shown(found.get(nameOf(address))));
   }
 
   /**
@@ -162,14 +204,59 @@ export class Transactions {
    * @returns the commit, or `undefined` if the transaction had no effect
    * @throws {@link OutcomeUnknownError} if the table does not respond
    */
-  async outcome(key: string): Promise<Committed<unknown> | undefined> {
+  async outcome(key: string, options?: WaitOptions): Promise<Committed<unknown> | undefined> {
     checkName(key);
-    this.#runtime.overdue.throwIfAborted();
-    return new Marker(this.#runtime, key).close(newId(this.#runtime));
+    warnUnknown('outcome()', options, ['timeoutMs', 'signal']);
+    const runtime = this.#runtime;
+    runtime.overdue.throwIfAborted();
+    const marker = new Marker(runtime, key);
+    const close = (signal: AbortSignal) =>
+      retryInTurn(runtime, `outcome '${key}'`, signal, () =>
+        marker.close(newId(runtime), undefined, signal),
+      );
+    try {
+      return await withPatience(runtime, 'transaction', options, close, runtime.overdue);
+    } catch (error) {
+      throw isOutage(error) ? new OutcomeUnknownError(key, error) : error;
+    }
   }
 
   /** @deprecated Remove the call: {@link transact} leaves no work in the background. */
   settled(): Promise<void> {
     return Promise.resolve();
+  }
+
+  /** Starts the deadline of a call. `timeoutMs` applies in full only once others are in the way. */
+  #deadline(timeoutMs: number | undefined, signal: AbortSignal) {
+    const { client, overdue } = this.#runtime;
+    const { clock, invocations } = client;
+    const timeout = (ms: number) =>
+      new HoldfastError('transaction-timeout', `the transaction was not committed within ${ms} ms`);
+    const startedMs = clock.monotonicMs();
+    const firstMs = firstAttemptMs(this.#runtime, timeoutMs);
+    // The wrapper lets a callback finish, as closing does, and this may be how it records its work.
+    const end = invocations.current?.[Callback.around().length > 0 ? 'overdue' : 'ended'];
+    const ending = deriveDeadline(
+      clock,
+      invocations.limitMs(firstMs),
+      timeout,
+      signal,
+      overdue,
+      end,
+    );
+    let timer: Timer | undefined;
+    return {
+      signal: ending.signal,
+      onConflict: () => {
+        if (timeoutMs === undefined) return;
+        const leftMs = startedMs + timeoutMs - clock.monotonicMs();
+        if (leftMs <= 0) ending.abort(timeout(timeoutMs));
+        else timer ??= clock.startTimer(leftMs, () => ending.abort(timeout(timeoutMs)));
+      },
+      dispose: () => {
+        timer?.cancel();
+        ending.dispose();
+      },
+    };
   }
 }

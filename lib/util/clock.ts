@@ -1,4 +1,5 @@
 import { type DerivedAbort, deriveAbort, onAbort } from './abort.ts';
+import { realTimers } from './real-timers.ts';
 
 /**
  * Source of time. Every timer, date and duration in the library comes from a `Clock`, so that tests
@@ -37,11 +38,12 @@ export interface Timer {
 /** Node turns longer delays into one millisecond, and so a long lease into a busy loop. */
 const LONGEST_TIMER_MS = 2_147_483_647;
 
-/** The clock of this machine. */
+/** The clock of this machine. Of a test runner's fake timers, it follows only the date. */
 export const systemClock: Clock = {
-  monotonicMs: () => performance.now(),
+  monotonicMs: () => realTimers.performance.now(),
   wallMs: () => Date.now(),
   startTimer(delayMs, callback, options = {}) {
+    const { setTimeout, clearTimeout } = realTimers;
     const timeout = setTimeout(callback, Math.min(Math.max(0, delayMs), LONGEST_TIMER_MS));
     if (options.keepsProcessAlive !== true) timeout.unref();
     return { cancel: () => clearTimeout(timeout) };

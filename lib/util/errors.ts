@@ -50,6 +50,8 @@ export type HoldfastErrorCode =
   | 'version-missing'
   /** A rollout is in progress, and the caller did not ask to replace it. */
   | 'rollout-active'
+  /** The rollout has been aborted, so it can't be finished. */
+  | 'rollout-aborted'
   /** No rollout is in progress. */
   | 'rollout-missing'
   /** The write may or may not have taken effect, and it is too late to find out. */
@@ -95,8 +97,6 @@ const BRAND = Symbol.for('holdfast.error');
 export class HoldfastError extends Error {
   /** Identifies the problem. Stable, unlike the message. */
   readonly code: HoldfastErrorCode;
-  /** @internal */
-  readonly [BRAND] = true;
 
   /** @internal */
   constructor(code: HoldfastErrorCode, message: string, options?: ErrorOptions) {
@@ -104,12 +104,37 @@ export class HoldfastError extends Error {
     // Derived from the code, for example `HoldEndedError`: minifiers change the name of the class.
     this.name = `-${code}Error`.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
     this.code = code;
+    // Not enumerable, so that `{ ...error }` and `Object.assign` don't pass it on.
+    Object.defineProperty(this, BRAND, { value: true });
   }
 }
 
 /**
- * Tests for an error of this library, optionally with a specific code. `lease-lost` is a deprecated
- * name of `hold-ended`.
+ * The errors that have fields of their own, by code. Each feature adds its own with
+ * `declare module`.
+ */
+export interface HoldfastErrorTypes {
+  /** Names the argument. */
+  'invalid-argument': InvalidArgumentError;
+  /** Has the reason and the token. */
+  'hold-ended': HoldEndedError;
+  /** Deprecated name of `hold-ended`. */
+  'lease-lost': HoldEndedError;
+  /** Names a holder. */
+  'acquire-timeout': AcquireTimeoutError;
+}
+
+/**
+ * An error with the fields that belong to its code. It need not be an instance of their class: it
+ * may come from another copy of the package, or from another process.
+ */
+export type HoldfastErrorWith<Code> = Code extends keyof HoldfastErrorTypes
+  ? HoldfastError & Omit<HoldfastErrorTypes[Code], 'code'>
+  : HoldfastError;
+
+/**
+ * Tests for an error of this library with a specific code, and narrows it to the fields of that
+ * code. `lease-lost` is a deprecated name of `hold-ended`.
  *
  * @example
  * ```ts
@@ -117,18 +142,25 @@ export class HoldfastError extends Error {
  *   await holdfast.lock('report').using(sendReport, { timeoutMs: 1_000 });
  * } catch (error) {
  *   if (!isHoldfastError(error, 'acquire-timeout')) throw error;
- *   console.log('Another process is sending the report.');
+ *   console.log(`${error.heldBy} is sending the report.`);
  * }
  * ```
  */
+export function isHoldfastError<Code extends HoldfastErrorCode | 'lease-lost'>(
+  error: unknown,
+  code: Code,
+): error is HoldfastErrorWith<Code>;
+/** Tests for an error of this library, with any code unless one is given. */
 export function isHoldfastError(
   error: unknown,
   code?: HoldfastErrorCode | 'lease-lost',
-): error is HoldfastError {
-  if (!(error instanceof Error) || !(BRAND in error)) return false;
+): error is HoldfastError;
+export function isHoldfastError(error: unknown, code?: string): boolean {
+  // Not `instanceof Error`: test runners and Next.js load bundles in contexts with their own.
+  if (typeof error !== 'object' || error === null || !(BRAND in error)) return false;
   return (
     code === undefined ||
-    (error as HoldfastError).code === (code === 'lease-lost' ? 'hold-ended' : code)
+    (error as Partial<HoldfastError>).code === (code === 'lease-lost' ? 'hold-ended' : code)
   );
 }
 

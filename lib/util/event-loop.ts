@@ -1,10 +1,12 @@
+import { realTimers } from './real-timers.ts';
+
 /**
  * Waits for one turn of the event loop, so that all pending microtasks and everything they queue
  * have run. Counting microtasks instead would break with every added `await`.
  */
 export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => {
-    setImmediate(resolve);
+    realTimers.setImmediate(resolve);
   });
 }
 

@@ -1,10 +1,22 @@
 import { hostname } from 'node:os';
+import { threadId } from 'node:worker_threads';
 
 /** Environment of this process. */
 export const host = {
   /** Host name and process id, to identify the process to people. */
   label(): string {
-    return `${hostname()}/${process.pid}`.slice(-128);
+    return `${hostname()}/${process.pid}${host.threadSuffix()}`.slice(-128);
+  },
+
+  /** Tells worker threads apart, which share everything else. Empty in the main thread. */
+  threadSuffix(): string {
+    return threadId === 0 ? '' : `.${threadId}`;
+  },
+
+  /** The function that this process belongs to. Its runtime traces invocations, from the first. */
+  lambda(): { readonly name: string; readonly logStream: string; readonly isTraced: boolean } {
+    const { AWS_LAMBDA_FUNCTION_NAME: name = '', AWS_LAMBDA_LOG_STREAM_NAME: stream } = process.env;
+    return { name, logStream: stream ?? '', isTraced: '_X_AMZN_TRACE_ID' in process.env };
   },
 
   /** True in AWS Lambda, which freezes the process between invocations. */

@@ -75,8 +75,11 @@ function keyOf({ address }: Pick<HeadSpec<unknown>, 'address'>): string {
   return JSON.stringify(address);
 }
 
-/** Set by groups, so that programs without them don't load the code. */
-export const SHARED_POLLS = new WeakMap<Runtime, SharedPoll>();
+/** Groups fill the slot, so that programs without them don't load the code. */
+export function sharedPollSlot(runtime: Runtime): { poll?: SharedPoll } {
+  return runtime.shared('shared poll', () => ({}));
+}
+
 /** A shared poll pays off from this many rows on. */
 const SHARED_ROWS_MIN = 4;
 /** The age of a shared copy is known only to about two seconds, so quicker polls can't use it. */
@@ -102,6 +105,9 @@ export class HeadPoller<Head> {
   readonly #runtime: Runtime;
   readonly #key: string;
   readonly #followers = new Set<Follower<Head>>();
+  /** Number of followers for each `pollMs`, so that adding one doesn't look at all the others. */
+  readonly #intervals = new Map<number, number>();
+  #keepingAlive = 0;
   #state: HeadState<Head> | undefined;
   #asOf: Instant | undefined;
   /** Wall time minus monotonic time when the last poll was sent. A freeze may raise it. */
@@ -207,6 +213,7 @@ export class HeadPoller<Head> {
     const follower = { ...options, onResult };
     const isFirst = this.#followers.size === 0;
     this.#followers.add(follower);
+    this.#count(follower, 1);
     if (isFirst) this.#start();
     const asOfMs = isFirst ? this.#state?.consistentAsOfMs : this.#state?.asOfMs;
     const ageMs = Math.max(this.ageMs, this.#nowMs() - (asOfMs ?? Number.NEGATIVE_INFINITY));
@@ -215,6 +222,7 @@ export class HeadPoller<Head> {
     if (this.#flight?.consistent !== true) this.#want(delayMs, isFirst && delayMs <= 0);
     return () => {
       if (!this.#followers.delete(follower)) return;
+      this.#count(follower, -1);
       if (this.#followers.size === 0) this.#stop();
       else this.#arm();
     };
@@ -252,6 +260,13 @@ export class HeadPoller<Head> {
       stopListening();
       stopFollowing();
     }
+  }
+
+  #count({ pollMs, keepsProcessAlive }: FollowOptions, change: 1 | -1): void {
+    const count = (this.#intervals.get(pollMs) ?? 0) + change;
+    if (count === 0) this.#intervals.delete(pollMs);
+    else this.#intervals.set(pollMs, count);
+    if (keepsProcessAlive === true) this.#keepingAlive += change;
   }
 
   #start(): void {
@@ -304,7 +319,7 @@ export class HeadPoller<Head> {
     const isOver = this.#followers.size === 0 || this.#runtime.closing.aborted;
     // If a poll is under way, its response starts the next timer.
     if (isOver || this.#flight !== undefined || this.#dueMs === Number.POSITIVE_INFINITY) return;
-    const keepsProcessAlive = [...this.#followers].some((each) => each.keepsProcessAlive === true);
+    const keepsProcessAlive = this.#keepingAlive > 0;
     const delayMs = this.#dueMs - this.#nowMs();
     const poll = () => this.#runtime.client.invocations.withoutDeadline(() => this.#pollTogether());
     this.#timer = this.#runtime.client.clock.startTimer(delayMs, poll, { keepsProcessAlive });
@@ -337,7 +352,7 @@ export class HeadPoller<Head> {
 
   /** Polls all followed rows through the copy that the fleet shares, if that is possible. */
   #pollShared(jitter: number): boolean {
-    const shared = SHARED_POLLS.get(this.#runtime);
+    const shared = sharedPollSlot(this.#runtime).poll;
     if (this.#needsConsistent || !shared?.isWorthTrying()) return false;
     const all = [...headPollersOf(this.#runtime).values()].filter(
       (each) => each.#followers.size > 0 && each.#intervalMs(0.5) >= SHARED_INTERVAL_MIN_MS,
@@ -439,12 +454,11 @@ export class HeadPoller<Head> {
   }
 
   #intervalMs(fraction = this.#jitter): number {
-    const intervals = [...this.#followers].map(({ pollMs }) => pollMs);
-    if (intervals.length === 0) return Number.POSITIVE_INFINITY;
+    if (this.#intervals.size === 0) return Number.POSITIVE_INFINITY;
     const changesWithTime =
       this.#state !== undefined && this.spec.changesWithTime?.(this.#state.head) === true;
     return msUntilPoll({
-      pollMs: Math.min(...intervals),
+      pollMs: Math.min(...this.#intervals.keys()),
       isHinted: this.#isConnected && !changesWithTime,
       failures: this.#failures,
       fraction,

@@ -20,6 +20,8 @@ const AS_FUNCTIONS = {
   target: 'node20',
   // Node does not support `import()` in functions compiled this way, so use `require`.
   supported: { 'dynamic-import': false },
+  // Packages are looked up from here.
+  define: { 'import.meta.url': JSON.stringify(import.meta.url) },
 } as const;
 
 /** Pretended folder of the compiled modules. Nothing is written. */

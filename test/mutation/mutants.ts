@@ -1,7 +1,10 @@
 import { CLOCK_MUTANTS } from './mutants/clock.ts';
 import { CLOSING_MUTANTS } from './mutants/closing.ts';
 import { CONFIG_MUTANTS } from './mutants/config.ts';
+import { CONTRACT_MUTANTS } from './mutants/contract.ts';
+import { DURABLE_MUTANTS } from './mutants/durable.ts';
 import { ELECTION_MUTANTS } from './mutants/election.ts';
+import { EXPORT_MUTANTS } from './mutants/exports.ts';
 import { FENCING_MUTANTS } from './mutants/fencing.ts';
 import { GROUP_MUTANTS } from './mutants/group.ts';
 import { HOLD_MUTANTS } from './mutants/hold.ts';
@@ -10,6 +13,7 @@ import { MEETING_MUTANTS } from './mutants/meeting.ts';
 import { NAMING_MUTANTS } from './mutants/naming.ts';
 import { ONCE_MUTANTS } from './mutants/once.ts';
 import { RATE_LIMIT_MUTANTS } from './mutants/rate-limit.ts';
+import { SCOPE_MUTANTS } from './mutants/scopes.ts';
 import { SENTINEL_MUTANTS } from './mutants/sentinel.ts';
 import { SEVERAL_MUTANTS } from './mutants/several.ts';
 import { SHARING_MUTANTS } from './mutants/sharing.ts';
@@ -23,6 +27,7 @@ import { WATCHING_MUTANTS } from './mutants/watching.ts';
 export const MUTANTS = [
   ...CLOCK_MUTANTS,
   ...CLOSING_MUTANTS,
+  ...SCOPE_MUTANTS,
   ...HOLD_MUTANTS,
   ...UNKNOWN_MUTANTS,
   ...WAITING_MUTANTS,
@@ -31,6 +36,8 @@ export const MUTANTS = [
   ...LAMBDA_MUTANTS,
   ...MEETING_MUTANTS,
   ...SEVERAL_MUTANTS,
+  ...EXPORT_MUTANTS,
+  ...DURABLE_MUTANTS,
   ...NAMING_MUTANTS,
   ...STREAM_MUTANTS,
   ...RATE_LIMIT_MUTANTS,
@@ -38,6 +45,7 @@ export const MUTANTS = [
   ...WATCHING_MUTANTS,
   ...GROUP_MUTANTS,
   ...CONFIG_MUTANTS,
+  ...CONTRACT_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...ONCE_MUTANTS,
   ...SHARING_MUTANTS,

@@ -6,6 +6,7 @@ export { partsOf, restartOverdue, serve } from '../../functions/sentinel/serve.t
 export * from '../../lib/api/once.ts';
 export * from '../../lib/api/recipes.ts';
 export * from '../../lib/config/index.ts';
+export { usingDurably } from '../../lib/durable/index.ts';
 export { group } from '../../lib/group/index.ts';
 export * as groupRows from '../../lib/group/rows.ts';
 export { decide, watchFront } from '../../lib/hold/decide.ts';

@@ -46,7 +46,8 @@ export const CALLS: Readonly<Record<string, Use>> = {
   converged: (holdfast) => flags(holdfast).converged(),
   flag: (holdfast) =>
     new HoldfastProvider(flags(holdfast)).resolveBooleanEvaluation('isNew', false, {}),
-  join: async (holdfast) => (await group(holdfast, 'it').join()).leave(),
-  drain: async (holdfast) => (await group(holdfast, 'it').join()).drain(60_000),
+  join: async (holdfast) => (await group(holdfast, 'it').join({ timeoutMs: 60_000 })).leave(),
+  drain: async (holdfast) =>
+    (await group(holdfast, 'it').join({ timeoutMs: 60_000 })).drain(60_000),
   view: (holdfast) => group(holdfast, 'it').view(),
 };

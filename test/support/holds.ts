@@ -32,7 +32,12 @@ export class HoldProcess extends Process {
     });
     const renews = parts.mode !== 'lambda';
     this.holds = new library.Holds(
-      library.createRuntime({ client, defaultLeaseMs: () => LEASE_MS, renews }),
+      library.createRuntime({
+        client,
+        defaultLeaseMs: () => LEASE_MS,
+        closeTimeoutMs: 10_000,
+        renews,
+      }),
     );
   }
 

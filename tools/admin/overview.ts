@@ -1,4 +1,8 @@
-import { rolloutChangedBy } from '../../lib/config/rollout.ts';
+import {
+  type RolloutState,
+  rolloutChangedBy,
+  rolloutState,
+} from '../../lib/config/rollout-machine.ts';
 import {
   HEAD,
   type Head,
@@ -104,6 +108,8 @@ export interface DocumentView {
   readonly rollout: Rollout | undefined;
   /** Author of its last pause, resume, abort or finish. */
   readonly rolloutChangedBy: string | undefined;
+  /** How far it has come, or how it ended. */
+  readonly rolloutState: RolloutState | undefined;
 }
 
 /** A sequence of numbers. */
@@ -168,7 +174,7 @@ export function overviewOf(items: readonly Attributes[], at: number, graceMs?: n
   const versionsById = new Map(versions.map((version) => [version.id, version]));
   const documents = read(
     (place) => isDocument(place) && place.sortKey === HEAD,
-    ({ name, item }) => documentView(name, headOf(item), versionsById),
+    ({ name, item }) => documentView(name, headOf(item), versionsById, at),
   );
   const bound = boundResources(held);
   return {
@@ -303,6 +309,7 @@ function documentView(
   name: string,
   head: Head,
   versions: ReadonlyMap<string, Version>,
+  at: number,
 ): DocumentView {
   const { version, id, rollout } = head;
   const newest = versions.get(id);
@@ -316,6 +323,7 @@ function documentView(
     isDeleted: document === undefined,
     rollout,
     rolloutChangedBy: rolloutChangedBy(head),
+    rolloutState: rolloutState(head, at),
   };
 }
 

@@ -3,7 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { chainOf } from '../../lib/config/chain.ts';
-import { type Config, config, type PublishOptions } from '../../lib/config/index.ts';
+import {
+  type Config,
+  config,
+  type PublishOptions,
+  type RolloutControlOptions,
+} from '../../lib/config/index.ts';
+import { describeRollout, type RolloutOrder } from '../../lib/config/rollout-machine.ts';
 import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { HoldfastError, isHoldfastError } from '../../lib/util/errors.ts';
 import type { Format } from '../admin/document/read.ts';
@@ -87,13 +93,16 @@ export async function history(
   limit: number,
 ): Promise<CommandResult> {
   const entries = await config(holdfast, name).history({ limit });
-  const rows = entries.map(({ version, publishedAt, by = '-', note, repeats }) => [
+  const hasRollouts = entries.some(({ rollout }) => rollout !== undefined);
+  const rows = entries.map(({ version, publishedAt, by = '-', note, repeats, rollout }) => [
     `${version}`,
     new Date(publishedAt).toISOString(),
     by,
     note ?? (repeats === undefined ? '-' : `version ${repeats} again`),
+    ...(hasRollouts ? [rollout === undefined ? '-' : describeRollout(rollout)] : []),
   ]);
-  return { data: entries, text: columns(['VERSION', 'PUBLISHED', 'BY', 'NOTE'], rows) };
+  const header = ['VERSION', 'PUBLISHED', 'BY', 'NOTE', ...(hasRollouts ? ['ROLLOUT'] : [])];
+  return { data: entries, text: columns(header, rows) };
 }
 
 /** `config diff`: shows the changes between two versions, by default those of the newest one. */
@@ -132,10 +141,26 @@ export async function rollback(
 export async function steer(
   holdfast: Holdfast,
   name: string,
-  order: 'pause' | 'resume' | 'abort' | 'finish',
+  order: RolloutOrder,
+  options: RolloutControlOptions = {},
 ): Promise<CommandResult> {
-  const change = await config(holdfast, name).rollout[order]();
+  const change = await config(holdfast, name).rollout[order](options);
   return { data: change, text: `The rollout of version ${change.to} is ${change.state}.` };
+}
+
+/** `config rollout status`: tells how far a rollout has come, or how it ended. */
+export async function rolloutStatus(
+  holdfast: Holdfast,
+  name: string,
+  version?: number,
+): Promise<CommandResult> {
+  const status = await config(holdfast, name).rollout.status({ version });
+  if (status === undefined) {
+    const which = version === undefined ? 'the newest version' : `version ${version}`;
+    throw new HoldfastError('rollout-missing', `${which} of ${title(name)} has no rollout`);
+  }
+  const text = `The rollout of version ${status.to} is ${escaped(describeRollout(status))}.`;
+  return { data: status, text };
 }
 
 /** `config watch`: prints each new version, until a signal ends it. */

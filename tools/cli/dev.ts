@@ -1,14 +1,18 @@
-import { existsSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { Holdfast } from '../../lib/api/holdfast.ts';
-import { startLocalTable } from '../../lib/local/index.ts';
-import { InvalidArgumentError } from '../../lib/util/errors.ts';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { deploy, type LocalHandler, TIMEOUT_MS_MAX } from '../../functions/local/invoke.ts';
+import { LocalStack } from '../../functions/local/stack.ts';
+import { systemClock } from '../../lib/util/clock.ts';
 import { checkWhole } from '../../lib/util/option-checks.ts';
 import { operatorLabel } from '../admin/operator.ts';
 import { startConsole } from '../console/console.ts';
-import { startBroker } from './broker.ts';
-import { LocalFunctions, type LocalFunctionsOptions } from './local-functions.ts';
+import { type Broker, startBroker } from './broker.ts';
+import { loadHandler } from './load-handler.ts';
+
+/** Lambda waits a minute before it retries, which is too long for development. */
+const RETRY_MS = 5_000;
+/** Lambda also gives an event up after three attempts. */
+const ATTEMPTS_MAX = 3;
 
 export interface DevOptions {
   readonly table: string;
@@ -27,29 +31,27 @@ export async function dev({ table, namespace, port, data, handler }: DevOptions)
   const stopped = new Promise((resolve) => {
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, resolve);
   });
-  await using local = await startLocalTable({ port, directory: data });
+  let broker: Broker | undefined;
+  const stack = await LocalStack.start(
+    { table, namespace, port, directory: data },
+    { sendHint: async (hint) => broker?.publish(hint), label: operatorLabel() },
+  );
+  // Ctrl+C must not wait for a handler, which may be stuck.
+  await using _stack = { [Symbol.asyncDispose]: () => stack.close() };
   // The data of one machine does not belong into a repository.
   writeFileSync(join(data, '.gitignore'), '*\n');
-  const { endpoint, clientConfig } = local;
+  const { endpoint } = stack.clientConfig;
   const hintsPort = Number(new URL(endpoint).port) + 1;
-  const environment = {
-    AWS_ENDPOINT_URL_DYNAMODB: endpoint,
-    AWS_REGION: 'local',
-    AWS_ACCESS_KEY_ID: 'local',
-    AWS_SECRET_ACCESS_KEY: 'local',
-  };
-  // The handler runs in this process and may use the table too.
-  Object.assign(process.env, environment);
-  await using holdfast = new Holdfast({ table, namespace, clientConfig, label: operatorLabel() });
-  await holdfast.createTable();
-  await using broker = await startBroker(hintsPort);
-  await using _functions = await LocalFunctions.start({
-    local,
-    table,
-    sendHint: broker?.publish,
-    handler: handler === undefined ? undefined : await loadHandler(handler),
-  });
-  await using page = await startConsole(holdfast, { port: hintsPort + 1, write: true });
+  broker = await startBroker(hintsPort);
+  await using _broker = broker;
+  if (handler !== undefined) {
+    // The handler runs in this process, and reads its environment when it loads.
+    Object.assign(process.env, stack.env);
+    await stack.subscribe(inBackground(await loadHandler(handler)));
+  }
+  await using page = await startConsole(stack.holdfast, { port: hintsPort + 1, write: true });
+  // Programs in a terminal are no Lambda functions, and the AWS CLI refuses an empty profile.
+  const { AWS_LAMBDA_FUNCTION_NAME: _name, AWS_PROFILE: _profile, ...environment } = stack.env;
   console.log(`Table '${table}': ${endpoint}, stored in ${data}/
 Console: ${page.url}
 
@@ -59,7 +61,7 @@ ${Object.entries(environment).map(settingOf).join('\n')}
 
 The program itself needs no change:
 
-  const holdfast = new Holdfast({ table: '${table}' });
+  const holdfast = new Holdfast();
 
 ${
   broker === undefined
@@ -67,7 +69,7 @@ ${
     : `To learn of changes at once instead of by polling, give it hints:
 
   const hints = new MqttHints({ url: 'mqtt://127.0.0.1:${hintsPort}' });
-  const holdfast = new Holdfast({ table: '${table}', hints });`
+  const holdfast = new Holdfast({ hints });`
 }
 
 Ctrl+C stops everything.`);
@@ -79,9 +81,15 @@ function settingOf([name, value]: readonly [string, string]): string {
   return process.platform === 'win32' ? `  $env:${name}='${value}'` : `  export ${name}=${value}`;
 }
 
-async function loadHandler(file: string): Promise<LocalFunctionsOptions['handler']> {
-  const path = resolve(file);
-  const module = existsSync(path) ? await import(pathToFileURL(path).href) : {};
-  if (typeof module.handler === 'function') return module.handler;
-  throw new InvalidArgumentError('handler', 'a module that exports a function `handler`', file);
+/** Invokes a handler as Lambda does for an asynchronous event, and logs its errors. */
+function inBackground(handler: LocalHandler<unknown, unknown>): (event: unknown) => void {
+  // The longest time limit leaves time for a debugger.
+  const invoke = deploy(handler, { timeoutMs: TIMEOUT_MS_MAX });
+  const attempt = (event: unknown, number: number) => {
+    invoke(event).catch((error) => {
+      console.error(error);
+      if (number < ATTEMPTS_MAX) systemClock.startTimer(RETRY_MS, () => attempt(event, number + 1));
+    });
+  };
+  return (event) => attempt(event, 1);
 }

@@ -21,6 +21,13 @@ const READS = 5;
 /** Ten times the usual latency within a region. */
 const FAR_MS = 50;
 const CLOCK_MS = 2_000;
+const NO_TRANSACTIONS: Finding = {
+  about: 'transactions',
+  kind: 'advice',
+  detail:
+    'missing, as in plain dynalite, so transactions() and guards fail: use `npx holdfast dev`, ' +
+    'or startLocalStack() of holdfast/local, which add them',
+};
 
 /** `doctor`: checks everything that programs need to use the table, up to the first problem. */
 export async function doctor(holdfast: Holdfast): Promise<CommandResult> {
@@ -52,11 +59,13 @@ async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undef
   const replication = await describeReplication(connection, table);
   const fixture = new Fixture({ table, namespace, clock, random, engine, replication });
   const permissions = await checkPermissions(fixture);
+  const lacksTransactions = replication.kind !== 'strong' && !(await knowsTransactions(fixture));
   await fixture.clean();
   const isLocal = (await config.region()) === 'local';
   const isAway = isLocal && permissions.detail.includes('no connection');
   const detail = permissions.detail + (isAway ? ': is `npx holdfast dev` running?' : '');
   yield { about: 'permissions', kind: KINDS[permissions.kind], detail };
+  if (lacksTransactions) yield NO_TRANSACTIONS;
   if (replication.kind !== 'none') {
     const { kind, detail } = checkReplication(replication);
     yield { about: 'replicas', kind: KINDS[kind], detail };
@@ -91,6 +100,15 @@ async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undef
       };
 
   yield await checkRowFormat(runtimeOf(holdfast));
+}
+
+/** False if the server doesn't know the operation. Other failures concern the permissions. */
+async function knowsTransactions(fixture: Fixture): Promise<boolean> {
+  const { plainEngine, table } = fixture;
+  const key = fixture.key('transactions');
+  const check = { kind: 'check', table, key, condition: 'attribute_not_exists(pk)' } as const;
+  const result = await plainEngine.transactWrite([check]);
+  return result.kind !== 'failed' || result.failure.reason !== 'unsupported';
 }
 
 /** @param facts `undefined` if these credentials may not read them, which programs need not do */

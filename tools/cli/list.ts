@@ -1,6 +1,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
+import { describeReason } from '../../lib/config/rollout-machine.ts';
 import { HELD_KINDS } from '../../lib/hold/kinds.ts';
-import type { HeldResource, HolderView, Overview } from '../admin/overview.ts';
+import type { DocumentView, HeldResource, HolderView, Overview } from '../admin/overview.ts';
 import { columns, duration, kindOf } from '../admin/text.ts';
 import { listEndings } from './history.ts';
 import { parseKind } from './kinds.ts';
@@ -36,17 +37,11 @@ const LISTS: Readonly<Record<string, (overview: Overview) => CommandResult>> = {
     data: documents,
     text: columns(
       ['VERSION', 'AGE', 'BY', 'ROLLOUT', 'NAME'],
-      documents.map(
-        ({ name, version, publishedAt, by = '-', rollout, rolloutChangedBy, isDeleted }) => [
-          isDeleted ? `${version} (deleted)` : `${version}`,
-          duration(at - publishedAt),
-          by,
-          rolloutChangedBy
-            ? `${rollout?.state ?? 'finished'} (${rolloutChangedBy})`
-            : (rollout?.state ?? '-'),
-          name,
-        ],
-      ),
+      documents.map((document) => {
+        const { name, version, publishedAt, by = '-', isDeleted } = document;
+        const number = isDeleted ? `${version} (deleted)` : `${version}`;
+        return [number, duration(at - publishedAt), by, rolloutCell(document), name];
+      }),
     ),
   }),
   schedule: listSchedules,
@@ -97,4 +92,11 @@ function waitersOf({ waiting, moreWaiting = 0 }: HeldResource): string {
   if (more === 0) return named.join(', ') || '-';
   const count = moreWaiting > 0 ? `about ${more}` : `${more}`;
   return named.length === 0 ? count : `${named.join(', ')} and ${count} more`;
+}
+
+function rolloutCell({ rolloutState: rollout, rolloutChangedBy: by }: DocumentView): string {
+  if (rollout === undefined) return '-';
+  const author = by === undefined || rollout.cause === 'elapsed' ? '' : ` (${by})`;
+  const reason = describeReason(rollout);
+  return `${rollout.state}${author}${reason === undefined ? '' : `: ${reason}`}`;
 }

@@ -12,6 +12,7 @@ const EXIT_CODES: Partial<Record<HoldfastErrorCode, number>> = {
   'version-missing': EXIT.no,
   'config-conflict': EXIT.no,
   'rollout-active': EXIT.no,
+  'rollout-aborted': EXIT.no,
   'rollout-missing': EXIT.no,
 };
 

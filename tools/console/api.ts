@@ -1,7 +1,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { chainOf } from '../../lib/config/chain.ts';
 import { config, type PublishOptions, type RolloutControlOptions } from '../../lib/config/index.ts';
-import type { RolloutOrder } from '../../lib/config/rollout.ts';
+import type { RolloutOrder } from '../../lib/config/rollout-machine.ts';
 import type { EndOptions } from '../../lib/hold/holdable.ts';
 import { scheduleControl } from '../../lib/jobs/schedule/control.ts';
 import { type EndingsOptions, endings } from '../../lib/locks/endings.ts';
@@ -23,7 +23,7 @@ const VERSIONS_MAX = 20;
 
 interface HistoryQuery {
   readonly name: string;
-  /** Id of the newest version, sent so that the page asks again when it changes. */
+  /** Identifies the head, and is sent so that the page asks again when it changes. */
   readonly head?: string | undefined;
   /** Number of versions back to the one in effect, which many aborted rollouts can make large. */
   readonly reach?: number | undefined;

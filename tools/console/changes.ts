@@ -67,7 +67,7 @@ function documentChanges(before: Overview, after: Overview): Change[] {
         const from = old && `${old.version}`;
         return [{ ...document, event: 'published', from, to: `${now.version}` }];
       }
-      const [from, to] = [old.rollout?.state, now.rollout?.state ?? 'finished'];
+      const [from, to] = [old.rolloutState?.state, now.rolloutState?.state];
       return from === undefined || from === to ? [] : [{ ...document, event: 'rollout', from, to }];
     },
   );

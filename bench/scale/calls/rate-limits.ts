@@ -49,4 +49,16 @@ export const rateLimits: Cases = {
     await rival.take('key');
     return world.costOf(() => denied(limiter));
   },
+  'denied, and the process last saw the bucket over 4 s ago': async (world) => {
+    const limiter = await warmLimiter(world);
+    await allowed(limiter, OPTIONS.limit);
+    await world.sleep(5_000);
+    return world.costOf(() => denied(limiter));
+  },
+  '`peek()`': (world) => world.costOf(() => rateLimit(world.holdfast, 'a', OPTIONS).peek('key')),
+  '`reset()` or `pause()`': async (world) => {
+    const limiter = await warmLimiter(world);
+    await allowed(limiter);
+    return world.costOf(() => limiter.reset('key'));
+  },
 };

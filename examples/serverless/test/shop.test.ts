@@ -1,39 +1,26 @@
-import { DynamoDB } from '@aws-sdk/client-dynamodb';
-import { Holdfast } from 'holdfast';
 import { group } from 'holdfast/group';
-import { startLocalTable } from 'holdfast/local';
+import { startLocalStack } from 'holdfast/local';
 import { afterAll, expect, test, vi } from 'vitest';
 
+const stack = await startLocalStack({ tables: { data: ['id'] } });
+afterAll(() => stack.stop());
 // The functions read their environment when they load, so they are imported after this.
-const local = await startLocalTable();
-Object.assign(process.env, { AWS_ENDPOINT_URL_DYNAMODB: local.endpoint, AWS_REGION: 'local' });
-Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'local', AWS_SECRET_ACCESS_KEY: 'local' });
-Object.assign(process.env, { HOLDFAST_TABLE: 'coordination', DATA_TABLE: 'data' });
+Object.assign(process.env, stack.env, { DATA_TABLE: 'data' });
 const { documents, holdfast, settings, TableName } = await import('../src/shop.ts');
 const { takeOrder } = await import('../src/orders.ts');
-const other = new Holdfast();
-await other.createTable();
-await new DynamoDB().createTable({
-  TableName,
-  BillingMode: 'PAY_PER_REQUEST',
-  KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-  AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-});
+const worker = await import('../src/worker.ts');
+const changes = await import('../src/changes.ts');
 await settings.publish({ ordersPerHour: 3, seats: 10 });
-afterAll(() => Promise.all([holdfast.close(), other.close()]).then(local.stop));
 
 const enqueue = vi.fn(async () => {});
 const read = async (id: string) => (await documents.get({ TableName, Key: { id } })).Item;
 
-async function invoke(name: string, event: object) {
-  const { handler } = await import(`../src/${name}.ts`);
-  return handler(event, { getRemainingTimeInMillis: () => 30_000 });
-}
+const api = holdfast.handler((request: never) => takeOrder(request, enqueue));
 
 function order(userId: string, key: string, seats: number) {
   const request = { headers: { 'idempotency-key': key }, body: JSON.stringify({ seats }) };
   const requestContext = { authorizer: { iam: { userId } } };
-  return takeOrder({ ...request, requestContext } as never, enqueue);
+  return stack.invoke(api, { ...request, requestContext });
 }
 
 test('orders are idempotent, limited, and numbered without gaps', async () => {
@@ -49,18 +36,18 @@ test('orders are idempotent, limited, and numbered without gaps', async () => {
 });
 
 test('the worker fails only the message whose invoice is locked', async () => {
-  await using _ = await other.lock('invoice/bob').acquire();
+  await using _ = await stack.holdfast.lock('invoice/bob').acquire();
   const Records = ['ada', 'bob', 'ada'].map((customer, number) => {
     return { messageId: `${number}`, body: JSON.stringify({ number, customer, seats: 1 }) };
   });
-  const { batchItemFailures } = await invoke('worker', { Records });
+  const { batchItemFailures } = await stack.invoke(worker.handler, { Records });
   expect(batchItemFailures).toEqual([{ itemIdentifier: '1' }]);
   expect(await read('invoice/ada')).toMatchObject({ entries: { 0: 1, 2: 1 } });
 });
 
 test('the status follows settings and members', async () => {
-  await using _ = await group(other, 'printers').join({ id: 'lobby' });
-  const event = { source: 'holdfast', 'detail-type': 'group.member-joined', detail: { v: 1 } };
-  await invoke('changes', event);
+  await stack.subscribe(changes.handler);
+  await using _ = await group(stack.holdfast, 'printers').join({ id: 'lobby' });
+  await stack.settled();
   expect(await read('status')).toMatchObject({ seats: 10, printers: ['lobby'] });
 });

@@ -7,7 +7,7 @@ import { type Holder, holderOf } from '../../locks/deprecated.ts';
 import type { Locks } from '../../locks/locks.ts';
 import type { PermitOptions } from '../../locks/semaphore.ts';
 import { runtimeOf } from '../../runtime/runtime.ts';
-import { HoldEndedError, InvalidArgumentError } from '../../util/errors.ts';
+import { InvalidArgumentError, isHoldfastError } from '../../util/errors.ts';
 import { checkLength, type WaitOptions } from '../../util/option-checks.ts';
 import type { Holdfast } from '../holdfast.ts';
 
@@ -128,7 +128,7 @@ export async function revoked(
   const end = await hold.whenEnded({ signal }).catch((error: unknown) => {
     if (signal?.aborted !== true) throw error;
   });
-  if (!(end instanceof HoldEndedError) || end.reason !== 'ended-by-force') return undefined;
+  if (!isHoldfastError(end, 'hold-ended') || end.reason !== 'ended-by-force') return undefined;
   const { client, resource } = hold.grant.row;
   const place = placeOfEviction({ ...resource, token: hold.grant.entry.token, cause: end.reason });
   const reply = await client.read(client.addressOf(place), true, parseEviction);

@@ -5,6 +5,7 @@
  * @module
  */
 
+export { toFlagdJson } from './flagd-file.ts';
 export {
   type FlagEvaluator,
   type FlagType,

@@ -12,6 +12,7 @@ import type { Config } from '../../config/index.ts';
 import { isOutage } from '../../table/failure.ts';
 import { InvalidArgumentError, isHoldfastError } from '../../util/errors.ts';
 import { checkKnown } from '../../util/option-checks.ts';
+import { createFrom, definitionsIn, isFlagdFile } from './flagd-file.ts';
 
 /** The document that contains all flags, by name. */
 export type HoldfastFlags = Readonly<Record<string, JsonValue>>;
@@ -34,7 +35,8 @@ export interface FlagEvaluator {
 export interface HoldfastProviderOptions {
   /**
    * Creates the evaluator for a version of the document, for rules and percentages per flag. Called
-   * once for each version.
+   * once for each version. If it throws for a whole flagd file, it is called again with only the
+   * flags, into which the file's `$evaluators` and `metadata` are written.
    *
    * @default the flags are the members of the document
    */
@@ -47,9 +49,9 @@ type StatusEvent = ProviderEvents.Ready | ProviderEvents.Stale | ProviderEvents.
  * OpenFeature provider whose flags are the members of a configuration. The key `a.b` finds the
  * member `b` of `a`, unless a member has the whole key as its name.
  *
- * Evaluating a flag sends no request, except once in `pollMs` in Lambda. During a staged rollout,
- * the `targetingKey` of the context decides which version it sees, and always the same one. Without
- * a key, it is the version that the process runs.
+ * Evaluating a flag sends no request, except once in `pollMs` in Lambda and at each step of a
+ * staged rollout. During one, the `targetingKey` of the context decides which version it sees, and
+ * always the same one. Without a key, it is the version that the process runs.
  *
  * Emits CONFIGURATION_CHANGED with the names of the members that changed, STALE during an outage or
  * while the schema rejects the version that is due, ERROR if waiting can't help or there are no
@@ -183,7 +185,7 @@ export class HoldfastProvider implements Provider {
 
   #evaluatorOf(all: HoldfastFlags): FlagEvaluator | undefined {
     if (this.#createEvaluator === undefined) return undefined;
-    const evaluator = this.#evaluators.get(all) ?? this.#createEvaluator(all);
+    const evaluator = this.#evaluators.get(all) ?? createFrom(all, this.#createEvaluator);
     this.#evaluators.set(all, evaluator);
     return evaluator;
   }
@@ -196,7 +198,9 @@ export class HoldfastProvider implements Provider {
   ): ResolutionDetails<JsonValue> {
     const value = memberOf(all, key);
     if (value === undefined) {
-      const errorMessage = `there is no flag '${key}' in '${this.#flags.name}'`;
+      const isRule = isFlagdFile(all) && Object.hasOwn(all.flags, key);
+      const advice = isRule ? "; flags in flagd's format need the option `evaluator`" : '';
+      const errorMessage = `there is no flag '${key}' in '${this.#flags.name}'${advice}`;
       return failed(fallback, ErrorCode.FLAG_NOT_FOUND, errorMessage);
     }
     if (typeof value === type && value !== null) return { value };
@@ -214,10 +218,15 @@ export class HoldfastProvider implements Provider {
       this.events.emit(status, { message });
     }
     if (all === this.#announced) return;
-    const flagsChanged = changedMembers(this.#announced ?? {}, all ?? {});
+    const flagsChanged = changedMembers(this.#byName(this.#announced), this.#byName(all));
     this.#announced = all;
     if (flagsChanged.length > 0)
       this.events.emit(ProviderEvents.ConfigurationChanged, { flagsChanged });
+  }
+
+  #byName(all: HoldfastFlags = {}): HoldfastFlags {
+    // Without an evaluator, `flags` is a member like any other.
+    return this.#createEvaluator !== undefined && isFlagdFile(all) ? definitionsIn(all) : all;
   }
 
   #diagnose(all: HoldfastFlags | undefined): readonly [StatusEvent, message: string] {

@@ -102,13 +102,16 @@ export function findOpen({ runs }: Schedule, { dueAt, token }: RunId): Run | und
 }
 
 /**
- * Adds a run to the schedule, or gives up on its due time. The caller holds the lock, so an earlier
- * attempt that seems to be running has died. Returns `undefined` if there is nothing to do.
+ * Adds a run to the schedule, or gives up on its due time. Returns `undefined` if there is nothing
+ * to do.
+ *
+ * @param deadToken token of an earlier attempt that is known to have lost its lock
  */
 export function begin(
   state: State,
   start: RunId & Pick<Run, 'by' | 'startedAt'>,
   attempts: number,
+  deadToken: number | undefined,
 ): Schedule | undefined {
   const { schedule } = state;
   const { dueAt, token } = start;
@@ -120,9 +123,9 @@ export function begin(
     const run: Run = { ...task, ...start, attempt: 1, outcome: 'running' };
     return { ...schedule, upTo: dueAt, runs: [...schedule.runs, run] };
   }
-  // A token that is not older belongs to this run, if the response to an earlier request was lost,
-  // or to a process that got the lock after this one lost it.
-  if (dead.token >= token) return undefined;
+  // Any other attempt may be alive: under the lock of the other `overlap` setting, or in a process
+  // that got the lock after this one lost it. And the tokens of the attempts must grow.
+  if (dead.token !== deadToken || dead.token >= token) return undefined;
   const attempt = dead.interrupted ? dead.attempt : dead.attempt + 1;
   if (attempt > attempts) {
     const error = `gave up after attempt ${dead.attempt}, whose process died or lost the lock`;

@@ -10,7 +10,9 @@ import { type Job, runPolicyOf, type ScheduleOptions } from './options.ts';
 import { Scheduler } from './scheduler.ts';
 
 /** Schedules of each instance that were not stopped, with their names. */
-const RUNNING = new WeakMap<Runtime, Map<Scheduler, string>>();
+function runningIn(runtime: Runtime): Map<Scheduler, string> {
+  return runtime.shared('schedules', () => new Map());
+}
 
 /**
  * Runs `job` whenever the cron expression comes due, in a single process of the fleet. Every
@@ -52,12 +54,12 @@ export function schedule(
     const advice = "Pass dialect: 'standard' to confirm";
     warn('HOLDFAST_AMBIGUOUS_CRON', `schedule '${name}' has '${cron}': ${ambiguity}. ${advice}`);
   }
-  const running = RUNNING.get(runtime) ?? new Map<Scheduler, string>();
+  const running = runningIn(runtime);
   if ([...running.values()].includes(name)) {
     const effect = 'each due time runs only one of their jobs. Give each job its own name';
     warn('HOLDFAST_DUPLICATE_SCHEDULE', `two schedules are named '${name}', so ${effect}`);
   }
-  RUNNING.set(runtime, running.set(scheduler, name));
+  running.set(scheduler, name);
   return new RunningSchedule(runtime, name, scheduler);
 }
 
@@ -73,9 +75,12 @@ export class RunningSchedule extends ScheduleControl {
     this.#scheduler = scheduler;
   }
 
-  /** Starts no more runs in this process, and waits for the current one to end. */
+  /**
+   * Starts no more runs in this process, and waits until those under way have ended and are
+   * recorded. Called from the job itself, it returns at once.
+   */
   stop(): Promise<void> {
-    RUNNING.get(this.#runtime)?.delete(this.#scheduler);
+    runningIn(this.#runtime).delete(this.#scheduler);
     return this.#scheduler.stop();
   }
 }

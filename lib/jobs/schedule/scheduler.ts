@@ -1,9 +1,11 @@
+import { Callback } from '../../hold/callback.ts';
 import type { Hold } from '../../hold/hold.ts';
 import { holdsOf } from '../../hold/holds.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { deriveAbort, onAbort } from '../../util/abort.ts';
 import { sleep } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
+import { wasInterrupted } from '../job-hold.ts';
 import { JobRunner } from '../job-runner.ts';
 import { outcomeOf } from '../outcome.ts';
 import type { Timing } from './cron.ts';
@@ -38,6 +40,18 @@ interface Parts extends RunPolicy {
   readonly job: Job;
 }
 
+/** Stands for a schedule in the wait-for graph of `stop()`, and contains those that it waits for. */
+type AwaitedStops = Set<AwaitedStops>;
+
+/** Returns the schedule of each job that is running in an instance. */
+function jobsIn(runtime: Runtime): Map<Hold, AwaitedStops> {
+  return runtime.shared('jobs', () => new Map());
+}
+
+function waitsFor(from: AwaitedStops, to: AwaitedStops): boolean {
+  return from === to || [...from].some((next) => waitsFor(next, to));
+}
+
 /** Starts the runs of one schedule in this process, and watches those of other processes. */
 export class Scheduler {
   readonly #parts: Parts;
@@ -47,6 +61,8 @@ export class Scheduler {
   readonly #standbyDelayMs: number;
   /** Due times that this process handles, by running the job or by waiting for another process. */
   readonly #handled = new Map<number, Promise<unknown>>();
+  /** The schedules whose `stop()` the jobs of this one have called. */
+  readonly #awaited: AwaitedStops = new Set();
   /** Ends the current sleep of the main loop. */
   #wake = (): void => {};
 
@@ -58,7 +74,10 @@ export class Scheduler {
     this.#standbyDelayMs =
       STANDBY_DELAY_MS.least + STANDBY_DELAY_MS.spread * runtime.client.random.fraction();
     this.#stopped = this.#runUntilStopped();
-    const stopListening = onAbort([runtime.closing], () => runtime.track(this.stop()));
+    const stopListening = onAbort([runtime.closing], () => {
+      this.#stop.abort('stopped');
+      runtime.track(this.#stopped);
+    });
     void this.#stopped.then(stopListening);
   }
 
@@ -72,9 +91,15 @@ export class Scheduler {
     }
   }
 
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
     this.#stop.abort('stopped');
-    return this.#stopped;
+    const jobs = jobsIn(this.#parts.runtime);
+    const holds = Callback.around<Hold>().flatMap((callback) => callback.holds);
+    const callers = holds.flatMap((hold) => jobs.get(hold) ?? []);
+    // A job would wait for itself, or for one that waits for it, and keep its lock meanwhile.
+    if (callers.some((caller) => waitsFor(this.#awaited, caller))) return;
+    for (const caller of callers) caller.add(this.#awaited);
+    await this.#stopped;
   }
 
   async #runUntilStopped(): Promise<void> {
@@ -136,28 +161,47 @@ export class Scheduler {
 
   /** Runs a task, unless another process does. The main loop comes back to it if it is not done. */
   async #handle({ dueAt, token }: Task): Promise<void> {
-    const { runtime, name, overlap, leaseMs } = this.#parts;
+    const { runtime, overlap, leaseMs } = this.#parts;
     const { signal } = this.#stop;
-    const resource = { kind: KIND, name, part: overlap ? `run#${dueAt}` : undefined };
-    const runner = new JobRunner(holdsOf(runtime), resource, signal);
     const watchMs = WATCH_MS[this.#replica.isStandby ? 'standby' : 'poller'];
+    let runner = this.#runner(dueAt, { overlap });
     if (token !== undefined) {
-      await runner.waitFor(token, watchMs);
-      await this.#replica.refresh();
-      if (findOpen(this.#replica.schedule.last, { dueAt, token }) === undefined) return;
+      const id = { dueAt, token };
+      if (!(await this.#staysOpen(runner, id, watchMs))) return;
+      // During a deploy that changes `overlap`, the run may have the other lock.
+      const other = this.#runner(dueAt, { overlap: !overlap });
+      if (await other.isHeldWith(token)) {
+        // Only getting that lock proves that the run has lost it.
+        runner = other;
+        if (!(await this.#staysOpen(runner, id, watchMs))) return;
+      }
     }
-    const attempt = await runner.tryRun({ leaseMs }, (hold) => this.#run(hold, dueAt));
+    const attempt = await runner.tryRun({ leaseMs }, (hold) => this.#run(hold, dueAt, token));
     if (attempt.kind !== 'busy') return;
     // The next overlapping run may start as soon as this one has, so don't wait for its end.
     if (overlap) await sleep(runtime.client.clock, WATCH_MS.poller, signal);
     else await runner.waitFor(attempt.holder?.token, watchMs);
   }
 
-  async #run(hold: Hold, dueAt: number): Promise<void> {
+  /** Overlapping runs have a lock for each due time, and others one for the whole schedule. */
+  #runner(dueAt: number, { overlap }: Pick<RunPolicy, 'overlap'>): JobRunner {
+    const { runtime, name } = this.#parts;
+    const resource = { kind: KIND, name, part: overlap ? `run#${dueAt}` : undefined };
+    return new JobRunner(holdsOf(runtime), resource, this.#stop.signal);
+  }
+
+  /** Waits until a run doesn't have the lock. Returns true if it has not recorded its end by then. */
+  async #staysOpen(runner: JobRunner, id: RunId, watchMs: number): Promise<boolean> {
+    await runner.waitFor(id.token, watchMs);
+    await this.#replica.refresh();
+    return findOpen(this.#replica.schedule.last, id) !== undefined;
+  }
+
+  async #run(hold: Hold, dueAt: number, deadToken: number | undefined): Promise<void> {
     const { runtime, job, onError } = this.#parts;
     const { schedule, control } = this.#replica;
     const id = { dueAt, token: hold.token };
-    if (!(await this.#begin(id))) return;
+    if (!(await this.#begin(id, deadToken))) return;
     this.#replica.noteRun(hold.token);
     this.#wake();
     hold.throwIfEnded();
@@ -168,22 +212,25 @@ export class Scheduler {
     const stopListening = onAbort([runtime.closing], () => {
       interruption = this.#attempt(() => schedule.amend((row) => interrupt(row, id)));
     });
+    jobsIn(runtime).set(hold, this.#awaited);
     const outcome = runtime.closing.aborted ? undefined : await outcomeOf(() => job(hold, dueAt));
+    jobsIn(runtime).delete(hold);
     stopListening();
     // The job was interrupted, not completed, so another process has to start it again.
-    if (outcome === undefined || (outcome.kind === 'threw' && hold.signal.aborted)) {
+    if (outcome === undefined || (outcome.kind === 'threw' && wasInterrupted(hold))) {
       await interruption;
       return;
     }
     if (outcome.kind === 'threw') onError(outcome.error);
     // Even if the lock was lost: the result counts unless another process has taken over.
     const record = () => schedule.amend((row, now) => end(row, id, outcome, now));
-    let isRecorded = await this.#attempt(record);
-    while (!isRecorded && !this.#stop.signal.aborted) isRecorded = await this.#attempt(record);
+    while (!this.#stop.signal.aborted) if (await this.#attempt(record)) return;
+    // Stopping waits for a last attempt, because a run whose end is not recorded starts again.
+    await record().catch(onError);
   }
 
   /** Records the start of a run. Returns false if there is nothing to run. */
-  async #begin(id: RunId): Promise<boolean> {
+  async #begin(id: RunId, deadToken: number | undefined): Promise<boolean> {
     const { runtime, name, attempts, onError } = this.#parts;
     const { schedule, control } = this.#replica;
     const written = await schedule.amend(async (row, startedAt) => {
@@ -191,14 +238,18 @@ export class Scheduler {
       // Read after the runs, so that neither a pause nor a served request can be overlooked.
       await control.read();
       await control.amend((commands) => acknowledge(row, commands));
-      return begin(this.#replica.state, { ...id, by: runtime.client.label, startedAt }, attempts);
+      // Nobody wants a run that `stop()` has overtaken.
+      if (this.#stop.signal.aborted) return undefined;
+      const start = { ...id, by: runtime.client.label, startedAt };
+      return begin(this.#replica.state, start, attempts, deadToken);
     });
     const last = written?.runs.findLast(({ dueAt }) => dueAt === id.dueAt);
     if (last?.outcome === 'died') {
       const run = `schedule '${name}', due at ${new Date(id.dueAt).toISOString()}`;
       onError(new HoldfastError('attempts-exhausted', `${run}: ${last.error}`));
     }
-    return findOpen(schedule.last, id) !== undefined;
+    // Another process may have started it with the same token of the other lock.
+    return written !== undefined && findOpen(schedule.last, id)?.by === runtime.client.label;
   }
 
   /** Runs `work`. If it fails, reports the error, waits a moment, and returns false. */

@@ -1,20 +1,28 @@
-import type { Reply, TableClient } from '../../table/client.ts';
-import type { ItemAddress } from '../../table/engine.ts';
-import { NO_TIME, RetryLoop } from '../../table/retry-loop.ts';
-import { raceAbort } from '../../util/abort.ts';
-import { type BucketRow, bucketRowOf, type Debit, takeUnits } from './rows.ts';
+import type { Runtime } from '../../runtime/runtime.ts';
+import { SharedCalls } from '../../runtime/shared-calls.ts';
+import type { Reply, Resource } from '../../table/client.ts';
+import type { Failure, ItemAddress, WriteStatement } from '../../table/engine.ts';
+import { errorOf } from '../../table/failure.ts';
+import { NO_TIME, OUTAGE_MAX_MS, RetryLoop, type Round } from '../../table/retry-loop.ts';
+import { instantOf } from '../../table/table-clock.ts';
+import { KnownRow } from './known-row.ts';
+import { type BucketRow, bucketRowOf, type Debit, microseconds, takeUnits } from './rows.ts';
+import type { BucketSize } from './size.ts';
 import type { TimeEstimator } from './time-estimate.ts';
 
 /** Calls of one process that may use a row at once. The others learn from their responses. */
 const LANES = 8;
+/** A long round trip. Units that come faster than that need several waiters asking at once. */
+const ROUND_TRIP_US = 20_000;
 /** Keeps 1,000 processes on one key below DynamoDB's 1,000 writes a second. */
 const COOLDOWN = { firstMs: 250, longestMs: 4_000 };
 
 /** A call that wants units. */
 export interface BucketRequest {
   readonly costUs: number;
-  /** Time in which an empty bucket fills up. */
-  readonly refillUs: number;
+  readonly size: BucketSize;
+  /** Start of the call, on the monotonic clock. */
+  readonly calledMs: number;
   /** It also accepts units that become available before this time, on the monotonic clock. */
   readonly reserveUntilMs: number;
   /** False if the caller paces itself. */
@@ -27,6 +35,8 @@ export interface BucketOutcome {
   readonly isTaken: boolean;
   /** Time until the units are available. Negative if the bucket has more than that. */
   readonly dueInUs: number;
+  /** The same on the table's clock. */
+  readonly dueAt: number;
   /** Time until this process asks the table again. 0 if the units were taken. */
   readonly retryInUs: number;
 }
@@ -46,94 +56,173 @@ export class FullnessPredictor {
 
 /** The row of one key, and what this process knows about it. */
 export class Bucket {
-  readonly #client: TableClient;
-  readonly #address: ItemAddress;
-  readonly #time: TimeEstimator;
+  readonly address: ItemAddress;
+  readonly time: TimeEstimator;
+  readonly known: KnownRow;
+  readonly #runtime: Runtime;
+  readonly #title: string;
   readonly #predictor: FullnessPredictor;
-  readonly #lanes: Promise<unknown>[] = [];
+  readonly #calls: SharedCalls;
+  readonly #lines = new Map<string, { readonly line: SharedCalls; length: number }>();
   readonly #cooldowns: RetryLoop;
-  #calls = 0;
-  /** As last seen, or 0 without a row. It only grows, so an old value is enough to deny a call. */
-  #fullAt = 0;
+  /** Set while every request fails. Times are on the monotonic clock. */
+  #outage:
+    | { readonly fromMs: number; readonly toMs: number; readonly failure: Failure }
+    | undefined;
   /** Number of times in a row that the table showed that others had got the units. */
   #losses = 0;
   /** Extra time for which this process leaves new units to others, so that a crowd thins out. */
   #cooldownUs = 0;
 
   constructor(
-    client: TableClient,
-    address: ItemAddress,
+    runtime: Runtime,
+    title: string,
+    resource: Resource,
     time: TimeEstimator,
     predictor: FullnessPredictor,
   ) {
-    this.#client = client;
-    this.#address = address;
-    this.#time = time;
+    const { client } = runtime;
+    this.address = client.addressOf(resource);
+    this.time = time;
+    this.known = new KnownRow(client.clock);
+    this.#runtime = runtime;
+    this.#title = title;
     this.#predictor = predictor;
+    this.#calls = new SharedCalls(runtime, title, { lanes: LANES });
     this.#cooldowns = new RetryLoop(client, 'cooldown', { backoff: COOLDOWN, isBackground: true });
+  }
+
+  /** True if others have got units that this process asked for, since it last got any. */
+  get isContended(): boolean {
+    return this.#losses > 0;
   }
 
   /** Takes the units, or finds out when they are available. Throws the signal's reason. */
   take(request: BucketRequest): Promise<BucketOutcome> {
-    const lane = this.#calls % LANES;
-    this.#calls += 1;
-    const outcome = Promise.resolve(this.#lanes[lane]).then(() => this.#take(request));
-    this.#lanes[lane] = outcome.catch(() => undefined);
-    return raceAbort(outcome, request.signal, () => undefined);
+    return this.#calls.queue({ signal: request.signal }, () => this.#take(request));
   }
 
-  async #take(request: BucketRequest): Promise<BucketOutcome> {
-    const { costUs: cost, refillUs, reserveUntilMs, retry, signal } = request;
-    const { clock, random } = this.#client;
+  /** Lines up waiters that want the same, so that a free unit doesn't wake all of them. */
+  async inLine<Result>(
+    costUs: number,
+    aheadMs: number,
+    wait: (line: SharedCalls) => Promise<Result>,
+  ): Promise<Result> {
+    const name = `${costUs}/${aheadMs}`;
+    const lanes = Math.min(LANES, Math.ceil(ROUND_TRIP_US / costUs));
+    const entry = this.#lines.get(name) ?? {
+      line: new SharedCalls(this.#runtime, this.#title, { lanes }),
+      length: 0,
+    };
+    this.#lines.set(name, entry);
+    entry.length += 1;
+    try {
+      return await wait(entry.line);
+    } finally {
+      entry.length -= 1;
+      if (entry.length === 0) this.#lines.delete(name);
+    }
+  }
+
+  /** True if a pause covers the time of a reservation. In an outage, it goes by what it knows. */
+  async isPausedAt(time: number, signal: AbortSignal): Promise<boolean> {
+    if (this.known.trustedForMs === 0) await this.#calls.queue({ signal }, () => this.#refresh());
+    return this.known.pausedUntil > time;
+  }
+
+  read({ consistent = false } = {}): Promise<Reply<BucketRow>> {
+    return this.#learnFrom(() => this.#runtime.client.read(this.address, consistent, bucketRowOf));
+  }
+
+  write(statement: WriteStatement): Promise<Reply<BucketRow>> {
+    return this.#learnFrom(() => this.#runtime.client.write(statement, bucketRowOf));
+  }
+
+  #take(request: BucketRequest): Promise<BucketOutcome> {
+    const { costUs: cost, size, reserveUntilMs, retry, signal } = request;
+    const { refillUs } = size;
+    const { clock, random } = this.#runtime.client;
     const id = random.id();
     const startMs = clock.monotonicMs();
     const losses = this.#losses;
     let last: Reply<BucketRow>['kind'] | undefined;
+    let isRefreshed = false;
     /** `fullAt` as this call's write has left it. */
     let written: number | undefined;
-    while (true) {
+    /** After a write, an unconfirmed estimate is no longer enough. */
+    const usableTime = () => {
+      const time = this.time.now();
+      return written !== undefined && time?.earliestMs === undefined ? undefined : time;
+    };
+    return retry.repeat(async (): Promise<Round<BucketOutcome>> => {
       signal.throwIfAborted();
-      const time = this.#time.now();
+      const time = usableTime();
       const elapsedMs = clock.monotonicMs() - startMs;
-      let reply: Reply<BucketRow>;
-      // After a write, an unconfirmed estimate is no longer enough.
-      if (time === undefined || (written !== undefined && time.earliestMs === undefined)) {
-        if (last === 'read') await retry.backOffOrThrow(NO_TIME);
-        reply = await this.#read();
-      } else {
+      let debit: Debit | undefined;
+      if (time !== undefined) {
         const now = microseconds(time.nowMs);
         // Both local clocks may have stopped in a freeze. Units from before the call don't count.
         const oldest = microseconds((time.earliestMs ?? Infinity) - elapsedMs);
         if (written !== undefined && written - cost >= oldest) {
-          this.#losses = 0;
-          this.#cooldownUs = 0;
-          this.#cooldowns.responded();
-          return { isTaken: true, dueInUs: written - refillUs - now, retryInUs: 0 };
+          this.#noteWin();
+          const dueAt = written - refillUs;
+          return done({ isTaken: true, dueAt, dueInUs: dueAt - now, retryInUs: 0 });
         }
         const aheadUs = microseconds(Math.max(0, reserveUntilMs - clock.monotonicMs()));
-        const dueInUs = this.#fullAt + cost - refillUs - now;
+        const dueAt = this.known.fullAt + cost - refillUs;
+        const dueInUs = dueAt - now;
         // The row may show this call's own units, or hide that it has got them.
         const isSettled = written === undefined && last !== 'unknown';
         const isCoolingDown = last === undefined && request.coolsDown;
         if (isSettled && dueInUs + (isCoolingDown ? this.#cooldownUs : 0) > aheadUs) {
+          if (last === undefined && !isRefreshed && this.known.trustedForMs === 0) {
+            isRefreshed = true;
+            await this.#refresh();
+            return { kind: 'read-back' };
+          }
           // Concurrent calls of this process count as one loss.
           if (last !== undefined && this.#losses === losses) this.#noteLoss();
-          return { isTaken: false, dueInUs, retryInUs: dueInUs + this.#cooldownUs };
+          return done({ isTaken: false, dueAt, dueInUs, retryInUs: dueInUs + this.#cooldownUs });
         }
         const since = now - microseconds(elapsedMs);
-        const debit = { id, cost, since, now, ceiling: now + refillUs + aheadUs };
-        reply = await this.#send(debit, last, written !== undefined);
-        written = undefined;
+        debit = { id, size, cost, since, now, ceiling: now + refillUs + aheadUs };
       }
+      if (last === undefined) this.#throwIfOutageOutlasted(request.calledMs);
+      const reply = await (debit ? this.#send(debit, last, written !== undefined) : this.read());
+      if (debit !== undefined) written = undefined;
       last = reply.kind;
-      if ('failure' in reply) {
-        await retry.backOffOrThrow(reply.failure);
-        continue;
-      }
-      this.#fullAt = reply.row?.fullAt ?? 0;
+      if ('failure' in reply) return this.#noteFailure(reply.failure);
       if (reply.row?.by === id) written = reply.row.fullAt;
-      else if (reply.kind === 'refused') await retry.refused();
-    }
+      else if (reply.kind === 'refused') return { kind: 'refused' };
+      const lacksTime = reply.kind === 'read' && usableTime() === undefined;
+      return lacksTime ? this.#noteFailure(NO_TIME) : { kind: 'read-back' };
+    });
+  }
+
+  /** Looks for a reset or a pause, unless another call has just done so. */
+  async #refresh(): Promise<void> {
+    if (this.known.trustedForMs > 0) return;
+    const reply = await this.read();
+    if ('failure' in reply) this.known.extend();
+  }
+
+  /** A call that has waited behind others for a whole outage doesn't sit through it again. */
+  #throwIfOutageOutlasted(calledMs: number): void {
+    if (this.#outage === undefined) return;
+    const { fromMs, toMs, failure } = this.#outage;
+    if (toMs - Math.max(fromMs, calledMs) > OUTAGE_MAX_MS.wait) throw errorOf(this.#title, failure);
+  }
+
+  #noteFailure(failure: Failure): Round<never> {
+    const toMs = this.#runtime.client.clock.monotonicMs();
+    this.#outage = { fromMs: this.#outage?.fromMs ?? toMs, toMs, failure };
+    return { kind: 'failed', failure, isReadBack: false };
+  }
+
+  #noteWin(): void {
+    this.#losses = 0;
+    this.#cooldownUs = 0;
+    this.#cooldowns.responded();
   }
 
   #noteLoss(): void {
@@ -149,14 +238,13 @@ export class Bucket {
     last: Reply<BucketRow>['kind'] | undefined,
     isCorrection: boolean,
   ): Promise<Reply<BucketRow>> {
-    const write = (isFull: boolean) =>
-      this.#client.write(takeUnits(this.#address, debit, isFull), bucketRowOf);
+    const write = (isFull: boolean) => this.write(takeUnits(this.address, debit, isFull));
     if (isCorrection) return write(true);
     // A refused write costs ten times as much as a read, and is throttled sooner.
-    if (last === 'failed' || (last === undefined && this.#losses > 0)) return this.#read();
-    if (this.#fullAt >= debit.since) return write(false);
+    if (last === 'failed' || (last === undefined && this.#losses > 0)) return this.read();
+    if (this.known.fullAt >= debit.since) return write(false);
     // Both statements create a missing row, but only one also works if another call was faster.
-    if (last !== undefined) return write(this.#fullAt > 0);
+    if (last !== undefined) return write(this.known.fullAt > 0);
     const { isFull } = this.#predictor;
     const reply = await write(isFull);
     if ('row' in reply && reply.row !== undefined) {
@@ -166,11 +254,16 @@ export class Bucket {
     return reply;
   }
 
-  #read(): Promise<Reply<BucketRow>> {
-    return this.#client.read(this.#address, false, bucketRowOf);
+  async #learnFrom(send: () => Promise<Reply<BucketRow>>): Promise<Reply<BucketRow>> {
+    const asked = instantOf(this.#runtime.client.clock);
+    const reply = await send();
+    if ('failure' in reply) return reply;
+    this.#outage = undefined;
+    this.known.learn(reply.row, asked);
+    return reply;
   }
 }
 
-function microseconds(ms: number): number {
-  return Math.round(1_000 * ms);
+function done(value: BucketOutcome): Round<BucketOutcome> {
+  return { kind: 'done', value };
 }

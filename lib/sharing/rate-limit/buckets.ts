@@ -6,8 +6,6 @@ import { TimeEstimator } from './time-estimate.ts';
 /** Keys often come from requests, so their number has no limit. Forgetting one costs a request. */
 const REMEMBERED_MAX = 5_000;
 
-const INSTANCES = new WeakMap<Runtime, Buckets>();
-
 /** The buckets that an instance has used recently, shared by all of its `RateLimit` objects. */
 export class Buckets {
   readonly #runtime: Runtime;
@@ -16,9 +14,7 @@ export class Buckets {
   readonly #predictors = new Map<string, FullnessPredictor>();
 
   static of(runtime: Runtime): Buckets {
-    const buckets = INSTANCES.get(runtime) ?? new Buckets(runtime);
-    INSTANCES.set(runtime, buckets);
-    return buckets;
+    return runtime.shared('rate-limits', () => new Buckets(runtime));
   }
 
   private constructor(runtime: Runtime) {
@@ -27,12 +23,17 @@ export class Buckets {
   }
 
   get(name: string, key: string, refillUs: number): Bucket {
-    const { client } = this.#runtime;
     const resource = bucketResource(name, key, refillUs);
     const predictor = recall(this.#predictors, name, () => new FullnessPredictor());
-    const create = () => new Bucket(client, client.addressOf(resource), this.#time, predictor);
+    const create = () =>
+      new Bucket(this.#runtime, buildTitle(name), resource, this.#time, predictor);
     return recall(this.#buckets, `${resource.part}#${resource.name}`, create);
   }
+}
+
+/** For messages. Leaves out the key, which may be a secret or personal data. */
+export function buildTitle(name: string): string {
+  return `rate limit '${name}'`;
 }
 
 /** Uses a map as a cache that drops the least recently used entry. */

@@ -2,26 +2,37 @@ import { checkName } from '../../runtime/options.ts';
 import type { HoldfastInstance } from '../../runtime/runtime.ts';
 import { type Runtime, runtimeOf } from '../../runtime/runtime.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../../table/retry-loop.ts';
-import { sleep } from '../../util/clock.ts';
+import { raceAbort } from '../../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError, InvalidArgumentError } from '../../util/errors.ts';
 import {
   checkKnown,
+  checkNumber,
   checkSignal,
   checkWait,
   checkWhole,
   type WaitOptions,
 } from '../../util/option-checks.ts';
-import type { Bucket } from './bucket.ts';
-import { Buckets } from './buckets.ts';
+import { warn } from '../../util/warn.ts';
+import type { Bucket, BucketRequest } from './bucket.ts';
+import { Buckets, buildTitle } from './buckets.ts';
+import { pause, readBucket, reset } from './controls.ts';
+import { BucketSize } from './size.ts';
+import { RESERVATION_MS_MAX, waitForUnits } from './waiting.ts';
 
 /** Options of {@link rateLimit}. */
 export interface RateLimitOptions {
   /** Units that each key gains in `perMs`, at an even pace: 1 to 1,000,000,000. */
   readonly limit: number;
-  /** Length of the period, in milliseconds: 1,000 to 86,400,000 (a day). */
+  /** Length of the period, in milliseconds: 1,000 to 31,622,400,000 (366 days). */
   readonly perMs: number;
   /** Units that an idle key saves up, and can use at once. @default `limit` */
   readonly burst?: number | undefined;
+}
+
+/** Options of {@link RateLimit.peek}, {@link RateLimit.reset} and {@link RateLimit.pause}. */
+export interface RateLimitCallOptions {
+  /** Ends the call when it aborts. The call then throws the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Options of {@link RateLimit.tryTake}. */
@@ -45,13 +56,21 @@ export interface RateLimitResult {
   readonly remaining: number;
 }
 
-const DAY_MS = 86_400_000;
+/** Result of {@link RateLimit.peek}. */
+export interface RateLimitStatus {
+  /** Units that the key has now. */
+  readonly remaining: number;
+  /** Time until it has a unit, in whole milliseconds. 0 if it has one. */
+  readonly retryAfterMs: number;
+  /** Time until its bucket is full, if nobody takes any more. */
+  readonly fullAfterMs: number;
+}
+
+const YEAR_MS = 366 * 86_400_000;
 /** Leaves room for the longest namespace and name within DynamoDB's 2,048 bytes. */
 const KEY_BYTES_MAX = 800;
-/** Bounds the time for which the reservations of callers that have died can block a key. */
-const RESERVATION_MS_MAX = 60_000;
-/** Spreads waiters without a reservation, which are all told the same time. */
-const POLLING = { firstMs: 250, longestMs: 10_000 };
+/** A row takes 1,000 writes a second, and a call on a busy key needs about one and a half. */
+const CALLS_PER_SECOND_MAX = 650;
 
 /**
  * Creates a rate limit with a token bucket for each key, shared by all processes. It needs no
@@ -59,7 +78,8 @@ const POLLING = { firstMs: 250, longestMs: 10_000 };
  *
  * Calls for one key that start and end within any `t` milliseconds get at most
  * `burst + (t + 2e) * limit / perMs` units. `e` is the error of the callers' clocks, and at most
- * 2 s plus `requestTimeoutMs` however wrong they are.
+ * 2 s plus `requestTimeoutMs` however wrong they are. Each {@link RateLimit.reset} starts
+ * that count again.
  *
  * @param name any string of 1 to 1,024 bytes
  * @throws `invalid-argument`
@@ -78,9 +98,9 @@ export function rateLimit(
   checkKnown(options, ['limit', 'perMs', 'burst']);
   const { limit, perMs, burst = limit } = options;
   checkWhole('limit', limit, 1, 1e9);
-  checkWhole('perMs', perMs, 1_000, DAY_MS);
+  checkWhole('perMs', perMs, 1_000, YEAR_MS);
   // A year's worth keeps all times exact.
-  checkWhole('burst', burst, 1, Math.floor((366 * DAY_MS * limit) / perMs));
+  checkWhole('burst', burst, 1, Math.max(limit, Math.floor((YEAR_MS * limit) / perMs)));
   return new RateLimit(runtimeOf(holdfast), name, { limit, perMs, burst });
 }
 
@@ -88,32 +108,24 @@ export function rateLimit(
 export class RateLimit {
   readonly #runtime: Runtime;
   readonly #name: string;
-  /** For error messages. Leaves out the key, which may be a secret or personal data. */
   readonly #title: string;
-  readonly #burst: number;
-  readonly #unitUs: number;
-  readonly #refillUs: number;
+  readonly #size: BucketSize;
 
   /** @internal */
-  constructor(
-    runtime: Runtime,
-    name: string,
-    { limit, perMs, burst }: Record<keyof RateLimitOptions, number>,
-  ) {
+  constructor(runtime: Runtime, name: string, options: Record<keyof RateLimitOptions, number>) {
     this.#runtime = runtime;
     this.#name = name;
-    this.#title = `rate limit '${name}'`;
-    this.#burst = burst;
-    this.#unitUs = (1_000 * perMs) / limit;
-    this.#refillUs = Math.max(1, Math.round(burst * this.#unitUs));
+    this.#title = buildTitle(name);
+    this.#size = new BucketSize(options);
   }
 
   /**
-   * Takes units if the key has them now. A denied call takes nothing.
+   * Takes units if the key has them now. A denied call takes none, unless the response to its
+   * write was lost.
    *
    * An allowed call typically costs one write. A denied one costs no request if this process has
-   * already seen that the key is used up. A process that keeps losing the units to others backs
-   * off for up to 4 s, which `retryAfterMs` includes.
+   * seen in the last 4 s that the key is used up. A process that keeps losing the units to others
+   * backs off for up to 4 s, which `retryAfterMs` includes.
    *
    * @param key such as a user's id: up to 800 bytes. Calls without one share a bucket.
    * @throws the signal's reason; `invalid-argument`; `store-unavailable`; `table-missing`;
@@ -121,31 +133,16 @@ export class RateLimit {
    */
   async tryTake(key = '', options: TryTakeOptions = {}): Promise<RateLimitResult> {
     checkKnown(options, ['units', 'signal']);
-    checkSignal(options.signal);
     const bucket = this.#bucketOf(key);
-    const size = this.#sizeOf(options);
-    const { closing } = this.#runtime;
-    const { invocations, requestTimeoutMs } = this.#runtime.client;
-    // Also bounds the time behind other calls of this process, each of which may retry.
-    const { signal, dispose } = invocations.deadline(
-      OUTAGE_MAX_MS.try + 3 * requestTimeoutMs,
-      () => retry.outage ?? new HoldfastError('store-unavailable', `${this.#title}: timed out`),
-      options.signal,
-      closing,
+    const demand = this.#demandOf(options);
+    const { isTaken, dueInUs, retryInUs } = await this.#withDeadline(options, (retry, signal) =>
+      bucket.take({ ...demand, reserveUntilMs: -Infinity, coolsDown: true, retry, signal }),
     );
-    const retry: RetryLoop = new RetryLoop(
-      this.#runtime.client,
-      this.#title,
-      OUTAGE_MAX_MS.try,
-      signal,
-    );
-    const request = { ...size, reserveUntilMs: -Infinity, coolsDown: true, retry, signal };
-    const { isTaken, dueInUs, retryInUs } = await bucket.take(request).finally(dispose);
-    const leftUs = isTaken ? -dueInUs : size.costUs - retryInUs;
+    const leftUs = isTaken ? -dueInUs : demand.costUs - retryInUs;
     return {
       allowed: isTaken,
       retryAfterMs: Math.ceil(retryInUs / 1_000),
-      remaining: Math.max(0, Math.min(this.#burst - 1, Math.floor(leftUs / this.#unitUs))),
+      remaining: Math.min(this.#size.burst - 1, this.#size.unitsIn(leftUs)),
     };
   }
 
@@ -162,9 +159,9 @@ export class RateLimit {
   async take(key = '', options: TakeOptions = {}): Promise<void> {
     checkWait(options, 'units');
     const bucket = this.#bucketOf(key);
-    const size = this.#sizeOf(options);
-    const { closing } = this.#runtime;
-    const { invocations, clock, requestTimeoutMs } = this.#runtime.client;
+    const demand = this.#demandOf(options);
+    const { client, closing } = this.#runtime;
+    const { invocations, clock, requestTimeoutMs } = client;
     const timeoutMs = invocations.limitMs(options.timeoutMs);
     const endMs = clock.monotonicMs() + (timeoutMs ?? Infinity);
     const timeout = (cause?: HoldfastError) =>
@@ -176,30 +173,80 @@ export class RateLimit {
       options.signal,
       closing,
     );
-    const retry: RetryLoop = new RetryLoop(
-      this.#runtime.client,
-      this.#title,
-      OUTAGE_MAX_MS.wait,
-      signal,
-    );
-    const polling = new RetryLoop(this.#runtime.client, this.#title, { backoff: POLLING });
+    const retry: RetryLoop = new RetryLoop(client, this.#title, OUTAGE_MAX_MS.wait, signal);
     const aheadMs = options.signal === undefined ? RESERVATION_MS_MAX : 0;
+    const waiter = { ...demand, endMs, aheadMs, retry, signal, timedOut: () => timeout() };
+    await waitForUnits(client, bucket, waiter).finally(dispose);
+  }
+
+  /**
+   * Returns what a key has left, and takes nothing. Costs one consistent read.
+   *
+   * @param key as for {@link tryTake}
+   * @throws as {@link tryTake}
+   */
+  async peek(key = '', options: RateLimitCallOptions = {}): Promise<RateLimitStatus> {
+    checkKnown(options, ['signal']);
+    const bucket = this.#bucketOf(key);
+    const { row, now } = await this.#withDeadline(options, (retry) => readBucket(bucket, retry));
+    const fullInUs = Math.max(0, (row?.fullAt ?? 0) - now);
+    const leftUs = this.#size.refillUs - fullInUs;
+    return {
+      remaining: this.#size.unitsIn(leftUs),
+      retryAfterMs: Math.ceil(Math.max(0, this.#size.costUs(1) - leftUs) / 1_000),
+      fullAfterMs: Math.ceil(fullInUs / 1_000),
+    };
+  }
+
+  /**
+   * Fills a key's bucket, and ends its pause. Other processes see that within five seconds. Costs
+   * one read and one write. If it throws, it may still take effect, once.
+   *
+   * @param key as for {@link tryTake}
+   * @throws as {@link tryTake}
+   */
+  async reset(key = '', options: RateLimitCallOptions = {}): Promise<void> {
+    checkKnown(options, ['signal']);
+    const bucket = this.#bucketOf(key);
+    await this.#withDeadline(options, (retry) => reset(bucket, retry));
+  }
+
+  /**
+   * Gives no process any units of a key for a while, as after a 429 with `Retry-After`. Empties
+   * the bucket, so that callers resume at the even pace. Never shortens another pause. Waiters with
+   * a reservation see it within five seconds. Costs one read and usually one write.
+   *
+   * @param key as for {@link tryTake}; `''` for the bucket of calls without one
+   * @param durationMs up to 366 days. 0 does nothing.
+   * @throws as {@link tryTake}
+   */
+  async pause(key: string, durationMs: number, options: RateLimitCallOptions = {}): Promise<void> {
+    checkKnown(options, ['signal']);
+    const bucket = this.#bucketOf(key);
+    checkNumber('durationMs', durationMs ?? null, 0, YEAR_MS);
+    await this.#withDeadline(options, async (retry) => {
+      if (durationMs > 0) await pause(bucket, retry, this.#size, durationMs);
+    });
+  }
+
+  /** Runs a call that waits for the table, but not for units. */
+  async #withDeadline<Result>(
+    options: RateLimitCallOptions,
+    call: (retry: RetryLoop, signal: AbortSignal) => Promise<Result>,
+  ): Promise<Result> {
+    checkSignal(options.signal);
+    const { client, closing } = this.#runtime;
+    // Also bounds the time behind other calls of this process, each of which may retry.
+    const { signal, dispose } = client.invocations.deadline(
+      OUTAGE_MAX_MS.try + 3 * client.requestTimeoutMs,
+      () => retry.outage ?? new HoldfastError('store-unavailable', `${this.#title}: timed out`),
+      options.signal,
+      closing,
+    );
+    const retry: RetryLoop = new RetryLoop(client, this.#title, OUTAGE_MAX_MS.try, signal);
     try {
-      while (true) {
-        const reserveUntilMs = Math.min(endMs, clock.monotonicMs() + aheadMs);
-        const request = { ...size, reserveUntilMs, coolsDown: false, retry, signal };
-        const { isTaken, dueInUs } = await bucket.take(request);
-        retry.progressed();
-        const dueInMs = Math.ceil(dueInUs / 1_000);
-        if (isTaken) {
-          if (dueInMs > 0) await sleep(clock, dueInMs, signal);
-          return signal.throwIfAborted();
-        }
-        const leftMs = endMs - clock.monotonicMs();
-        if (dueInMs > leftMs) throw timeout();
-        const pauseMs = dueInMs - aheadMs + polling.nextPauseMs();
-        await sleep(clock, Math.min(pauseMs, leftMs), signal);
-      }
+      signal.throwIfAborted();
+      return await raceAbort(call(retry, signal), signal, () => undefined);
     } finally {
       dispose();
     }
@@ -210,12 +257,20 @@ export class RateLimit {
       const expected = `a string of up to ${KEY_BYTES_MAX} bytes; options come second`;
       throw new InvalidArgumentError('key', expected, key);
     }
-    return Buckets.of(this.#runtime).get(this.#name, key, this.#refillUs);
+    return Buckets.of(this.#runtime).get(this.#name, key, this.#size.refillUs);
   }
 
-  #sizeOf({ units = 1 }: TryTakeOptions): { readonly costUs: number; readonly refillUs: number } {
-    checkWhole('units', units, 1, this.#burst);
-    // Rounded down, or the last unit of a burst would not fit.
-    return { costUs: Math.max(1, Math.floor(units * this.#unitUs)), refillUs: this.#refillUs };
+  #demandOf({ units = 1 }: TryTakeOptions): Pick<BucketRequest, 'costUs' | 'size' | 'calledMs'> {
+    checkWhole('units', units, 1, this.#size.burst);
+    const costUs = this.#size.costUs(units);
+    // Only a call shows this: a high limit is fine if each call takes many units.
+    if (costUs < Math.floor(1e6 / CALLS_PER_SECOND_MAX)) {
+      warn(
+        'HOLDFAST_RATE_LIMIT_TOO_HIGH',
+        `${this.#title} allows more than the ${CALLS_PER_SECOND_MAX} calls a second that one key ` +
+          'can serve. Spread it over several keys, take more units in each call, or use quota()',
+      );
+    }
+    return { costUs, size: this.#size, calledMs: this.#runtime.client.clock.monotonicMs() };
   }
 }

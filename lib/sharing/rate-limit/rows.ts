@@ -3,22 +3,29 @@
  * algorithm). Taking units sets it to `max(fullAt, now) + cost`. DynamoDB has no `max`, so there is
  * a statement for each side. Neither compares with a value that was read, so callers never race.
  *
- * Times are whole microseconds on the table's clock. `fullAt` only grows.
+ * Times are whole microseconds on the table's clock. Only a reset lowers `fullAt`.
  */
-import type { Attributes } from '../../table/attribute.ts';
+import type { Attribute, Attributes } from '../../table/attribute.ts';
 import type { Resource } from '../../table/client.ts';
+import type { PlainItem } from '../../table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../../table/engine.ts';
 import { updateOf, updateText } from '../../table/statement.ts';
+import type { BucketSize } from './size.ts';
 
 export interface BucketRow {
   readonly fullAt: number;
   /** Id of the last call that took units, by which it recognizes a write with a lost response. */
   readonly by: string;
+  /** Number of resets. Resets and pauses compare it, so that a late copy can't undo what followed. */
+  readonly resets: number;
+  /** End of the last pause, or 0. Only for callers with a reservation: `fullAt` stops the others. */
+  readonly pausedUntil: number;
 }
 
 /** One call's request for units. */
 export interface Debit {
   readonly id: string;
+  readonly size: BucketSize;
   /** Time in which the units are refilled. */
   readonly cost: number;
   /** Start of the call. Fixed, so that a bucket that was in use then never refuses it as full. */
@@ -28,34 +35,100 @@ export interface Debit {
   readonly ceiling: number;
 }
 
+export interface Pause {
+  readonly until: number;
+  readonly size: BucketSize;
+  /** As read after the call began. */
+  readonly resets: number;
+}
+
 /** A missing row is a full bucket, so the row must outlast `fullAt` on any clock. */
 const TTL_MARGIN_SECONDS = 3_600;
 
+/** Full on every clock. Not 0, which callers take for a missing row. */
+const LONG_AGO = 1;
+
+/** `limit` and `burst` are for tools, which don't know the options. */
+const DETAILS = '#by = :id, #ttl = :ttl, #limit = :limit, #burst = :burst';
+const NO_RESET_SINCE = '(attribute_not_exists(#resets) OR #resets = :resets)';
+
 /** The last clause lets a call correct its own write, if that used an outdated time. */
 const FROM_FULL = updateText(
-  'SET #fullAt = :next, #by = :id, #ttl = :ttl',
+  `SET #fullAt = :next, ${DETAILS}`,
   'attribute_not_exists(#fullAt) OR #fullAt <= :now OR (#by = :id AND #fullAt < :next)',
 );
 
 /** Without the lower bound, an idle bucket would save up more than its burst. */
 const FROM_PARTIAL = updateText(
-  'SET #fullAt = if_not_exists(#fullAt, :now) + :cost, #by = :id, #ttl = :ttl',
+  `SET #fullAt = if_not_exists(#fullAt, :now) + :cost, ${DETAILS}`,
   'attribute_not_exists(#fullAt) OR (#fullAt >= :since AND #fullAt <= :most AND #by <> :id)',
+);
+
+const RESET = updateText(
+  'SET #fullAt = :next, #by = :id, #ttl = :ttl, #resets = :count REMOVE #pausedUntil',
+  `attribute_exists(#fullAt) AND ${NO_RESET_SINCE}`,
+);
+
+/** Never lowers `fullAt`, which would shorten another pause or give reserved units away again. */
+const PAUSE = updateText(
+  `SET #fullAt = :next, #pausedUntil = :until, ${DETAILS}`,
+  `(attribute_not_exists(#fullAt) OR #fullAt < :next) AND ${NO_RESET_SINCE}`,
+);
+
+const MARK_PAUSE = updateText(
+  'SET #pausedUntil = :until',
+  'attribute_exists(#fullAt) AND (attribute_not_exists(#pausedUntil) OR #pausedUntil < :until) ' +
+    `AND ${NO_RESET_SINCE}`,
 );
 
 /** Takes units from a bucket. Refused if it has too few, or if `isFull` was a wrong guess. */
 export function takeUnits(address: ItemAddress, debit: Debit, isFull: boolean): WriteStatement {
-  const { id, cost, since, now, ceiling } = debit;
+  const { id, size, cost, since, now, ceiling } = debit;
   const values = {
-    ':id': id,
+    ...detailValues(id, size, ceiling),
     ':cost': cost,
     ':since': since,
     ':now': now,
     ':next': now + cost,
     ':most': ceiling - cost,
-    ':ttl': Math.ceil(ceiling / 1e6) + TTL_MARGIN_SECONDS,
   };
   return updateOf(address, isFull ? FROM_FULL : FROM_PARTIAL, {}, values);
+}
+
+/** Fills a bucket and ends its pause. Refused if its number of resets is no longer `resets`. */
+export function resetBucket(address: ItemAddress, resets: number, now: number): WriteStatement {
+  const values = {
+    ':id': 'reset',
+    ':next': LONG_AGO,
+    ':resets': resets,
+    ':count': resets + 1,
+    ':ttl': expiryAfter(now),
+  };
+  return updateOf(address, RESET, {}, values);
+}
+
+/** Empties a bucket so far that its next unit comes when the pause ends. */
+export function pauseBucket(address: ItemAddress, { until, size, resets }: Pause): WriteStatement {
+  const next = until + size.refillUs - size.costUs(1);
+  const values = { ':next': next, ':until': until, ':resets': resets };
+  return updateOf(address, PAUSE, {}, { ...values, ...detailValues('pause', size, next) });
+}
+
+/** Records a pause in a bucket that has no units until its end anyway. */
+export function markPause(address: ItemAddress, { until, resets }: Pause): WriteStatement {
+  return updateOf(address, MARK_PAUSE, {}, { ':until': until, ':resets': resets });
+}
+
+function detailValues(id: string, { limit, burst }: BucketSize, fullAt: number): PlainItem {
+  return { ':id': id, ':ttl': expiryAfter(fullAt), ':limit': limit, ':burst': burst };
+}
+
+function expiryAfter(time: number): number {
+  return Math.ceil(time / 1e6) + TTL_MARGIN_SECONDS;
+}
+
+export function microseconds(ms: number): number {
+  return Math.round(1_000 * ms);
 }
 
 /**
@@ -67,7 +140,15 @@ export function bucketResource(name: string, key: string, refillUs: number): Res
 }
 
 /** @throws Error if the library did not write the row */
-export function bucketRowOf({ fullAt, by }: Attributes): BucketRow {
-  if (fullAt && 'N' in fullAt && by && 'S' in by) return { fullAt: Number(fullAt.N), by: by.S };
-  throw new Error('the row of a rate limit needs the attributes fullAt and by');
+export function bucketRowOf({ fullAt, by, resets, pausedUntil }: Attributes): BucketRow {
+  if (!(fullAt && 'N' in fullAt && by && 'S' in by)) {
+    throw new Error('the row of a rate limit needs the attributes fullAt and by');
+  }
+  const orZero = (value: Attribute | undefined) => (value && 'N' in value ? Number(value.N) : 0);
+  return {
+    fullAt: Number(fullAt.N),
+    by: by.S,
+    resets: orZero(resets),
+    pausedUntil: orZero(pausedUntil),
+  };
 }

@@ -2,11 +2,12 @@ import { channel } from 'node:diagnostics_channel';
 import type { ConsumedCapacity, DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { type Clock, systemClock } from '../../util/clock.ts';
 import { yieldToEventLoop } from '../../util/event-loop.ts';
+import { errorOf } from '../failure.ts';
 import type { RequestObserver } from '../request-observer.ts';
 import { Attempt, type Exchange } from './attempt.ts';
 import type { DynamoClient } from './client.ts';
 import { EnvironmentSender } from './environment.ts';
-import { isCancelled, outcomeOfError } from './errors.ts';
+import { failureOfRead, isCancelled, outcomeOfError } from './errors.ts';
 import type { Request, RequestMessage, Sender } from './request.ts';
 import type { SdkSender } from './sdk.ts';
 
@@ -73,7 +74,11 @@ export class DynamoConnection {
 
   /** Returns the SDK's client with its retries, for requests that are safe to repeat. */
   async client() {
-    return (await this.#loadSdk()).client;
+    try {
+      return (await this.#loadSdk()).client;
+    } catch (error) {
+      throw errorOf('create a client', failureOfRead({ error, table: '', sent: false }));
+    }
   }
 
   /** Asks CloudWatch for metrics, by the same client. @throws errors like the SDK's */

@@ -112,7 +112,9 @@ function explained(error: unknown, operation: string, tableName: string): Holdfa
   if (failure.reason !== 'invalid-request') return errorOf(operation, failure);
   // Here, an invalid request means that DynamoDB does not accept the table's name.
   const message = `table: '${tableName}' is not a valid table name: ${failure.message}`;
-  return new HoldfastError('invalid-argument', message, { cause: error });
+  return Object.assign(new HoldfastError('invalid-argument', message, { cause: error }), {
+    argument: 'table',
+  });
 }
 
 async function createOrAccept({ client, sdk }: Service, tableName: string): Promise<void> {

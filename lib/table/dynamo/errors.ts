@@ -82,9 +82,6 @@ export function isCancelled(error: unknown): boolean {
 /** Messages of DynamoDB for a signature with a wrong date. */
 const CLOCK_WORDS = /signature (expired|not yet current)|too skewed/i;
 
-/** Messages for a transaction on a strongly consistent global table, which does not support any. */
-const STRONG_WORDS = /multi-?region strong|MRSC/i;
-
 /** Messages for a table whose key differs from that of the request. */
 const KEY_WORDS = /key element does not match|missing the key|type mismatch for key|missed key/i;
 
@@ -166,9 +163,7 @@ const RULES: readonly Rule[] = [
     explain: (table, where) => `table '${table}' does not exist${where}: ${CREATION}`,
   },
   {
-    matches: (error) =>
-      error.name === 'UnknownOperationException' ||
-      (error.name === 'ValidationException' && STRONG_WORDS.test(error.message)),
+    matches: named('UnknownOperationException'),
     outcome: 'failed',
     reason: 'unsupported',
     retryable: false,
@@ -205,6 +200,24 @@ const RULES: readonly Rule[] = [
     reason: 'unavailable',
     retryable: false,
     explain: () => 'no AWS region is configured: set one in clientConfig or AWS_REGION',
+  },
+  {
+    // From esbuild, whose ES modules give the SDK's CommonJS no way to load Node's modules.
+    matches: ({ message }) => message.startsWith('Dynamic require of'),
+    outcome: 'failed',
+    reason: 'unavailable',
+    retryable: false,
+    explain: () =>
+      "this bundle can't load the AWS SDK: bundle with --format=cjs, with --external:@aws-sdk/*, " +
+      `or with --banner:js="import { createRequire } from 'node:module'; ` +
+      'const require = createRequire(import.meta.url);"',
+  },
+  {
+    matches: ({ code }) => code === 'ERR_MODULE_NOT_FOUND' || code === 'MODULE_NOT_FOUND',
+    outcome: 'failed',
+    reason: 'unavailable',
+    retryable: false,
+    explain: () => 'a part of the AWS SDK is missing: install or bundle @aws-sdk/client-dynamodb',
   },
   {
     matches: ({ code, message }) =>

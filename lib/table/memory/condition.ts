@@ -1,6 +1,7 @@
 import type { Attribute, Attributes } from '../attribute.ts';
 import type { Comparator, Condition, Operand, Path } from './expression.ts';
 import { InvalidRequest } from './invalid-request.ts';
+import { ITEM_BYTES_MAX, itemTooLarge } from './limits.ts';
 import { attributeNamed, hexOf, isSame, orderOf, typeOf } from './value.ts';
 
 /** An item, and the values of the placeholders in an expression. All of them have been checked. */
@@ -120,6 +121,8 @@ export function operandIn(operand: Operand, scope: Scope): Attribute | undefined
       const [first, second] = [operandIn(operand.first, scope), operandIn(operand.second, scope)];
       if (first === undefined || second === undefined) return undefined;
       if (!('L' in first) || !('L' in second)) throw wrongType();
+      // Each member takes a byte or more. Nested calls could otherwise build a huge list.
+      if (first.L.length + second.L.length > ITEM_BYTES_MAX) throw itemTooLarge('update');
       return { L: [...first.L, ...second.L] };
     }
   }

@@ -13,7 +13,7 @@ const EXPONENT_MAX = 125;
 const EXPONENT_MIN = -130;
 
 const SHORT_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
-const NUMBER = /^([+-]?)(\d*)\.?(\d*)(?:[eE]([+-]?\d+))?$/;
+const NUMBER = /^([+-]?)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 
 /** Returns a number as DynamoDB writes it: without leading zeros, trailing zeros or exponent. */
 export function canonicalNumber(text: string): string {
@@ -61,19 +61,19 @@ function parseDecimal(text: string): Decimal {
       `The parameter cannot be converted to a numeric value: ${text.slice(0, 100)}`,
     );
   }
-  // Strip zeros first, because parsing a million of them takes long.
-  const digits = `${whole}${fraction}`.replace(/^0+/, '').replace(/0+$/, '');
-  const trailing = `${whole}${fraction}`.length - `${whole}${fraction}`.replace(/0+$/, '').length;
+  // Strip zeros and count first, because parsing a million digits takes long.
+  const all = `${whole}${fraction}`;
+  let end = all.length;
+  while (all[end - 1] === '0') end -= 1;
+  const digits = all.slice(0, end).replace(/^0+/, '');
   if (digits === '') return { digits: 0n, exponent: 0 };
-  return checked({
-    digits: sign === '-' ? -BigInt(digits) : BigInt(digits),
-    exponent: Number(exponent) - fraction.length + trailing,
-  });
+  const power = Number(exponent) - fraction.length + all.length - end;
+  checkRange(digits.length, power);
+  return { digits: sign === '-' ? -BigInt(digits) : BigInt(digits), exponent: power };
 }
 
-function checked(decimal: Decimal): Decimal {
-  const length = String(decimal.digits).replace('-', '').length;
-  const magnitude = decimal.exponent + length - 1;
+function checkRange(length: number, exponent: number): void {
+  const magnitude = exponent + length - 1;
   if (magnitude > EXPONENT_MAX) {
     throw new InvalidRequest(
       'Number overflow. Attempting to store a number with magnitude larger than supported range',
@@ -87,7 +87,6 @@ function checked(decimal: Decimal): Decimal {
   if (length > DIGITS_MAX) {
     throw new InvalidRequest('Attempting to store more than 38 significant digits in a Number');
   }
-  return decimal;
 }
 
 function textOfDecimal({ digits, exponent }: Decimal): string {
@@ -96,7 +95,7 @@ function textOfDecimal({ digits, exponent }: Decimal): string {
   const text = String(digits).replace('-', '');
   const significant = text.replace(/0+$/, '');
   const power = exponent + text.length - significant.length;
-  checked({ digits: BigInt(significant), exponent: power });
+  checkRange(significant.length, power);
   if (power >= 0) return sign + significant + '0'.repeat(power);
   const padded = significant.padStart(1 - power, '0');
   return `${sign}${padded.slice(0, power)}.${padded.slice(power)}`;

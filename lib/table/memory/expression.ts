@@ -1,5 +1,7 @@
 import { InvalidRequest } from './invalid-request.ts';
 import { isReserved } from './reserved-words.ts';
+import { findGroups, tokenize } from './tokens.ts';
+import { DEPTH_MAX } from './value.ts';
 
 /**
  * Parser for DynamoDB's expressions. Caches the trees, because the library's texts are constants.
@@ -60,6 +62,8 @@ export interface Update {
 
 /** A tree, and all placeholders in its text. */
 export interface Parsed<Tree> {
+  /** Parameter of the request that the text came from, such as `FilterExpression`. */
+  readonly parameter: string;
   readonly tree: Tree;
   readonly names: ReadonlySet<string>;
   readonly values: ReadonlySet<string>;
@@ -67,15 +71,21 @@ export interface Parsed<Tree> {
 
 export const parseCondition = remember('ConditionExpression', (parser) => parser.condition());
 export const parseKeyCondition = remember('KeyConditionExpression', (parser) => parser.condition());
+export const parseFilter = remember('FilterExpression', (parser) => parser.condition());
 export const parseUpdate = remember('UpdateExpression', (parser) => parser.update());
+export const parseProjection = remember('ProjectionExpression', (parser) => parser.paths());
 
 const TEXT_BYTES_MAX = 4_096;
+const PLACEHOLDER_BYTES_MAX = 255;
+const OPERATORS_MAX = 300;
+const IN_OPERANDS_MAX = 100;
+const POSITION_MAX = 2 ** 31 - 1;
 
 /** More than a program has. Expressions assembled at run time must not fill the memory. */
 const TREES_MAX = 10_000;
 
 function remember<Tree>(
-  expression: string,
+  parameter: string,
   read: (parser: Parser) => Tree,
 ): (text: string) => Parsed<Tree> {
   const trees = new Map<string, Parsed<Tree>>();
@@ -83,48 +93,79 @@ function remember<Tree>(
     const known = trees.get(text);
     if (known !== undefined) return known;
     if (trees.size === TREES_MAX) trees.clear();
-    const parser = new Parser(expression, text);
+    const parser = new Parser(parameter, text);
     const tree = read(parser);
     parser.end();
-    const parsed = { tree, names: parser.names, values: parser.values };
+    const parsed = { parameter, tree, names: parser.names, values: parser.values };
     trees.set(text, parsed);
     return parsed;
   };
 }
 
-const TOKEN = /\s*(<>|<=|>=|[()[\],.=<>+-]|[#:]?[A-Za-z0-9_]+|\S|$)/y;
 const NAME = /^(#[A-Za-z0-9_]+|[A-Za-z][A-Za-z0-9_]*)$/;
-const COMPARATORS: readonly string[] = ['=', '<>', '<', '<=', '>', '>='];
+const COMPARATORS: readonly Comparator[] = ['=', '<>', '<', '<=', '>', '>='];
 const CLAUSES = ['SET', 'REMOVE', 'ADD', 'DELETE'] as const;
+
+/** Number of operands of each function. */
+const ARITIES = new Map([
+  ['attribute_exists', 1],
+  ['attribute_not_exists', 1],
+  ['attribute_type', 2],
+  ['begins_with', 2],
+  ['contains', 2],
+  ['size', 1],
+  ['if_not_exists', 2],
+  ['list_append', 2],
+]);
 
 class Parser {
   readonly names = new Set<string>();
   readonly values = new Set<string>();
-  readonly #expression: string;
+  readonly #parameter: string;
   readonly #tokens: readonly string[];
+  /** For the position of each `(`, that of its `)`. */
+  readonly #groups: ReadonlyMap<number, number>;
   #position = 0;
+  #operators = 0;
+  /** Reported at the end, because a syntax error takes precedence. */
+  #reservedWord: string | undefined;
 
-  constructor(expression: string, text: string) {
-    this.#expression = expression;
-    if (text.trim() === '') throw this.#invalid('The expression can not be empty;');
+  constructor(parameter: string, text: string) {
+    this.#parameter = parameter;
+    if (text === '') throw this.#invalid('The expression can not be empty;');
     const bytes = Buffer.byteLength(text);
     if (bytes > TEXT_BYTES_MAX) {
       throw this.#invalid(
         `Expression size has exceeded the maximum allowed size; expression size: ${bytes}`,
       );
     }
-    this.#tokens = tokensOf(text);
+    this.#tokens = tokenize(text);
+    this.#groups = findGroups(this.#tokens);
   }
 
   end(): void {
-    if (this.#next !== '') throw this.#unexpected();
+    if (this.#next !== '' || this.#position === 0) throw this.#unexpected();
+    if (this.#reservedWord !== undefined) {
+      throw this.#invalid(
+        `Attribute name is a reserved keyword; reserved keyword: ${this.#reservedWord}`,
+      );
+    }
+    if (this.#operators > OPERATORS_MAX) {
+      throw this.#invalid(
+        `The expression contains too many operators; operator count: ${this.#operators}`,
+      );
+    }
   }
 
   /** `OR` has the lowest precedence, then `AND`, then `NOT`. */
   condition(): Condition {
     let left = this.#conjunction();
-    while (this.#takes('OR')) left = { kind: 'or', left, right: this.#conjunction() };
+    while (this.#takesOperator('OR')) left = { kind: 'or', left, right: this.#conjunction() };
     return left;
+  }
+
+  paths(): readonly Path[] {
+    return this.#list(() => this.#path());
   }
 
   update(): Update {
@@ -156,25 +197,26 @@ class Parser {
 
   #assignment(path: Path): Assignment {
     this.#expect('=');
-    const value = this.#updateOperand();
-    const sign = this.#takes('+') ? '+' : this.#takes('-') ? '-' : undefined;
-    return sign === undefined
-      ? { path, value }
-      : { path, value, change: { sign, by: this.#updateOperand() } };
+    const sum = (): Assignment => {
+      const value = this.#updateOperand();
+      const sign = (['+', '-'] as const).find((each) => this.#takesOperator(each));
+      return sign === undefined
+        ? { path, value }
+        : { path, value, change: { sign, by: this.#updateOperand() } };
+    };
+    return this.#opensGroup(['+', '-']) ? this.#group(sum) : sum();
   }
 
   #conjunction(): Condition {
     let left = this.#negation();
-    while (this.#takes('AND')) left = { kind: 'and', left, right: this.#negation() };
+    while (this.#takesOperator('AND')) left = { kind: 'and', left, right: this.#negation() };
     return left;
   }
 
   #negation(): Condition {
-    if (this.#takes('NOT')) return { kind: 'not', condition: this.#negation() };
-    if (!this.#takes('(')) return this.#test();
-    const condition = this.condition();
-    this.#expect(')');
-    return condition;
+    if (this.#takesOperator('NOT')) return { kind: 'not', condition: this.#negation() };
+    const isGroup = this.#opensGroup([...COMPARATORS, 'BETWEEN', 'IN']);
+    return isGroup ? this.#group(() => this.condition()) : this.#test();
   }
 
   #test(): Condition {
@@ -182,82 +224,116 @@ class Parser {
     if (this.#following === '(') {
       switch (kind) {
         case 'attribute_exists':
-        case 'attribute_not_exists':
-          return this.#call(() => ({ kind, path: this.#path() }));
+        case 'attribute_not_exists': {
+          const [operand] = this.#call(() => this.#operand());
+          return { kind, path: this.#requirePath(kind, operand) };
+        }
         case 'attribute_type':
         case 'begins_with':
-        case 'contains':
-          return this.#call(() => {
-            const operand = this.#operand();
-            this.#expect(',');
-            return { kind, operand, argument: this.#operand() };
-          });
+        case 'contains': {
+          const [operand, argument] = this.#call(() => this.#operand());
+          return { kind, operand, argument };
+        }
       }
     }
     const operand = this.#operand();
-    if (this.#takes('BETWEEN')) {
+    if (this.#takesOperator('BETWEEN')) {
       const low = this.#operand();
       this.#expect('AND');
       return { kind: 'between', operand, low, high: this.#operand() };
     }
-    if (this.#takes('IN')) {
-      this.#expect('(');
-      const among = [this.#operand()];
-      while (this.#takes(',')) among.push(this.#operand());
-      this.#expect(')');
-      return { kind: 'in', operand, among };
+    if (this.#takesOperator('IN')) {
+      const among = this.#operands(() => this.#operand());
+      if (among.length <= IN_OPERANDS_MAX) return { kind: 'in', operand, among };
+      throw this.#invalid(
+        `The IN operator is provided with too many operands; number of operands: ${among.length}`,
+      );
     }
-    const comparator = this.#next;
-    if (!COMPARATORS.includes(comparator)) throw this.#unexpected();
-    this.#position += 1;
-    return {
-      kind: 'compare',
-      comparator: comparator as Comparator,
-      left: operand,
-      right: this.#operand(),
-    };
+    const comparator = COMPARATORS.find((each) => this.#takesOperator(each));
+    if (comparator === undefined) throw this.#unexpected();
+    return { kind: 'compare', comparator, left: operand, right: this.#operand() };
   }
 
   #operand(): Operand {
-    if (this.#next === 'size' && this.#following === '(') {
-      return this.#call(() => ({ kind: 'size', of: this.#operand() }));
-    }
-    return this.#plainOperand();
+    if (this.#next === '(') return this.#group(() => this.#operand());
+    if (this.#next !== 'size' || this.#following !== '(') return this.#plainOperand();
+    const [of] = this.#call(() => this.#operand());
+    return { kind: 'size', of };
   }
 
   #updateOperand(): Operand {
-    if (this.#following === '(') {
-      switch (this.#next) {
-        case 'if_not_exists':
-          return this.#call(() => {
-            const path = this.#path();
-            this.#expect(',');
-            return { kind: 'if_not_exists', path, otherwise: this.#updateOperand() };
-          });
-        case 'list_append':
-          return this.#call(() => {
-            const first = this.#updateOperand();
-            this.#expect(',');
-            return { kind: 'list_append', first, second: this.#updateOperand() };
-          });
-      }
-    }
-    return this.#plainOperand();
+    const kind = this.#next;
+    if (kind === '(') return this.#group(() => this.#updateOperand());
+    const isCall = this.#following === '(' && (kind === 'if_not_exists' || kind === 'list_append');
+    if (!isCall) return this.#plainOperand();
+    const [first, second] = this.#call(() => this.#updateOperand());
+    return kind === 'list_append'
+      ? { kind, first, second }
+      : { kind, path: this.#requirePath(kind, first), otherwise: second };
   }
 
   #plainOperand(): Operand {
-    return this.#next.startsWith(':')
-      ? { kind: 'value', name: this.#value() }
-      : { kind: 'path', path: this.#path() };
+    const next = this.#next;
+    if (next.startsWith(':')) return { kind: 'value', name: this.#value() };
+    if (this.#following === '(' && /^[A-Za-z]/.test(next)) {
+      const problem = ARITIES.has(next)
+        ? 'The function is not allowed to be used this way in an expression'
+        : 'Invalid function name';
+      throw this.#invalid(`${problem}; function: ${next}`);
+    }
+    return { kind: 'path', path: this.#path() };
   }
 
-  /** Reads a function call. The next token is the name of the function. */
-  #call<Result>(readArguments: () => Result): Result {
+  /** Reads a function call, whose name is the next token. Returns as many operands as it takes. */
+  #call(readOperand: () => Operand): readonly [Operand, Operand] {
+    const name = this.#next;
     this.#position += 1;
+    this.#operators += 1;
+    const operands = this.#operands(readOperand);
+    if (operands.length === ARITIES.get(name)) return operands as [Operand, Operand];
+    throw this.#invalid(
+      'Incorrect number of operands for operator or function; ' +
+        `operator or function: ${name}, number of operands: ${operands.length}`,
+    );
+  }
+
+  #operands(readOperand: () => Operand): Operand[] {
     this.#expect('(');
-    const result = readArguments();
+    const operands = this.#list(readOperand);
     this.#expect(')');
-    return result;
+    return operands;
+  }
+
+  #list<Member>(read: () => Member): Member[] {
+    const members = [read()];
+    while (this.#takes(',')) members.push(read());
+    return members;
+  }
+
+  #requirePath(name: string, operand: Operand): Path {
+    if (operand.kind === 'path') return operand.path;
+    throw this.#invalid(
+      `Operator or function requires a document path; operator or function: ${name}`,
+    );
+  }
+
+  /** Returns true if parentheses follow, unless they hold the first operand of these operators. */
+  #opensGroup(operators: readonly string[]): boolean {
+    const end = this.#groups.get(this.#position);
+    return end !== undefined && !operators.includes(this.#tokens[end + 1]?.toUpperCase() ?? '');
+  }
+
+  #group<Content>(read: () => Content): Content {
+    const end = this.#groups.get(this.#position);
+    // Refused here, because thousands of open parentheses would overflow the stack.
+    if (end === undefined) throw this.#unexpected();
+    if (this.#groups.get(this.#position + 1) === end - 1) {
+      throw this.#invalid('The expression has redundant parentheses;');
+    }
+    this.#position += 1;
+    const content = read();
+    this.#expect(')');
+    return content;
   }
 
   #path(): Path {
@@ -266,32 +342,53 @@ class Parser {
       if (this.#takes('.')) {
         path.push(this.#name());
       } else if (this.#takes('[')) {
-        if (!/^\d+$/.test(this.#next)) throw this.#unexpected();
-        path.push(Number(this.#next));
-        this.#position += 1;
+        path.push(this.#listPosition());
         this.#expect(']');
+      } else if (path.length > DEPTH_MAX) {
+        throw this.#invalid(
+          `The document path has too many nesting levels; nesting levels: ${path.length}`,
+        );
       } else {
         return path;
       }
     }
   }
 
+  #listPosition(): number {
+    const digits = this.#next;
+    if (!/^\d+$/.test(digits)) throw this.#unexpected();
+    if (Number(digits) > POSITION_MAX) {
+      throw this.#invalid(`List index is not within the allowable range; index: [${digits}]`);
+    }
+    this.#position += 1;
+    return Number(digits);
+  }
+
   #name(): string {
     const name = this.#next;
-    if (!NAME.test(name) || this.#following === '(') throw this.#unexpected();
+    if (!NAME.test(name)) throw this.#unexpected();
+    if (name.startsWith('#')) return this.#placeholder(this.names);
+    if (isReserved(name)) this.#reservedWord ??= name;
     this.#position += 1;
-    if (name.startsWith('#')) this.names.add(name);
-    else if (isReserved(name)) {
-      throw this.#invalid(`Attribute name is a reserved keyword; reserved keyword: ${name}`);
-    }
     return name;
   }
 
   #value(): string {
+    if (!/^:\w/.test(this.#next)) throw this.#unexpected();
+    return this.#placeholder(this.values);
+  }
+
+  #placeholder(used: Set<string>): string {
     const name = this.#next;
-    if (!/^:\w/.test(name)) throw this.#unexpected();
+    if (name.length > PLACEHOLDER_BYTES_MAX) {
+      const parameter = `ExpressionAttribute${used === this.names ? 'Names' : 'Values'}`;
+      throw new InvalidRequest(
+        `${parameter} contains invalid key: The expression attribute map contains a key that is ` +
+          `too long; size of key: ${name.length}`,
+      );
+    }
     this.#position += 1;
-    this.values.add(name);
+    used.add(name);
     return name;
   }
 
@@ -310,6 +407,12 @@ class Parser {
     return isNext;
   }
 
+  #takesOperator(word: string): boolean {
+    const isNext = this.#takes(word);
+    if (isNext) this.#operators += 1;
+    return isNext;
+  }
+
   #expect(word: string): void {
     if (!this.#takes(word)) throw this.#unexpected();
   }
@@ -321,10 +424,6 @@ class Parser {
   }
 
   #invalid(message: string): InvalidRequest {
-    return new InvalidRequest(`Invalid ${this.#expression}: ${message}`);
+    return new InvalidRequest(`Invalid ${this.#parameter}: ${message}`);
   }
-}
-
-function tokensOf(text: string): readonly string[] {
-  return Array.from(text.matchAll(new RegExp(TOKEN, 'gy')), ([, token = '']) => token);
 }

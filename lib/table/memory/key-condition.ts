@@ -1,11 +1,13 @@
 import type { Attribute, Attributes } from '../attribute.ts';
 import type { Query } from '../engine.ts';
-import { holds, nameOf, operandIn, scopeOf } from './condition.ts';
-import { type Condition, type Operand, parseKeyCondition } from './expression.ts';
+import { holds, nameOf, type Scope, scopeOf } from './condition.ts';
+import { type Comparator, type Condition, type Operand, parseKeyCondition } from './expression.ts';
 import { InvalidRequest } from './invalid-request.ts';
+import { checkKeyLength } from './limits.ts';
+import { checkCondition } from './operands.ts';
 import { checkPlaceholders } from './placeholders.ts';
 import type { KeyNames } from './table.ts';
-import { orderOf, stored } from './value.ts';
+import { stored } from './value.ts';
 
 interface KeyCondition {
   readonly partitionKey: Attribute;
@@ -13,44 +15,79 @@ interface KeyCondition {
   readonly matches: (item: Attributes) => boolean;
 }
 
+/** What a query demands of one key attribute. */
+export interface KeyTest {
+  readonly name: string;
+  readonly operator: Comparator | 'between' | 'begins_with';
+  readonly values: readonly Attribute[];
+}
+
+const MIRRORED = { '=': '=', '<': '>', '<=': '>=', '>': '<', '>=': '<=' } as const;
+
 /** Parses a `KeyConditionExpression`: a partition key, and optionally a range of sort keys. */
 export function readKeyCondition(query: Query, keyNames: KeyNames): KeyCondition {
   const parsed = parseKeyCondition(query.where);
   checkPlaceholders(query, parsed);
   const scope = scopeOf(undefined, { names: query.names, values: stored(query.values ?? {}) });
-  const { tree } = parsed;
-  const parts = tree.kind === 'and' ? [tree.left, tree.right] : [tree];
+  checkCondition(parsed, scope);
   const [partitionKey, sortKey] = keyNames;
   let value: Attribute | undefined;
-  for (const part of parts) {
-    const operand = operandOf(part);
-    const name = operand?.kind === 'path' ? nameOf(operand.path[0], scope) : undefined;
-    if (name === partitionKey && part.kind === 'compare' && part.comparator === '=') {
-      value = part.right.kind === 'value' ? scope.values[part.right.name] : undefined;
-    } else if (name === undefined || name !== sortKey) {
-      throw new InvalidRequest('Query key condition not supported');
-    }
-    if (part.kind === 'between')
-      checkBounds(operandIn(part.low, scope), operandIn(part.high, scope));
+  for (const { name, operator, values } of listKeyTests(parsed.tree, scope)) {
+    if (name === partitionKey && operator === '=') [value] = values;
+    else if (name !== sortKey) throw new InvalidRequest('Query key condition not supported');
+    for (const each of values) checkKeyLength(name, each, name === sortKey ? 'sort' : 'partition');
   }
   if (value === undefined) {
     throw new InvalidRequest(`Query condition missed key schema element: ${partitionKey}`);
   }
-  return { partitionKey: value, matches: (item) => holds(tree, { ...scope, item }) };
+  return { partitionKey: value, matches: (item) => holds(parsed.tree, { ...scope, item }) };
 }
 
-function checkBounds(low: Attribute | undefined, high: Attribute | undefined): void {
-  if (low === undefined || high === undefined || (orderOf(low, high) ?? 0) <= 0) return;
-  throw new InvalidRequest(
-    'The BETWEEN operator requires upper bound to be greater than or equal to lower bound',
-  );
+/** Splits a key condition by attribute, and refuses what only other conditions may contain. */
+export function listKeyTests(node: Condition, scope: Scope): readonly KeyTest[] {
+  switch (node.kind) {
+    case 'and': {
+      const tests = [...listKeyTests(node.left, scope), ...listKeyTests(node.right, scope)];
+      if (new Set(tests.map(({ name }) => name)).size === tests.length) return tests;
+      throw new InvalidRequest('KeyConditionExpressions must only contain one condition per key');
+    }
+    case 'compare': {
+      const { comparator, left, right } = node;
+      if (comparator === '<>') throw invalidOperator(comparator);
+      return left.kind === 'value'
+        ? [buildTest(MIRRORED[comparator], right, [left], scope)]
+        : [buildTest(comparator, left, [right], scope)];
+    }
+    case 'between':
+      return [buildTest(node.kind, node.operand, [node.low, node.high], scope)];
+    case 'begins_with':
+      return [buildTest(node.kind, node.operand, [node.argument], scope)];
+    default:
+      throw invalidOperator(/^(or|not|in)$/.test(node.kind) ? node.kind.toUpperCase() : node.kind);
+  }
 }
 
-/**
- * Returns the operand that a condition tests, or `undefined` if it can't be part of a key
- * condition.
- */
-function operandOf(part: Condition): Operand | undefined {
-  if (part.kind === 'compare') return part.comparator === '<>' ? undefined : part.left;
-  return part.kind === 'between' || part.kind === 'begins_with' ? part.operand : undefined;
+function buildTest(
+  operator: KeyTest['operator'],
+  key: Operand,
+  operands: readonly Operand[],
+  scope: Scope,
+): KeyTest {
+  if (key.kind !== 'path') throw invalidCondition('No key attribute specified');
+  if (key.path.length > 1) {
+    throw new InvalidRequest('KeyConditionExpressions cannot have conditions on nested attributes');
+  }
+  const values = operands.map((operand) => {
+    if (operand.kind === 'value') return scope.values[operand.name] as Attribute;
+    throw invalidCondition('Multiple attribute names used in one condition');
+  });
+  return { name: nameOf(key.path[0], scope), operator, values };
+}
+
+function invalidOperator(operator: string): InvalidRequest {
+  return new InvalidRequest(`Invalid operator used in KeyConditionExpression: ${operator}`);
+}
+
+function invalidCondition(problem: string): InvalidRequest {
+  return new InvalidRequest(`Invalid condition in KeyConditionExpression: ${problem}`);
 }

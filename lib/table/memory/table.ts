@@ -1,6 +1,7 @@
 import type { Attribute, Attributes } from '../attribute.ts';
 import { canonicalNumber } from './decimal.ts';
 import { InvalidRequest } from './invalid-request.ts';
+import { checkKeyLength, type KeyRole } from './limits.ts';
 import { attributeNamed, hexOf, orderOf } from './value.ts';
 
 /** Names of a table's key attributes. */
@@ -22,9 +23,6 @@ interface Partition {
   /** `sort` of all rows, in order. Cleared when a row is added or deleted. */
   order: readonly string[] | undefined;
 }
-
-const PARTITION_KEY_BYTES_MAX = 2_048;
-const SORT_KEY_BYTES_MAX = 1_024;
 
 /** Rows of one table, by partition and sort key. */
 export class Table {
@@ -49,8 +47,8 @@ export class Table {
   placeOfItem(item: Attributes): Place {
     const [partitionKey, sortKey] = this.keyNames;
     return {
-      partition: keyText(partitionKey, item, PARTITION_KEY_BYTES_MAX),
-      sort: sortKey === undefined ? '' : keyText(sortKey, item, SORT_KEY_BYTES_MAX),
+      partition: keyText(partitionKey, item, 'partition'),
+      sort: sortKey === undefined ? '' : keyText(sortKey, item, 'sort'),
     };
   }
 
@@ -131,23 +129,11 @@ function compareKeys(left: Attribute, right: Attribute): number {
   return orderOf(left, right) ?? 0;
 }
 
-function keyText(name: string, item: Attributes, bytesMax: number): string {
+function keyText(name: string, item: Attributes, role: KeyRole): string {
   const value = attributeNamed(item, name);
   const text = value && textOfKey(value);
-  if (text === undefined) throw wrongKey();
-  if (text.length === 1) {
-    throw new InvalidRequest(
-      'One or more parameter values are not valid. The AttributeValue for a key attribute cannot ' +
-        `contain an empty string value. Key: ${name}`,
-    );
-  }
-  // A character has at most three bytes, so short keys need no counting.
-  if (text.length * 3 > bytesMax && Buffer.byteLength(text) - 1 > bytesMax) {
-    throw new InvalidRequest(
-      `One or more parameter values were invalid: Size of ${name} has exceeded the maximum size ` +
-        `limit of ${bytesMax} bytes`,
-    );
-  }
+  if (value === undefined || text === undefined) throw wrongKey();
+  checkKeyLength(name, value, role);
   return text;
 }
 

@@ -25,9 +25,18 @@ import { holds, type Scope, scopeOf } from './condition.ts';
 import { type Condition, parseCondition, parseUpdate } from './expression.ts';
 import { InvalidRequest } from './invalid-request.ts';
 import { readKeyCondition } from './key-condition.ts';
+import {
+  BATCH_BYTES_MAX,
+  ITEM_BYTES_MAX,
+  itemTooLarge,
+  PAGE_BYTES_MAX,
+  TRANSACTION_BYTES_MAX,
+} from './limits.ts';
+import { checkCondition, checkUpdate } from './operands.ts';
 import { checkPlaceholders } from './placeholders.ts';
 import { type KeyNames, keyValueOf, type Place, partitionOf, type Row, Table } from './table.ts';
-import { type Steps, targetsOf, updated } from './update.ts';
+import { checkTableName, resolveTableName } from './table-name.ts';
+import { checkTargets, targetsOf, updated } from './update.ts';
 import { stored } from './value.ts';
 
 /** Options of a {@link MemoryEngine}. */
@@ -64,10 +73,7 @@ export interface ItemChange extends ItemAddress {
 /** Table for Holdfast itself. */
 export const MEMORY_TABLES: Readonly<Record<string, KeyNames>> = { memory: ['pk', 'sk'] };
 
-const ITEM_BYTES_MAX = 400 * 1_024;
 const TRANSACTION_ITEMS_MAX = 100;
-const TRANSACTION_BYTES_MAX = 4 * 1_024 * 1_024;
-const PAGE_BYTES_MAX = 1_024 * 1_024;
 const TOKEN_LENGTH_MAX = 36;
 const TOKEN_MS = 10 * 60 * 1_000;
 
@@ -150,10 +156,12 @@ export class MemoryTables {
         return { table, place, row: table.rowAt(place) };
       });
       checkItems(places);
-      let units = 0;
+      let [units, bytes] = [0, 0];
       const items = places.map((target): Sight => {
-        if (!this.#admits('read', target)) return THROTTLED;
         const { row } = target;
+        bytes += row?.bytes ?? 0;
+        // DynamoDB leaves what doesn't fit unprocessed, as it does with what it throttles.
+        if (bytes > BATCH_BYTES_MAX || !this.#admits('read', target)) return THROTTLED;
         units += this.#charge('read', target, readUnits(row?.bytes, consistent));
         return row === undefined ? { kind: 'missing' } : { kind: 'found', item: row.item };
       });
@@ -172,6 +180,12 @@ export class MemoryTables {
       if (limit < 1) throw new InvalidRequest('Limit must be greater than or equal to 1');
       const { partitionKey, matches } = readKeyCondition(request, table.keyNames);
       const target = { table, place: { partition: partitionOf(partitionKey) } };
+      const start = request.after && stored(request.after);
+      if (start !== undefined && !(table.placeOf(start) && matches(start))) {
+        throw new InvalidRequest(
+          'The provided starting key is outside query boundaries based on provided conditions',
+        );
+      }
       if (!this.#admits('read', target)) return this.#throttle('query');
       const items: Attributes[] = [];
       let bytes = 0;
@@ -241,9 +255,7 @@ export class MemoryTables {
           return { kind: 'failed', failure: failureOf(error) };
         }
       });
-      if (sum(changes, bytesOf) > TRANSACTION_BYTES_MAX) {
-        throw new InvalidRequest('Transaction request size exceeded the limit of 4 MB');
-      }
+      checkTransactionSize(sum(changes, bytesOf));
       const charge = (each: Change) => this.#charge('write', each, 2 * writeUnits(bytesOf(each)));
       this.#count('transact-write', sum(changes, charge));
       const dateMs = this.#dateMs();
@@ -267,6 +279,7 @@ export class MemoryTables {
         return { table, place, row: table.rowAt(place) };
       });
       checkItems(places);
+      checkTransactionSize(sum(places, ({ row }) => row?.bytes ?? 0));
       if (!places.every((each) => this.#admits('read', each)))
         return this.#throttle('transact-get');
       const units = sum(places, (each) =>
@@ -301,8 +314,12 @@ export class MemoryTables {
     const before = table.rowAt(place);
     const values = statement.values && stored(statement.values);
     const scope = scopeOf(before?.item, { names: statement.names, values });
+    if (condition !== undefined) checkCondition(condition, scope);
+    if (statement.kind === 'put' && attributesBytes(key) > ITEM_BYTES_MAX)
+      throw itemTooLarge('put');
     const target = { table, place, before, condition: condition?.tree, scope };
     if (update !== undefined) {
+      checkUpdate(update, scope);
       const targets = targetsOf(update.tree, scope);
       checkTargets(targets, table.keyNames);
       const old = before === undefined ? { ...scope, item: key } : scope;
@@ -319,9 +336,7 @@ export class MemoryTables {
     const item = itemAfter();
     if (item === before?.item) return { table, place, before, after: before, isRefused: false };
     const bytes = attributesBytes(item);
-    if (bytes > ITEM_BYTES_MAX) {
-      throw new InvalidRequest('Item size has exceeded the maximum allowed size');
-    }
+    if (bytes > ITEM_BYTES_MAX) throw itemTooLarge('update');
     const after = item && { item, bytes };
     return { table, place, before, after, isRefused: false };
   }
@@ -352,9 +367,10 @@ export class MemoryTables {
   }
 
   #tableOf({ table }: Pick<ItemAddress, 'table'>): Table {
-    const found = this.#tables.get(table);
-    if (found === undefined) throw new MissingTable(`table '${table}' does not exist`);
-    return found;
+    const found = this.#tables.get(table) ?? this.#tables.get(resolveTableName(table));
+    if (found !== undefined) return found;
+    checkTableName(resolveTableName(table));
+    throw new MissingTable(`table '${table}' does not exist`);
   }
 
   /** Returns the result of `work`, or converts its error to a failure. */
@@ -424,14 +440,9 @@ function checkItems(items: readonly { readonly table: Table; readonly place: Pla
   }
 }
 
-function checkTargets(targets: readonly Steps[], keyNames: KeyNames): void {
-  for (const [name] of targets) {
-    if (!keyNames.includes(name as string)) continue;
-    throw new InvalidRequest(
-      `One or more parameter values were invalid: Cannot update attribute ${name}. ` +
-        'This attribute is part of the key',
-    );
-  }
+function checkTransactionSize(bytes: number): void {
+  if (bytes <= TRANSACTION_BYTES_MAX) return;
+  throw new InvalidRequest('Transaction request size exceeded the limit of 4 MB');
 }
 
 function bytesOf({ before, after }: Change): number {

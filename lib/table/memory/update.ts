@@ -1,12 +1,10 @@
 import type { Attribute, Attributes } from '../attribute.ts';
-import { nameOf, operandIn, type Scope, wrongType } from './condition.ts';
+import { operandIn, type Scope, wrongType } from './condition.ts';
 import { negated, sumOf } from './decimal.ts';
-import type { Assignment, Path, Update } from './expression.ts';
-import { InvalidRequest } from './invalid-request.ts';
-import { attributeNamed, hexOf, setAttribute } from './value.ts';
-
-/** A path with its placeholders replaced. */
-export type Steps = readonly (string | number)[];
+import type { Assignment, Update } from './expression.ts';
+import { InvalidRequest, invalidValue } from './invalid-request.ts';
+import { checkApart, resolvePath, type Steps } from './paths.ts';
+import { attributeNamed, hexOf, setAttribute, storedAttribute } from './value.ts';
 
 /** New value at one path, or `undefined` to remove what is there. */
 interface Change {
@@ -18,35 +16,18 @@ interface Change {
 export function targetsOf(update: Update, scope: Pick<Scope, 'names'>): readonly Steps[] {
   const { set, add, delete: less, remove } = update;
   const targets: Steps[] = [];
-  for (const { path } of [...set, ...add, ...less]) targets.push(stepsOf(path, scope));
-  for (const path of remove) targets.push(stepsOf(path, scope));
-  for (let right = 1; right < targets.length; right += 1) {
-    for (let left = 0; left < right; left += 1) {
-      // Most paths are one name, and most names differ.
-      if (targets[left]?.[0] !== targets[right]?.[0]) continue;
-      checkApart(targets[left] as Steps, targets[right] as Steps);
-    }
-  }
+  for (const { path } of [...set, ...add, ...less]) targets.push(resolvePath(path, scope));
+  for (const path of remove) targets.push(resolvePath(path, scope));
+  checkApart(targets, 'UpdateExpression');
   return targets;
 }
 
-function checkApart(left: Steps, right: Steps): void {
-  const depth = Math.min(left.length, right.length);
-  let clash = 'overlap';
-  for (let step = 0; step < depth; step += 1) {
-    if (left[step] === right[step]) continue;
-    if (typeof left[step] === typeof right[step]) return;
-    clash = 'conflict';
-    break;
+/** Refuses an update of a key attribute. */
+export function checkTargets(targets: readonly Steps[], keyNames: readonly unknown[]): void {
+  for (const [name] of targets) {
+    if (!keyNames.includes(name)) continue;
+    throw invalidValue(`Cannot update attribute ${name}. This attribute is part of the key`);
   }
-  throw new InvalidRequest(
-    `Invalid UpdateExpression: Two document paths ${clash} with each other; must remove or ` +
-      `rewrite one of these paths; path one: [${left.join(', ')}], path two: [${right.join(', ')}]`,
-  );
-}
-
-function stepsOf(path: Path, scope: Pick<Scope, 'names'>): Steps {
-  return path.map((step) => (typeof step === 'string' ? nameOf(step, scope) : step));
 }
 
 /** Returns the item after an update. All new values are computed from the old item. */
@@ -100,11 +81,13 @@ function added(before: Attribute | undefined, more: Attribute): Attribute {
 /** Returns `undefined` if no member is left, because there are no empty sets. */
 function without(before: Attribute, less: Attribute): Attribute | undefined {
   if ('SS' in before && 'SS' in less) {
-    const SS = before.SS.filter((member) => !less.SS.includes(member));
+    const gone = new Set(less.SS);
+    const SS = before.SS.filter((member) => !gone.has(member));
     return SS.length === 0 ? undefined : { SS };
   }
   if ('NS' in before && 'NS' in less) {
-    const NS = before.NS.filter((member) => !less.NS.includes(member));
+    const gone = new Set(less.NS);
+    const NS = before.NS.filter((member) => !gone.has(member));
     return NS.length === 0 ? undefined : { NS };
   }
   if ('BS' in before && 'BS' in less) {
@@ -123,6 +106,8 @@ function changed(item: Attributes, changes: readonly Change[]): Attributes {
   const after = copyWithout(item, changes);
   const copies = new Map<Attribute, MutableList | MutableMap>();
   for (const { steps, value } of changes) {
+    // Within another value, a value can be nested too deeply.
+    if (value !== undefined && steps.length > 1) storedAttribute(value, steps.length - 1);
     const holder = steps.length === 1 ? after : holderOf(after, steps, copies);
     const last = steps[steps.length - 1] as string | number;
     if (Array.isArray(holder)) {
@@ -137,7 +122,10 @@ function changed(item: Attributes, changes: readonly Change[]): Attributes {
     }
   }
   for (const copy of copies.values()) {
-    if (Array.isArray(copy)) copy.splice(0, copy.length, ...Object.values(copy));
+    if (!Array.isArray(copy)) continue;
+    const members = Object.values(copy);
+    copy.length = 0;
+    for (const member of members) copy.push(member);
   }
   return after;
 }

@@ -1,10 +1,12 @@
 import { type Attribute, type Attributes, textOfAttributes } from '../attribute.ts';
 import { canonicalNumber, orderOfNumbers } from './decimal.ts';
-import { InvalidRequest } from './invalid-request.ts';
+import { InvalidRequest, invalidValue } from './invalid-request.ts';
+import { isLonger, NAME_BYTES_MAX } from './limits.ts';
 
 export type Type = 'S' | 'N' | 'B' | 'BOOL' | 'NULL' | 'SS' | 'NS' | 'BS' | 'L' | 'M';
 
-const DEPTH_MAX = 32;
+/** Levels of nesting. An item's own attributes are the first. */
+export const DEPTH_MAX = 32;
 
 export function typeOf(attribute: Attribute): Type {
   for (const type in attribute) return type as Type;
@@ -32,11 +34,9 @@ export function setAttribute(
 
 /** Returns the attributes as DynamoDB stores them. Copies only what changes. */
 export function stored(attributes: Attributes, depth = 0): Attributes {
-  if (depth > DEPTH_MAX) {
-    throw new InvalidRequest('Nesting Levels have exceeded supported limits');
-  }
   let changed: Record<string, Attribute> | undefined;
   for (const name in attributes) {
+    checkName(name);
     const attribute = attributes[name] as Attribute;
     const value = storedAttribute(attribute, depth);
     if (value === attribute) continue;
@@ -46,7 +46,9 @@ export function stored(attributes: Attributes, depth = 0): Attributes {
   return changed ?? attributes;
 }
 
-function storedAttribute(attribute: Attribute, depth: number): Attribute {
+/** @param depth number of lists and maps around the attribute */
+export function storedAttribute(attribute: Attribute, depth: number): Attribute {
+  if (depth >= DEPTH_MAX) throw tooDeep();
   if ('S' in attribute) return attribute;
   if ('N' in attribute) {
     const text = canonicalNumber(attribute.N);
@@ -58,9 +60,6 @@ function storedAttribute(attribute: Attribute, depth: number): Attribute {
   }
   if ('L' in attribute) {
     const members = attribute.L.map((member) => storedAttribute(member, depth + 1));
-    if (depth >= DEPTH_MAX) {
-      throw new InvalidRequest('Nesting Levels have exceeded supported limits');
-    }
     return members.some((member, index) => member !== attribute.L[index])
       ? { L: members }
       : attribute;
@@ -76,6 +75,19 @@ function storedAttribute(attribute: Attribute, depth: number): Attribute {
   return attribute;
 }
 
+export function tooDeep(): InvalidRequest {
+  return new InvalidRequest('Nesting Levels have exceeded supported limits');
+}
+
+export function checkName(name: string): void {
+  if (name === '') throw invalidValue('Empty attribute name');
+  if (isLonger(name, NAME_BYTES_MAX)) {
+    throw invalidValue(
+      `Attribute name is too large, must be less than ${NAME_BYTES_MAX + 1} bytes`,
+    );
+  }
+}
+
 function checkSet(type: string, members: readonly unknown[], texts: readonly string[]): void {
   if (members.length === 0) throw invalidValue(`An ${type} set  may not be empty`);
   if (new Set(texts).size < texts.length) {
@@ -83,15 +95,16 @@ function checkSet(type: string, members: readonly unknown[], texts: readonly str
   }
 }
 
-function invalidValue(message: string): InvalidRequest {
-  return new InvalidRequest(`One or more parameter values were invalid: ${message}`);
-}
-
 /** Compares two values. The order of set members does not matter. */
 export function isSame(left: Attribute, right: Attribute): boolean {
   if ('S' in left) return 'S' in right && left.S === right.S;
   if ('N' in left) return 'N' in right && left.N === right.N;
   if ('BOOL' in left) return 'BOOL' in right && left.BOOL === right.BOOL;
+  if ('L' in left) {
+    if (!('L' in right) || left.L.length !== right.L.length) return false;
+    return left.L.every((member, index) => isSame(member, right.L[index] as Attribute));
+  }
+  if (typeOf(left) !== typeOf(right)) return false;
   return textOfAttributes({ value: left }) === textOfAttributes({ value: right });
 }
 

@@ -32,8 +32,6 @@ const LACKING: Readonly<Record<EngineName, Partial<Readonly<Record<Capability, s
     streams: 'it has `changes()` instead of the Streams API',
     'time to live': 'it has no UpdateTimeToLive',
     'time to live sweep': 'it never deletes expired rows',
-    'copies of lists and maps': 'it copies references, even of a map into itself',
-    'order by code points': 'it compares strings by UTF-16 units',
   },
   dynoxide: {
     'time to live sweep': 'it never deletes expired rows',

@@ -1,12 +1,5 @@
 import type { Value } from '../../../lib/table/value.ts';
-import {
-  type Condition,
-  type Item,
-  isList,
-  isMap,
-  type Path,
-  type UpdateAction,
-} from '../../support/language.ts';
+import { type Item, isList, isMap, type Path, type UpdateAction } from '../../support/language.ts';
 import { meets } from '../../support/rows.ts';
 import { type Capability, lackOf } from './capabilities.ts';
 import type { EngineName } from './engines.ts';
@@ -17,17 +10,6 @@ import { hasClash, lookup, type RandomCase } from './random-case.ts';
  * predicates as narrow as possible, or they hide other bugs.
  */
 const NEEDED_BY: Partial<Readonly<Record<Capability, (each: RandomCase) => boolean>>> = {
-  'order by code points': ({ condition, attributes }) =>
-    comparisonsIn(condition).some(({ path, operator, value }) => {
-      const stored = lookup(attributes, path);
-      if (typeof stored !== 'string' || typeof value !== 'string') return false;
-      return operator !== '=' && operator !== '<>' && [stored, value].some(holdsHighUnit);
-    }),
-  'copies of lists and maps': (each) =>
-    actionsIn(each).some((action) => {
-      const source = action.kind === 'copy' ? lookup(each.attributes, action.from) : undefined;
-      return isList(source) || isMap(source);
-    }),
   'conflicting paths': ({ operation, actions }) =>
     operation === 'update' &&
     actions.some(({ path }) => actions.some((other) => conflicts(path, other.path))),
@@ -61,28 +43,6 @@ function actionsIn({ operation, actions, condition, attributes }: RandomCase) {
 
 function settersIn(each: RandomCase): UpdateAction[] {
   return actionsIn(each).filter(({ kind }) => kind !== 'remove');
-}
-
-type ComparisonCondition = Extract<Condition, { kind: 'compare' }>;
-
-function comparisonsIn(condition: Condition | undefined): ComparisonCondition[] {
-  switch (condition?.kind) {
-    case 'compare':
-      return [condition];
-    case 'and':
-      return condition.all.flatMap(comparisonsIn);
-    case 'or':
-      return condition.any.flatMap(comparisonsIn);
-    case 'not':
-      return comparisonsIn(condition.condition);
-    default:
-      return [];
-  }
-}
-
-/** True if the sort order of a text can differ between UTF-16 and UTF-8. */
-function holdsHighUnit(text: string): boolean {
-  return /[\uD800-\uFFFF]/.test(text);
 }
 
 function parentOf(item: Item | undefined, path: Path): Value | undefined {

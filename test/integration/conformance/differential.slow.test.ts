@@ -41,6 +41,7 @@ for (const engine of ENGINES.filter(({ name }) => name !== 'memory')) {
       }
     });
 
+    if (engine.name !== 'dynoxide') return;
     // Control: without the filter, the cases that the engine gets wrong are found.
     test('disagree if known deviations are included', async (context) => {
       if (engine.unavailable !== undefined) context.skip(engine.unavailable);

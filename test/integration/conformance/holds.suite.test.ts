@@ -3,7 +3,13 @@ import { Election } from '../../../lib/election/election.ts';
 import { Holds } from '../../../lib/hold/holds.ts';
 import { checkIn } from '../../../lib/hold/rows.ts';
 import { counterOf, draw, ticketOf } from '../../../lib/hold/tickets.ts';
-import { cancelAmendment, restoreExport } from '../../../lib/locks/export-rows.ts';
+import {
+  cancelMove,
+  freeEntry,
+  markReleased,
+  moveEntry,
+  restoreEntry,
+} from '../../../lib/locks/export-rows.ts';
 import { Lock } from '../../../lib/locks/lock.ts';
 import { Locks } from '../../../lib/locks/locks.ts';
 import { ReadWriteLock } from '../../../lib/locks/read-write-lock.ts';
@@ -12,6 +18,7 @@ import { createRuntime } from '../../../lib/runtime/runtime.ts';
 import { TableClient } from '../../../lib/table/client.ts';
 import { DynamoEngine } from '../../../lib/table/dynamo/engine.ts';
 import { MemoryEngine } from '../../../lib/table/memory/engine.ts';
+import type { UpdateStatement } from '../../../lib/table/statement.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { systemRandom } from '../../../lib/util/random.ts';
 import { lackOf } from './capabilities.ts';
@@ -50,6 +57,7 @@ describe.each(ENGINES)('a hold on $name', (engine) => {
             requestTimeoutMs: 1_000,
           }),
           defaultLeaseMs: () => 15_000,
+          closeTimeoutMs: 10_000,
           renews: true,
         }),
       );
@@ -181,17 +189,40 @@ describe.each(ENGINES)('a hold on $name', (engine) => {
     const [holds] = open('a') as [Holds];
     const hold = await new Lock(holds, freshKey().pk).acquire();
     const { row, id, entry } = hold.grant;
-    const restore = async () => (await row.write(restoreExport(row.address, id, 'it', entry))).kind;
+    const restoring = restoreEntry(row.address, id, { ...entry, id: 'it' }, Date.now());
+    const restore = async () => (await row.write(restoring)).kind;
     const mark = (isEnding?: true) =>
       row.amend(() => ({ event: 'ended', hold: { ...entry, id, isEnding } }));
-    const { revision = 0 } = (await mark(true)) ?? {};
+    await mark(true);
     expect(await restore()).toBe('refused');
-    const cancel = async () => (await row.write(cancelAmendment(row.address, revision))).kind;
-    expect([await cancel(), await cancel()]).toEqual(['applied', 'refused']);
     await mark();
     expect(await restore()).toBe('applied');
     await hold.release();
   });
+
+  test.each([false, true])(
+    'moves to another entry once, as a grant: %s',
+    async (isExclusiveGrant) => {
+      const [holds] = open('a') as [Holds];
+      const hold = await new Lock(holds, freshKey().pk).acquire();
+      const { row, id, entry } = hold.grant;
+      const twice = async (statement: UpdateStatement) => [
+        (await row.write(statement)).kind,
+        (await row.write(statement)).kind,
+      ];
+      const once = ['applied', 'refused'];
+      expect(await twice(cancelMove(row.address, { ...entry, id }))).toEqual(once);
+      const from = { ...entry, id, token: entry.token + 1 };
+      const to = { ...entry, id: 'it', token: entry.token + 100 };
+      const move = { event: 'adopted', from, to, isExclusiveGrant } as const;
+      expect(await twice(moveEntry(row.address, move, Date.now()))).toEqual(once);
+      await row.write(markReleased(row.address, to.id));
+      expect((await row.write(restoreEntry(row.address, to.id, from, 0))).kind).toBe('refused');
+      expect(await twice(freeEntry(row.address, to, Date.now()))).toEqual(once);
+      expect(row.last).toMatchObject({ free: 1, holders: [] });
+      await hold.release();
+    },
+  );
 
   test('can be of a read-write lock, and can be converted', async () => {
     const name = freshKey().pk;

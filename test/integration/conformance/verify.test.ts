@@ -10,6 +10,7 @@ import { systemRandom } from '../../../lib/util/random.ts';
 import { checkAgreement } from '../../../tools/admin/verify/agreement.ts';
 import { Fixture } from '../../../tools/admin/verify/fixture.ts';
 import * as guarantees from '../../../tools/admin/verify/guarantees.ts';
+import { checkOneItem } from '../../../tools/admin/verify/one-item.ts';
 import { checkPermissions } from '../../../tools/admin/verify/permissions.ts';
 import { lineOf, reportOf } from '../../../tools/admin/verify/report.ts';
 import { type Result, verify } from '../../../tools/admin/verify/verify.ts';
@@ -63,6 +64,26 @@ test('a table without transactions passes', SLOW, async () => {
   expect((await guarantees.checkTransactions(fixture)).kind).toBe('skipped');
 });
 
+test.each(['strong', 'unknown'] as const)(
+  'a table that calls transactions invalid passes if its replication is %s',
+  async (kind) => {
+    const failure = { reason: 'invalid-request', retryable: false, message: 'no' } as const;
+    const refusing = (losesUpdates: boolean) => {
+      const engine = intercept(new MemoryEngine(), async (call, next) => {
+        if (call.operation.startsWith('transact')) return { kind: 'failed', failure };
+        const isUpdate = call.operation === 'write' && call.request.kind === 'update';
+        return losesUpdates && isUpdate ? { kind: 'applied' } : next();
+      });
+      const replication = { kind, regions: [], reason: 'AccessDeniedException' };
+      return new Fixture({ ...fixtureOf(engine), engine, replication });
+    };
+    expect(await checkOneItem(refusing(false))).toMatchObject({ kind: 'holds' });
+    expect(await checkPermissions(refusing(false))).toMatchObject({ kind: 'holds' });
+    expect(await checkTransactions(refusing(false))).toMatchObject({ kind: 'skipped' });
+    expect(await checkOneItem(refusing(true))).toMatchObject({ kind: 'broken' });
+  },
+);
+
 test('an interrupted run leaves only rows with a time to live', SLOW, async () => {
   const memory = new MemoryEngine();
   const fixture = fixtureOf(memory);
@@ -82,7 +103,7 @@ function failing(reason: FailureReason, fails: (request: string) => boolean): En
   );
 }
 
-describe.each(Object.entries({ checkPermissions, checkAgreement, ...guarantees }))(
+describe.each(Object.entries({ checkPermissions, checkAgreement, checkOneItem, ...guarantees }))(
   '%s',
   (_, check) => {
     test.each(['access-denied', 'throttled', 'unsupported'] as const)(

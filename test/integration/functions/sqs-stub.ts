@@ -11,7 +11,12 @@ export interface SqsStub extends AsyncDisposable {
   readonly queue: LocalQueue;
   /** Message group of each message, which SQS uses for fairness. */
   readonly groups: (string | undefined)[];
+  /** Time at which the queue says that it was created. */
+  readonly createdSeconds: number;
 }
+
+/** Options for a queue that gets no messages. */
+export const UNREAD = { visibilityMs: 1_000, receivesMax: 1, consume: async () => {} };
 
 interface SendMessage {
   readonly MessageBody: string;
@@ -31,11 +36,15 @@ export async function startSqs(
 ): Promise<SqsStub> {
   const queue = new LocalQueue({ clock: systemClock, ...options });
   const groups: (string | undefined)[] = [];
+  const createdSeconds = Math.floor(Date.now() / 1_000);
   const server = createServer(async (request, response) => {
     const respond = (status: number, body: object) => {
       response.writeHead(status, { 'content-type': 'application/x-amz-json-1.0' });
       response.end(JSON.stringify(body));
     };
+    if (request.headers['x-amz-target'] === 'AmazonSQS.GetQueueAttributes') {
+      return respond(200, { Attributes: { CreatedTimestamp: `${createdSeconds}` } });
+    }
     if (request.headers['x-amz-target'] !== 'AmazonSQS.SendMessage') {
       return respond(400, { __type: 'InvalidAction' });
     }
@@ -53,6 +62,7 @@ export async function startSqs(
     queueUrl: `http://127.0.0.1:${port}/000000000000/sentinel`,
     queue,
     groups,
+    createdSeconds,
     async [Symbol.asyncDispose]() {
       queue.stop();
       server.closeAllConnections();

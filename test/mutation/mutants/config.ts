@@ -2,6 +2,8 @@ import type { Mutant } from '../mutant.ts';
 
 const ROWS = 'lib/config/rows.ts';
 const CHAIN = 'lib/config/chain.ts';
+const MACHINE = 'lib/config/rollout-machine.ts';
+const PATIENCE = 'lib/config/patience.ts';
 const PUBLISH = 'lib/config/publish.ts';
 
 /** Bugs that lose or mix up versions of a configuration, or show them to the wrong processes. */
@@ -26,7 +28,7 @@ export const CONFIG_MUTANTS = [
     realBug: 'the first version is written without a condition, and replaces a concurrent one',
     file: ROWS,
     find: "const IS_FIRST = 'attribute_not_exists(#revision)';",
-    replace: "const IS_FIRST = 'attribute_not_exists(#revision) OR #revision = #revision';",
+    replace: "const IS_FIRST = 'attribute_not_exists(#revision) OR attribute_exists(#revision)';",
   },
   {
     name: 'head-known-by-revision',
@@ -53,7 +55,7 @@ export const CONFIG_MUTANTS = [
     name: 'version-acknowledged-before-the-head',
     realBug: 'publishing returns before the pointer is written, and a crash loses the version',
     file: PUBLISH,
-    find: 'head = await chain.moveHead(head, next.head);',
+    find: 'head = await chain.moveHead(head, next.head, patience);',
     replace:
       'void chain.moveHead(head, next.head).catch(() => {}); head = { ...next.head, revision: 1 };',
   },
@@ -103,23 +105,23 @@ export const CONFIG_MUTANTS = [
   {
     name: 'rollout-side-by-time',
     realBug: 'each request draws its version, so a user switches back and forth',
-    file: 'lib/config/rollout.ts',
-    find: '100 * shareOf(id, unit) < percent',
-    replace: '100 * shareOf(String(nowMs), unit) < percent',
+    file: 'lib/config/replica.ts',
+    find: 'versionFor(view.head, unit, view.percent)',
+    replace: 'versionFor(view.head, unit + view.number, view.percent)',
   },
   {
     name: 'rollout-side-forgotten',
     realBug: 'a pause that arrives late sends processes back to the old version',
     file: 'lib/config/rollout.ts',
-    find: 'if (hasChangedOver) return newest;',
-    replace: '',
+    find: 'Math.max(servedPercent, percentAt(head, nowMs))',
+    replace: 'percentAt(head, nowMs)',
   },
   {
     name: 'rollout-progress-forgotten',
     realBug: "a thawed function doesn't know the table's time, and sends users to the old version",
     file: 'lib/config/replica.ts',
-    find: 'versionFor(view.head, unit, this.#tableMs(view.head))',
-    replace: 'versionFor(view.head, unit, this.chain.runtime.client.time.known()?.earliest)',
+    find: 'percentToServe(head, confirmedMs, before)',
+    replace: 'now === undefined ? 0 : percentToServe(head, confirmedMs, before)',
   },
   {
     name: 'rollout-aborted-counts',
@@ -127,5 +129,85 @@ export const CONFIG_MUTANTS = [
     file: 'lib/config/rollout.ts',
     find: 'return replaces ?? from ??',
     replace: 'return',
+  },
+  {
+    name: 'rollout-finished-after-its-abort',
+    realBug:
+      'a pipeline finishes a rollout that an alarm has aborted, and the fleet gets the version',
+    file: MACHINE,
+    find: "rollout === undefined || rollout.state === 'aborted'",
+    replace: "rollout === undefined || (rollout.state === 'aborted' && order !== 'finish')",
+  },
+  {
+    name: 'rollout-resumed-a-step-earlier',
+    realBug:
+      "resuming uses the upper bound of the table's time, readers the lower, and users go back",
+    file: 'lib/config/rollout.ts',
+    find: 'Math.max(pausedMs, nowMs - startedAt)',
+    replace: 'Math.max(0, nowMs - startedAt)',
+  },
+  {
+    name: 'rollout-paused-after-its-end',
+    realBug: 'a rollout that has run out is paused, and then blocks every publication',
+    file: 'lib/config/rollout.ts',
+    find: 'return elapsedMs(rollout, nowMs) < lengthOf(rollout.steps);',
+    replace:
+      "return rollout.state === 'paused' || elapsedMs(rollout, nowMs) < lengthOf(rollout.steps);",
+  },
+  {
+    name: 'rollout-outcome-forgotten',
+    realBug: 'only the head knows how a rollout ended, and the next version replaces that',
+    file: CHAIN,
+    find: '(await this.find(number + 1, head))?.parentOutcome',
+    replace: 'undefined',
+  },
+  {
+    name: 'rollout-step-taken-unconfirmed',
+    realBug: 'a server that has not polled since a pause lets users into the next step',
+    file: 'lib/config/replica.ts',
+    find: 'now.earliest - poller.ageMs',
+    replace: 'now.earliest',
+  },
+  {
+    name: 'rollout-rejection-only-in-reports',
+    realBug: 'the abort makes the process replace its report, and converged() misses the rejection',
+    file: 'lib/config/convergence.ts',
+    find: "if (rollout?.cause !== 'rejection') return rejected;",
+    replace: 'return rejected;',
+  },
+  {
+    name: 'rollout-rejection-for-units-ignored',
+    realBug: "only the process's own side counts, so a version that users can't get rolls on",
+    file: 'lib/config/replica.ts',
+    find: 'this.#view?.sides.get(this.#view.head.id)?.rejected ?? this.rejected',
+    replace: 'this.rejected',
+  },
+  {
+    name: 'updates-all-start-over',
+    realBug: 'each success makes all other updates of the process run again',
+    file: PUBLISH,
+    find: 'patience.inTurn(chain.updates, ',
+    replace: '((work) => work())(',
+  },
+  {
+    name: 'publication-outlives-its-caller',
+    realBug: 'a signal ends only the wait, and the version is published long after the error',
+    file: PATIENCE,
+    find: 'new Patience(subject, stop, timeoutMs)',
+    replace: 'new Patience(subject, runtime.closing, timeoutMs)',
+  },
+  {
+    name: 'publication-waits-past-its-timeout',
+    realBug: 'a queued publication waits as long as the one before it',
+    file: PATIENCE,
+    find: 'Number.isFinite(leftMs) ? leftMs : undefined',
+    replace: 'undefined',
+  },
+  {
+    name: 'watch-ends-with-its-credentials',
+    realBug: 'credentials expire for a moment, and the watch is over for good',
+    file: 'lib/config/watch.ts',
+    find: '!isPassingFault(runtime.client, error)',
+    replace: "error.code !== 'store-unavailable'",
   },
 ] as const satisfies readonly Mutant[];

@@ -6,16 +6,21 @@ export const ELECTION_MUTANTS = [
     name: 'observer-goes-back',
     realBug: 'a lagging replica shows the previous leader, and followers return to it',
     file: 'lib/election/observe.ts',
-    find: 'sight = await poll(held, true);',
+    find: 'sight = await poll({ consistent: true });',
     replace: '',
   },
   {
     name: 'leader-resigns-while-body-runs',
     realBug: 'the leadership is released before the work has ended: client-go',
     file: 'lib/hold/body.ts',
-    find: 'const result = await AROUND.run(around, () => body(hold));',
-    replace: `const running = AROUND.run(around, () => body(hold));
-    await hold.release();
-    const result = await running;`,
+    find: 'return body(hold);\n      })',
+    replace: 'const running = body(hold);\n return hold.release().then(() => running);\n })',
+  },
+  {
+    name: 'expired-credentials-are-final',
+    realBug: 'a long-running call outlasts outages, but takes every denial for a wrong setup',
+    file: 'lib/table/outlast.ts',
+    find: 'isExpiry || ',
+    replace: '',
   },
 ] as const satisfies readonly Mutant[];

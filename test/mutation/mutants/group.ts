@@ -230,4 +230,32 @@ export const GROUP_MUTANTS = [
     find: 'membersOf(rows).filter(({ incarnation }) => shown.has(incarnation))',
     replace: 'membersOf(present)',
   },
+  {
+    name: 'group-rival-outranks-the-member',
+    realBug: 'a departure outranks the join of a process that takes the id in the same moment',
+    file: 'lib/group/sequence.ts',
+    find: 'behind < 0 ? 0 : behind + HEADROOM',
+    replace: '0',
+  },
+  {
+    name: 'group-cursor-between-events',
+    realBug: 'a cursor stands for the view before the events that its watcher has handled',
+    file: 'lib/group/view.ts',
+    find: 'after : between',
+    replace: 'after : cursorOf(group, seen.members)',
+  },
+  {
+    name: 'group-rejoins-share-numbers',
+    realBug: 'without a stored base, a rejoin starts below the versions of the incarnation before',
+    file: 'lib/group/sequence.ts',
+    find: 'rejoins * NUMBERS_PER_REJOIN',
+    replace: 'rejoins * 0',
+  },
+  {
+    name: 'group-abandoned-join-stays',
+    realBug: 'a join that its caller has given up succeeds, and nobody can end it',
+    file: 'lib/group/membership.ts',
+    find: 'runtime.track(close().finally(unregister));',
+    replace: 'unregister();',
+  },
 ] as const satisfies readonly Mutant[];

@@ -56,14 +56,14 @@ const CLAUSES = [
     name: 'share-without-a-place',
     realBug: 'a late request takes the lock for a waiter that has left',
     file: ROWS,
-    find: "'attribute_exists(#wait) AND #free >= :need',",
+    find: "'#wait < :behind AND #free >= :need',",
     replace: "'#free >= :need',",
   },
   {
     name: 'share-more-than-free',
     realBug: 'several waiters see the same free permit, and all take it',
     file: ROWS,
-    find: "'attribute_exists(#wait) AND #free >= :need',",
+    find: "'#wait < :behind AND #free >= :need',",
     replace: "'attribute_exists(#wait) AND :need >= :one',",
   },
   {
@@ -293,8 +293,8 @@ const RULES = [
     name: 'pass-on-after-guard',
     realBug: 'a late write of one caller is accepted under the hold of the next',
     file: 'lib/hold/hold.ts',
-    find: 'return this.#isGuarded ? undefined : this.#number + 1;',
-    replace: 'return this.#isGuarded ? this.#number + 1 : this.#number + 1;',
+    find: 'this.#isGuarded || ',
+    replace: '',
   },
   {
     name: 'deaf-to-operators',

@@ -32,4 +32,33 @@ export const LAMBDA_MUTANTS = [
     find: 'this.restores += 1;',
     replace: ';',
   },
+  {
+    name: 'renewal-spins-at-the-deadline',
+    realBug: 'in the last moments of an invocation, a renewal is sent again and again',
+    file: 'lib/hold/grant.ts',
+    find: 'await row.client.invocations.withoutDeadline(() =>',
+    replace: 'await ((send) => send())(() =>',
+  },
+  {
+    name: 'call-slips-past-the-wrapper',
+    realBug: 'a call between the return of the wrapper and the freeze leaves an entry behind',
+    file: INVOCATION,
+    find: 'return this.#returning;',
+    replace: 'return undefined;',
+  },
+  {
+    name: 'slot-taken-after-a-freeze',
+    realBug: 'a call of an invocation that is over takes a slot in the next one',
+    file: 'lib/locks/slots.ts',
+    find: 'invocation?.ended.throwIfAborted();',
+    replace: '',
+  },
+  {
+    name: 'grant-taken-for-forgotten',
+    realBug:
+      'a handler ends between the grant and the start of a callback, and stops that callback',
+    file: 'lib/hold/body.ts',
+    find: 'run(() => acquire().then(resolve, reject))',
+    replace: 'run(acquire).then(resolve, reject)',
+  },
 ] as const satisfies readonly Mutant[];

@@ -42,6 +42,13 @@ export const MEETING_MUTANTS = [
   },
   {
     name: 'barrier-gone-unheard',
+    realBug: 'a party whose departure gets no response in time reports a timeout, but still counts',
+    file: MEETING,
+    find: 'wait.stop.signal, inDoubt,',
+    replace: 'wait.stop.signal, () => wait.stop.signal.reason,',
+  },
+  {
+    name: 'barrier-gone-despite-errors',
     realBug: 'a party is told that it was counted out, although the table did not respond',
     file: MEETING,
     find: 'if (!(await this.#withdraw(id, party))) throw error;',

@@ -97,4 +97,11 @@ export const NAMING_MUTANTS = [
     find: 'if (reply.isInDoubt && ',
     replace: 'if (reply === undefined && ',
   },
+  {
+    name: 'ids-wait-for-next-renewal',
+    realBug: 'after a failed renewal, ids throw for many seconds although the table is back',
+    file: 'lib/naming/ids.ts',
+    find: 'this.#schedule(delayMs);',
+    replace: 'this.#schedule();',
+  },
 ] as const satisfies readonly Mutant[];

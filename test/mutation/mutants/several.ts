@@ -2,9 +2,8 @@ import type { Mutant } from '../mutant.ts';
 
 const LOCKS = 'lib/locks/locks.ts';
 const TOGETHER = 'lib/locks/together.ts';
-const PORTABLE = 'lib/locks/portable.ts';
 
-/** Bugs in taking several locks at once, and in exporting holds. */
+/** Bugs in taking several locks at once, and in converting holds. */
 export const SEVERAL_MUTANTS = [
   {
     name: 'locks-asked-for-anew',
@@ -51,41 +50,6 @@ export const SEVERAL_MUTANTS = [
     replace: '      return this.#holdOf(holds);',
   },
   {
-    name: 'export-adopted-again',
-    realBug: 'a message that is delivered twice adopts the lock twice',
-    file: PORTABLE,
-    find: 'const held = before.holders.find((holder) => holder.id === from);',
-    replace: 'const held = before.holders[0];',
-  },
-  {
-    name: 'export-adopted-under-its-token',
-    realBug: 'an exported lock keeps its token, so its exporter can still write',
-    file: PORTABLE,
-    find: 'const token = proposeToken(row.client.time.latest(), before);',
-    replace: 'const { token } = held;',
-  },
-  {
-    name: 'export-under-its-old-id',
-    realBug: 'an exported lock is still renewed by the session of its exporter',
-    file: PORTABLE,
-    find: 'exportedOf(hold, row.client.newId())',
-    replace: 'exportedOf(hold, hold.grant.id)',
-  },
-  {
-    name: 'export-taken-from-live-adopter',
-    realBug: 'a retried step adopts an export while the first attempt is still working',
-    file: PORTABLE,
-    find: '[{ ...holder, until }]',
-    replace: '[{ ...holder, until, session: undefined }]',
-  },
-  {
-    name: 'exporter-keeps-its-lease',
-    realBug: 'a hold outlives its shorter export when the response is lost',
-    file: PORTABLE,
-    find: 'hold.spend();',
-    replace: '',
-  },
-  {
     name: 'other-locks-renewed-after-a-loss',
     realBug:
       'one of several locks is lost, and the others stay held for as long as the process lives',
@@ -101,27 +65,6 @@ export const SEVERAL_MUTANTS = [
     replace: 'true ||',
   },
   {
-    name: 'failed-adoption-left-behind',
-    realBug: 'an adoption without a response uses up the export, and holds the lock for no one',
-    file: PORTABLE,
-    find: 'undo(row, sent)',
-    replace: 'undo(row, [])',
-  },
-  {
-    name: 'late-write-not-cancelled',
-    realBug: 'an export or adoption arrives after its cleanup, and holds the lock for no one',
-    file: PORTABLE,
-    find: 'cancelAmendment(row.address, last.sentAt)',
-    replace: 'cancelAmendment(row.address, 0)',
-  },
-  {
-    name: 'ended-export-restored',
-    realBug: 'an adopter that an operator has ended puts its export back',
-    file: 'lib/locks/export-rows.ts',
-    find: ' AND attribute_not_exists(#held.isEnding)',
-    replace: '',
-  },
-  {
     name: 'upgrade-without-a-write',
     realBug: 'an upgrade finds all units still held, and the late downgrade then lets readers in',
     file: 'lib/hold/grant.ts',
@@ -132,8 +75,8 @@ export const SEVERAL_MUTANTS = [
     name: 'upgrades-overlap',
     realBug: "the late response to one upgrade replaces the entry that another's has confirmed",
     file: 'lib/locks/read-write-lock.ts',
-    find: 'this.#conversions.run(',
-    replace: 'new Queue().run(',
+    find: 'this.grant.changes.run(',
+    replace: '((change) => Promise.resolve().then(change))(',
   },
   {
     name: 'conversion-never-repaired',
@@ -156,13 +99,6 @@ export const SEVERAL_MUTANTS = [
     file: 'lib/locks/read-write-lock.ts',
     find: 'this.conversionFailed(reading.release());',
     replace: '',
-  },
-  {
-    name: 'spent-adoption-accepted',
-    realBug: 'an adopter gets what a late response has left of its lease',
-    file: PORTABLE,
-    find: 'RETAKES_MAX = 2',
-    replace: 'RETAKES_MAX = 0',
   },
   {
     name: 'loss-of-one-lock-unreported',

@@ -10,6 +10,20 @@ export const STREAM_MUTANTS = [
     replace: 'if (failed.length === request.length) {',
   },
   {
+    name: 'history-announced',
+    realBug: 'a fan-out that is turned on later announces the last 23 hours as news',
+    file: 'functions/fanout/fan-out.ts',
+    find: 'lateIn(records, options.sinceMs ?? 0)',
+    replace: 'lateIn(records, 0)',
+  },
+  {
+    name: 'backlog-taken-for-history',
+    realBug: 'changes are skipped by their age, so an outage of the function loses them',
+    file: 'functions/fanout/fan-out.ts',
+    find: 'lateIn(records, options.sinceMs ?? 0)',
+    replace: 'lateIn(records, options.nowMs - EVENT_AGE_MAX_MS)',
+  },
+  {
     name: 'failed-entries-unseen',
     realBug:
       'an entry counts as accepted unless its response has an error, even if there is no response',
@@ -83,5 +97,33 @@ export const STREAM_MUTANTS = [
     replace:
       'for (const write of writes) { await this.#dynalite.store.db.batch([write]); ' +
       'await new Promise((goOn) => setTimeout(goOn, 1)); }',
+  },
+  {
+    name: 'departure-repeats-a-number',
+    realBug: 'a departure has the number of the last change, and is dropped as a duplicate',
+    file: 'functions/fanout/decode.ts',
+    find: 'after === undefined ? sequence + 1 : sequence,',
+    replace: 'sequence,',
+  },
+  {
+    name: 'leader-numbered-by-term',
+    realBug: 'a resignation has the number of the election, and is dropped as a duplicate',
+    file: 'functions/fanout/decode.ts',
+    find: 'const sequence = rows.is.revision;',
+    replace: 'const sequence = token;',
+  },
+  {
+    name: 'released-although-awaited',
+    realBug: 'a lock is reported as free while it passes to a waiter',
+    file: 'functions/fanout/decode.ts',
+    find: 'holders.length === 0 && queue.length === 0',
+    replace: 'holders.length === 0',
+  },
+  {
+    name: 'event-dated-by-delivery',
+    realBug: 'an event from a backlog has the time at which it was sent',
+    file: 'functions/fanout/entries.ts',
+    find: 'new Date(detail.changedAt)',
+    replace: 'new Date()',
   },
 ] as const satisfies readonly Mutant[];

@@ -62,7 +62,7 @@ export const WAITING_MUTANTS = [
     name: 'lapsed-waiters-respected',
     realBug: 'waiters that died long ago get as much time for their turn as live ones',
     file: 'lib/hold/presence.ts',
-    find: 'time.earliest - presence.seenAt > LAPSE_MS',
+    find: 'time.earliest > lapsesAt(presence)',
     replace: 'false',
   },
   {
@@ -198,5 +198,12 @@ export const WAITING_MUTANTS = [
     file: 'lib/hold/decide.ts',
     find: 'front?.change?.seenAt ?? Infinity',
     replace: 'Infinity',
+  },
+  {
+    name: 'session-end-rounded-down',
+    realBug: 'a waiter asks to end a session again and again, until the next millisecond',
+    file: 'lib/hold/other-sessions.ts',
+    find: 'Math.ceil(earliest)',
+    replace: 'Math.floor(earliest)',
   },
 ] as const satisfies readonly Mutant[];

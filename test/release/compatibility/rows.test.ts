@@ -5,6 +5,7 @@ import { EARLIER, load, TODAY } from './releases.ts';
 
 const ENTRIES = ['', '/config', '/group', '/naming', '/once', '/recipes', '/transaction'];
 const HOUR_MS = 3_600_000;
+const BUSY = { code: 'export-busy' };
 const TABLES = { items: ['id'] } as const;
 
 /** A release's exports, with an instance as `holdfast`, and the clock's `sleep`. */
@@ -26,6 +27,49 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
     const exported = JSON.stringify(await writer.exportHold(hold, { leaseMs: 60_000 }));
     const adopted = await reader.adopt(reader.holdfast, JSON.parse(exported));
     expect(await adopted.release()).toMatchObject({ outcome: 'released' });
+  },
+  async 'borrowed exports'(writer, reader) {
+    const permit = await writer.semaphore(writer.holdfast, 'a', { permits: 2 }).acquire();
+    const exported = await writer.exportHold(permit, { leaseMs: HOUR_MS });
+    const borrow = (it: Process) => it.adopt(it.holdfast, exported, { repeatable: true });
+    let lastToken = permit.token;
+    for (const [borrower, other] of [
+      [reader, writer],
+      [writer, reader],
+    ]) {
+      const hold = await borrow(borrower);
+      expect(hold.token).toBeGreaterThan(lastToken);
+      lastToken = hold.token;
+      // Before and after the borrower has bound its entry.
+      for (const _ of [1, 2]) {
+        await expect(borrow(other)).rejects.toMatchObject(BUSY);
+        await expect(other.releaseExport(other.holdfast, exported)).rejects.toMatchObject(BUSY);
+        await other.sleep(30_000);
+      }
+      await hold.release();
+    }
+    await reader.releaseExport(reader.holdfast, exported);
+    expect((await writer.semaphore(writer.holdfast, 'a', { permits: 2 }).explain()).free).toBe(2);
+  },
+  async 'exports of dead borrowers'(writer, reader) {
+    const hold = await writer.holdfast.lock('a').acquire();
+    const exported = await writer.exportHold(hold, { leaseMs: HOUR_MS });
+    await writer.adopt(writer.holdfast, exported, { repeatable: true });
+    // Closing gives up on the hold, which then ends as after a crash.
+    await writer.holdfast.close();
+    await reader.sleep(60_000);
+    expect((await reader.holdfast.lock('a').tryAcquire()).acquired).toBe(false);
+    await (await reader.adopt(reader.holdfast, exported, { repeatable: true })).release();
+    await reader.releaseExport(reader.holdfast, exported);
+    expect((await reader.holdfast.lock('a').tryAcquire()).acquired).toBe(true);
+  },
+  async 'exports that are used up'(writer, reader) {
+    const exported = await reader.exportHold(await reader.holdfast.lock('a').acquire());
+    const hold = await writer.adopt(writer.holdfast, exported);
+    const again = reader.adopt(reader.holdfast, exported, { repeatable: true });
+    await expect(again).rejects.toMatchObject({ code: 'export-stale' });
+    await reader.releaseExport(reader.holdfast, exported);
+    expect(await hold.release()).toEqual({ outcome: 'released' });
   },
   async elections(writer, reader) {
     const { term } = await writer.holdfast.election('a').campaign({ port: 80 });
@@ -71,6 +115,17 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
     await second.rollout.finish();
     await second.publish({ n: 3 }, { expectedVersion: 2 });
     expect((await first.get({ maxAgeMs: 0 })).value).toEqual({ n: 3 });
+  },
+  async 'aborted rollouts'(...both) {
+    const [first, second] = both.map((it) => it.config(it.holdfast, 'aborted'));
+    await first.publish(1);
+    await first.publish(2, { rollout: { steps: [{ percent: 100, forMs: HOUR_MS }] } });
+    await second.rollout.pause();
+    await first.rollout.abort();
+    expect((await second.get({ maxAgeMs: 0 })).value).toBe(1);
+    expect(await second.rollout.resume()).toEqual({ state: 'aborted', from: 1, to: 2 });
+    await first.update((value: number) => value + 10);
+    expect(await second.history()).toMatchObject([{ value: 11 }, { value: 2 }, { value: 1 }]);
   },
   async groups(...both) {
     const [first, second] = both.map((it) => it.group(it.holdfast, 'a'));
@@ -158,6 +213,14 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
   },
 };
 
+/** Kinds of row that not every release has. */
+const FEATURES: Record<string, Parameters<typeof lacksFeature>[1]> = {
+  'rate limits': 'rate-limits',
+  'borrowed exports': 'repeatable-adoption',
+  'exports of dead borrowers': 'repeatable-adoption',
+  'exports that are used up': 'repeatable-adoption',
+};
+
 function play(kind: string, writer: string, reader: string, readerNamespace = 'default') {
   const clock = new VirtualClock({ startWallMs: Date.UTC(2026, 0, 5, 0, 0, 10) });
   const engine = new MemoryEngine({ clock, tables: { memory: ['pk', 'sk'], ...TABLES } });
@@ -173,9 +236,10 @@ function play(kind: string, writer: string, reader: string, readerNamespace = 'd
 }
 
 describe.each(EARLIER)('beside %s', (name, released) => {
-  const kinds = Object.keys(KINDS).filter(
-    (kind) => kind !== 'rate limits' || !lacksFeature(name, 'rate-limits'),
-  );
+  const kinds = Object.keys(KINDS).filter((kind) => {
+    const feature = FEATURES[kind];
+    return feature === undefined || !lacksFeature(name, feature);
+  });
 
   describe.each(kinds)('the rows of %s', (kind) => {
     it('are read today as that release wrote them', () => play(kind, released, TODAY));

@@ -61,6 +61,12 @@ describe.each(EARLIER)('an update from %s', { timeout: 120_000 }, (_, released) 
     expect(replaced(synthesize(released, props), synthesize(TODAY, props))).toEqual([]);
   });
 
+  it.each(Object.entries(PROPS))('removes no resource from a stack with %s', (_, props) => {
+    const { Resources } = synthesize(TODAY, props);
+    const before = Object.keys(synthesize(released, props).Resources);
+    expect(before.filter((id) => !(id in Resources))).toEqual([]);
+  });
+
   it.each(['table.json', 'complete.json'])('keeps the resources and outputs of %s', (file) => {
     const [before, after] = [released, TODAY].map((folder) =>
       JSON.parse(readFileSync(join(folder, 'templates', file), 'utf8')),

@@ -1,8 +1,8 @@
 import { type Finding, finding, isProduct, type SourceFile } from './source.ts';
 import { isNode, isType, type Node, nameOf, type Place, walk } from './walk.ts';
 
-/** The only files that may use the platform's clocks, timers and random numbers. */
-const ALLOWED = /^lib\/util\/(clock|random|event-loop)\.ts$/;
+/** The only files that may use the platform's clocks, timers, random numbers and globals. */
+const ALLOWED = /^lib\/util\/(clock|random|event-loop|real-timers|copies)\.ts$/;
 
 /** Globals with clocks, timers or random numbers, and their harmless members. */
 const GLOBALS: Readonly<Record<string, { readonly pure?: RegExp; readonly instead: string }>> = {

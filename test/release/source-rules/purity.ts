@@ -7,6 +7,7 @@ export const PURE_FILES: readonly string[] = [
   'functions/fanout/change.ts',
   'functions/fanout/entries.ts',
   'lib/config/rollout.ts',
+  'lib/config/rollout-machine.ts',
   'lib/group/view.ts',
   'lib/hold/presence.ts',
   'lib/hold/tickets.ts',

@@ -3,7 +3,7 @@ import { loadLibrary } from '../../mutation/load.ts';
 import { explore } from './explore.ts';
 import { type GroupScenario, runGroupScenario } from './group-scenario.ts';
 
-const EXECUTIONS = 1_000;
+const EXECUTIONS = 1_500;
 const REPLACING: GroupScenario['clients'] = { alice: 'replace', bob: 'replace' };
 const VISITING: GroupScenario['clients'] = { alice: 'visit' };
 

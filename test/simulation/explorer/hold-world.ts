@@ -162,6 +162,7 @@ export class HoldWorld {
           requestTimeoutMs: TIMEOUT_MS,
         }),
         defaultLeaseMs: () => LEASE_MS,
+        closeTimeoutMs: 10_000,
         renews: !isLambda,
       }),
     );

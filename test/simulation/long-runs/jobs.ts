@@ -1,3 +1,4 @@
+import * as library from '../../mutation/surface.ts';
 import {
   type CastSize,
   DOUBLE_FAULTS,
@@ -7,13 +8,14 @@ import {
   type SmallWorld,
 } from '../explorer/catalogue.ts';
 import { explore } from '../explorer/explore.ts';
+import { type Found, type Search, search } from '../programs/search.ts';
 import { describeFailure, runOptions, runTwice } from '../simulator/failure.ts';
 import type { Fleet } from '../simulator/previous-faults.ts';
 import { runSeed } from '../simulator/run.ts';
 import { count, emptyTally, type Tally } from '../simulator/tally.ts';
 
 /** A piece of work for one process, as plain data. */
-export type Job = SimulateJob | ExploreJob;
+export type Job = SimulateJob | ExploreJob | ProgramsJob;
 
 export interface SimulateJob {
   readonly kind: 'simulate';
@@ -34,6 +36,15 @@ export interface ExploreJob {
   readonly world: number;
   /** Maximum number of executions. */
   readonly limit: number;
+}
+
+export interface ProgramsJob extends Search {
+  readonly kind: 'programs';
+}
+
+export interface ProgramsResult extends Found {
+  readonly kind: 'programs';
+  readonly job: ProgramsJob;
 }
 
 export interface SimulateResult {
@@ -57,7 +68,7 @@ export interface ExploreResult {
   readonly failures: readonly string[];
 }
 
-export type JobResult = SimulateResult | ExploreResult;
+export type JobResult = SimulateResult | ExploreResult | ProgramsResult;
 
 /** Result of a kind of job. */
 export type ResultOf<Some extends Job> = Extract<JobResult, { readonly kind: Some['kind'] }>;
@@ -68,6 +79,8 @@ export function runJob(job: Job): Promise<JobResult> {
       return simulate(job);
     case 'explore':
       return exploreWorld(job);
+    case 'programs':
+      return search(library, job).then((found) => ({ kind: 'programs', job, ...found }));
   }
 }
 

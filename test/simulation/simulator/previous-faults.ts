@@ -29,7 +29,12 @@ const FAULTS_OF_RC_1 = {
   'versions-only': 'its transactions erase fences, and miss writes that keep the version',
 } as const;
 
+const GAPS_OF_RC_2 = {
+  'rate-limit-controls': 'its rate limits have no peek(), reset() or pause()',
+} as const;
+
 const GAPS_OF_RC_1 = {
+  ...GAPS_OF_RC_2,
   'handler-wrapper': 'it has no handler()',
   'flags-in-lambda': 'its OpenFeature provider needs a document that is being followed',
   'permit-exports': 'it exports locks only',
@@ -54,7 +59,7 @@ type ByRelease<Name extends string> = Partial<Record<Release, Partial<Record<Nam
 const FAULTS: ByRelease<PreviousFault> = { '1.0.0-rc.1': FAULTS_OF_RC_1 };
 
 /** Features that workloads leave out in the processes of a release. */
-const GAPS: ByRelease<Feature> = { '1.0.0-rc.1': GAPS_OF_RC_1 };
+const GAPS: ByRelease<Feature> = { '1.0.0-rc.1': GAPS_OF_RC_1, '1.0.0-rc.2': GAPS_OF_RC_2 };
 
 /** What every second client of a run uses: today's code like the others, or an earlier release. */
 export type Fleet = 'current' | Release;

@@ -17,7 +17,7 @@ import { build } from 'esbuild';
 import manifest from '../../../package.json' with { type: 'json' };
 import { startMoto } from '../moto/moto.ts';
 import { DeployedStack, describeStack } from './deployed-stack.ts';
-import { runFleet } from './fleet-scenario.ts';
+import { runFleet, runSplit } from './fleet-scenario.ts';
 import { Gateway } from './gateway.ts';
 import { EVALUATOR, loadEvaluator } from './permissions.ts';
 import { ACCOUNT, Project, REGION } from './project.ts';
@@ -26,9 +26,17 @@ import { deployTemplateTwice } from './templates.ts';
 
 const PARTS: Readonly<Record<string, () => Promise<unknown>>> = {
   tests: () => example.run('npm', 'test'),
-  shop: () => exercise('Shop', runShop),
+  shop: () => exercise(['Shop'], runShop),
   fleet: async () =>
-    exercise('Fleet', runFleet, '--app', `node ${await compile('fleet', example)}`),
+    exercise(['Fleet'], runFleet, '--app', `node ${await compile('fleet', example)}`),
+  split: async () =>
+    exercise(
+      ['Data', 'Service'],
+      runSplit,
+      '--all',
+      '--app',
+      `node ${await compile('split', example)}`,
+    ),
   repository: deployRepository,
   templates: () => deployTemplateTwice(moto.endpoint),
   versions: () => Promise.all([synthesizeWith(oldest), synthesizeWith(() => 'latest')]),
@@ -83,16 +91,16 @@ async function compile(app: string, { folder }: Project): Promise<string> {
 }
 
 async function exercise(
-  name: string,
+  names: readonly string[],
   scenario: (stack: DeployedStack) => Promise<void>,
   ...options: readonly string[]
 ): Promise<void> {
   await example.deploy(...options);
   {
-    await using stack = await DeployedStack.open(name, gateway, example.folder);
+    await using stack = await DeployedStack.open(names, gateway, example.folder);
     await scenario(stack);
   }
-  await destroy(name, example, 'cdk.out');
+  await destroy(names, example, 'cdk.out');
 }
 
 /** Runs `npx cdk deploy` as in a clone. */
@@ -103,13 +111,18 @@ async function deployRepository(): Promise<void> {
   const count = (type: string) =>
     resources.filter(({ Type, name }) => name && Type === `AWS::${type}`).length;
   assert.deepEqual(types.map(count), [1, 1, 2, 3]);
-  await destroy('Holdfast', repository, '.build/cdk.out');
+  await destroy(['Holdfast'], repository, '.build/cdk.out');
 }
 
-async function destroy(stack: string, project: Project, assembly: string): Promise<void> {
-  await project.cdk('destroy', '--force', '--app', assembly);
+async function destroy(
+  stacks: readonly string[],
+  project: Project,
+  assembly: string,
+): Promise<void> {
+  await project.cdk('destroy', '--all', '--force', '--app', assembly);
   const { TableNames = [] } = await new DynamoDB(gateway.clientConfig()).listTables();
-  assert(!TableNames.some((name) => name.startsWith(stack)), `tables are left: ${TableNames}`);
+  const left = TableNames.filter((name) => stacks.some((stack) => name.startsWith(stack)));
+  assert.deepEqual(left, [], 'tables are left');
 }
 
 function oldest(peer: 'aws-cdk-lib' | 'constructs'): string {

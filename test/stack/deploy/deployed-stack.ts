@@ -31,7 +31,7 @@ export async function describeStack(
   return Object.entries(Resources).map(([id, resource]) => ({ ...resource, id }));
 }
 
-/** Does Lambda's part for a stack in moto: follows its mappings and rules to its functions. */
+/** Does Lambda's part for stacks in moto: follows their mappings and rules to their functions. */
 export class DeployedStack implements AsyncDisposable {
   readonly gateway: Gateway;
   readonly #resources: readonly Resource[];
@@ -41,14 +41,16 @@ export class DeployedStack implements AsyncDisposable {
   readonly #bridges: StreamBridge[] = [];
 
   /** @param project has the AWS SDK, which bundles expect from Lambda's runtime */
-  static async open(name: string, gateway: Gateway, project: string): Promise<DeployedStack> {
+  static async open(
+    names: readonly string[],
+    gateway: Gateway,
+    project: string,
+  ): Promise<DeployedStack> {
     const folder = mkdtempSync(join(project, 'code-'));
     writeFileSync(join(folder, 'package.json'), '{ "type": "commonjs" }');
-    const stack = new DeployedStack(
-      await describeStack(gateway.moto, name, folder),
-      gateway,
-      folder,
-    );
+    const resources: Resource[] = [];
+    for (const name of names) resources.push(...(await describeStack(gateway.moto, name, folder)));
+    const stack = new DeployedStack(resources, gateway, folder);
     for (const mapping of stack.#all('Lambda::EventSourceMapping')) {
       if (mapping.Properties.EventSourceArn.includes(':sqs:')) stack.#mapQueue(mapping);
       else await stack.#mapStream(mapping);

@@ -14,7 +14,7 @@ export async function runFleet(stack: DeployedStack): Promise<void> {
   await stack.function('client').invoke({});
   await untilEvents(stack, 'lock.released door', 'leader.changed boss', 'config.changed limits');
   await loseMember(stack, table);
-  await abortRollout(stack, table);
+  await abortRollout(stack, table, 'errors');
   await sweepGarbage(stack, table);
   await readWithoutWriting(stack);
 
@@ -34,6 +34,15 @@ export async function runFleet(stack: DeployedStack): Promise<void> {
   // Negative control: the grant ends at its namespace.
   await assert.rejects(stack.function('client').invoke({ namespace: 'other' }), /access-denied/);
   assert.match(denied.splice(0).join(), /other#lock#door/);
+}
+
+/** Sends a request, events and an alarm across the two stacks of `app/split.ts`. */
+export async function runSplit(stacks: DeployedStack): Promise<void> {
+  const table = stacks.nameOf('DynamoDB::GlobalTable', 'Holdfast');
+  await stacks.function('client').invoke({});
+  await untilEvents(stacks, 'lock.released door', 'leader.changed boss', 'config.changed limits');
+  await abortRollout(stacks, table, stacks.nameOf('CloudWatch::Alarm', 'Errors'));
+  assert.doesNotMatch(stacks.function('HoldfastFanOut').log, /time of deployment is unknown/);
 }
 
 function untilEvents(stack: DeployedStack, ...expected: readonly string[]): Promise<void> {
@@ -59,8 +68,12 @@ async function loseMember(stack: DeployedStack, table: string): Promise<void> {
   await untilEvents(stack, 'group.member-left servers');
 }
 
-async function abortRollout(stack: DeployedStack, TableName: string): Promise<void> {
-  const Detail = JSON.stringify({ alarmName: 'errors', state: { value: 'ALARM' } });
+async function abortRollout(
+  stack: DeployedStack,
+  TableName: string,
+  alarmName: string,
+): Promise<void> {
+  const Detail = JSON.stringify({ alarmName, state: { value: 'ALARM' } });
   await new EventBridge(stack.gateway.clientConfig()).putEvents({
     Entries: [{ Source: 'aws.cloudwatch', DetailType: 'CloudWatch Alarm State Change', Detail }],
   });

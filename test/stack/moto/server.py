@@ -76,8 +76,15 @@ jsonpath_ng.ext.parse = functools.cache(jsonpath_ng.ext.parse)
 def describe_stack(name: str, folder: str) -> dict:
     # Loads every service, which takes seconds that users of DynamoDB alone should not wait for.
     from moto.cloudformation.models import cloudformation_backends
-    from moto.cloudformation.parsing import clean_json
+    from moto.cloudformation.parsing import OutputMap, clean_json
 
+    # To list the exports of a deleted stack, moto would create the exported resources again.
+    if isinstance(OutputMap.exports, property):
+        OutputMap.exports = functools.cached_property(OutputMap.exports.fget)
+        OutputMap.exports.__set_name__(OutputMap, "exports")
+
+    # A scenario begins here, and must not get the last events of the one before.
+    matched.clear()
     stack = cloudformation_backends["123456789012"]["us-east-1"].get_stack(name)
     resources = {}
     for logical_id, resource in stack.template_dict["Resources"].items():

@@ -13,7 +13,11 @@ import { isAllowed, statementsOf, textOf } from './policy.ts';
 import { only, type StackTemplate } from './stack-runner.ts';
 import { synthesize } from './synthesize.ts';
 
-function functionIn(stack: Stack, id: string, options: FunctionOptions = {}): LambdaFunction {
+export function functionIn(
+  stack: Stack,
+  id: string,
+  options: FunctionOptions = {},
+): LambdaFunction {
   const code = Code.fromInline('exports.handler = () => {};');
   return new LambdaFunction(stack, id, {
     code,

@@ -155,6 +155,7 @@ describe('the stack', SLOW, () => {
     expect(environmentOf(template, 'FanOut')).toEqual({
       HOLDFAST_TABLE: table.id,
       HOLDFAST_EVENT_BUS: SHARED_BUS,
+      HOLDFAST_FAILURES_QUEUE_URL: expect.stringMatching(/^HoldfastFanOutFailures/),
       HOLDFAST_MEMBER_METADATA: 'true',
       HOLDFAST_PUSH_ENDPOINT: PUSH.endpoint,
       HOLDFAST_PUSH_TOPIC_ROOT: 'photos',

@@ -12,6 +12,7 @@ import {
 } from '../../../lib/local/index.ts';
 import { type BusEvent, startEventBridge } from '../../integration/functions/event-bridge-stub.ts';
 import { loadHandlerAt } from '../../integration/functions/load-handler.ts';
+import { startSqs, UNREAD } from '../../integration/functions/sqs-stub.ts';
 import type { Item, Key } from '../../support/language.ts';
 import { WireTable } from '../../support/wire-table.ts';
 
@@ -127,9 +128,11 @@ export async function runStack(
   const table = await createTableOf(template, clientConfig);
   const variables = environmentOf(template, 'FanOut');
   await using bus = await startEventBridge(variables.HOLDFAST_EVENT_BUS ?? '');
+  await using failures = await startSqs(UNREAD, 1);
   const handler = await loadHandlerAt<typeof fanOutHandler>(handlerPathOf('FanOut'), {
     ...variables,
     AWS_ENDPOINT_URL_EVENTBRIDGE: bus.endpoint,
+    HOLDFAST_FAILURES_QUEUE_URL: failures.queueUrl,
     // Not used, because there are no members.
     HOLDFAST_SENTINEL_QUEUE_URL: `https://${variables.HOLDFAST_SENTINEL_QUEUE_URL}`,
   });

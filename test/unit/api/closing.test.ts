@@ -171,3 +171,21 @@ describe('closing', () => {
     expect(begun).not.toContain(false);
   });
 });
+
+guarantee(
+  'a job that awaits close() is recorded',
+  { without: 'close-waits-for-its-caller' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const [first, second] = [table.process('first').holdfast, table.process('second').holdfast];
+    let runs = 0;
+    const job = async () => {
+      runs += 1;
+      if (runs === 1) await first.close();
+    };
+    await table.clock.run(Promise.allSettled([library.once(first, 'it', job)]));
+    await table.clock.advance(30_000);
+    await table.clock.run(library.once(second, 'it', job));
+    return runs === 1;
+  },
+);

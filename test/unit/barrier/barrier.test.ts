@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import type { Get } from '../../../lib/table/engine.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { Call } from '../../support/call.ts';
 import { coming, Meetings } from '../../support/meetings.ts';
@@ -43,10 +44,8 @@ guarantee(
     const stage = new Meetings(library);
     const [a, b] = await stage.processes('a', 'b');
     const call = await stage.comes(a, 2, 1_000);
-    a.network.isolate();
+    a.network.onEvery({ kind: 'drop' }, ({ request }) => (request as Get).consistent === false);
     await stage.comes(b);
-    await stage.advance(1_500);
-    a.network.heal();
     await stage.advance(3_000);
     return call.result === 0;
   },
@@ -62,6 +61,19 @@ guarantee(
     a.network.isolate();
     await stage.advance(10_000);
     if (!call.isOver) throw new Error('it waits still');
+    return (call.error as { readonly code?: string }).code === 'store-unavailable';
+  },
+);
+
+guarantee(
+  'a barrier: a party whose departure keeps failing does not claim to be counted out',
+  { without: 'barrier-gone-despite-errors' },
+  async (library) => {
+    const stage = new Meetings(library);
+    const a = stage.process('a', { requestTimeoutMs: 10_000 });
+    const call = await stage.comes(a, 2, 1_000);
+    a.network.onEvery({ kind: 'reject', reason: 'unavailable' });
+    await stage.until(() => call.isOver);
     return (call.error as { readonly code?: string }).code === 'store-unavailable';
   },
 );

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { z } from 'zod';
 import { type Config, config } from '../../../lib/config/index.ts';
 import {
   type HoldfastFlags,
@@ -117,4 +118,34 @@ test('converged() and watch() end before the deadline of a function', async () =
     return types;
   });
   expect(await watching.invoke()).toEqual(['snapshot']);
+});
+
+test('a function that rejects a version for a user aborts the rollout before it returns', async () => {
+  captureWarnings();
+  const table = new VirtualTable();
+  const { clock } = table;
+  const admin = config(table.process('admin').holdfast, 'it');
+  await clock.run(admin.publish(1));
+  const rollout = { steps: [{ percent: 0.001, forMs: 60_000 }], abortOnReject: true };
+  await clock.run(admin.publish('two', { rollout }));
+  const fn = table.function('fn', ({ holdfast }) => {
+    const limit = config(holdfast, 'it', { schema: z.number() });
+    return holdfast.handler(async () => (await limit.valueFor('user')).value);
+  });
+  expect(await clock.run(fn.invoke({}))).toBe(1);
+  expect(await clock.run(admin.rollout.status())).toMatchObject({ cause: 'rejection' });
+});
+
+test('publications that a handler has not awaited fail, and do not start after a thaw', async () => {
+  const outcomes: Promise<unknown>[] = [];
+  const { clock, admin, invoke } = await deploy(async (flags) => {
+    if (outcomes.length > 0) return flags.get({ maxAgeMs: 0 });
+    const calls = [flags.publish({ is: 'a' }), flags.update(() => ({ is: 'b' })), flags.delete()];
+    return outcomes.push(...calls.map((call) => call.catch(({ code }) => code)));
+  });
+  await invoke();
+  await clock.advance(60_000);
+  await invoke();
+  expect(await Promise.all(outcomes)).toEqual(['closed', 'closed', 'closed']);
+  expect(await clock.run(admin.history())).toHaveLength(1);
 });

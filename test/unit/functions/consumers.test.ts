@@ -11,7 +11,7 @@ function event(type: string, detail: unknown = resource, source = 'holdfast'): B
 describe('a function for changes', () => {
   test('reacts to the changes that it is for', async () => {
     const heard: unknown[] = [];
-    const handler = onChanges({ 'config.changed': async ({ name }) => void heard.push(name) });
+    const handler = onChanges({ 'config.changed': ({ name }) => heard.push(name) });
     await handler(event('config.changed'));
     await handler(event('lock.released'));
     expect(heard).toEqual(['it']);

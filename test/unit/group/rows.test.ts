@@ -150,9 +150,10 @@ describe('the events between two views', () => {
     const words = events.map((each) => ('member' in each ? `${each.type} ${each.member.id}` : ''));
     expect(words).toEqual(['expired c', 'left d', 'updated a', 'joined d', 'joined e']);
     expect(eventsOf({ seen: now }, now)).toEqual([]);
-    // A cursor refers to a whole view: after a stop between two events, both are repeated.
+    // A cursor refers to a whole view: after a stop between two events, the watch resets.
     const [first, last] = [events[0]?.cursor, events.at(-1)?.cursor];
-    expect(eventsOf({ cursor: first }, seen)).toEqual([]);
+    expect(eventsOf({ cursor: first }, seen)).toMatchObject([{ type: 'reset' }]);
+    expect(eventsOf({ cursor: first }, now)).toMatchObject([{ type: 'reset' }]);
     expect(eventsOf({ cursor: last }, now)).toEqual([]);
     expect(eventsOf({ cursor: last }, seen)).toMatchObject([{ type: 'reset' }]);
   });

@@ -156,8 +156,7 @@ describe('watching a group', () => {
 
   test('is evicted from memory after a thousand other unwatched groups', async () => {
     const [{ holdfast }] = await new GroupStage().processes('a');
-    const pace = { pollMs: 1_000, sweepMs: 1_000 };
-    const roster = (name: string) => rosterOf(runtimeOf(holdfast), name, pace);
+    const roster = (name: string) => rosterOf(runtimeOf(holdfast), name);
     const first = roster('first');
     expect(roster('first')).toBe(first);
     for (let count = 0; count < 1_000; count += 1) roster(`other ${count}`);

@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import type { Claim, Entry } from '../../../lib/hold/rows.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
@@ -18,11 +19,11 @@ function statementsOf({ holdRows: rows }: Library) {
     take: (id: string, units: number, token: number) =>
       rows.take(ROW, claim(id, units), entry(units, token), 1_000),
     takeTurn: (id: string, units: number, token: number, need = units) =>
-      rows.takeFromQueue(ROW, claim(id, units), entry(units, token), need, 2_000),
+      rows.takeFromQueue(ROW, claim(id, units), entry(units, token), { need, order: 1e15 }, 2_000),
     release: (id: string) => rows.release(ROW, id, 3_000),
     handOver: (from: string, to: string, token: number) =>
       rows.handOver(ROW, from, { id: to, units: LIMIT, order: 0 }, entry(LIMIT, token), 3_000),
-    bind: (id: string) => rows.bind(ROW, id, 'session', 4_000),
+    bind: (id: string) => rows.bind(ROW, { id, token: 100 }, 'session', 4_000),
     join: (id: string, units: number, now = 5_000) => rows.join(ROW, claim(id, units), 32, now),
     leave: (id: string, units: number, isFirst = false) =>
       rows.leave(ROW, claim(id, units), isFirst, 6_000),
@@ -229,4 +230,23 @@ clause(
 clause('a live session cannot be ended by others', 'end-what-lives', (table, _, library) => {
   table.send(beatOf(library, 1, 3_000, false));
   return table.send(library.sessionRows.endSession(SESSION_ROW, 2_000, 2_000)) === 'refused';
+});
+
+clause(
+  'late copies of a join and of its take grant nothing',
+  'share-from-a-later-place',
+  (table, client, { holdRows: { takeFromQueue } }) => {
+    table.send(client.take('a', 1, 100), client.join('b', 1));
+    const place = { need: 1, order: table.row().queue[0]?.order ?? 0 };
+    const entry = { units: 1, until: 9_000, token: 200 };
+    const take = takeFromQueue(ROW, { id: 'b', units: 1, limit: LIMIT }, entry, place, 2_000);
+    expect(table.send(take)).toBe('applied');
+    table.send(client.release('b'), client.join('b', 1));
+    return table.send(take) === 'refused';
+  },
+);
+
+clause('a late bind does not bind another take', 'bind-any-token', (table, client) => {
+  table.send(client.take('a', 1, 100), client.release('a'), client.take('a', 1, 200));
+  return table.send(client.bind('a')) === 'refused';
 });

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Lock } from '../../../lib/locks/lock.ts';
 import { sleep } from '../../../lib/util/clock.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { HoldStage, LEASE_MS } from '../../support/holds.ts';
 
 describe('closing', () => {
@@ -31,7 +32,7 @@ describe('closing', () => {
     const wait = b.queue().acquire();
     await stage.advance(500);
     const closed = b.holds.close(5_000);
-    await expect(wait).rejects.toMatchObject({ code: 'closed' });
+    await expect(stage.run(wait, 20)).rejects.toMatchObject({ code: 'closed' });
     await stage.run(closed);
     expect(stage.row().queue).toEqual([]);
     await expect(b.queue().acquire()).rejects.toMatchObject({ code: 'closed' });
@@ -120,3 +121,64 @@ describe('without background work', () => {
     expect(hold.remainingMs()).toBe(0);
   });
 });
+
+guarantee(
+  'closing lists a hold whose release has not arrived',
+  { without: 'lost-release-unreported' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const { holdfast, network } = stage.process('a');
+    await stage.run(holdfast.lock('earlier').using(() => undefined));
+    void holdfast.lock('it').using((hold) => hold.whenEnded());
+    await stage.advance(1_000);
+    network.isolate();
+    const { unreleased } = await stage.run(holdfast.close());
+    return unreleased.map(({ name }) => name).join() === "lock 'it'";
+  },
+);
+
+guarantee(
+  'closing lists a hold whose short lease ran out while its release was retried',
+  { without: 'expired-release-unreported' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const { holdfast, network } = stage.process('a');
+    void holdfast.lock('it').using((hold) => hold.whenEnded(), { leaseMs: 3_000 });
+    await stage.advance(100);
+    network.isolate();
+    const { unreleased } = await stage.run(holdfast.close());
+    return unreleased.map(({ name }) => name).join() === "lock 'it'";
+  },
+);
+
+guarantee(
+  'closing from inside a callback lists a hold whose release has not arrived',
+  { without: 'lost-release-unreported' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const { holdfast, network } = stage.process('a');
+    const closing = holdfast.lock('outer').using(async () => {
+      const hold = await holdfast.lock('it').acquire();
+      network.isolate();
+      void hold.release();
+      return holdfast.close();
+    });
+    const { unreleased } = await stage.run(closing);
+    return unreleased.some(({ name }) => name === "lock 'it'");
+  },
+);
+
+guarantee(
+  'closing fails a wait only after it has left the queue',
+  { without: 'closed-before-leaving' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const [a, b] = [stage.process('a'), stage.process('b')];
+    await stage.run(a.queue().acquire());
+    const waits = [1, 2].map(() => b.queue().acquire());
+    await stage.advance(500);
+    void b.holds.close(5_000);
+    await expect(stage.run(Promise.all(waits))).rejects.toMatchObject({ code: 'closed' });
+    return stage.row().queue.length === 0;
+  },
+);

@@ -103,3 +103,24 @@ guarantee(
     return stage.row().queue.length === 0;
   },
 );
+
+guarantee(
+  'a large claim behind a dead waiter is not overtaken by small ones',
+  { without: 'no-grace-after-a-lapse' },
+  async (library) => {
+    for (const gapMs of [1_000, 1_100, 1_200, 1_300]) {
+      const table = new library.VirtualTable();
+      const granted: number[] = [];
+      for (const permits of [2, 5, 3, 1, 1, 1]) {
+        const { holdfast, clock } = table.process(`wants ${permits}`);
+        const claim = library.semaphore(holdfast, 'it', { permits: 5 }).acquire({ permits });
+        void claim.then(() => granted.push(permits));
+        await table.clock.advance(gapMs);
+        if (permits === 5) clock.stop();
+      }
+      await table.clock.advance(65_000);
+      if (granted[1] !== 3) return false;
+    }
+    return true;
+  },
+);

@@ -38,6 +38,32 @@ describe('a session', () => {
 });
 
 guarantee(
+  'a session that has expired less than a millisecond ago is ended at the first try',
+  { without: 'session-end-rounded-down' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    let endsMax = 0;
+    for (const label of ['a', 'b', 'c', 'd']) {
+      const dead = stage.process(label);
+      await stage.run(dead.holdfast.lock(label).acquire());
+      await stage.advance(10_000.25);
+      dead.clock.stop();
+      // Without latency, no time passes between one try and the next.
+      const next = stage.process('next', { latency: 'none' });
+      const stop = new AbortController();
+      next.network.onEvery({ kind: 'drop' }, () => {
+        if (next.count('end') > 1) stop.abort();
+        return stop.signal.aborted;
+      });
+      const taking = next.holdfast.lock(label).acquire({ signal: stop.signal });
+      await stage.run(taking.catch(() => undefined));
+      endsMax = Math.max(endsMax, next.count('end'));
+    }
+    return endsMax === 1;
+  },
+);
+
+guarantee(
   'a hold is bound to one session only, whatever happens to it',
   { without: 'bind-to-another-session' },
   async (library) => {

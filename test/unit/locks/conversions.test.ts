@@ -65,7 +65,7 @@ describe('a write that arrives after its call has failed', () => {
   describe.each([false, true])('repeatable: %s', (repeatable) => {
     guarantee(
       'does not use up an export',
-      { without: 'late-write-not-cancelled' },
+      { without: ['late-write-not-cancelled', 'late-adoption-takes-again'] },
       async (library) => {
         const stage = new HoldStage(library);
         const [a, b] = [stage.process('a'), stage.process('b')];
@@ -81,16 +81,20 @@ describe('a write that arrives after its call has failed', () => {
     );
   });
 
-  guarantee('leaves no export behind', { without: 'late-write-not-cancelled' }, async (library) => {
-    const stage = new HoldStage(library);
-    const a = stage.process('a');
-    const hold = await stage.run(a.holdfast.lock('it').acquire());
-    // The outage outlasts the lease, and with it the attempts to release.
-    delayPastOutage(stage, a, 'exported', 30_000);
-    await expect(stage.run(library.exportHold(hold, HOUR))).rejects.toMatchObject(UNAVAILABLE);
-    await stage.clock.advance(LATE_MS);
-    return (await stage.run(stage.process('b').holdfast.lock('it').tryAcquire())).acquired;
-  });
+  guarantee(
+    'leaves no export behind',
+    { without: 'failed-export-left-behind' },
+    async (library) => {
+      const stage = new HoldStage(library);
+      const a = stage.process('a');
+      const hold = await stage.run(a.holdfast.lock('it').acquire());
+      // The outage outlasts the lease, and with it the attempts to release.
+      delayPastOutage(stage, a, 'exported', 30_000);
+      await expect(stage.run(library.exportHold(hold, HOUR))).rejects.toMatchObject(UNAVAILABLE);
+      await stage.clock.advance(LATE_MS);
+      return (await stage.run(stage.process('b').holdfast.lock('it').tryAcquire())).acquired;
+    },
+  );
 });
 
 describe.each([0, 6_000])("an operator's end of a hold aged %i ms", (ageMs) => {
@@ -244,3 +248,52 @@ describe('after a failed conversion', () => {
     expect(stage.holders()).toEqual([]);
   });
 });
+
+guarantee(
+  "the repair of a failed upgrade does not reach the next caller's hold",
+  { without: 'changes-reach-the-next-caller' },
+  async (library) => {
+    for (let outageMs = 7_000; outageMs < 10_000; outageMs += 100) {
+      const table = new library.VirtualTable();
+      const run = <Result>(work: Promise<Result>) => table.clock.run(work);
+      const [own, other] = [table.process('own'), table.process('other')];
+      const read = () =>
+        library.readWriteLock(own.holdfast, 'it').read.acquire({ leaseMs: 120_000 });
+      const first = await run(read());
+      own.network.isolate();
+      table.clock.startTimer(outageMs, () => own.network.heal());
+      const second = read().then((hold) => hold.tryUpgrade());
+      await expect(run(first.tryUpgrade())).rejects.toMatchObject({ code: 'store-unavailable' });
+      await table.clock.advance(500);
+      void first.release();
+      const writing = await run(second);
+      await table.clock.advance(3_000);
+      const reader = await run(library.readWriteLock(other.holdfast, 'it').read.tryAcquire());
+      if (reader.acquired && writing?.remainingMs()) return false;
+    }
+    return true;
+  },
+);
+
+guarantee(
+  'a reader that comes after a failed upgrade keeps no other reader out',
+  { without: 'amended-grant-passed-on' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const run = <Result>(work: Promise<Result>) => table.clock.run(work);
+    const [own, other] = [table.process('own'), table.process('other')];
+    const read = () => library.readWriteLock(own.holdfast, 'it').read.acquire({ leaseMs: 120_000 });
+    const first = await run(read());
+    const upgrade = first.tryUpgrade().catch(({ code }) => code);
+    own.network.onNextWrite({ kind: 'lose-answer' });
+    await table.clock.advance(200);
+    own.network.isolate();
+    expect(await run(upgrade)).toBe('store-unavailable');
+    const second = read();
+    void first.release();
+    own.network.heal();
+    await run(second);
+    await table.clock.advance(5_000);
+    return (await run(library.readWriteLock(other.holdfast, 'it').read.tryAcquire())).acquired;
+  },
+);

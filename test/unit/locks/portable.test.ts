@@ -103,19 +103,44 @@ guarantee(
 
 guarantee(
   'a portable hold: does not depend on the process that exported it',
-  { without: 'export-under-its-old-id' },
+  { without: 'export-keeps-its-session' },
+  async (library) => {
+    const exportBound = async (isBindLate: boolean) => {
+      const stage = new HoldStage(library);
+      const [a, b] = [stage.process('a'), stage.process('b')];
+      const other = await stage.run(a.queue({ name: 'other' }).acquire());
+      const hold = await stage.run(a.queue().acquire());
+      if (isBindLate) {
+        // A late copy of the request that bound the hold arrives after the export.
+        a.next('bound', { kind: 'delay', byMs: 500, losesAnswer: true });
+        a.next('bound', { kind: 'delay', byMs: 500, losesAnswer: true });
+      }
+      await (isBindLate ? stage.next(a, 'bound') : stage.advance(3_000));
+      await send(stage, hold, 5_000, library);
+      await stage.advance(10_000);
+      return other.remainingMs() > 0 && (await isFree(stage, b));
+    };
+    return (await exportBound(true)) && (await exportBound(false));
+  },
+);
+
+guarantee(
+  'a portable hold: is not taken from a borrower that has bound its entry since the read',
+  { without: 'bound-borrower-counts-as-dead' },
   async (library) => {
     const stage = new HoldStage(library);
-    const [a, b] = [stage.process('a'), stage.process('b')];
-    const other = await stage.run(a.queue({ name: 'other' }).acquire());
-    const hold = await stage.run(a.queue().acquire());
-    // A late copy of the request that bound the hold arrives after the export.
-    a.next('bound', { kind: 'delay', byMs: 500, losesAnswer: true });
-    a.next('bound', { kind: 'delay', byMs: 500, losesAnswer: true });
-    await stage.next(a, 'bound');
-    await send(stage, hold, 5_000, library);
+    const a = stage.process('a');
+    const exported = await send(stage, await stage.run(a.queue().acquire()), 60_000, library);
+    await stage.run(library.adopt(a.holdfast, exported, { repeatable: true, leaseMs: 6_000 }));
+    // The first read shows the row before the bind, and is judged after the borrower's first lease.
+    const unbound = [{ item: stage.row().item }];
+    const b = stage.process('b', {
+      atTable: async (_, next) => ({ ...(await next()), ...unbound.pop() }),
+    });
     await stage.advance(10_000);
-    return other.remainingMs() > 0 && (await isFree(stage, b));
+    const again = await stage.run(library.adopt(b.holdfast, exported)).catch(({ code }) => code);
+    expect(b.sent).toContain('adopted');
+    return again === 'export-busy';
   },
 );
 

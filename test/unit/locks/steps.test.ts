@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import * as recipes from '../../../lib/api/recipes.ts';
 import { slots } from '../../../lib/naming/index.ts';
-import { VirtualTable } from '../../../lib/testing/index.ts';
+import {
+  type VirtualClock,
+  type VirtualProcess,
+  VirtualTable,
+} from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { HoldStage } from '../../support/holds.ts';
@@ -20,11 +24,21 @@ async function exportPermits(library = { ...recipes, VirtualTable }) {
   return {
     clock,
     step,
+    scans,
     adopt: (options: recipes.AdoptOptions = {}, { holdfast } = step()) =>
       clock.run(library.adopt(holdfast, exported, options)),
     release: () => clock.run(library.releaseExport(step().holdfast, exported)),
     isReserved: async () => !(await clock.run(scans.tryAcquire({ permits: 3 }))).acquired,
   };
+}
+
+/** The next write takes effect, and an outage begins before its response. */
+function cutOffAfterNextWrite(clock: VirtualClock, { network }: VirtualProcess, outageMs: number) {
+  network.onNextWrite({ kind: 'lose-answer' }, () => {
+    clock.startTimer(100, () => network.isolate());
+    clock.startTimer(outageMs, () => network.heal());
+    return true;
+  });
 }
 
 describe('exported permits', () => {
@@ -50,7 +64,7 @@ describe('exported permits', () => {
   test('stay reserved between repeatable adoptions, until the export expires', async () => {
     const { adopt, isReserved, clock } = await exportPermits();
     const first = await adopt(REPEATABLE);
-    await expect(adopt()).rejects.toMatchObject({ code: 'export-stale' });
+    await expect(adopt()).rejects.toMatchObject({ code: 'export-busy' });
     expect(await clock.run(first.release())).toEqual({ outcome: 'released' });
     expect(await isReserved()).toBe(true);
     const second = await adopt(REPEATABLE);
@@ -118,11 +132,7 @@ describe.each([false, true])('an adoption without responses, repeatable: %s', (r
   async function adoptInOutage(library: Library, outageMs: number, leaseMs: number) {
     const scene = await exportPermits(library);
     const process = scene.step();
-    process.network.onNextWrite({ kind: 'lose-answer' }, () => {
-      scene.clock.startTimer(100, () => process.network.isolate());
-      scene.clock.startTimer(outageMs, () => process.network.heal());
-      return true;
-    });
+    cutOffAfterNextWrite(scene.clock, process, outageMs);
     return { ...scene, adopting: scene.adopt({ repeatable, leaseMs }, process) };
   }
 
@@ -143,3 +153,121 @@ describe.each([false, true])('an adoption without responses, repeatable: %s', (r
     return (await adopt({ repeatable }).catch(() => undefined)) !== undefined;
   });
 });
+
+describe.each([false, true])('a retry after a failed adoption, repeatable: %s', (repeatable) => {
+  guarantee('gets the export', { without: 'retry-meets-its-own-adoption' }, async (library) => {
+    const outcomes = new Set<string>();
+    for (const outageMs of [7_000, 8_500, 10_000, 11_500, 40_000]) {
+      const { adopt, step, clock } = await exportPermits(library);
+      const process = step();
+      cutOffAfterNextWrite(clock, process, outageMs);
+      let outcome = 'store-unavailable';
+      while (outcome === 'store-unavailable') {
+        outcome = await adopt({ repeatable }, process).then(
+          () => 'adopted',
+          ({ code }) => code,
+        );
+      }
+      outcomes.add(outcome);
+    }
+    return [...outcomes].join() === 'adopted';
+  });
+});
+
+guarantee(
+  'a release is not undone with a failed adoption',
+  { without: 'released-export-restored' },
+  async (library) => {
+    const { adopt, release, isReserved, step, clock } = await exportPermits(library);
+    const process = step();
+    cutOffAfterNextWrite(clock, process, 9_000);
+    await expect(adopt({}, process)).rejects.toMatchObject({ code: 'store-unavailable' });
+    await release();
+    await clock.advance(5_000);
+    return !(await isReserved());
+  },
+);
+
+guarantee(
+  'an export can be adopted for good after its borrower has crashed',
+  { without: ['export-dies-with-its-borrower', 'borrower-shortens-the-export'] },
+  async (library) => {
+    const { adopt, step, clock } = await exportPermits(library);
+    const process = step();
+    await adopt(REPEATABLE, process);
+    process.clock.stop();
+    await clock.advance(300_000);
+    return (await adopt().catch(() => undefined))?.units === 2;
+  },
+);
+
+test.each([0, 6_000])(
+  "an operator's end of a borrower that died at %i ms is completed by the next call",
+  async (ageMs) => {
+    const { adopt, isReserved, step, clock, scans } = await exportPermits();
+    const process = step();
+    await adopt(REPEATABLE, process);
+    await clock.advance(ageMs);
+    process.clock.stop();
+    await clock.run(scans.end((await clock.run(scans.explain())).holders[0]?.id ?? ''));
+    await clock.advance(30_000);
+    await expect(adopt(REPEATABLE)).rejects.toMatchObject({ code: 'export-stale' });
+    expect(await isReserved()).toBe(false);
+  },
+);
+
+test('a borrower whose own export fails leaves the first export reserved', async () => {
+  const { adopt, step, clock } = await exportPermits();
+  const process = step();
+  const hold = await adopt(REPEATABLE, process);
+  cutOffAfterNextWrite(clock, process, 9_000);
+  const exporting = clock.run(recipes.exportHold(hold));
+  await expect(exporting).rejects.toMatchObject({ code: 'store-unavailable' });
+  await clock.advance(10_000);
+  expect((await adopt()).units).toBe(2);
+});
+
+guarantee(
+  'waiters keep their order behind a borrower that outlasts its export',
+  { without: 'restored-export-backdates-the-turn' },
+  async (library) => {
+    const orders = new Set<string>();
+    for (const offsetMs of [0, 300, 600]) {
+      const table = new library.VirtualTable();
+      const { clock } = table;
+      const { holdfast } = table.process('step');
+      const exported = await clock.run(
+        holdfast.lock('it').using((it) => library.exportHold(it, { leaseMs: 3_000 })),
+      );
+      const hold = await clock.run(library.adopt(holdfast, exported, REPEATABLE));
+      const order: number[] = [];
+      const waits: Promise<unknown>[] = [];
+      for (const number of [1, 2, 3, 4, 5, 6]) {
+        const lock = table.process(`waiter ${number}`).holdfast.lock('it');
+        waits.push(lock.using(() => order.push(number)));
+        await clock.advance(1_000);
+      }
+      await clock.advance(4_000 + offsetMs);
+      await clock.run(Promise.all([hold.release(), ...waits]));
+      orders.add(order.join(''));
+    }
+    return [...orders].join() === '123456';
+  },
+);
+
+guarantee(
+  'adopters of different permits do not refuse each other',
+  { without: 'adoption-depends-on-the-whole-row' },
+  async (library) => {
+    const stage = new HoldStage(library);
+    const steps = Array.from({ length: 16 }, (_, number) => stage.process(`step ${number}`));
+    const work = steps.map(async ({ holdfast }) => {
+      const permit = await library.semaphore(holdfast, 'it', { permits: 16 }).acquire();
+      const exported = await library.exportHold(permit);
+      await (await library.adopt(holdfast, exported, REPEATABLE)).release();
+      await library.adopt(holdfast, exported);
+    });
+    await stage.run(Promise.all(work));
+    return steps.every((step) => step.count('exported') === 2 && step.count('adopted') === 2);
+  },
+);

@@ -1,7 +1,7 @@
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeItem, encodeArgument } from '../../../lib/table/codec.ts';
+import { decodeItem, encodeArgument, encodeItem } from '../../../lib/table/codec.ts';
 import { checkJson, convertToJson } from '../../../lib/table/value.ts';
 
 const SEEDED = { seed: 31, numRuns: 100 };
@@ -16,7 +16,7 @@ class Account {
 }
 
 describe("users' values", () => {
-  it('survive a round trip, whatever their names', () => {
+  it('survive a round trip, whatever their names, except one that is refused', () => {
     const name = fc.oneof(fc.constant('__proto__'), fc.string({ minLength: 1 }));
     const { item } = fc.letrec<{ value: unknown; item: object }>((tie) => ({
       value: fc.oneof(
@@ -34,7 +34,16 @@ describe("users' values", () => {
       ),
       item: fc.dictionary(name, tie('value')),
     }));
-    const survives = (given: object) => void expect(roundTrip(given)).toEqual(given);
+    const hasProto = (value: unknown): boolean =>
+      typeof value === 'object' &&
+      value !== null &&
+      (Object.hasOwn(value, '__proto__') || Object.values(value).some(hasProto));
+    const survives = (given: object) => {
+      if (hasProto(given)) expect(() => roundTrip(given)).toThrow('.__proto__: expected');
+      else expect(roundTrip(given)).toEqual(given);
+      // Rows that already have such a field are read and written whole.
+      expect(decodeItem(encodeItem({ given }))).toEqual({ given });
+    };
     fc.assert(fc.property(item, survives), SEEDED);
   });
 

@@ -13,6 +13,23 @@ describe('a virtual function', () => {
     expect(fn.coldStarts).toBe(2);
   });
 
+  test('lets a request leave that starts as the handler returns', async () => {
+    const table = new VirtualTable();
+    const fn = table.function('fn', ({ holdfast }) => async () => {
+      const hold = await holdfast.lock('it').acquire({ leaseMs: 60_000 });
+      void hold.release();
+    });
+    const check = table.function(
+      'check',
+      ({ holdfast }) =>
+        () =>
+          holdfast.lock('it').explain(),
+    );
+    await table.clock.run(fn.invoke({}));
+    await table.clock.advance(1_000);
+    expect(await table.clock.run(check.invoke({}))).toMatchObject({ free: 1 });
+  });
+
   test.each([
     ['runs', 60_000],
     ['stops', 0],

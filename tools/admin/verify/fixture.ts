@@ -1,6 +1,6 @@
 import { Holdfast } from '../../../lib/api/holdfast.ts';
 import { type Attribute, type Attributes, textOfAttributes } from '../../../lib/table/attribute.ts';
-import type { Engine, Statement, WriteStatement } from '../../../lib/table/engine.ts';
+import type { Engine, Failure, Statement, WriteStatement } from '../../../lib/table/engine.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
 import { type Clock, sleep } from '../../../lib/util/clock.ts';
 import type { Random } from '../../../lib/util/random.ts';
@@ -21,7 +21,10 @@ export class Fixture {
   readonly namespace: string;
   readonly clock: Clock;
   readonly random: Random;
+  /** Shows the refusals of a table without transactions as `unsupported`. */
   readonly engine: Engine;
+  /** Shows every response as programs get it. */
+  readonly plainEngine: Engine;
   readonly replication: Replication;
   /** Time to live of plain rows, in case the run is interrupted before it deletes them. */
   readonly ttl: Attribute;
@@ -38,7 +41,8 @@ export class Fixture {
     this.clock = parts.clock;
     this.random = parts.random;
     this.replication = parts.replication;
-    this.engine = this.#recording(parts.engine);
+    this.plainEngine = this.#recording(parts.engine);
+    this.engine = this.#explaining(this.plainEngine);
     this.#id = parts.random.id();
     this.ttl = { N: `${Math.ceil(parts.clock.wallMs() / 1_000) + DAY_SECONDS}` };
   }
@@ -75,11 +79,23 @@ export class Fixture {
     return keys.length;
   }
 
+  /** AWS does not document the error with which a strongly consistent table refuses transactions. */
+  #explaining(engine: Engine): Engine {
+    const isInvalid = (response: object) =>
+      'failure' in response && (response.failure as Failure).reason === 'invalid-request';
+    return intercept(engine, async ({ operation }, next) => {
+      if (!operation.startsWith('transact')) return next();
+      if (this.replication.kind === 'strong') return NO_TRANSACTIONS;
+      const response = await next();
+      // A table that is known to be ordinary has no reason to refuse them.
+      if (!isInvalid(response) || this.replication.kind !== 'unknown') return response;
+      const simplest = await engine.transactGet([{ table: this.table, key: this.key('none') }]);
+      return isInvalid(simplest) ? NO_TRANSACTIONS : response;
+    });
+  }
+
   #recording(engine: Engine): Engine {
-    // AWS does not document the error with which such a table refuses transactions.
-    const isStrong = this.replication.kind === 'strong';
     return intercept(engine, async ({ operation, request }, next) => {
-      if (isStrong && operation.startsWith('transact')) return NO_TRANSACTIONS;
       if (operation === 'write') this.#note(request);
       if (operation === 'transactWrite') for (const statement of request) this.#note(statement);
       return next();

@@ -1,5 +1,5 @@
 import type { Failure } from '../../../lib/table/engine.ts';
-import { broken, type Finding, holds, skipped } from './finding.ts';
+import { broken, type Finding, holds } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
 /** Permissions that programs need, each with its purpose. */
@@ -35,15 +35,10 @@ export async function checkPermissions(fixture: Fixture): Promise<Finding> {
     const { failure } = (await tries[action as keyof typeof PURPOSES]()) as { failure?: Failure };
     if (failure === undefined) continue;
     const isTransaction = action === 'ConditionCheckItem';
-    const mayBeStrong = fixture.replication.kind === 'unknown';
     if (failure.reason === 'access-denied') {
       lacking.push(`dynamodb:${action} ${purpose}`);
     } else if (isTransaction && failure.reason === 'unsupported') {
       finding = holds('all that a table without transactions needs are there');
-    } else if (isTransaction && failure.reason === 'invalid-request' && mayBeStrong) {
-      finding = skipped(
-        `transactions fail, which is normal in several regions: ${failure.message}`,
-      );
     } else {
       return broken(`${action}: ${failure.message}`);
     }

@@ -17,6 +17,7 @@ import {
   checkThrottling,
   checkTransactions,
 } from './guarantees.ts';
+import { checkOneItem } from './one-item.ts';
 import { checkPermissions } from './permissions.ts';
 import { checkReplication, describeReplication } from './replication.ts';
 
@@ -87,6 +88,7 @@ export async function verify(
     Fences: () => checkFences(fixture),
     'Late copies': () => checkLateCopies(fixture),
     Transactions: () => checkTransactions(fixture),
+    'One-item transactions': () => checkOneItem(fixture),
     'Time of the table': () => checkDates(fixture),
     Throttling: () => checkThrottling(fixture),
     Announcements: async () => {

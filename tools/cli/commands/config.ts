@@ -10,6 +10,7 @@ export function addConfigCommands(program: Command): void {
   const documents = program.command('config').description('read and change documents');
   addReads(documents);
   addWrites(documents);
+  addRollout(documents);
 }
 
 /** Subcommands that change nothing. */
@@ -62,7 +63,7 @@ function addReads(documents: Command): void {
     );
 }
 
-/** Subcommands that publish a version or control its rollout. */
+/** Subcommands that publish a version. */
 function addWrites(documents: Command): void {
   documents
     .command('set')
@@ -118,14 +119,22 @@ function addWrites(documents: Command): void {
         (await import('../config.ts')).rollback(holdfast, name, to, yes === true),
       ),
     );
+}
+
+function addRollout(documents: Command): void {
+  const orders = ['status', 'pause', 'resume', 'abort', 'finish'] as const;
   documents
     .command('rollout')
-    .description('control the staged rollout of the newest version')
+    .description('show or control the staged rollout of the newest version')
     .argument('<name>')
-    .addArgument(new Argument('<order>').choices(['pause', 'resume', 'abort', 'finish'] as const))
+    .addArgument(new Argument('<order>').choices(orders))
+    .option('--note <text>', 'reason to abort or finish, shown in the history')
+    .option('--version <number>', 'the version whose rollout is meant', parseWhole)
     .action(
-      printing(async (holdfast, [name = '', order]) =>
-        (await import('../config.ts')).steer(holdfast, name, order as 'pause'),
-      ),
+      printing(async (holdfast, [name = '', order], { note, version }) => {
+        const { rolloutStatus, steer } = await import('../config.ts');
+        if (order === 'status') return rolloutStatus(holdfast, name, version);
+        return steer(holdfast, name, order as 'pause', { note, expectedVersion: version });
+      }),
     );
 }

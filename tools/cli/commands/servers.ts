@@ -14,7 +14,10 @@ export function addServerCommands(program: Command): void {
       8000,
     )
     .option('-d, --data <folder>', 'folder for the data', '.holdfast')
-    .option('--handler <file>', 'your Lambda function for change events')
+    .option(
+      '--handler <file>',
+      'your Lambda function for change events, in JavaScript or TypeScript',
+    )
     .action(async (_, command: Command) => {
       const { dev } = await import('../dev.ts');
       await dev(command.optsWithGlobals());

@@ -48,8 +48,9 @@ interface PublishedProps {
 function Published({ name, head, readers, refresh }: PublishedProps) {
   const inEffect = standing(head).version;
   const reach = inEffect === 0 ? 0 : head.version - inEffect + 1;
-  // Versions never change, so the history is only read again when there is a new one.
-  const live = useLive('history', { name, head: head.id, reach }, () => Number.POSITIVE_INFINITY);
+  // Versions never change, so the history is only read again when the head has.
+  const seen = `${head.id} ${head.revision}`;
+  const live = useLive('history', { name, head: seen, reach }, () => Number.POSITIVE_INFINITY);
   const { data: history = [], failure } = live;
   const applied = history.find(({ version }) => version === inEffect);
   // Shows the previous version until the history includes the one just published. Otherwise, an

@@ -1,11 +1,9 @@
+import { elapsedMs, isUnderWay, lengthOf } from '../../../lib/config/rollout.ts';
 import {
-  elapsedMs,
-  isUnderWay,
-  lengthOf,
-  percentAfter,
+  describeRollout,
   type RolloutOrder,
-  rolloutChangedBy,
-} from '../../../lib/config/rollout.ts';
+  rolloutState,
+} from '../../../lib/config/rollout-machine.ts';
 import type { Head, ReaderReport, Rollout } from '../../../lib/config/rows.ts';
 import { duration } from '../../admin/text.ts';
 import { mutate } from './client.ts';
@@ -30,37 +28,31 @@ interface RolloutProps {
 /** Progress of the rollout, with buttons to control it. */
 export function RolloutPanel({ name, head, refresh }: RolloutProps) {
   const now = useTime((time) => time);
-  const { rollout, version, finishedBy } = head;
-  if (finishedBy !== undefined) {
-    return (
-      <p class="soft">
-        Rollout finished by <Name text={finishedBy} />
-      </p>
-    );
-  }
-  const state = stateOf(rollout, now);
-  if (rollout === undefined || state === undefined) return null;
-  const { steps, from } = rollout;
-  const passedMs = elapsedMs(rollout, now);
-  const by = rolloutChangedBy(head);
-  const author = by !== undefined && (
+  const { rollout, version } = head;
+  const status = rolloutState(head, now);
+  if (status === undefined) return null;
+  const { state, by, percent } = status;
+  const outcome = (
     <p class="soft">
-      Last changed by <Name text={by} />
+      Rollout <Name text={describeRollout(status)} />
     </p>
   );
+  if (rollout === undefined || state === 'finished') return outcome;
+  const { steps, from } = rollout;
   if (state === 'aborted') {
     return (
       <section class="panel">
         <h2>Version {version} was rolled back</h2>
         <p>The rollout was aborted, so all processes return to {nameOfVersion(from.version)}.</p>
-        {author}
+        {outcome}
       </section>
     );
   }
+  const passedMs = elapsedMs(rollout, now);
   return (
     <section class="panel">
       <h2>
-        Version {version} runs on {percentAfter(steps, passedMs)}% of processes
+        Version {version} runs on {percent}% of processes
         {state === 'paused' && <span class="badge waits">paused</span>}
       </h2>
       <ol class="steps">
@@ -79,7 +71,11 @@ export function RolloutPanel({ name, head, refresh }: RolloutProps) {
           <strong>100%</strong> <span class="soft">in {duration(lengthOf(steps) - passedMs)}</span>
         </li>
       </ol>
-      {author}
+      {by !== undefined && (
+        <p class="soft">
+          Last changed by <Name text={by} />
+        </p>
+      )}
       {/* The key closes open dialogs when another rollout begins. */}
       <Controls
         key={head.id}

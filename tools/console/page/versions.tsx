@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { HistoryEntry } from '../../../lib/config/index.ts';
+import { describeRollout } from '../../../lib/config/rollout-machine.ts';
 import { mutate } from './client.ts';
 import { Differences } from './differences.tsx';
 import { useOperator } from './operator.ts';
@@ -32,7 +33,7 @@ function Version({ name, history, entry, current, refresh }: VersionProps) {
   const { canWrite } = useOperator();
   // Compares only expanded versions: with a large document, comparing all of them takes seconds.
   const [isOpen, setOpen] = useState(false);
-  const { version, publishedAt, by, note, repeats } = entry;
+  const { version, publishedAt, by, note, repeats, rollout } = entry;
   return (
     <details class="version" onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
@@ -47,6 +48,11 @@ function Version({ name, history, entry, current, refresh }: VersionProps) {
       </summary>
       {isOpen && (
         <div>
+          {rollout !== undefined && rollout.percent === undefined && (
+            <p class="soft">
+              Rollout <Name text={describeRollout(rollout)} />
+            </p>
+          )}
           <Comparison entry={entry} others={history.filter((other) => other !== entry)} />
           {canWrite && entry !== current && (
             <RollBack name={name} entry={entry} current={current} refresh={refresh} />

@@ -1,6 +1,8 @@
 import type { Group, Membership } from '../../../../lib/group/index.ts';
 import { announce, enter, HEAD } from '../../../../lib/group/rows.ts';
 import { LARGE_GROUP } from '../../../../lib/group/snapshot-cache.ts';
+import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
+import { failureOf } from '../../../../lib/table/failure.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
 import { readOnly } from '../../../support/read-only.ts';
@@ -213,7 +215,8 @@ export class GroupWorkload implements Workload {
     // Otherwise it stays until its process closes or dies.
   }
 
-  async #watch({ label, client }: Thread, images: Group): Promise<void> {
+  async #watch(thread: Thread, images: Group): Promise<void> {
+    const { label, client, holdfast } = thread;
     try {
       for await (const { view } of images.watch()) {
         if (!client.isAlive) return;
@@ -222,6 +225,9 @@ export class GroupWorkload implements Workload {
         this.#record.show(label, view.revision, members);
       }
     } catch (error) {
+      // An instance that has never had a response can't tell an outage from a wrong address.
+      const { hasResponded } = runtimeOf(holdfast).client;
+      if (!hasResponded && failureOf(error)?.retryable) return this.#watch(thread, images);
       this.#watchFailure ??= error;
     }
   }

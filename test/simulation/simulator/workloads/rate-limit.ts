@@ -1,5 +1,13 @@
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
-import { type AllowedCall, checkRate } from '../../checkers/rate.ts';
+import { sleep } from '../../../../lib/util/clock.ts';
+import {
+  type AllowedCall,
+  checkPauses,
+  checkRate,
+  type Pause,
+  type Reset,
+} from '../../checkers/rate.ts';
+import { failed, passed } from '../../checkers/verdict.ts';
 import type { SimulatedClient } from '../client.ts';
 import { rateLimit } from '../releases.ts';
 import type { CheckResult, Workload } from '../workload.ts';
@@ -8,13 +16,20 @@ import { drawHabits, Endings, type Habits, repeat, runSession, type Thread } fro
 
 const NAME = 'api';
 const KEYS = ['a', 'b'];
+const DAILY = { limit: 1, perMs: 86_400_000 };
 
-/** Clients ask a rate limit for more than it has. */
+type ByKey<Call> = (Call & { readonly key: string })[];
+
+/** Clients ask a rate limit for more than it has, and sometimes reset or pause it. */
 export class RateLimitWorkload implements Workload {
   readonly #habits: Habits;
   readonly #options: { readonly limit: number; readonly perMs: number; readonly burst: number };
   readonly #isSplit: boolean;
-  readonly #allowed: (AllowedCall & { readonly key: string })[] = [];
+  readonly #allowed: ByKey<AllowedCall> = [];
+  readonly #resets: ByKey<Reset> = [];
+  readonly #pauses: ByKey<Pause> = [];
+  /** For each reset of a key that another instance had used up, whether that one saw it. */
+  readonly #noticed: boolean[] = [];
   readonly #endings = new Endings();
   #denied = 0;
 
@@ -42,17 +57,25 @@ export class RateLimitWorkload implements Workload {
     await runSession(client, world, this.#habits, ({ holdfast, random }) =>
       rateLimit(holdfast, NAME, this.#options).take(random.pick(KEYS), { timeoutMs: 60_000 }),
     );
+    if (client.lacks('rate-limit-controls')) return;
+    await runSession(client, world, this.#habits, (thread) => this.#awaitReset(thread));
   }
 
   check(): readonly CheckResult[] {
     const bound = { ...this.#options, errorMs: 2_000 + this.#habits.requestTimeoutMs };
-    return KEYS.map((key) => ({
-      name: `rate of ${key}`,
-      verdict: checkRate(
-        this.#allowed.filter((call) => call.key === key),
-        bound,
-      ),
-    }));
+    const checks = KEYS.flatMap((key) => {
+      const ofKey = <Call>(calls: ByKey<Call>) => calls.filter((call) => call.key === key);
+      const [allowed, resets] = [ofKey(this.#allowed), ofKey(this.#resets)];
+      const paused = checkPauses(allowed, bound, ofKey(this.#pauses), resets);
+      return [
+        { name: `rate of ${key}`, verdict: checkRate(allowed, bound, resets) },
+        { name: `pauses of ${key}`, verdict: paused },
+      ];
+    });
+    const verdict = this.#noticed.includes(false)
+      ? failed('reset-unnoticed', 'a key was still denied five seconds after its reset')
+      : passed(this.#noticed.length);
+    return [...checks, { name: 'resets', verdict }];
   }
 
   traffic(): Readonly<Record<string, number>> {
@@ -68,13 +91,41 @@ export class RateLimitWorkload implements Workload {
     const limiter = rateLimit(holdfast, this.#isSplit ? client.name : NAME, this.#options);
     const [key, units] = [random.pick(KEYS), random.integer(1, 2)];
     const calledMs = world.clock.monotonicMs();
+    const hasControls = !client.lacks('rate-limit-controls');
+    // Only one key is reset, because a reset that throws loosens the bound for the rest of the run.
+    if (hasControls && key === KEYS[0] && random.chance(0.05)) {
+      const reset = { key, calledMs, returnedMs: Infinity };
+      this.#resets.push(reset);
+      await limiter.reset(key);
+      reset.returnedMs = world.clock.monotonicMs();
+      return;
+    }
+    if (hasControls && random.chance(0.02)) {
+      const durationMs = random.pick([100, 3_000, 15_000]);
+      await limiter.pause(key, durationMs);
+      this.#pauses.push({ key, durationMs, calledMs, returnedMs: world.clock.monotonicMs() });
+      return;
+    }
+    let reserves = false;
     if (random.chance(0.3)) {
       const signal = random.chance(0.5) ? new AbortController().signal : undefined;
+      reserves = signal === undefined;
       await limiter.take(key, { units, signal, timeoutMs: random.between(0, 10_000) });
     } else if (!(await limiter.tryTake(key, { units })).allowed) {
       this.#denied += 1;
       return;
     }
-    this.#allowed.push({ key, units, calledMs, returnedMs: world.clock.monotonicMs() });
+    this.#allowed.push({ key, units, reserves, calledMs, returnedMs: world.clock.monotonicMs() });
+  }
+
+  /** Uses up a key of its own, which another instance then resets. */
+  async #awaitReset({ holdfast, client, world, name }: Thread): Promise<void> {
+    const limiter = rateLimit(holdfast, NAME, DAILY);
+    await limiter.tryTake(name);
+    await runSession(client, world, this.#habits, (other) =>
+      rateLimit(other.holdfast, NAME, DAILY).reset(name),
+    );
+    await sleep(client.clock, 5_000);
+    this.#noticed.push((await limiter.tryTake(name)).allowed);
   }
 }

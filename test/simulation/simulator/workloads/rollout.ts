@@ -101,7 +101,12 @@ export class RolloutWorkload implements Workload {
         this.#traffic.controlled += 1;
       }
     } catch (error) {
-      const refusals = ['rollout-active', 'rollout-missing', 'outcome-unknown'] as const;
+      const refusals = [
+        'rollout-active',
+        'rollout-aborted',
+        'rollout-missing',
+        'outcome-unknown',
+      ] as const;
       if (!refusals.some((code) => isHoldfastError(error, code))) throw error;
       this.#traffic.refused += 1;
     }

@@ -1,5 +1,7 @@
 /** Synthesizes every option and method of the construct, with whichever CDK is installed. */
-import { App, RemovalPolicy, Stack } from 'aws-cdk-lib';
+import { App, CfnParameter, RemovalPolicy, Stack } from 'aws-cdk-lib';
+import { SecurityGroup, Vpc } from 'aws-cdk-lib/aws-ec2';
+import { ContainerImage, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs';
 import { EventBus } from 'aws-cdk-lib/aws-events';
 import { Key } from 'aws-cdk-lib/aws-kms';
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda';
@@ -11,6 +13,11 @@ import { Holdfast, type HoldfastProps, type PartsProps } from 'holdfast/infra';
 /** `Required`, so that the compiler reports a new option that is missing here. */
 function partsIn(stack: Stack, endpoint: string): Required<PartsProps> {
   const eventBus = new EventBus(stack, 'Bus');
+  const vpc = Vpc.fromVpcAttributes(stack, 'Network', {
+    vpcId: 'vpc-0123456789abcdef0',
+    availabilityZones: ['eu-west-1a'],
+    privateSubnetIds: ['subnet-0123456789abcdef0'],
+  });
   return {
     fanOut: { eventBus, memberMetadata: true, push: { endpoint, topicRoot: 'photos' } },
     sentinel: { intervalSeconds: 60 },
@@ -19,6 +26,9 @@ function partsIn(stack: Stack, endpoint: string): Required<PartsProps> {
     dashboard: true,
     logRetention: RetentionDays.ONE_DAY,
     tracing: true,
+    vpc,
+    vpcSubnets: { subnets: vpc.privateSubnets },
+    securityGroups: [SecurityGroup.fromSecurityGroupId(stack, 'Group', 'sg-0123456789abcdef0')],
   };
 }
 
@@ -30,10 +40,15 @@ const created = new Holdfast(regional, 'Holdfast', {
   tableName: token,
   removalPolicy: RemovalPolicy.DESTROY,
   deletionProtection: false,
-  pointInTimeRecoveryDays: 7,
+  pointInTimeRecoveryDays: new CfnParameter(regional, 'Days', { type: 'Number' }).valueAsNumber,
   maxReadUnits: 500,
   maxWriteUnits: 500,
-  multiRegion: { replicas: ['eu-west-2'], witness: 'eu-west-3' },
+  encryptionKey: new Key(regional, 'Key'),
+  multiRegion: {
+    replicas: ['eu-west-2'],
+    witness: 'eu-west-3',
+    replicaKeyArns: { 'eu-west-2': token },
+  },
 } satisfies Required<HoldfastProps>);
 
 const anywhere = new Stack(app, 'Anywhere');
@@ -44,6 +59,8 @@ const imported = Holdfast.fromTable(
   { tableArn, tableStreamArn: `${tableArn}/stream/1`, encryptionKey: new Key(anywhere, 'Key') },
   partsIn(anywhere, 'abc-ats.iot.eu-west-1.amazonaws.com'),
 );
+
+new Holdfast(anywhere, 'Encrypted', { encryptionKey: new Key(anywhere, 'OtherKey') });
 
 for (const coordination of [created, imported]) {
   const fn = new LambdaFunction(Stack.of(coordination), 'Function', {
@@ -56,5 +73,8 @@ for (const coordination of [created, imported]) {
   coordination.grantReader(fn);
   coordination.grantOperator(fn);
   coordination.grantPush(fn);
+  coordination.guardRollout({ alarm: { alarmName: 'slow' }, namespace: 'photos', name: 'sizes' });
+  const task = new FargateTaskDefinition(Stack.of(coordination), 'Task');
+  coordination.connect(task.addContainer('Web', { image: ContainerImage.fromRegistry('web') }));
 }
 app.synth();

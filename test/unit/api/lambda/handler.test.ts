@@ -56,14 +56,17 @@ describe('a wrapped handler', () => {
     expect((await table.clock.run(lock.explain())).free).toBe(1);
   });
 
-  test('that runs on after its timeout is told, and loses its lock', async () => {
+  test('that runs on after its timeout is told, and frees its lock when it stops', async () => {
     const table = new VirtualTable();
     const codes: string[] = [];
     const fn = table.function(
       'fn',
       ({ holdfast, sleep }) =>
         holdfast.handler(async () => {
-          const use = () => holdfast.lock('it').using(({ signal }) => sleep(60_000, signal));
+          const use = () =>
+            holdfast
+              .lock('it')
+              .using(({ signal }) => sleep(60_000, signal).then(() => signal.throwIfAborted()));
           await use().catch(({ code }) => codes.push(code));
           await use().catch(({ code }) => codes.push(code));
         }),
@@ -71,7 +74,7 @@ describe('a wrapped handler', () => {
     );
     await expect(table.clock.run(fn.invoke({}))).rejects.toMatchObject({ reason: 'timed-out' });
     await table.clock.run(table.process('next').holdfast.lock('it').acquire({ timeoutMs: 1_000 }));
-    expect(codes).toEqual(['hold-ended', 'closed']);
+    expect(codes).toEqual(['closed', 'closed']);
   });
 
   test('that middleware gave up on is ended by the next invocation', async () => {

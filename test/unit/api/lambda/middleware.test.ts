@@ -71,6 +71,12 @@ describe('the handler wrapper', () => {
     expect(stream).toEqual(['request-1']);
   });
 
+  test('keeps the mark of a handler that streams its response', () => {
+    const mark = Symbol.for('aws.lambda.runtime.handler.streaming');
+    const handler = open().holdfast.handler(Object.assign(() => {}, { [mark]: 'response' }));
+    expect(Reflect.get(handler, mark)).toBe('response');
+  });
+
   test("infers the types of Lambda's handlers", async () => {
     const handler: SQSHandler = open().holdfast.handler(async (event, context) => {
       expectTypeOf(event).toEqualTypeOf<SQSEvent>();

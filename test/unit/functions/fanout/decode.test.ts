@@ -14,7 +14,7 @@ import {
   type Written,
 } from './records.ts';
 
-const NAMES = { namespace: 'photos', sequenceNumber: '5' };
+const NAMES = { namespace: 'photos', sequenceNumber: '5', changedAt: 1_700_000_000_000 };
 
 function changeOf(written: Written) {
   const decoded = decode(recordOf(written, 5));
@@ -24,11 +24,17 @@ function changeOf(written: Written) {
 describe('a stream record', () => {
   test('of a document has its revision and version', () => {
     const common = { ...NAMES, name: 'limits', kind: 'config' };
-    expect(changeOf(publish('limits', 1))).toEqual({ ...common, revision: 1, version: 1 });
+    expect(changeOf(publish('limits', 1))).toEqual({
+      ...common,
+      revision: 1,
+      sequence: 1,
+      version: 1,
+    });
     const { key } = publish('limits', 1);
     expect(changeOf({ key, before: { revision: 4, version: 3 } })).toEqual({
       ...common,
       revision: 4,
+      sequence: 5,
       version: undefined,
     });
   });
@@ -40,7 +46,7 @@ describe('a stream record', () => {
   });
 
   test('of a group has its revision', () => {
-    const expected = { ...NAMES, name: 'resizers', kind: 'group', revision: 3 };
+    const expected = { ...NAMES, name: 'resizers', kind: 'group', revision: 3, sequence: 3 };
     expect(changeOf(groupHead('resizers', 3))).toEqual(expected);
   });
 
@@ -66,12 +72,20 @@ describe('a stream record', () => {
   ])('of an election with %s says that a leader was %s', (event, changes, before, after) => {
     const common = { ...NAMES, name: 'it', kind: 'leader', term: 9, leader: 'host/1' };
     const written = transition('election', 'it', event, before, after);
-    expect(changeOf(written)).toEqual({ ...common, change: changes });
+    expect(changeOf(written)).toEqual({ ...common, sequence: 9, change: changes });
   });
 
   test('of a lock says that it was released', () => {
-    const expected = { ...NAMES, name: 'a#b', kind: 'lock', token: 9 };
+    const expected = { ...NAMES, name: 'a#b', kind: 'lock', token: 9, sequence: 9 };
     expect(changeOf(transition('lock', 'a#b', 'released', { token: 9 }))).toEqual(expected);
+  });
+
+  test('of a lock with a waiter says that it is free only when the waiter gives up', () => {
+    const { key, before = {}, after = {} } = transition('lock', 'a', 'released', { token: 1 });
+    const awaited = { ...after, 'wait:1:host/2': 8 };
+    expect(changeOf({ key, before, after: awaited })).toBe('unchanged');
+    const idle = { ...after, revision: 10, event: 'left' };
+    expect(changeOf({ key, before: awaited, after: idle })).toMatchObject({ sequence: 10 });
   });
 
   const head = { pk: 'photos#config#limits', sk: 'head' };

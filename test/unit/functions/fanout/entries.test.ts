@@ -5,7 +5,7 @@ import { guarantee } from '../../../mutation/control.ts';
 
 const member = {
   v: 1 as const,
-  ...{ namespace: 'photos', name: 'g', member: 'a' },
+  ...{ namespace: 'photos', name: 'g', member: 'a', sequence: 2, changedAt: 0 },
   ...{ incarnation: 'i', generation: 1, version: 1 },
 } as const;
 
@@ -20,7 +20,15 @@ describe('an event', () => {
 
   test('has its label cut if that is too large for a request', () => {
     const leader = 'é'.repeat(200 * 1024);
-    const term = { v: 1, namespace: 'photos', name: 'it', term: 9, change: 'elected' } as const;
+    const term = {
+      v: 1,
+      namespace: 'photos',
+      name: 'it',
+      term: 9,
+      change: 'elected',
+      sequence: 9,
+      changedAt: 0,
+    } as const;
     const entry = entryOf({ type: 'leader.changed', detail: { ...term, leader } }, 'bus');
     expect(JSON.parse(entry.Detail)).toEqual({ ...term, leader: 'é'.repeat(2_048) });
   });

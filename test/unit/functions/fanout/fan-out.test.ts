@@ -48,7 +48,7 @@ class Outside {
   get events(): unknown[] {
     return this.requests.flat().map((event) => {
       const space = event.indexOf(' ');
-      const { v: _, ...detail } = JSON.parse(event.slice(space));
+      const { v: _, sequence: __, changedAt: ___, ...detail } = JSON.parse(event.slice(space));
       return { type: event.slice(0, space), ...detail };
     });
   }
@@ -270,6 +270,32 @@ guarantee(
     return isTold && failuresOf(report)[0] === '100';
   },
 );
+
+guarantee(
+  'fan-out: changes from before the deployment are skipped, and a backlog is not',
+  { without: ['history-announced', 'backlog-taken-for-history'] },
+  async (library) => {
+    const records = recordsOf(publish('limits', 1));
+    const madeMs = madeMsOf(records);
+    const countMessages = async (sinceMs: number) => {
+      const outside = new Outside();
+      const options = { ...OPTIONS, sinceMs, nowMs: madeMs + 20 * 3_600_000 };
+      await outside.fanOut(records, library, options);
+      return outside.events.length + outside.hints.length;
+    };
+    return (await countMessages(madeMs + 1_000)) === 0 && (await countMessages(madeMs)) === 2;
+  },
+);
+
+test('a change after the deployment is sent, although the join before it is history', async () => {
+  const [joined = {}, changed] = recordsOf(join('a'), change('a', { version: 2 }));
+  const ApproximateCreationDateTime = 1_700_000_009;
+  const later = { ...changed, dynamodb: { ...changed?.dynamodb, ApproximateCreationDateTime } };
+  const outside = new Outside();
+  const options = { ...OPTIONS, sinceMs: madeMsOf([later]) };
+  await outside.fanOut([joined, later], present, options);
+  expect(outside.events).toMatchObject([{ type: 'group.member-changed' }]);
+});
 
 describe('the sentinel', () => {
   const groupsIn = async (...writes: readonly Written[]) => {

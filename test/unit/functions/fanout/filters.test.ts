@@ -35,6 +35,7 @@ describe('the filters', () => {
     ['a departure', leave('a'), 'groups'],
     ['a death', die('a'), 'groups'],
     ['a release', transition('lock', 'door', 'released', { token: 4 }), 'releases'],
+    ['a waiter that gives up', transition('lock', 'door', 'left', {}), 'releases'],
     ['the first leader of all', { key: election, after: heldRow('taken', { token: 1 }) }, 'terms'],
     ['another leader', transition('election', 'it', 'taken', { token: 1 }, { token: 2 }), 'terms'],
     [

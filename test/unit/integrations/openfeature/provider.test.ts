@@ -6,6 +6,7 @@ import {
   type HoldfastFlags,
   HoldfastProvider,
   type HoldfastProviderOptions,
+  toFlagdJson,
 } from '../../../../lib/integrations/openfeature/index.ts';
 import type { Process } from '../../../support/simulated-process.ts';
 import { Stage } from '../../../support/stage.ts';
@@ -219,8 +220,56 @@ test('rules that flagd refuses are an ERROR, until they are corrected', async ()
   expect(flags.client.providerStatus).toBe('READY');
 });
 
+test('a whole flagd file is evaluated with its shared rules, and changes name its flags', async () => {
+  const flags = new Flags();
+  const plain = { state: 'ENABLED', variants: { on: true, off: false }, defaultVariant: 'off' };
+  const search = { ...plain, targeting: { if: [{ $ref: 'staff' }, 'on', 'off'] } };
+  const file = (field: string) => ({
+    flags: { search, plain },
+    $evaluators: { staff: { var: field } },
+  });
+  const searches = () =>
+    Promise.all(
+      ['isStaff', 'isAdmin'].map((key) =>
+        flags.client.getBooleanValue('search', false, { [key]: true }),
+      ),
+    );
+  await flags.changesTo(file('isStaff'));
+  await flags.serve({}, { evaluator });
+  expect(await searches()).toEqual([true, false]);
+  const changed: unknown[] = [];
+  flags.client.addHandler(ProviderEvents.ConfigurationChanged, (details) => {
+    changed.push(details?.flagsChanged);
+  });
+  await flags.changesTo(file('isAdmin'));
+  expect(await searches()).toEqual([false, true]);
+  expect(changed).toEqual([['search']]);
+  await flags.changesTo({ flags: { ...plain, defaultVariant: 'on' } });
+  expect(await flags.client.getBooleanValue('flags', false)).toBe(true);
+});
+
+test('an evaluator that takes only flags evaluates a whole flagd file too', async () => {
+  const flags = new Flags();
+  const variants = { on: true, off: false };
+  const targeting = { if: [{ $ref: 'staff' }, 'on', 'off'] };
+  await flags.changesTo({
+    flags: { search: { state: 'ENABLED', variants, defaultVariant: 'off', targeting } },
+    $evaluators: { staff: { '==': [{ $ref: 'role' }, 'staff'] }, role: { var: 'role' } },
+    metadata: { team: 'photos' },
+  });
+  const ofFlags = (all: HoldfastFlags) => {
+    const core = new FlagdCore();
+    core.setConfigurations(JSON.stringify({ flags: all }));
+    return core;
+  };
+  await flags.serve({}, { evaluator: ofFlags });
+  const search = (role: string) => flags.client.getBooleanDetails('search', false, { role });
+  expect(await search('staff')).toMatchObject({ value: true, flagMetadata: { team: 'photos' } });
+  expect(await search('guest')).toMatchObject({ value: false, variant: 'off' });
+});
+
 function evaluator(flags: HoldfastFlags): FlagdCore {
   const core = new FlagdCore();
-  core.setConfigurations(JSON.stringify({ flags }));
+  core.setConfigurations(toFlagdJson(flags));
   return core;
 }

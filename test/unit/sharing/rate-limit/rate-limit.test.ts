@@ -1,37 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { type RateLimit, type RateLimitOptions, rateLimit } from '../../../../lib/api/once.ts';
+import { rateLimit } from '../../../../lib/api/once.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
-import {
-  MemoryEngine,
-  SeededRandom,
-  VirtualClock,
-  VirtualTable,
-} from '../../../../lib/testing/index.ts';
+import { MemoryEngine, SeededRandom, VirtualClock } from '../../../../lib/testing/index.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { type AllowedCall, checkRate } from '../../../simulation/checkers/rate.ts';
 import { demand } from '../../../simulation/checkers/verdict.ts';
-
-const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
-const CONTEXT = { getRemainingTimeInMillis: () => 3_000 };
-
-function setUp(options: RateLimitOptions, library = { VirtualTable, rateLimit }) {
-  const table = new library.VirtualTable();
-  const start = () => {
-    const process = table.process('caller', { mode: 'lambda' });
-    return { ...process, limiter: library.rateLimit(process.holdfast, 'api', options) };
-  };
-  const { clock, capacity } = table;
-  /** Lets all try at once, and counts those that are allowed. */
-  const allowedOf = async (limiters: readonly RateLimit[]) => {
-    const results = await clock.run(Promise.all(limiters.map((limiter) => limiter.tryTake())));
-    return results.filter(({ allowed }) => allowed).length;
-  };
-  const crowd = (length: number) => Array.from({ length }, () => start().limiter);
-  return { clock, capacity, start, crowd, allowedOf };
-}
+import { CONTEXT, DAY_MS, MINUTE_MS, setUp } from './set-up.ts';
 
 describe('a rate limit', () => {
   test.each([1_000, MINUTE_MS, DAY_MS])(
@@ -169,7 +145,8 @@ describe('a rate limit', () => {
     await rateLimit(holdfast, 'a#b', options).tryTake('c');
     await rateLimit(holdfast, 'a', options).tryTake('b#c');
     const ttl = { N: `${Math.ceil((clock.wallMs() + DAY_MS) / 1_000) + 3_600}` };
-    expect(engine.tables.itemsOf('memory')).toMatchObject([{ ttl }, { ttl }]);
+    const row = { ttl, limit: { N: '1' }, burst: { N: '1' } };
+    expect(engine.tables.itemsOf('memory')).toMatchObject([row, row]);
   });
 
   test('works on dynalite, and ends with its instance', async () => {

@@ -15,6 +15,7 @@ import {
   history,
   remove,
   rollback,
+  rolloutStatus,
   set,
   steer,
 } from '../../../../tools/cli/config.ts';
@@ -134,4 +135,21 @@ test('a rollout is aborted', async () => {
   const head = await chain.freshHead();
   await chain.moveHead(head, head);
   expect((await list(holdfast, 'config')).text).toMatch(/aborted +colors/);
+});
+
+test('every command tells how a rollout ended, also after the next version', async () => {
+  const document = config(holdfast, 'tones');
+  const { label } = runtimeOf(holdfast).client;
+  await document.publish('low', { rollout: { steps: [{ percent: 10, forMs: 0 }] } });
+  expect((await list(holdfast, 'config')).text).toMatch(/finished +tones/);
+  await document.publish('high', { rollout: { steps: [{ percent: 10, forMs: 60_000 }] } });
+  expect((await rolloutStatus(holdfast, 'tones')).text).toContain('2 is running at 10%');
+  await steer(holdfast, 'tones', 'abort', { note: 'too shrill' });
+  const outcome = `aborted by ${label}: too shrill`;
+  await expect(steer(holdfast, 'tones', 'finish')).rejects.toThrow(outcome);
+  expect((await list(holdfast, 'config')).text).toContain(`aborted (${label}): too shrill`);
+  await document.publish('middle');
+  expect((await rolloutStatus(holdfast, 'tones', 2)).text).toContain(outcome);
+  expect((await history(holdfast, 'tones', 5)).text).toContain(outcome);
+  await expect(rolloutStatus(holdfast, 'tones')).rejects.toMatchObject({ code: 'rollout-missing' });
 });

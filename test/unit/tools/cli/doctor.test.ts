@@ -60,7 +60,7 @@ test.each([
   {
     about: 'no description',
     lacksTransactions: true,
-    found: /\nadvice +permissions.*\nadvice +replicas/,
+    found: /\nfine +permissions.*without transactions.*\nadvice +replicas/,
   },
 ])(
   'the doctor recognizes a table with $about',
@@ -85,3 +85,19 @@ test.each([
     expect(text).toMatch(found);
   },
 );
+
+test('the doctor says what to use in place of an emulator without transactions', async () => {
+  await using local = await startLocalTable();
+  await using creator = new Holdfast({ table: 'coordination', clientConfig: local.clientConfig });
+  await creator.createTable();
+  const wire = await startWireServer((request) =>
+    request.operation.startsWith('Transact')
+      ? serviceError('UnknownOperationException')
+      : passOn({ client: local.clientConfig }, request),
+  );
+  await using holdfast = new Holdfast({ table: 'coordination', clientConfig: wire.client });
+  const { text, exitCode } = await doctor(holdfast);
+  await wire.close();
+  expect(text).toMatch(/\nadvice +transactions +missing.*npx holdfast dev/);
+  expect(exitCode).toBe(0);
+});

@@ -38,7 +38,7 @@ it('reports no handover from a process to itself, or from several to one', () =>
 
 it('reports versions and rollouts', () => {
   const document = (version: number, state?: string) => ({
-    documents: [{ name: 'limits', version, rollout: state && { state } }],
+    documents: [{ name: 'limits', version, rolloutState: state && { state } }],
   });
   const limits = { kind: 'config', name: 'limits' };
   expect(changes({}, document(1))).toEqual([{ ...limits, event: 'published', to: '1' }]);
@@ -48,7 +48,9 @@ it('reports versions and rollouts', () => {
   expect(changes(document(2, 'running'), document(2, 'aborted'))).toEqual([
     { ...limits, event: 'rollout', from: 'running', to: 'aborted' },
   ]);
-  expect(changes(document(2, 'running'), document(2))).toMatchObject([{ to: 'finished' }]);
+  expect(changes(document(2, 'running'), document(2, 'finished'))).toMatchObject([
+    { to: 'finished' },
+  ]);
   expect(changes(document(2), document(2))).toEqual([]);
 });
 

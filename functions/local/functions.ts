@@ -1,37 +1,33 @@
-import type { EventEntry } from '../../functions/fanout/entries.ts';
-import { fanOut, type Outlets } from '../../functions/fanout/fan-out.ts';
-import { STREAM_FILTERS } from '../../functions/fanout/filters.ts';
-import { sweepGarbage } from '../../functions/garbage/sweep.ts';
-import { scanOf } from '../../functions/garbage/table-scan.ts';
-import type { BusEvent } from '../../functions/index.ts';
-import type { SentinelMessage } from '../../functions/sentinel/queue.ts';
-import { partsOf, restartOverdue, serve } from '../../functions/sentinel/serve.ts';
-import { DEFAULT_SENTINEL_SECONDS } from '../../functions/settings.ts';
 import { Holdfast } from '../../lib/api/holdfast.ts';
-import { type LocalTable, StreamBridge, type StreamSource } from '../../lib/local/index.ts';
+import type { LocalTable } from '../../lib/local/local-table.ts';
+import { StreamBridge } from '../../lib/local/stream-bridge/stream-bridge.ts';
+import type { StreamSource } from '../../lib/local/stream-bridge/stream-source.ts';
 import { DEFAULT_NAMESPACE } from '../../lib/runtime/options.ts';
 import { type Runtime, runtimeOf } from '../../lib/runtime/runtime.ts';
 import { DynamoConnection } from '../../lib/table/dynamo/connection.ts';
-import type { InvocationContext } from '../../lib/table/invocation.ts';
 import { sleep, systemClock } from '../../lib/util/clock.ts';
-import { systemRandom } from '../../lib/util/random.ts';
+import { host } from '../../lib/util/host.ts';
+import { fanOut, type Outlets } from '../fanout/fan-out.ts';
+import { STREAM_FILTERS } from '../fanout/filters.ts';
+import { sweepGarbage } from '../garbage/sweep.ts';
+import { scanOf } from '../garbage/table-scan.ts';
+import type { SentinelMessage } from '../sentinel/queue.ts';
+import { partsOf, restartOverdue, serve } from '../sentinel/serve.ts';
+import { DEFAULT_SENTINEL_SECONDS } from '../settings.ts';
+import type { LocalBus } from './bus.ts';
 
 export interface LocalFunctionsOptions {
   readonly local: LocalTable;
   readonly table: string;
   readonly sendHint: Outlets['sendHint'];
-  /** The user's function that receives events from the bus. */
-  readonly handler: ((event: BusEvent, context: InvocationContext) => Promise<unknown>) | undefined;
+  readonly bus: LocalBus;
+  readonly memberMetadata: boolean;
 }
 
 /** Short, because watchers wait for it. */
 const STREAM_POLL_MS = 25;
-/** Lambda and SQS wait a minute before they retry, which is too long for development. */
+/** SQS waits a minute before it retries, which is too long for development. */
 const RETRY_MS = 5_000;
-/** Lambda also gives an event up after three attempts. */
-const TRIES_MAX = 3;
-/** Lambda's longest time limit, which leaves time for a debugger. */
-const TIME_LIMIT_MS = 15 * 60_000;
 const INTERVAL_MS = DEFAULT_SENTINEL_SECONDS * 1_000;
 const UPKEEP_MS = 10 * 60_000;
 const UPKEEP = { budgetMs: 10_000, unitsPerSecond: 1_000 };
@@ -41,7 +37,7 @@ const UPKEEP = { budgetMs: 10_000, unitsPerSecond: 1_000 };
  * members, and one deletes old rows, since the local table doesn't expire them. Rollouts are never
  * aborted automatically, because there are no alarms.
  */
-export class LocalFunctions implements AsyncDisposable {
+export class LocalFunctions {
   readonly #options: LocalFunctionsOptions;
   readonly #stopping = new AbortController();
   readonly #instances = new Map<string, Holdfast>();
@@ -56,7 +52,7 @@ export class LocalFunctions implements AsyncDisposable {
     this.#options = options;
     const outlets: Outlets = {
       putEvents: async (entries) => {
-        for (const entry of entries) void this.#deliver(entry);
+        for (const entry of entries) options.bus.put(entry);
         return entries.map(() => undefined);
       },
       sendHint: options.sendHint,
@@ -65,30 +61,28 @@ export class LocalFunctions implements AsyncDisposable {
     this.#bridge = new StreamBridge({
       source,
       pollMs: STREAM_POLL_MS,
-      mapping: { filters: Object.values(STREAM_FILTERS), reportsItemFailures: true },
+      // In a larger batch, a later change can replace an earlier one, so timing would decide which
+      // events a test sees.
+      mapping: { batchSize: 1, filters: Object.values(STREAM_FILTERS), reportsItemFailures: true },
       invoke: async ({ Records }) => {
-        const settings = { eventBus: 'local', memberMetadata: false, nowMs: systemClock.wallMs() };
+        const { memberMetadata } = options;
+        const settings = { eventBus: 'local', memberMetadata, nowMs: systemClock.wallMs() };
         return (await fanOut(Records, outlets, settings)).response;
       },
     });
     this.#upkeep = this.#keepUp();
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#bridge.settled();
+  /** Waits until the events of all changes so far are on the bus. */
+  settled(): Promise<void> {
+    return this.#bridge.settled();
+  }
+
+  async stop(): Promise<void> {
     await this.#bridge.stop();
     this.#stopping.abort();
     await this.#upkeep;
     await Promise.all([...this.#instances.values()].map((holdfast) => holdfast.close()));
-  }
-
-  /** Calls the user's function with an event, in place of the event bus. */
-  async #deliver({ Source: source, DetailType, Detail }: EventEntry): Promise<void> {
-    const { handler } = this.#options;
-    if (handler === undefined) return;
-    await this.#retry(TRIES_MAX, 0, () =>
-      handler({ source, 'detail-type': DetailType, detail: JSON.parse(Detail) }, newContext()),
-    );
   }
 
   /** Stands in for the sentinel's queue: delivers a message until the sentinel has handled it. */
@@ -134,7 +128,7 @@ export class LocalFunctions implements AsyncDisposable {
         await call(number);
         return;
       } catch (error) {
-        if (!signal.aborted) console.error(error);
+        if (!signal.aborted) host.warn(error);
         await sleep(systemClock, RETRY_MS, signal);
       }
     }
@@ -145,18 +139,9 @@ export class LocalFunctions implements AsyncDisposable {
     const { clientConfig } = local;
     const known = this.#instances.get(namespace);
     const holdfast =
-      known ?? new Holdfast({ table, namespace, clientConfig, label: 'holdfast dev' });
+      known ??
+      new Holdfast({ table, namespace, clientConfig, label: 'local stack', mode: 'service' });
     this.#instances.set(namespace, holdfast);
     return runtimeOf(holdfast);
   }
-}
-
-/** The parts of Lambda's `context` that handlers usually read. */
-function newContext(): InvocationContext & Record<'awsRequestId' | 'functionName', string> {
-  const deadlineMs = systemClock.monotonicMs() + TIME_LIMIT_MS;
-  return {
-    awsRequestId: systemRandom.id(),
-    functionName: 'holdfast-dev',
-    getRemainingTimeInMillis: () => Math.max(0, Math.floor(deadlineMs - systemClock.monotonicMs())),
-  };
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { checkJson, hasTag, isPlainObject } from '../table/value.ts';
+import { checkJson, hasTag, isPlainObject } from './value.ts';
 
 /**
  * Hashes a payload, so that the table holds none of its content. The order of an object's keys

@@ -1,0 +1,92 @@
+import { type EventPattern, matchesPattern } from '../../lib/local/stream-bridge/event-pattern.ts';
+import { InvalidArgumentError } from '../../lib/util/errors.ts';
+import { Queue } from '../../lib/util/queue.ts';
+import { systemRandom } from '../../lib/util/random.ts';
+import { DETAIL_TYPES } from '../events.ts';
+import type { EventEntry } from '../fanout/entries.ts';
+import { eventPattern, type PatternOptions } from '../index.ts';
+import type { BusEvent } from '../on-changes.ts';
+
+/** A handler that gets the events of a local stack. */
+export interface LocalSubscription extends Disposable {
+  /** Passes no more changes to the handler. Events that are on their way still arrive. */
+  unsubscribe(): void;
+}
+
+interface Rule {
+  readonly pattern: EventPattern;
+  readonly target: (event: BusEvent) => Promise<unknown>;
+  readonly queue: Queue;
+}
+
+/** Stands in for EventBridge. Each target gets its events one at a time, and in order. */
+export class LocalBus {
+  /** Number of events that were passed to targets, and the last of them. */
+  readonly delivered: { count: number; last?: BusEvent } = { count: 0 };
+  readonly #rules = new Set<Rule>();
+  readonly #deliveries = new Set<Promise<unknown>>();
+  readonly #onError: (error: unknown) => void;
+  #isClosed = false;
+
+  /** @param onError called with each error of a target */
+  constructor(onError: (error: unknown) => void) {
+    this.#onError = onError;
+  }
+
+  /** @throws `invalid-argument` for a filter that could never match */
+  subscribe(target: Rule['target'], options: PatternOptions): LocalSubscription {
+    checkFilters(options);
+    const { detailType, ...others } = eventPattern(options);
+    const pattern = { ...others, ...(detailType && { 'detail-type': detailType }) };
+    const rule = { pattern, target, queue: new Queue() };
+    this.#rules.add(rule);
+    const unsubscribe = () => void this.#rules.delete(rule);
+    return { unsubscribe, [Symbol.dispose]: unsubscribe };
+  }
+
+  /** Starts to deliver an event to the targets whose pattern it matches. */
+  put({ Source, DetailType, Detail, Time }: EventEntry): void {
+    const event = {
+      version: '0',
+      id: systemRandom.id(),
+      'detail-type': DetailType,
+      source: Source,
+      account: '000000000000',
+      time: Time.toISOString().replace(/\.\d+Z$/, 'Z'),
+      region: 'local',
+      resources: [],
+      detail: JSON.parse(Detail),
+    };
+    for (const { pattern, target, queue } of this.#rules) {
+      if (!matchesPattern(pattern, event)) continue;
+      this.delivered.count += 1;
+      this.delivered.last = event;
+      const delivery: Promise<unknown> = queue
+        .run(async () => this.#isClosed || target(event))
+        .catch(this.#onError)
+        .finally(() => this.#deliveries.delete(delivery));
+      this.#deliveries.add(delivery);
+    }
+  }
+
+  /** Waits until the targets have handled the events that they have got so far. */
+  async drain(): Promise<void> {
+    await Promise.all(this.#deliveries);
+  }
+
+  /** Drops the events that wait for their targets. */
+  close(): void {
+    this.#isClosed = true;
+  }
+}
+
+function checkFilters(options: PatternOptions): void {
+  for (const [name, values] of Object.entries(options)) {
+    if (values === undefined || (Array.isArray(values) && values.length > 0)) continue;
+    throw new InvalidArgumentError(name, 'an array that is not empty', values);
+  }
+  for (const type of options.types ?? []) {
+    if (DETAIL_TYPES.includes(type)) continue;
+    throw new InvalidArgumentError('types', `any of ${DETAIL_TYPES.join(', ')}`, type);
+  }
+}

@@ -1,0 +1,115 @@
+import { systemClock } from '../../lib/util/clock.ts';
+import { InvalidArgumentError } from '../../lib/util/errors.ts';
+import { checkWhole } from '../../lib/util/option-checks.ts';
+import { systemRandom } from '../../lib/util/random.ts';
+
+/** Name of the function that all local handlers run as. */
+export const FUNCTION_NAME = 'holdfast-local';
+
+/** Lambda's longest time limit. */
+export const TIMEOUT_MS_MAX = 15 * 60_000;
+
+/** Lambda's limit for the event and for the result of an invocation. */
+const PAYLOAD_BYTES_MAX = 6 * 1_024 * 1_024;
+
+/** Reports the end of a handler that returns no promise. */
+type Callback = (error?: unknown, result?: unknown) => void;
+
+/** The second argument of a handler, with all members that it has in Lambda. */
+export interface LocalContext {
+  callbackWaitsForEmptyEventLoop: boolean;
+  functionName: string;
+  functionVersion: string;
+  invokedFunctionArn: string;
+  memoryLimitInMB: string;
+  awsRequestId: string;
+  logGroupName: string;
+  logStreamName: string;
+  getRemainingTimeInMillis(): number;
+  done(error?: unknown, result?: unknown): void;
+  fail(error: unknown): void;
+  succeed(result: unknown): void;
+}
+
+/** A Lambda handler. */
+export type LocalHandler<Event, Result> = (
+  event: Event,
+  context: LocalContext,
+  callback: Callback,
+) => Result;
+
+/** Options of an invocation. */
+export interface InvokeOptions {
+  /** Time limit of the function, in milliseconds. @default 30_000 */
+  readonly timeoutMs?: number | undefined;
+}
+
+/**
+ * Returns a function that calls `handler` as Lambda does: with an event that has been JSON, a
+ * context, and a time limit. Unlike Lambda, it can't stop a handler that runs past that limit.
+ *
+ * @throws `invalid-argument`
+ */
+export function deploy<Event, Result>(
+  handler: LocalHandler<Event, Result>,
+  { timeoutMs = 30_000 }: InvokeOptions,
+): (event: unknown) => Promise<Awaited<Result>> {
+  if (typeof handler !== 'function') {
+    throw new InvalidArgumentError('handler', 'a function', handler);
+  }
+  checkWhole('timeoutMs', timeoutMs, 1, TIMEOUT_MS_MAX);
+  return async (event = {}): Promise<Awaited<Result>> => {
+    const payload = JSON.parse(stringify('event', event) ?? '{}');
+    const result = await runHandler(handler, payload, timeoutMs);
+    stringify('result of the handler', result);
+    return result as Awaited<Result>;
+  };
+}
+
+async function runHandler<Event>(
+  handler: LocalHandler<Event, unknown>,
+  event: Event,
+  timeoutMs: number,
+): Promise<unknown> {
+  let cancelTimeout = () => {};
+  return new Promise((resolve, reject) => {
+    const timeOut = () => reject(new Error(`the handler timed out after ${timeoutMs} ms`));
+    cancelTimeout = systemClock.startTimer(timeoutMs, timeOut).cancel;
+    const callback: Callback = (error, result) => (error ? reject(error) : resolve(result));
+    const returned = handler(event, createContext(timeoutMs, callback), callback);
+    const takesCallback = handler.length >= 3 && returned === undefined;
+    // Passing the promise to `resolve` would keep the timeout from rejecting.
+    if (!takesCallback) Promise.resolve(returned).then(resolve, reject);
+  }).finally(cancelTimeout);
+}
+
+function createContext(timeoutMs: number, callback: Callback): LocalContext {
+  const deadlineMs = systemClock.monotonicMs() + timeoutMs;
+  return {
+    callbackWaitsForEmptyEventLoop: true,
+    functionName: FUNCTION_NAME,
+    functionVersion: '$LATEST',
+    invokedFunctionArn: `arn:aws:lambda:local:000000000000:function:${FUNCTION_NAME}`,
+    memoryLimitInMB: '128',
+    awsRequestId: systemRandom.id(),
+    logGroupName: `/aws/lambda/${FUNCTION_NAME}`,
+    logStreamName: 'local',
+    getRemainingTimeInMillis: () => Math.max(0, Math.floor(deadlineMs - systemClock.monotonicMs())),
+    done: callback,
+    fail: (error) => callback(error ?? new Error('the handler called context.fail()')),
+    succeed: (result) => callback(undefined, result),
+  };
+}
+
+function stringify(argument: string, value: unknown): string | undefined {
+  let json: string | undefined;
+  try {
+    json = JSON.stringify(value);
+  } catch (error) {
+    const expected = `a value that Lambda can send as JSON (${(error as Error).message})`;
+    throw new InvalidArgumentError(argument, expected, value);
+  }
+  const bytes = Buffer.byteLength(json ?? '');
+  if (bytes <= PAYLOAD_BYTES_MAX) return json;
+  throw new InvalidArgumentError(argument, `at most Lambda's ${PAYLOAD_BYTES_MAX} bytes`, bytes);
+}

@@ -1,0 +1,245 @@
+import { Holdfast } from '../../lib/api/holdfast.ts';
+import {
+  type LocalClientConfig,
+  type LocalTable,
+  type LocalTableOptions,
+  startLocalTable,
+} from '../../lib/local/local-table.ts';
+import { DEFAULT_NAMESPACE } from '../../lib/runtime/options.ts';
+import { ClosedError, InvalidArgumentError } from '../../lib/util/errors.ts';
+import { checkKnown } from '../../lib/util/option-checks.ts';
+import type { Outlets } from '../fanout/fan-out.ts';
+import type { PatternOptions } from '../index.ts';
+import type { BusEvent } from '../on-changes.ts';
+import { LocalBus, type LocalSubscription } from './bus.ts';
+import { LocalFunctions } from './functions.ts';
+import { deploy, FUNCTION_NAME, type InvokeOptions, type LocalHandler } from './invoke.ts';
+import { createTables, type LocalTableDefinition } from './tables.ts';
+
+/** Options of {@link startLocalStack}. */
+export interface LocalStackOptions extends LocalTableOptions {
+  /** Your own tables by name, such as `{ photos: ['pk', 'sk'] }`. @default none */
+  readonly tables?: Readonly<Record<string, LocalTableDefinition>> | undefined;
+  /** Name of Holdfast's table. @default 'coordination' */
+  readonly table?: string | undefined;
+  /** Namespace of {@link LocalStack.env} and {@link LocalStack.holdfast}. @default 'default' */
+  readonly namespace?: string | undefined;
+  /** Adds the details of members to their events, like the construct's option. @default false */
+  readonly memberMetadata?: boolean | undefined;
+}
+
+/** Options of {@link LocalStack.subscribe}: the filters of the construct's `subscribe`. */
+export interface SubscribeOptions extends PatternOptions, InvokeOptions {}
+
+/** Environment variables of a Lambda function that is connected to a local stack. */
+export type LocalEnvironment = {
+  readonly AWS_ENDPOINT_URL_DYNAMODB: string;
+  readonly AWS_REGION: string;
+  readonly AWS_ACCESS_KEY_ID: string;
+  readonly AWS_SECRET_ACCESS_KEY: string;
+  readonly HOLDFAST_TABLE: string;
+  readonly HOLDFAST_NAMESPACE: string;
+  /** Empty, because the SDK would prefer a developer's profile to the keys above. */
+  readonly AWS_PROFILE: string;
+  /** Makes `new Holdfast()` behave as in Lambda. */
+  readonly AWS_LAMBDA_FUNCTION_NAME: string;
+};
+
+/** A chain of events, each caused by the one before, counts as endless at this length. */
+const ROUNDS_MAX = 50;
+
+/**
+ * Starts what the construct deploys to AWS, in this process: the table, your own tables, and the
+ * functions that send events, remove dead members and delete old rows. Each stack has its own port
+ * and data, so test files can run in parallel.
+ *
+ * @throws HoldfastError `peer-missing` when dynalite is not installed, `local-table-in-use`,
+ *   `invalid-argument`
+ *
+ * @example
+ * ```ts
+ * const stack = await startLocalStack({ tables: { photos: ['pk', 'sk'] } });
+ * Object.assign(process.env, stack.env);
+ * const { upload, onChange } = await import('../src/functions.js');
+ *
+ * await stack.subscribe(onChange);
+ * await stack.invoke(upload, { album: '7' });
+ * await stack.settled();
+ * await stack.stop();
+ * ```
+ */
+export async function startLocalStack(options: LocalStackOptions = {}): Promise<LocalStack> {
+  checkKnown(options, ['tables', 'table', 'namespace', 'memberMetadata', 'port', 'directory']);
+  return LocalStack.start(options);
+}
+
+interface Parts {
+  readonly local: LocalTable;
+  readonly table: string;
+  readonly holdfast: Holdfast;
+  readonly functions: LocalFunctions;
+  readonly bus: LocalBus;
+  /** Errors of subscribers that no call has thrown yet. */
+  readonly errors: unknown[];
+}
+
+/** A running local stack. Keeps the process alive until you stop or dispose of it. */
+export class LocalStack implements AsyncDisposable {
+  /**
+   * Assign these to `process.env` before you import your functions. `new Holdfast()` and every
+   * DynamoDB client then use the stack, and Holdfast behaves as it does in Lambda.
+   */
+  readonly env: LocalEnvironment;
+  /** Connects any DynamoDB client, or a `Holdfast`, without {@link env}. */
+  readonly clientConfig: LocalClientConfig;
+  /** An instance in mode `service`, for the test's own code. {@link stop} closes it. */
+  readonly holdfast: Holdfast;
+  readonly #parts: Parts;
+  #stopped: Promise<void> | undefined;
+  #closed: Promise<void> | undefined;
+
+  /** @internal */
+  static async start(
+    options: LocalStackOptions,
+    { sendHint, label }: Pick<Outlets, 'sendHint'> & { readonly label?: string } = {},
+  ): Promise<LocalStack> {
+    const { table = 'coordination', namespace = DEFAULT_NAMESPACE, tables = {} } = options;
+    const { port, directory, memberMetadata = false } = options;
+    const local = await startLocalTable({ port, directory });
+    const { clientConfig } = local;
+    let holdfast: Holdfast | undefined;
+    try {
+      holdfast = new Holdfast({ table, namespace, clientConfig, label, mode: 'service' });
+      await holdfast.createTable();
+      await createTables(clientConfig, tables);
+      if (Object.hasOwn(tables, table)) {
+        throw new InvalidArgumentError('tables', "your own tables, not Holdfast's", table);
+      }
+      const errors: unknown[] = [];
+      const bus = new LocalBus((error) => errors.push(error));
+      const functions = await LocalFunctions.start({ local, table, bus, sendHint, memberMetadata });
+      return new LocalStack({ local, table, holdfast, functions, bus, errors });
+    } catch (error) {
+      await holdfast?.close();
+      await local.stop();
+      throw error;
+    }
+  }
+
+  private constructor(parts: Parts) {
+    const { endpoint, region, credentials } = parts.local.clientConfig;
+    this.#parts = parts;
+    this.holdfast = parts.holdfast;
+    this.clientConfig = parts.local.clientConfig;
+    this.env = {
+      AWS_ENDPOINT_URL_DYNAMODB: endpoint,
+      AWS_REGION: region,
+      AWS_ACCESS_KEY_ID: credentials.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: credentials.secretAccessKey,
+      HOLDFAST_TABLE: parts.table,
+      HOLDFAST_NAMESPACE: parts.holdfast.namespace,
+      AWS_PROFILE: '',
+      AWS_LAMBDA_FUNCTION_NAME: FUNCTION_NAME,
+    };
+  }
+
+  /**
+   * Calls a handler as Lambda does: with a copy of `event` that has been JSON, a context, and a
+   * deadline.
+   *
+   * @returns the handler's result
+   * @throws the handler's error; an `Error` at the deadline; `invalid-argument`, also for a result
+   *   that can't be JSON, or an event or result over 6 MB; `closed`
+   */
+  async invoke<Event, Result>(
+    handler: LocalHandler<Event, Result>,
+    event?: unknown,
+    options: InvokeOptions = {},
+  ): Promise<Awaited<Result>> {
+    checkKnown(options, ['timeoutMs']);
+    this.#requireRunning();
+    return deploy(handler, options)(event);
+  }
+
+  /**
+   * Invokes a handler with the event of each later change, one at a time and in order. If it
+   * throws, the event is not retried: {@link settled} or {@link stop} throws the error.
+   *
+   * @throws `invalid-argument`, `closed`
+   */
+  async subscribe<Event = BusEvent>(
+    handler: LocalHandler<Event, unknown>,
+    options: SubscribeOptions = {},
+  ): Promise<LocalSubscription> {
+    checkKnown(options, ['types', 'namespaces', 'names', 'timeoutMs']);
+    this.#requireRunning();
+    const { timeoutMs, ...filters } = options;
+    const target = deploy(handler, { timeoutMs });
+    // Otherwise, timing would decide whether the handler hears of earlier changes.
+    await this.#parts.functions.settled();
+    return this.#parts.bus.subscribe(target, filters);
+  }
+
+  /**
+   * Waits until the subscribers have handled the events of all changes so far, including those
+   * that they caused themselves.
+   *
+   * @throws the error of a subscriber, once, or an `AggregateError` of several; an `Error` if
+   *   events never stop coming
+   */
+  async settled(): Promise<void> {
+    const { errors } = this.#parts;
+    await this.#drain().catch((error) => errors.push(error));
+    const thrown = errors.splice(0);
+    if (thrown.length === 1) throw thrown[0];
+    if (thrown.length === 0) return;
+    throw new AggregateError(thrown, `subscribers failed ${thrown.length} times: ${thrown[0]}`);
+  }
+
+  /**
+   * Waits for {@link settled}, then stops everything, even if that throws. You can call this more
+   * than once.
+   *
+   * @throws like {@link settled}, in the first call
+   */
+  stop(): Promise<void> {
+    if (this.#stopped !== undefined) return this.#stopped.catch(() => undefined);
+    this.#stopped = this.settled().finally(() => this.close());
+    return this.#stopped;
+  }
+
+  /** The same as {@link stop}, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  /** Stops everything without waiting for subscribers. @internal */
+  close(): Promise<void> {
+    const { bus, functions, holdfast, local } = this.#parts;
+    bus.close();
+    this.#closed ??= holdfast
+      .close()
+      .then(() => functions.stop())
+      .finally(() => local.stop());
+    return this.#closed;
+  }
+
+  async #drain(): Promise<void> {
+    const { bus, functions } = this.#parts;
+    for (let round = 0; round < ROUNDS_MAX; round += 1) {
+      const { count } = bus.delivered;
+      await bus.drain();
+      await functions.settled();
+      if (bus.delivered.count === count) return;
+    }
+    const { 'detail-type': type, detail } = bus.delivered.last ?? {};
+    throw new Error(
+      `events never stop coming, the last was ${type} ${JSON.stringify(detail)}. A subscriber ` +
+        'that causes its own events runs forever on AWS too: filter them by `types` or `names`',
+    );
+  }
+
+  #requireRunning(): void {
+    if (this.#closed !== undefined) throw new ClosedError('the local stack has stopped');
+  }
+}

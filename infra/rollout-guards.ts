@@ -1,0 +1,90 @@
+import { Annotations, Stack, Token } from 'aws-cdk-lib';
+import type { Construct } from 'constructs';
+import type { GuardedDocument } from '../functions/settings.ts';
+import { NAME_BYTES_MAX } from '../lib/table/schema.ts';
+import { checkNamespaces } from './grants.ts';
+import { numbered } from './numbered.ts';
+import type { GuardedRollout } from './props.ts';
+import { RolloutGuard, type RolloutGuardProps } from './rollout-guard.ts';
+
+type CommonProps = Omit<RolloutGuardProps, 'documents'>;
+
+/** Lambda allows 4 KB of variables. The rest is for their names, and for that of the table. */
+const DOCUMENTS_BYTES_MAX = 4_096 - 320;
+/** EventBridge allows a pattern of 2,048 characters. The rest is for its constant part. */
+const ALARMS_BYTES_MAX = 2_048 - 140;
+/** A token counts as the longest value that it can have. */
+const LONGEST = { alarm: 255, namespace: 128, name: NAME_BYTES_MAX };
+
+/**
+ * Spreads guarded rollouts over as many functions as AWS's limits require. A function's policy
+ * needs no check: it names the same documents as its variables, and may be more than twice as long.
+ */
+export class RolloutGuards {
+  readonly #scope: Construct;
+  readonly #id: string;
+  readonly #props: CommonProps;
+  readonly #shares: { readonly guard: RolloutGuard; readonly documents: GuardedDocument[] }[] = [];
+
+  constructor(scope: Construct, id: string, props: CommonProps) {
+    this.#scope = scope;
+    this.#id = id;
+    this.#props = props;
+  }
+
+  get all(): readonly RolloutGuard[] {
+    return this.#shares.map(({ guard }) => guard);
+  }
+
+  /** Gives the rollout to the last function, or to a new one if that is full. */
+  add({ alarm, namespace, name }: GuardedRollout): { guard: RolloutGuard; isNew: boolean } {
+    checkNamespaces([namespace]);
+    warnIfForeign(this.#scope, alarm);
+    const document = { alarm: alarm.alarmName, namespace, name };
+    const last = this.#shares.at(-1);
+    if (last !== undefined && fits([...last.documents, document])) {
+      last.documents.push(document);
+      return { guard: last.guard, isNew: false };
+    }
+    const documents = [document];
+    if (!fits(documents)) throw new Error(`the names are too long: ${JSON.stringify(document)}`);
+    const id = numbered(this.#id, this.#shares.length);
+    const guard = new RolloutGuard(this.#scope, id, { ...this.#props, documents });
+    this.#shares.push({ guard, documents });
+    return { guard, isNew: true };
+  }
+}
+
+/** CloudWatch announces an alarm only in the alarm's own account and region. */
+function warnIfForeign(scope: Construct, alarm: GuardedRollout['alarm']): void {
+  if (!('alarmArn' in alarm)) return;
+  const { region, account } = Stack.of(scope);
+  const [, alarmRegion, alarmAccount] =
+    /:cloudwatch:([\w-]+):(\d+):/.exec(`${alarm.alarmArn}`) ?? [];
+  const differs = (own: string, other = own) => !Token.isUnresolved(own) && own !== other;
+  if (!differs(region, alarmRegion) && !differs(account, alarmAccount)) return;
+  Annotations.of(scope).addWarningV2(
+    'holdfast:foreignAlarm',
+    `the alarm ${alarm.alarmName} is in another account or region. It aborts no rollout unless ` +
+      "you forward its events to the default event bus of this stack's account and region",
+  );
+}
+
+function fits(documents: readonly GuardedDocument[]): boolean {
+  const alarms = [...new Set(documents.map(({ alarm }) => alarm))];
+  const pattern = alarms.map((alarm) => atLongest('alarm', alarm));
+  const variable = documents.map(({ alarm, namespace, name }) => ({
+    alarm: atLongest('alarm', alarm),
+    namespace: atLongest('namespace', namespace),
+    name: atLongest('name', name),
+  }));
+  return jsonBytes(pattern) <= ALARMS_BYTES_MAX && jsonBytes(variable) <= DOCUMENTS_BYTES_MAX;
+}
+
+function atLongest(field: keyof GuardedDocument, value: string): string {
+  return Token.isUnresolved(value) ? 'x'.repeat(LONGEST[field]) : value;
+}
+
+function jsonBytes(value: unknown): number {
+  return Buffer.byteLength(JSON.stringify(value));
+}

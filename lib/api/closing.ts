@@ -1,0 +1,50 @@
+import { Callback } from '../hold/callback.ts';
+import type { Hold } from '../hold/hold.ts';
+import { holdsOf } from '../hold/holds.ts';
+import type { CloseReport, Runtime } from '../runtime/runtime.ts';
+import { sleep } from '../util/clock.ts';
+import { ClosedError } from '../util/errors.ts';
+
+/** A callback that awaits `close()` gets this much of its time to end, and to be recorded. */
+const INSIDE_RESERVE_MS = 2_000;
+
+/** The closing of an instance, which all calls of `close()` share. */
+export class Closing {
+  readonly #runtime: Runtime;
+  readonly #startMs: number;
+  readonly #report: Promise<CloseReport>;
+
+  /** Starts to close. */
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+    this.#startMs = runtime.client.clock.monotonicMs();
+    this.#report = this.#close();
+  }
+
+  /**
+   * Waits for the end. Inside a callback, that would wait for its own caller, whose work would then
+   * count as unfinished and run again. It still waits nearly as long there, because a signal handler
+   * that was registered in a callback looks the same.
+   */
+  report(): Promise<CloseReport> {
+    const { client, closeTimeoutMs, overdue } = this.#runtime;
+    const around = Callback.around<Hold>().flatMap(({ holds }) => holds);
+    if (!around.some(({ grant }) => grant.row.client === client)) return this.#report;
+    const endMs = this.#startMs + Math.max(closeTimeoutMs / 2, closeTimeoutMs - INSIDE_RESERVE_MS);
+    return sleep(client.clock, endMs - client.clock.monotonicMs(), overdue).then(() =>
+      overdue.aborted ? this.#report : { unreleased: holdsOf(this.#runtime).unreleased },
+    );
+  }
+
+  async #close(): Promise<CloseReport> {
+    const stopWaiting = () => this.#runtime.abort('overdue', new ClosedError());
+    const { client, closers, connection, closeTimeoutMs } = this.#runtime;
+    const timer = client.clock.startTimer(closeTimeoutMs, stopWaiting, { keepsProcessAlive: true });
+    const held = holdsOf(this.#runtime).close(closeTimeoutMs);
+    const reports = await Promise.all([held, ...[...closers].map((close) => close())]);
+    timer.cancel();
+    stopWaiting();
+    connection?.close();
+    return { unreleased: reports.flatMap(({ unreleased }) => unreleased) };
+  }
+}

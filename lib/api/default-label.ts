@@ -1,0 +1,37 @@
+import type { Invocations } from '../table/invocation.ts';
+import { host } from '../util/host.ts';
+import type { Random } from '../util/random.ts';
+
+/** Each holder and waiter has its label in the row, and the published costs assume this length. */
+const LENGTH_MAX = 24;
+const ID_LENGTH = 8;
+/** CloudFormation's random end of a name, with the CDK's hash before it. It looks like no word. */
+const GENERATED_END = /(?<=-.+?)([0-9A-F]{8})?-(?=\w*(\d|[A-Z]{2}))[A-Za-z0-9]{12,13}$/;
+
+/** Returns the label of an instance that was given none, or a function if the label can change. */
+export function defaultLabel(invocations: Invocations, random: Random): string | (() => string) {
+  if (!host.isLambda()) return host.label();
+  const { name, logStream: firstStream } = host.lambda();
+  // A log stream is called `2026/01/05/[$LATEST]5f2e9c1ab7…`.
+  const build = (stream: string) => buildLabel(name, stream.split(/[\]/]/).at(-1) || random.id());
+  if (!invocations.platform.snapshots) return build(firstStream);
+  let known = { phase: '', label: '' };
+  // All copies of a snapshot have what was drawn before it, also in a call that warmed it up.
+  return () => {
+    const { logStream, isTraced } = host.lambda();
+    const phase = `${logStream} ${isTraced} ${invocations.restores > 0}`;
+    if (phase !== known.phase) {
+      known = { phase, label: build(logStream === firstStream ? '' : logStream) };
+    }
+    return known.label;
+  };
+}
+
+function buildLabel(functionName: string, id: string): string {
+  const end = `/${id.slice(0, ID_LENGTH)}${host.threadSuffix()}`;
+  const room = LENGTH_MAX - end.length;
+  const name = functionName.replace(GENERATED_END, '');
+  // Names start with what the functions of a stack share. Of a long last word, the start says most.
+  const start = Math.max(0, Math.min(name.length - room, name.lastIndexOf('-') + 1));
+  return name.slice(start, start + room).replace(/^-/, '') + end;
+}

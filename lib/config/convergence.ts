@@ -1,0 +1,129 @@
+import { isOutage } from '../table/failure.ts';
+import { sleep } from '../util/clock.ts';
+import type { Chain } from './chain.ts';
+import type { ConvergedOptions } from './options.ts';
+import { inSteps, type Patience } from './patience.ts';
+import { readReports } from './reports.ts';
+import { percentAt, standing, versionFor } from './rollout.ts';
+import type { RolloutState } from './rollout-machine.ts';
+import type { Head, ReaderReport } from './rows.ts';
+
+/** Result of {@link Config.converged}. */
+export interface Convergence {
+  /**
+   * - `converged`: enough processes run the version.
+   * - `rejected`: the schema of at least one process refuses it, or its rollout was aborted or
+   *   superseded, as `rollout` tells.
+   * - `timeout`: neither happened in time.
+   */
+  readonly outcome: 'converged' | 'rejected' | 'timeout';
+  /** Number of processes that run the version. */
+  readonly applied: number;
+  /** Number of processes that report, without the silent ones. */
+  readonly total: number;
+  /** Reports of the processes that reject the version, or whose rejection aborted its rollout. */
+  readonly rejected: readonly ReaderReport[];
+  /** Last reports of the processes that `silentAfterMs` left out. Absent without that option. */
+  readonly silent?: readonly ReaderReport[];
+  /** How far the version's staged rollout has come, or how it ended. Absent if it has none. */
+  readonly rollout?: RolloutState;
+}
+
+const POLL_EVERY_MS = 500;
+
+/** Waits until enough processes run a version, that can't happen, or the timeout is over. */
+export function awaitConvergence(
+  chain: Chain,
+  options: ConvergedOptions,
+): Promise<{ readonly version: number; readonly result: Convergence }> {
+  const { clock, invocations, label } = chain.runtime.client;
+  const timeoutMs = invocations.limitMs(options.timeoutMs ?? 60_000);
+  return inSteps(chain, { timeoutMs, signal: options.signal }, async (patience) => {
+    const version = options.version ?? awaitedVersion(await chain.freshHead(patience), label);
+    const look = observer(chain, version, options, patience);
+    let result = await look();
+    while (result.outcome === 'timeout' && patience.leftMs > 0) {
+      await sleep(clock, Math.min(patience.leftMs, POLL_EVERY_MS), patience.signal);
+      try {
+        result = await look();
+      } catch (error) {
+        // A timeout is an outcome, also if it cuts off the retries of a request.
+        if (patience.leftMs > 0 || !isOutage(error)) throw error;
+      }
+    }
+    return { version, result };
+  });
+}
+
+/** Whoever has aborted a rollout waits for the way back. Everybody else must hear of the abort. */
+function awaitedVersion(head: Head, label: string): number {
+  const isOwnRequest = head.outcome?.cause === 'request' && head.outcome.by === label;
+  return (isOwnRequest ? standing(head) : head).version;
+}
+
+/** Returns a function that reads what the result would be if the time were up. */
+function observer(chain: Chain, version: number, options: ConvergedOptions, patience: Patience) {
+  const { quorum = 1, readersMin = 1, failOnReject = true, silentAfterMs } = options;
+  const findSilent =
+    silentAfterMs === undefined ? undefined : silenceDetector(chain, version, silentAfterMs);
+  let settled: { readonly rollout: RolloutState | undefined } | undefined;
+  return async (): Promise<Convergence> => {
+    const reports = await readReports(chain, patience);
+    // Read after the reports, so that it shows any abort that has made a process replace its own.
+    const head = await chain.freshHead(patience);
+    const { rollout } = settled ?? { rollout: await chain.rolloutOf(version, head) };
+    if (version < head.version) settled = { rollout };
+    const about = reports.filter((report) => report.version === version);
+    const applied = about.filter(({ state }) => state === 'applied').length;
+    const rejected = rejections(about, version, rollout);
+    const silent = findSilent?.(reports, head);
+    const total = reports.length - (silent?.length ?? 0);
+    const found = {
+      applied,
+      total,
+      rejected,
+      ...(silent && { silent }),
+      ...(rollout && { rollout }),
+    };
+    const isCalledOff = rollout?.state === 'aborted' || rollout?.state === 'superseded';
+    if (isCalledOff || (failOnReject && rejected.length > 0)) {
+      return { outcome: 'rejected', ...found };
+    }
+    // Divides, because rounding makes 0.56 * 25 larger than 14.
+    const isEnough = total >= readersMin && applied / total >= quorum;
+    return { outcome: isEnough ? 'converged' : 'timeout', ...found };
+  };
+}
+
+/** Adds the rejection that aborted the rollout: its process reports the old version again. */
+function rejections(
+  reports: readonly ReaderReport[],
+  version: number,
+  rollout: RolloutState | undefined,
+): readonly ReaderReport[] {
+  const rejected = reports.filter(({ state }) => state === 'rejected');
+  if (rollout?.cause !== 'rejection') return rejected;
+  const { by: label = '', issues = [], endedAt: reportedAt = 0 } = rollout;
+  const others = rejected.filter((report) => report.label !== label);
+  return [{ label, version, state: 'rejected', issues, reportedAt }, ...others];
+}
+
+/**
+ * Returns a function that picks the reports that should have changed by now. Their age alone says
+ * nothing: a healthy process is quiet for minutes, and a rollout may not have reached it yet.
+ */
+function silenceDetector(chain: Chain, version: number, silentAfterMs: number) {
+  const { clock, time } = chain.runtime.client;
+  const dueSinceMs = new Map<string, number>();
+  return (reports: readonly ReaderReport[], head: Head): readonly ReaderReport[] => {
+    const percent = percentAt(head, time.known()?.earliest);
+    return reports.filter(({ label, reportedAt, version: reported }) => {
+      if (reported === version || versionFor(head, label, percent).version !== version)
+        return false;
+      const key = `${reportedAt} ${label}`;
+      const sinceMs = dueSinceMs.get(key) ?? clock.monotonicMs();
+      dueSinceMs.set(key, sinceMs);
+      return clock.monotonicMs() - sinceMs >= silentAfterMs;
+    });
+  };
+}

@@ -1,0 +1,132 @@
+import { elapsedMs, isUnderWay, lengthOf, percentAt } from './rollout.ts';
+import type { Head, Rollout, RolloutOutcome } from './rows.ts';
+
+/**
+ * The states of a rollout, and the orders that change them.
+ *
+ * | state | `pause` | `resume` | `abort` | `finish` |
+ * |---|---|---|---|---|
+ * | running | paused | | aborted | finished |
+ * | paused | | running | aborted | finished |
+ * | finished, as its steps have elapsed | | | aborted | finished |
+ * | finished, on request | | | | |
+ * | aborted | | | | |
+ *
+ * An empty cell changes nothing. Publishing ends the rollout for good, and the new version's row
+ * keeps its outcome.
+ */
+
+export type RolloutOrder = 'pause' | 'resume' | 'abort' | 'finish';
+
+/** State of a rollout: how far it has come, or how it ended. */
+export interface RolloutState extends Omit<RolloutOutcome, 'state' | 'by'> {
+  /** `running` or `paused` until it has an outcome. */
+  readonly state: 'running' | 'paused' | RolloutOutcome['state'];
+  /** Who last paused or resumed the rollout, or who ended it. */
+  readonly by?: string | undefined;
+  /** Share of the processes that are to run the new version. Absent once the rollout has ended. */
+  readonly percent?: number | undefined;
+}
+
+/** An order, with what the head is to record if it ends the rollout. */
+export interface RolloutCommand extends Pick<RolloutOutcome, 'cause' | 'note' | 'issues'> {
+  readonly order: RolloutOrder;
+  readonly by: string;
+  /** The order changes nothing if the last step has been over for this long. @default no limit */
+  readonly graceMs?: number | undefined;
+}
+
+/** Bounds of the table's time. */
+interface Now {
+  readonly earliest: number;
+  readonly latest: number;
+}
+
+/** Returns the head that a command calls for, or `undefined` if it changes nothing. */
+export function transition(
+  { version, id, rollout, revision }: Head,
+  { order, by, cause, note, issues, graceMs = Number.POSITIVE_INFINITY }: RolloutCommand,
+  now: Now,
+): Omit<Head, 'revision'> | undefined {
+  if (rollout === undefined || rollout.state === 'aborted') return undefined;
+  const isOver = !isUnderWay(rollout, now.earliest);
+  if (isOver && now.earliest - endOf(rollout) >= graceMs) return undefined;
+  // The upper bound, because a reader whose estimate is better may have come that far.
+  const nowMs = Math.ceil(now.latest);
+  const ending = { cause, by, note, issues, endedAt: nowMs };
+  const changed = { by, revision: revision + 1 };
+  const headWith = (change: Partial<Rollout>) => ({
+    version,
+    id,
+    rollout: { ...rollout, ...change, changed },
+  });
+  switch (order) {
+    case 'finish':
+      return { version, id, finishedBy: by, outcome: { state: 'finished', ...ending } };
+    case 'abort':
+      return { ...headWith({ state: 'aborted' }), outcome: { state: 'aborted', ...ending } };
+    case 'pause':
+      if (isOver || rollout.state === 'paused') return undefined;
+      return headWith({ state: 'paused', pausedMs: elapsedMs(rollout, nowMs) });
+    case 'resume':
+      if (isOver || rollout.state === 'running') return undefined;
+      return headWith({ state: 'running', startedAt: nowMs - rollout.pausedMs });
+  }
+}
+
+/**
+ * State of the newest version's rollout. `undefined` if it has none.
+ *
+ * @param nowMs lower bound of the table's time
+ */
+export function rolloutState(head: Head, nowMs: number | undefined): RolloutState | undefined {
+  const { rollout } = head;
+  if (rollout === undefined || !isUnderWay(rollout, nowMs)) return endedState(head);
+  return { state: rollout.state, by: rolloutChangedBy(head), percent: percentAt(head, nowMs) };
+}
+
+/** The outcome that a rollout keeps when the next version is published. */
+export function finalOutcome(
+  head: Head,
+  nowMs: number | undefined,
+  publication: Pick<RolloutOutcome, 'by' | 'endedAt'>,
+): RolloutOutcome | undefined {
+  if (!isUnderWay(head.rollout, nowMs)) return endedState(head);
+  return { state: 'superseded', cause: 'request', ...publication };
+}
+
+/** Outcome of a rollout that is not under way. */
+function endedState(head: Head): RolloutOutcome | undefined {
+  const { rollout, finishedBy, outcome } = head;
+  if (outcome !== undefined) return outcome;
+  if (finishedBy !== undefined) return { state: 'finished', cause: 'request', by: finishedBy };
+  if (rollout === undefined) return undefined;
+  if (rollout.state === 'aborted') return { state: 'aborted', by: rolloutChangedBy(head) };
+  return { state: 'finished', cause: 'elapsed', endedAt: endOf(rollout) };
+}
+
+function endOf({ startedAt, steps }: Rollout): number {
+  return startedAt + lengthOf(steps);
+}
+
+/** Label of the process that last paused, resumed, aborted or finished the rollout, if known. */
+export function rolloutChangedBy({ rollout, revision, finishedBy }: Head): string | undefined {
+  // 1.0.0-rc.1 copies the previous author along with its own change.
+  return rollout?.changed?.revision === revision ? rollout.changed.by : finishedBy;
+}
+
+/** Says in a few words how a rollout stands, such as `aborted by web-1: too slow`. */
+export function describeRollout(rollout: RolloutState): string {
+  const { state, percent, cause, by } = rollout;
+  if (percent !== undefined) return `${state} at ${percent}%`;
+  if (cause === 'elapsed') return 'finished after its last step';
+  const reason = describeReason(rollout);
+  return `${state}${by === undefined ? '' : ` by ${by}`}${reason === undefined ? '' : `: ${reason}`}`;
+}
+
+/** Says why a rollout was ended, if that is known. */
+export function describeReason({ cause, note, issues = [] }: RolloutState): string | undefined {
+  if (cause === 'rejection') return `its schema rejects the version (${issues.join('; ')})`;
+  if (cause !== 'alarm') return note;
+  return note === undefined ? 'an alarm went off' : `the alarm ${note} went off`;
+}

@@ -1,0 +1,95 @@
+/**
+ * What a block does in the table. It keeps its units as an export whose id is recorded before the
+ * first write, so a step that runs again finds what its earlier attempt has done.
+ */
+import { Cleanup } from '../hold/cleanup.ts';
+import type { Grant, ReleaseResult } from '../hold/grant.ts';
+import type { HeldRow } from '../hold/held-row.ts';
+import type { LocalQueue } from '../hold/local-queue.ts';
+import { type Holder, labelOf } from '../hold/rows.ts';
+import { isRevoked } from '../hold/tombstone.ts';
+import { changeEntry, type SentMove } from '../locks/export-moves.ts';
+import { cancelMove, freeEntry } from '../locks/export-rows.ts';
+import { withoutLabel } from '../locks/export-state.ts';
+import { replaceByExport } from '../locks/portable.ts';
+import { AcquireTimeoutError, type HoldEndReason } from '../util/errors.ts';
+
+/** The entry of a block's export. */
+export type Reservation = Pick<Holder, 'id' | 'token' | 'units' | 'until'>;
+
+/** Why a reservation is over. */
+export interface Loss {
+  readonly reason: HoldEndReason;
+  readonly detail: string;
+}
+
+/**
+ * Acquires the units if they are free, and exports them.
+ *
+ * @throws `acquire-timeout` if they are not, and the errors of `tryAcquire` and `exportHold`
+ */
+export async function reserve(
+  queue: LocalQueue,
+  terms: { readonly id: string; readonly leaseMs: number; readonly timeoutMs: number },
+): Promise<Reservation> {
+  const { id, token, units, until } =
+    (await findEarlier(queue.row, terms.id)) ?? (await acquire(queue, terms));
+  return { id, token, units, until };
+}
+
+/** Marks the holds from which a block makes its export. No work runs under them. */
+function buildSuffix(id: string): string {
+  return `@${withoutLabel(id)}`;
+}
+
+/**
+ * Returns the export of an attempt that crashed before it was recorded. Frees one that is over, and
+ * the hold of an attempt that crashed before its export.
+ */
+async function findEarlier(row: HeldRow, id: string): Promise<Holder | undefined> {
+  const last = await changeEntry(row, (seen) => {
+    const now = row.client.time.latest();
+    const leftover = seen?.holders.find((holder) =>
+      holder.id === id ? holder.until <= now : holder.id.endsWith(buildSuffix(id)),
+    );
+    return leftover && freeEntry(row.address, leftover, now);
+  });
+  return last?.holders.find((holder) => holder.id === id);
+}
+
+async function acquire(queue: LocalQueue, terms: Parameters<typeof reserve>[1]): Promise<Holder> {
+  const attempt = await queue.tryAcquire(undefined, buildSuffix(terms.id));
+  if (!attempt.acquired) {
+    const holder = attempt.row?.holders[0];
+    throw new AcquireTimeoutError(queue.row.name, terms.timeoutMs, holder && labelOf(holder.id));
+  }
+  try {
+    return await replaceByExport(attempt.hold, terms, keepExport);
+  } finally {
+    await attempt.hold.release();
+  }
+}
+
+/** An export that was written must stay: the next attempt may have found it already. */
+function keepExport(grant: Grant, sent: readonly SentMove[]): Promise<ReleaseResult> {
+  const { row } = grant;
+  const last = sent.at(-1);
+  if (last !== undefined) void new Cleanup(row).cancel(cancelMove(row.address, last.from));
+  return grant.release();
+}
+
+/** Returns why a reservation is over, or `undefined` if it certainly lasts. One consistent read. */
+export async function findLoss(row: HeldRow, reservation: Reservation): Promise<Loss | undefined> {
+  const seen = await changeEntry(row, () => undefined);
+  const { id, until } = reservation;
+  if (isRevoked(seen, reservation)) {
+    return { reason: 'ended-by-force', detail: 'an operator ended it' };
+  }
+  if (until <= row.client.time.latest()) {
+    const advice = 'give usingDurably a leaseMs above the longest time that its function takes';
+    const detail = `its lease ended at ${new Date(until).toISOString()}; ${advice}, waits included`;
+    return { reason: 'expired', detail };
+  }
+  if (seen?.holders.some((holder) => holder.id === id)) return undefined;
+  return { reason: 'taken', detail: 'its entry is gone from the row' };
+}

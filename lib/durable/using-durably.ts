@@ -1,0 +1,228 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { HeldRow } from '../hold/held-row.ts';
+import type { LocalQueue } from '../hold/local-queue.ts';
+import type { Lock } from '../locks/lock.ts';
+import { checkExportLease, freeExport } from '../locks/portable.ts';
+import type { PermitOptions, Semaphore } from '../locks/semaphore.ts';
+import { sharedByCopies } from '../util/copies.ts';
+import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { checkKnown, checkNumber } from '../util/option-checks.ts';
+import { buildHold, type DurableHold, type SharedDurableHold } from './durable-hold.ts';
+import { findLoss, type Loss, type Reservation, reserve } from './reservation.ts';
+import {
+  type DurableContextLike,
+  type Outcome,
+  reviveError,
+  runStep,
+  type StoredError,
+} from './steps.ts';
+
+/** Options of {@link usingDurably}. */
+export interface DurableOptions {
+  /**
+   * Longest time that the function may take, waits included, in whole milliseconds from 3,000 to
+   * 24 hours. Nothing renews it, and an execution that is stopped blocks others for this long.
+   * @default 3600000
+   */
+  readonly leaseMs?: number | undefined;
+  /** Longest wait for others, in milliseconds. With 0, there is one attempt. @default none */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Of the hold between its acquisition and its export. Without the wrapper, there is no default. */
+const ACQUIRING_LEASE_MS = 15_000;
+
+/** Locks whose blocks the running code was called from. */
+const AROUND = sharedByCopies('durable', () => new AsyncLocalStorage<readonly string[]>());
+
+/** Takes permits of a semaphore, in the same way as a lock. */
+export function usingDurably<Context extends DurableContextLike, Result>(
+  context: Context,
+  semaphore: Semaphore,
+  body: (hold: SharedDurableHold, context: Context) => Promise<Result> | Result,
+  options?: DurableOptions & PermitOptions,
+): Promise<Result>;
+/**
+ * Acquires a lock, runs `body` in a child context of a durable execution, and releases the lock
+ * when `body` has returned or thrown. The lock stays held across suspensions, replays and crashes.
+ * While others have it, the execution suspends and tries again.
+ *
+ * @throws
+ * - what `context.runInChildContext` throws for an error of `body`
+ * - `hold-ended` if the lease was over, or an operator had ended it, when the execution resumed or
+ *   `body` ended
+ * - `acquire-timeout`, `already-held` in a block of the same lock, and the errors of `tryAcquire`
+ *
+ * @example
+ * ```ts
+ * await usingDurably(context, holdfast.lock('account/7'), async (hold, context) => {
+ *   const balance = await context.step(() => read());
+ *   await context.wait({ hours: 1 });
+ *   await context.step(() => write(balance - 10, hold.token));
+ * }, { leaseMs: 7_200_000 });
+ * ```
+ */
+export function usingDurably<Context extends DurableContextLike, Result>(
+  context: Context,
+  lock: Lock,
+  body: (hold: DurableHold, context: Context) => Promise<Result> | Result,
+  options?: DurableOptions,
+): Promise<Result>;
+export async function usingDurably<Result>(
+  context: DurableContextLike,
+  resource: Lock | Semaphore,
+  body: Body<Result>,
+  options: DurableOptions & PermitOptions = {},
+): Promise<Result> {
+  const block = new Block(resource, body, options);
+  if (typeof context?.runInChildContext !== 'function') {
+    throw new InvalidArgumentError('context', 'the context of a durable function', context);
+  }
+  const { resource: held, address, name } = block.row;
+  const key = JSON.stringify(address);
+  const around = AROUND.getStore() ?? [];
+  if (held.kind === 'lock' && around.includes(key)) {
+    const message = 'the calling code already holds it, and would wait for itself';
+    throw new HoldfastError('already-held', `${name}: ${message}`);
+  }
+  // No `await` comes before this call: blocks side by side must get the same places in each replay.
+  const end = await AROUND.run([...around, key], () =>
+    context.runInChildContext('usingDurably', (child) => block.run(child)),
+  );
+  if ('error' in end) throw reviveError(end.error);
+  if ('loss' in end) throw new HoldEndedError(name, end.token, end.loss.reason, end.loss.detail);
+  return end.value;
+}
+
+type Body<Result> = (hold: DurableHold, context: DurableContextLike) => Promise<Result> | Result;
+
+/** Why a block can't go on. It is returned, because a child context strips what it throws. */
+type Failure = { readonly error: StoredError } | { readonly loss: Loss; readonly token: number };
+
+/**
+ * One block, in one invocation. All requests are sent from steps: the SDK suspends an execution
+ * whose steps are all idle, whatever else is under way.
+ */
+class Block<Result> {
+  readonly row: HeldRow;
+  readonly #queue: () => LocalQueue;
+  readonly #body: Body<Result>;
+  readonly #leaseMs: number;
+  readonly #timeoutMs: number;
+  /** False if the acquisition was replayed, so that any time may have passed since. */
+  #isJustAcquired = false;
+
+  constructor(
+    resource: Lock | Semaphore,
+    body: Body<Result>,
+    options: DurableOptions & PermitOptions,
+  ) {
+    checkKnown(options, ['leaseMs', 'timeoutMs', 'permits']);
+    const { leaseMs = 3_600_000, timeoutMs = Infinity, ...permits } = options;
+    checkExportLease(leaseMs);
+    checkNumber('timeoutMs', timeoutMs, 0, Infinity);
+    if (typeof body !== 'function') throw new InvalidArgumentError('body', 'a function', body);
+    this.#queue = () => resource.queue({ ...permits, leaseMs: ACQUIRING_LEASE_MS });
+    const row = typeof resource?.queue === 'function' ? this.#queue().row : undefined;
+    if (row === undefined || !['lock', 'semaphore'].includes(row.resource.kind)) {
+      throw new InvalidArgumentError('lock', 'a lock or a semaphore', resource);
+    }
+    this.row = row;
+    this.#body = body;
+    this.#leaseMs = leaseMs;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  async run(context: DurableContextLike): Promise<Outcome<Result> | Failure> {
+    const { row } = this;
+    const { client } = row;
+    const begin = async () => ({ id: client.newId(), at: client.clock.wallMs() });
+    const { id, at } = await context.step('begin', begin);
+    const acquiring = { name: 'acquire', retriesUntil: at + this.#timeoutMs };
+    const acquired = await runStep(context, client, acquiring, async () => {
+      const terms = { id, leaseMs: this.#leaseMs, timeoutMs: this.#timeoutMs };
+      const reservation = await reserve(this.#queue(), terms);
+      this.#isJustAcquired = true;
+      return reservation;
+    });
+    try {
+      return 'error' in acquired ? acquired : await this.#use(context, acquired.value);
+    } finally {
+      // An acquisition that has failed may have left its export. If this fails too, the lease ends.
+      const retriesUntil = 'error' in acquired ? 0 : acquired.value.until;
+      await runStep(context, client, { name: 'release', retriesUntil }, () => freeExport(row, id));
+    }
+  }
+
+  /** Runs the body, between a check in each invocation and a last one. */
+  async #use(context: DurableContextLike, held: Reservation): Promise<Outcome<Result> | Failure> {
+    const checked = createDeferred<Failure | undefined>();
+    const bodyEnded = createDeferred<void>();
+    // Their number differs between replays, so the checks have a context of their own. It ends with
+    // the body, so that a replay after the release checks nothing.
+    const checks = context.runInChildContext('checks', async (child) => {
+      checked.resolve(this.#isJustAcquired ? undefined : await this.#checkAnew(child, held));
+      await bodyEnded.promise;
+      return undefined;
+    });
+    const early = await Promise.race([checked.promise, checks]);
+    const [outcome] = await Promise.allSettled([
+      context.runInChildContext('body', async (child) => {
+        if (early !== undefined) throw new Error(`${this.row.name} may no longer be held`);
+        return this.#body(buildHold(this.row, held), child);
+      }),
+    ]);
+    bodyEnded.resolve();
+    await checks;
+    // The SDK waits until a step is recorded, and with it the end of the body. Only then may the
+    // release follow.
+    const failure = (await this.#check(context, held)) ?? early;
+    if (failure !== undefined) return failure;
+    if (outcome.status === 'rejected') throw unwrap(outcome.reason);
+    return { value: outcome.value };
+  }
+
+  /** Passes over the checks of earlier invocations, until one really runs or has failed. */
+  async #checkAnew(context: DurableContextLike, held: Reservation): Promise<Failure | undefined> {
+    let hasRun = false;
+    let failure: Failure | undefined;
+    while (!hasRun && failure === undefined) {
+      failure = await this.#check(context, held, () => {
+        hasRun = true;
+      });
+    }
+    return failure;
+  }
+
+  async #check(
+    context: DurableContextLike,
+    held: Reservation,
+    onRun?: () => void,
+  ): Promise<Failure | undefined> {
+    const step = { name: 'check', retriesUntil: held.until };
+    const outcome = await runStep(context, this.row.client, step, () => {
+      onRun?.();
+      return findLoss(this.row, held);
+    });
+    return 'error' in outcome
+      ? outcome
+      : outcome.value && { loss: outcome.value, token: held.token };
+  }
+}
+
+/**
+ * Takes the wrapper of the body's context off an error. The block's context adds its own, and a
+ * second one would hide the error's name.
+ */
+function unwrap(error: unknown): unknown {
+  const { cause } = error as { cause?: { cause?: unknown; errorData?: string } };
+  return (cause?.errorData === undefined ? cause?.cause : cause) ?? error;
+}
+
+function createDeferred<Value>() {
+  let resolve: (value: Value) => void = () => undefined;
+  const promise = new Promise<Value>((settle) => {
+    resolve = settle;
+  });
+  return { promise, resolve };
+}

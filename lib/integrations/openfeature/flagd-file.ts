@@ -1,0 +1,69 @@
+import type { JsonValue } from '@openfeature/server-sdk';
+
+type Members = Readonly<Record<string, JsonValue>>;
+
+/** A whole file in flagd's format. Its other members, such as `$evaluators`, apply to all flags. */
+type FlagdFile = Members & { readonly flags: Members };
+
+/** Tells a whole file from flags alone, one of which may be called `flags`. */
+export function isFlagdFile(document: unknown): document is FlagdFile {
+  if (!isMap(document) || !isMap(document.flags)) return false;
+  // The `state` of a single flag is a string.
+  return Object.values(document.flags).every(isMap);
+}
+
+/**
+ * Converts a document to the text that `FlagdCore.setConfigurations` takes. The document is a whole
+ * flagd file, with `flags` and perhaps `$evaluators`, or only what such a file has under `flags`.
+ */
+export function toFlagdJson(document: unknown): string {
+  return JSON.stringify(isFlagdFile(document) ? document : { flags: document });
+}
+
+/**
+ * Calls `create` with the document. Some evaluators put what they get under `flags`, and so refuse
+ * a whole file. They get its flags instead, with the shared rules and metadata written into each.
+ *
+ * @throws the error for the document itself
+ */
+export function createFrom<Evaluator>(
+  document: Members,
+  create: (flags: Members) => Evaluator,
+): Evaluator {
+  try {
+    return create(document);
+  } catch (error) {
+    if (!isFlagdFile(document)) throw error;
+    try {
+      return create(inlineShared(document));
+    } catch {
+      throw error;
+    }
+  }
+}
+
+function inlineShared({ flags, $evaluators, metadata }: FlagdFile): Members {
+  let json = JSON.stringify(flags);
+  // In the order of the file, as flagd does it: a rule can refer to a later one.
+  for (const [$ref, rule] of Object.entries($evaluators ?? {})) {
+    json = json.replaceAll(JSON.stringify({ $ref }), () => JSON.stringify(rule));
+  }
+  const inlined: Record<string, { metadata?: Members }> = JSON.parse(json);
+  for (const flag of Object.values(inlined)) {
+    if (isMap(metadata)) flag.metadata = { ...metadata, ...flag.metadata };
+  }
+  return inlined;
+}
+
+/** The flags of a file by name, each with the other parts of the file that it can depend on. */
+export function definitionsIn({ flags, $evaluators = null, metadata = null }: FlagdFile): Members {
+  const definitions = Object.entries(flags).map(([name, flag]) => {
+    const hasReference = JSON.stringify(flag).includes('"$ref":');
+    return [name, [flag, metadata, hasReference ? $evaluators : null]];
+  });
+  return Object.fromEntries(definitions);
+}
+
+function isMap(value: unknown): value is Members {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,313 @@
+import { Callback } from '../hold/callback.ts';
+import type { Hold } from '../hold/hold.ts';
+import { holdsOf } from '../hold/holds.ts';
+import { NEVER } from '../hold/rows.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { SharedCalls } from '../runtime/shared-calls.ts';
+import type { Reply } from '../table/client.ts';
+import type { ItemAddress } from '../table/engine.ts';
+import { failureOf } from '../table/failure.ts';
+import type { Invocation } from '../table/invocation.ts';
+import { NO_TIME, OUTAGE_MAX_MS } from '../table/retry-loop.ts';
+import type { RetryingClient } from '../table/retrying-client.ts';
+import { type DerivedAbort, onAbort } from '../util/abort.ts';
+import { deriveDeadline } from '../util/clock.ts';
+import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
+import { warn } from '../util/warn.ts';
+import { wasInterrupted } from './job-hold.ts';
+import { JobRunner } from './job-runner.ts';
+import { outcomeOf } from './outcome.ts';
+import { recordClient } from './records.ts';
+import { putResult, type Result, resultOf, type Success, supersedes } from './rows.ts';
+import { restoreError } from './stored-error.ts';
+
+export const KIND = 'once';
+const FIRST_POLL_MS = 20;
+const DAY_MS = 24 * 60 * 60 * 1_000;
+/** Reason of a call's deadline, which callers never see. */
+const TIME_IS_UP = new Error('the time is up');
+
+/** The checked arguments of one call. */
+interface Call {
+  readonly runtime: Runtime;
+  readonly key: string;
+  readonly fn: (hold: Hold) => unknown;
+  readonly digest: string | undefined;
+  readonly keepMs?: number | undefined;
+  readonly leaseMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  readonly ignoreResult?: boolean | undefined;
+}
+
+/**
+ * The calls of this process with one key. They take turns to run the function or to watch another
+ * process, and each finds here what those before it have learned.
+ */
+interface Duplicates {
+  count: number;
+  readonly reads: SharedCalls<Reply<Result>>;
+  turns: SharedCalls;
+  /** The result with the largest token. */
+  newest?: Result;
+  /** Label of the process that had the lock at the last attempt. */
+  heldBy?: string | undefined;
+  /** Time since which the caller whose turn it is has been waiting for another process. */
+  watchedSinceMs?: number | undefined;
+  /** The last run that failed here, whose error need not be restored from the table. */
+  failed?: { readonly token: number; readonly error: unknown };
+  /** The table's last fault, which also ends the calls that began by `beganMs` in `invocation`. */
+  fault?: {
+    readonly error: unknown;
+    readonly beganMs: number;
+    readonly invocation: Invocation | undefined;
+  };
+}
+
+/** Gets the result for a call, from its own run or from another caller's. */
+export async function callOnce(call: Call): Promise<Success> {
+  const { runtime, key } = call;
+  const name = `once '${key}'`;
+  const byKey = runtime.shared('once', () => new Map<string, Duplicates>());
+  const duplicates = byKey.get(key) ?? {
+    count: 0,
+    reads: new SharedCalls(runtime, name),
+    turns: new SharedCalls(runtime, name),
+  };
+  byKey.set(key, duplicates);
+  duplicates.count += 1;
+  try {
+    return await new OnceCall(call, name, duplicates).finish();
+  } finally {
+    duplicates.count -= 1;
+    // A run may go on without its caller. It keeps its lock, where later calls find it.
+    if (duplicates.count === 0) byKey.delete(key);
+  }
+}
+
+class OnceCall {
+  readonly #call: Call;
+  readonly #name: string;
+  readonly #duplicates: Duplicates;
+  /** For the run, which must be recorded also if the caller has left. */
+  readonly #table: RetryingClient;
+  readonly #address: ItemAddress;
+  readonly #beganMs: number;
+  readonly #limitMs: number;
+  /** Ends the wait for other callers. */
+  readonly #deadline: DerivedAbort;
+  /** Time at which requests are given up: late, so that a `timeoutMs` of 0 has a try. */
+  #giveUpAtMs: number;
+  /** Token of the result that was recorded when this call began. */
+  #since = 0;
+  /** Set while the function runs, which may be longer than the call if its signal aborts. */
+  #running: Promise<unknown> | undefined;
+
+  constructor(call: Call, name: string, duplicates: Duplicates) {
+    const { runtime, key, timeoutMs, signal } = call;
+    const { clock, invocations, requestTimeoutMs } = runtime.client;
+    const resource = { kind: KIND, name: key, part: 'result' };
+    this.#call = call;
+    this.#name = name;
+    this.#duplicates = duplicates;
+    this.#table = recordClient(runtime, resource);
+    this.#address = runtime.client.addressOf(resource);
+    this.#beganMs = clock.monotonicMs();
+    this.#giveUpAtMs = this.#beganMs + (timeoutMs ?? Infinity) + requestTimeoutMs;
+    this.#limitMs = invocations.limitMs(timeoutMs) ?? Infinity;
+    this.#deadline = invocations.deadline(timeoutMs, () => TIME_IS_UP, signal, runtime.closing);
+  }
+
+  async finish(): Promise<Success> {
+    const result = await this.#findResult().finally(() => {
+      this.#deadline.dispose();
+      if (this.#running) Callback.extendUntil(this.#running, this.#call.runtime.closeTimeoutMs);
+    });
+    const { outcome, token } = result;
+    const { failed } = this.#duplicates;
+    if (outcome.kind === 'threw') {
+      throw token === failed?.token ? failed.error : restoreError(outcome);
+    }
+    if (!this.#isForOtherPayload(result)) return outcome;
+    const why =
+      'the key was already used with another fingerprint. Use a new key for a new payload';
+    throw new HoldfastError('fingerprint-mismatch', `${this.#name}: ${why}`);
+  }
+
+  readonly #timedOut = (): Error =>
+    new AcquireTimeoutError(this.#name, this.#limitMs, this.#duplicates.heldBy);
+
+  async #findResult(): Promise<Result> {
+    const first = await this.#readTogether();
+    this.#since = first?.token ?? 0;
+    if (this.#applies(first)) return first;
+    const { runtime, signal } = this.#call;
+    const duplicates = this.#duplicates;
+    const watchedMs = runtime.client.clock.monotonicMs() - (duplicates.watchedSinceMs ?? Infinity);
+    // A caller goes ahead if the others would find out too late for it that the key is free.
+    if (watchedMs > this.#limitMs || (this.#limitMs === 0 && duplicates.heldBy === undefined)) {
+      duplicates.turns = new SharedCalls(runtime, this.#name);
+      duplicates.watchedSinceMs = undefined;
+    }
+    const caller = { signal, timeoutMs: this.#leftMs(), timedOut: this.#timedOut };
+    return duplicates.turns.queue(caller, (endTurn) => this.#takeTurn(endTurn));
+  }
+
+  async #takeTurn(endTurn: () => void): Promise<Result> {
+    const { clock, invocations } = this.#call.runtime.client;
+    const { newest, fault } = this.#duplicates;
+    const invocation = invocations.current;
+    if (this.#applies(newest)) return newest;
+    // Otherwise, each caller in the queue would sit out an outage after the one before it.
+    const isSameWait = fault !== undefined && (fault.invocation ?? invocation) === invocation;
+    if (isSameWait && this.#beganMs <= fault.beganMs) throw fault.error;
+    const turnMs = clock.monotonicMs();
+    try {
+      return await this.#runOrWait(endTurn);
+    } catch (error) {
+      // The time may have run out before the first response showed the holder.
+      if (error === TIME_IS_UP) throw this.#timedOut();
+      if (failureOf(error) !== undefined) {
+        const beganMs = Math.max(turnMs, clock.monotonicMs() - OUTAGE_MAX_MS.wait);
+        this.#duplicates.fault = { error, beganMs, invocation };
+      }
+      throw error;
+    }
+  }
+
+  async #runOrWait(endTurn: () => void): Promise<Result> {
+    const { runtime, key, leaseMs } = this.#call;
+    const { clock, requestTimeoutMs } = runtime.client;
+    const { signal } = this.#deadline;
+    const duplicates = this.#duplicates;
+    const runner = new JobRunner(holdsOf(runtime), { kind: KIND, name: key }, signal);
+    const run = (hold: Hold) => {
+      // A function that goes on after its lock is lost must not keep the others from taking over.
+      onAbort([hold.signal], endTurn);
+      return this.#run(hold);
+    };
+    while (true) {
+      const attempt = await this.#beforeGivingUp((giveUp) =>
+        runner.tryRun({ leaseMs }, run, giveUp),
+      );
+      if (attempt.kind === 'busy') {
+        duplicates.heldBy = attempt.holder?.label;
+        duplicates.watchedSinceMs = clock.monotonicMs();
+        await runner.waitFor(attempt.holder?.token, FIRST_POLL_MS);
+      } else {
+        // The caller's own run has no limit, so there must be time left to read its result.
+        this.#giveUpAtMs = Math.max(this.#giveUpAtMs, clock.monotonicMs() + requestTimeoutMs);
+      }
+      const last = attempt.kind === 'ran' ? attempt.value : await this.#readTogether();
+      if (this.#applies(last)) return last;
+      signal.throwIfAborted();
+    }
+  }
+
+  /** Runs the function under the lock, and returns the result that is recorded afterwards. */
+  async #run(hold: Hold): Promise<Result | undefined> {
+    const { runtime, fn, digest, signal, ignoreResult, keepMs = DAY_MS } = this.#call;
+    const { time, label } = runtime.client;
+    const { token } = hold;
+    this.#duplicates.heldBy = label;
+    this.#duplicates.watchedSinceMs = undefined;
+    // Another run may have ended before this process got the lock.
+    const before = await this.#read();
+    if (this.#applies(before)) return before;
+    signal?.throwIfAborted();
+    // If reading the record took long, the lock may be lost and another process may run by now.
+    hold.signal.throwIfAborted();
+    const running = outcomeOf(() => fn(hold), ignoreResult ? undefined : warnOfLoss);
+    this.#running = running;
+    const outcome = await running;
+    this.#running = undefined;
+    if (outcome.kind === 'threw') {
+      // The run was interrupted, not completed, so another caller's function has to run.
+      if (wasInterrupted(hold)) throw hold.signal.reason;
+      this.#duplicates.failed = { token, error: outcome.error };
+    }
+    // The table's time is forgotten during a long run without requests. A read brings it back.
+    if (!time.isKnown) await this.#read();
+    const isKept = outcome.kind !== 'threw' && keepMs > 0;
+    const until = isKept ? Math.min(time.latest() + Math.ceil(keepMs), 1_000 * NEVER) : 0;
+    return this.#store({ token, until, outcome, fingerprint: digest }, before);
+  }
+
+  async #store(own: Result, before: Result | undefined): Promise<Result | undefined> {
+    const { time } = this.#call.runtime.client;
+    const retry = this.#table.loop();
+    let seen = before;
+    while (true) {
+      const put = putResult(this.#address, own, seen, time.latest());
+      const { kind, row } = await this.#table.write(put, resultOf);
+      seen = this.#learn(row) ?? (await this.#read());
+      const isReplaceable = seen === undefined || supersedes(own, seen, time.now().earliest);
+      if (kind === 'applied' || !isReplaceable) return seen;
+      await retry.refused();
+    }
+  }
+
+  async #read(): Promise<Result | undefined> {
+    return this.#learn(await this.#table.read(this.#address, resultOf));
+  }
+
+  /** Reads the result with one request for all callers, and retries on this caller's own terms. */
+  #readTogether(): Promise<Result | undefined> {
+    const { runtime } = this.#call;
+    const { client } = runtime;
+    const read = async (): Promise<Reply<Result>> => {
+      const reply = await client.read(this.#address, true, resultOf);
+      const isUsable = 'failure' in reply || client.time.isKnown;
+      return isUsable ? reply : { kind: 'failed', failure: NO_TIME };
+    };
+    return this.#beforeGivingUp(async (signal) => {
+      const table = runtime.retrying(this.#name, { outageMaxMs: OUTAGE_MAX_MS.wait, signal });
+      const { row } = await table.send(() => this.#duplicates.reads.share({ signal }, read));
+      return this.#learn(row);
+    });
+  }
+
+  /** Gives a step a signal that aborts a request timeout after `timeoutMs`. */
+  #beforeGivingUp<Value>(step: (signal: AbortSignal) => Promise<Value>): Promise<Value> {
+    const { runtime, signal } = this.#call;
+    const { clock } = runtime.client;
+    const leftMs = Math.max(0, this.#giveUpAtMs - clock.monotonicMs());
+    const silent = () =>
+      new HoldfastError('store-unavailable', `${this.#name}: no response within timeoutMs`);
+    const limitMs = Number.isFinite(leftMs) ? leftMs : undefined;
+    const giveUp = deriveDeadline(clock, limitMs, silent, signal, runtime.closing);
+    return step(giveUp.signal).finally(giveUp.dispose);
+  }
+
+  /** The rest of `timeoutMs`. */
+  #leftMs(): number | undefined {
+    const { runtime, timeoutMs } = this.#call;
+    if (timeoutMs === undefined) return undefined;
+    return Math.max(0, this.#beganMs + timeoutMs - runtime.client.clock.monotonicMs());
+  }
+
+  #learn(result: Result | undefined): Result | undefined {
+    const duplicates = this.#duplicates;
+    if (result && result.token > (duplicates.newest?.token ?? 0)) duplicates.newest = result;
+    return result;
+  }
+
+  /** True if this call ends with the result, instead of running the function. */
+  #applies(result: Result | undefined): result is Result {
+    if (result === undefined) return false;
+    if (result.outcome.kind === 'threw' && this.#isForOtherPayload(result)) return false;
+    // A run with a larger token ended after this call began, so its result is fresh enough.
+    return result.token > this.#since || this.#call.runtime.client.time.latest() < result.until;
+  }
+
+  #isForOtherPayload({ fingerprint }: Result): boolean {
+    const { digest } = this.#call;
+    return digest !== undefined && fingerprint !== undefined && fingerprint !== digest;
+  }
+}
+
+function warnOfLoss(description: string): void {
+  // Without indexes, so that a long list causes one warning.
+  const part = description.replace(/\.\d+\b/g, '[]');
+  warn('HOLDFAST_LOSSY_RESULT', `once() stores results as JSON, which loses data: ${part}`);
+}

@@ -1,0 +1,78 @@
+import { type Attributes, attributesBytes } from '../table/attribute.ts';
+import { readUnits } from '../table/memory/capacity.ts';
+import { holds } from '../table/memory/condition.ts';
+import { checkTargets, updated } from '../table/memory/update.ts';
+import type { Draft } from './draft.ts';
+import { type Dynalite, type Item, type Message, ServiceError } from './dynalite.ts';
+import { project } from './projection.ts';
+import type { Request } from './request.ts';
+import { checkItem, checkKey, checkScalarKeys, listKeyNames } from './schema.ts';
+import { decodeItem, encodeItem } from './wire.ts';
+
+/** The drafts to store together, and the response to send after that. */
+export interface Outcome {
+  readonly drafts: readonly Pick<Draft, 'writes' | 'items'>[];
+  readonly output: Message;
+}
+
+/**
+ * Runs a `GetItem`, `PutItem`, `UpdateItem` or `DeleteItem` on a draft, with the memory engine's
+ * evaluation of conditions and updates.
+ *
+ * @throws ServiceError, InvalidRequest
+ */
+export async function runOnItem(
+  dynalite: Dynalite,
+  draft: Draft,
+  request: Request,
+): Promise<Message> {
+  const { operation, input, expressions } = request;
+  const { scope, condition, update, targets, projection } = expressions;
+  const table = await dynalite.describe(input.TableName as string);
+  const given = decodeItem((input.Item ?? input.Key) as Item);
+  if (operation === 'PutItem') checkItem(table, given);
+  else checkKey(table, given);
+  checkTargets(targets, listKeyNames(table));
+  checkScalarKeys(table, projection ?? targets);
+  const before = await draft.read(table, given);
+
+  if (operation === 'GetItem') {
+    draft.bytes = attributesBytes(before);
+    const units = readUnits(draft.bytes, input.ConsistentRead === true);
+    draft.charges.push({ table: table.TableName, units });
+    return { Item: before && encodeItem(project(before, projection)) };
+  }
+  if (condition !== undefined && !holds(condition, { ...scope, item: before ?? {} })) {
+    const isAsked = input.ReturnValuesOnConditionCheckFailure === 'ALL_OLD';
+    throw new ServiceError('ConditionalCheckFailedException', 'The conditional request failed', {
+      Item: isAsked ? before && encodeItem(before) : undefined,
+    });
+  }
+  let after = operation === 'PutItem' ? given : undefined;
+  if (operation === 'UpdateItem') {
+    const item = before ?? given;
+    after = update === undefined ? item : updated(update, targets, { ...scope, item });
+    checkItem(table, after);
+  }
+  draft.write(table, before, after);
+  if (table.LocalSecondaryIndexes !== undefined) {
+    const key = encodeItem(project(given, [listKeyNames(table).slice(0, 1)]));
+    draft.collection = { table: table.TableName, key };
+  }
+  return { Attributes: selectReturned(request, before, after) };
+}
+
+function selectReturned(
+  { input, expressions: { targets, update } }: Request,
+  before: Attributes | undefined,
+  after: Attributes | undefined,
+): Item | undefined {
+  const [extent, version] = `${input.ReturnValues}`.split('_');
+  const item = version === 'OLD' ? before : version === 'NEW' ? after : undefined;
+  if (item === undefined) return undefined;
+  // Removals come last. What has moved into the place of a removed element was not updated.
+  const removals = version === 'NEW' ? (update?.remove.length ?? 0) : 0;
+  const paths = extent === 'ALL' ? undefined : targets.slice(0, targets.length - removals);
+  const returned = project(item, paths);
+  return Object.keys(returned).length === 0 ? undefined : encodeItem(returned);
+}

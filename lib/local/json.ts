@@ -1,0 +1,36 @@
+import { InvalidRequest } from '../table/memory/invalid-request.ts';
+import { DEPTH_MAX, setAttribute, tooDeep } from '../table/memory/value.ts';
+
+/** Adapts the JSON of a request to what dynalite's validation can take, and back. */
+
+/** A level of an item is two of JSON. The rest is for the request around the item. */
+const JSON_DEPTH_MAX = 2 * DEPTH_MAX + 16;
+
+/** Refuses nesting that would overflow the stack, and drops the `+` that numbers may have. */
+export function prepareJson(value: unknown, depth = 0): void {
+  if (typeof value !== 'object' || value === null) return;
+  if (depth > JSON_DEPTH_MAX) throw tooDeep();
+  const object = value as Record<string, unknown>;
+  if (typeof object.N === 'string') object.N = dropPlus(object.N);
+  if (Array.isArray(object.NS)) object.NS = object.NS.map(dropPlus);
+  for (const member of Object.values(object)) prepareJson(member, depth + 1);
+}
+
+function dropPlus(number: unknown): unknown {
+  return typeof number === 'string' ? number.replace(/^\+(?=[\d.])/, '') : number;
+}
+
+/**
+ * Completes dynalite's typed copy of an input. That has turned a map's entry named `__proto__` into
+ * a prototype, and still has the nulls of lists and maps, on which its operations would crash.
+ */
+export function completeCopy(value: unknown): void {
+  if (value === null) throw new InvalidRequest('A member of a list or a map must not be null');
+  if (typeof value !== 'object') return;
+  const entry = Object.getPrototypeOf(value);
+  // Not compared with `Object.prototype`, of which Jest has several.
+  if (!Array.isArray(value) && Object.getPrototypeOf(entry) !== null) {
+    setAttribute(Object.setPrototypeOf(value, Object.prototype), '__proto__', entry);
+  }
+  for (const member of Object.values(value)) completeCopy(member);
+}

@@ -1,0 +1,120 @@
+import { type Attributes, attributesBytes } from '../table/attribute.ts';
+import { readUnits } from '../table/memory/capacity.ts';
+import { holds } from '../table/memory/condition.ts';
+import { InvalidRequest, invalidValue } from '../table/memory/invalid-request.ts';
+import { PAGE_BYTES_MAX } from '../table/memory/limits.ts';
+import { reportCapacity } from './consumed.ts';
+import { Draft } from './draft.ts';
+import type { Dynalite, Item, Message } from './dynalite.ts';
+import { listTestedPaths } from './expressions.ts';
+import { project } from './projection.ts';
+import type { Request } from './request.ts';
+import {
+  checkKeyLengths,
+  checkScalarKeys,
+  listIndexes,
+  listKeyNames,
+  listProjected,
+  type Schema,
+  type TableIndex,
+} from './schema.ts';
+import { decodeItem, encodeItem } from './wire.ts';
+
+type KeyConditions = Readonly<Record<string, { AttributeValueList?: readonly Item[string][] }>>;
+
+/**
+ * Runs a `Query` or `Scan`. dynalite finds the range of items. The size of the page, its price,
+ * the filter and the projection are computed here.
+ */
+export async function readPage(dynalite: Dynalite, request: Request): Promise<Message> {
+  const { operation, input, expressions } = request;
+  const { scope, condition, projection } = expressions;
+  const table = await dynalite.describe(input.TableName as string);
+  const index = listIndexes(table).find(({ IndexName }) => IndexName === input.IndexName);
+  checkPaths(table, index, request);
+  const needsItems = index !== undefined && needsTable(table, index, request);
+  const { QueryFilter, ScanFilter, AttributesToGet, Select, ReturnConsumedCapacity, ...range } =
+    input;
+  const page = await dynalite.run(operation, range);
+  const found = isPastLastHash(input) ? { Items: [], LastEvaluatedKey: undefined } : page;
+
+  const draft = new Draft(dynalite);
+  const isConsistent = input.ConsistentRead === true;
+  const scanned: Attributes[] = [];
+  const matching: Attributes[] = [];
+  const showsEntries = Select !== 'ALL_ATTRIBUTES' && projection === undefined;
+  let bytes = 0;
+  for (const stored of found.Items as Item[]) {
+    if (bytes >= PAGE_BYTES_MAX) break;
+    const entry = decodeItem(stored);
+    scanned.push(entry);
+    bytes += attributesBytes(entry);
+    const item = (needsItems && (await draft.read(table, entry))) || entry;
+    if (needsItems) {
+      const units = readUnits(attributesBytes(item), isConsistent);
+      draft.charges.push({ table: table.TableName, units });
+    }
+    if (condition !== undefined && !holds(condition, { ...scope, item })) continue;
+    matching.push(showsEntries ? entry : project(item, projection));
+  }
+  draft.charges.push({ table: table.TableName, index, units: readUnits(bytes, isConsistent) });
+  const keyPaths = listKeyNames(table, index ?? table).map((name) => [name]);
+  return {
+    Items: Select === 'COUNT' ? undefined : matching.map(encodeItem),
+    Count: matching.length,
+    ScannedCount: scanned.length,
+    LastEvaluatedKey:
+      bytes < PAGE_BYTES_MAX
+        ? found.LastEvaluatedKey
+        : encodeItem(project(scanned.at(-1) ?? {}, keyPaths)),
+    ConsumedCapacity: reportCapacity(draft.charges, input)[0],
+  };
+}
+
+/** dynalite divides 4,096 hashes among the segments, and gives all to those after the last. */
+function isPastLastHash({ Segment = 0, TotalSegments = 1 }: Message): boolean {
+  return (4_096 * Number(Segment)) / Number(TotalSegments) > 4_095;
+}
+
+function checkPaths(table: Schema, index: TableIndex | undefined, request: Request): void {
+  const { operation, input, expressions } = request;
+  const tested = listTestedPaths(expressions);
+  checkScalarKeys(table, [...(expressions.projection ?? []), ...tested]);
+  // dynalite reports an index that doesn't exist.
+  if (operation !== 'Query' || index?.IndexName !== input.IndexName) return;
+  const key = listKeyNames(index ?? table).find((name) => tested.some(([head]) => head === name));
+  if (key !== undefined) {
+    throw new InvalidRequest(
+      `${input.QueryFilter ? 'QueryFilter' : 'Filter Expression'} can only contain non-primary ` +
+        `key attributes: Primary key attribute: ${key}`,
+    );
+  }
+  for (const [name, test] of Object.entries(input.KeyConditions as KeyConditions)) {
+    for (const value of test.AttributeValueList ?? []) {
+      checkKeyLengths(index ?? table, decodeItem({ [name]: value }));
+    }
+  }
+}
+
+/** A local index fetches the attributes that it lacks from the table. A global one can't. */
+function needsTable(table: Schema, index: TableIndex, { input, expressions }: Request): boolean {
+  const projected = listProjected(table, index);
+  if (projected === undefined) return false;
+  const isLacking = (name: unknown) => !projected.includes(name as string);
+  const lacking = (expressions.projection ?? []).map(([name]) => name).filter(isLacking);
+  const wantsAll = input.Select === 'ALL_ATTRIBUTES';
+  if (index.kind === 'Local') {
+    const testsLacking = listTestedPaths(expressions).some(([name]) => isLacking(name));
+    return wantsAll || lacking.length > 0 || testsLacking;
+  }
+  if (wantsAll) {
+    throw invalidValue(
+      'Select type ALL_ATTRIBUTES is not supported for global secondary index ' +
+        `${index.IndexName} because its projection type is not ALL`,
+    );
+  }
+  if (lacking.length === 0) return false;
+  throw invalidValue(
+    `Global secondary index ${index.IndexName} does not project [${lacking.join(', ')}]`,
+  );
+}

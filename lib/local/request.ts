@@ -1,0 +1,127 @@
+import { attributesBytes } from '../table/attribute.ts';
+import { InvalidRequest, invalidValue } from '../table/memory/invalid-request.ts';
+import type { KeyTest } from '../table/memory/key-condition.ts';
+import { ITEM_BYTES_MAX, isLonger, itemTooLarge } from '../table/memory/limits.ts';
+import { resolveTableName } from '../table/memory/table-name.ts';
+import { stored } from '../table/memory/value.ts';
+import {
+  type Dynalite,
+  EXPRESSION_PARAMETERS,
+  type Item,
+  type Message,
+  type Rules,
+} from './dynalite.ts';
+import { type Expressions, readExpressions, readLegacyParameters } from './expressions.ts';
+import { COMPARATORS } from './legacy.ts';
+import { listIndexes, listKeyNames, type Schema } from './schema.ts';
+import { decodeItem, encodeValue } from './wire.ts';
+
+/** An input that is valid as far as one can tell without its table. */
+export interface Request {
+  readonly operation: string;
+  /** Without the expressions, which dynalite never sees. */
+  readonly input: Message;
+  readonly expressions: Expressions;
+}
+
+const INDEX_NAME_BYTES_MAX = 255;
+const PROJECTED_ATTRIBUTES_MAX = 100;
+
+/** @throws ServiceError, InvalidRequest */
+export function parseRequest(
+  dynalite: Dynalite,
+  operation: string,
+  given: Message,
+  rules?: Rules,
+): Request {
+  const { TableName } = given;
+  const isArnAllowed = typeof TableName === 'string' && operation !== 'CreateTable';
+  const named = isArnAllowed ? { ...given, TableName: resolveTableName(TableName) } : given;
+  const typed = dynalite.checkShape(operation, named, rules);
+  const hasExpressions = EXPRESSION_PARAMETERS.some((name) => name in typed);
+  const input = Object.fromEntries(
+    Object.entries(typed).filter(([name]) => !name.includes('Expression')),
+  );
+  const parsed = hasExpressions ? readExpressions(dynalite, typed) : undefined;
+  if (parsed?.keyTests !== undefined) input.KeyConditions = toKeyConditions(parsed.keyTests);
+  dynalite.checkContent(operation, input);
+  if (input.Item !== undefined) {
+    const item = stored(decodeItem(input.Item as Item));
+    if (attributesBytes(item) > ITEM_BYTES_MAX) throw itemTooLarge('put');
+  }
+  if (operation === 'CreateTable') checkIndexes(input);
+  if (
+    (input.Tags as Message[] | undefined)?.some(({ Key, Value }) => !Key || Value === undefined)
+  ) {
+    throw invalidValue('A tag must have a key and a value');
+  }
+  // dynalite overlooks segment 0.
+  if (input.Segment === 0 && input.TotalSegments === undefined) {
+    throw new InvalidRequest(
+      'The TotalSegments parameter is required but was not present in the request when Segment ' +
+        'parameter is present',
+    );
+  }
+  const expressions = parsed ?? readLegacyParameters(input);
+  checkSelect(input, expressions);
+  return { operation, input, expressions };
+}
+
+function toKeyConditions(tests: readonly KeyTest[]): Message {
+  const entries = tests.map(({ name, operator, values }) => {
+    const [ComparisonOperator = operator.toUpperCase()] =
+      Object.entries(COMPARATORS).find(([, sign]) => sign === operator) ?? [];
+    return [name, { ComparisonOperator, AttributeValueList: values.map(encodeValue) }];
+  });
+  return Object.fromEntries(entries);
+}
+
+function checkSelect({ Select, IndexName }: Message, { projection }: Expressions): void {
+  if (Select === undefined) return;
+  if (Select === 'SPECIFIC_ATTRIBUTES' && projection === undefined) {
+    throw new InvalidRequest(
+      'Must specify the AttributesToGet or ProjectionExpression when choosing to get ' +
+        'SPECIFIC_ATTRIBUTES',
+    );
+  }
+  if (Select !== 'SPECIFIC_ATTRIBUTES' && projection !== undefined) {
+    throw new InvalidRequest(
+      `Cannot specify the AttributesToGet or ProjectionExpression when choosing to get ${Select}`,
+    );
+  }
+  if (Select === 'ALL_PROJECTED_ATTRIBUTES' && IndexName === undefined) {
+    throw new InvalidRequest(
+      'ALL_PROJECTED_ATTRIBUTES can be used only when Querying using an IndexName',
+    );
+  }
+}
+
+function checkIndexes(input: Message): void {
+  const table = input as unknown as Schema;
+  const indexes = listIndexes(table);
+  const used = listKeyNames(table, ...indexes);
+  if (table.AttributeDefinitions.length > used.length) {
+    throw invalidValue(`Some AttributeDefinitions are not used. Keys used: [${used.join(', ')}]`);
+  }
+  for (const index of indexes) {
+    const { IndexName, Projection, kind } = index;
+    if (Projection.ProjectionType === 'INCLUDE' && Projection.NonKeyAttributes === undefined) {
+      throw invalidValue('ProjectionType is INCLUDE, but NonKeyAttributes is not specified');
+    }
+    const needsThroughput = kind === 'Global' && input.BillingMode !== 'PAY_PER_REQUEST';
+    if (needsThroughput && !('ProvisionedThroughput' in index)) {
+      throw invalidValue(`ProvisionedThroughput must be specified for index: ${IndexName}`);
+    }
+  }
+  const projected = indexes.flatMap(({ Projection }) => Projection.NonKeyAttributes ?? []);
+  if (projected.length > PROJECTED_ATTRIBUTES_MAX) {
+    throw invalidValue(
+      `Number of projected attributes in all indexes exceeds limit of ${PROJECTED_ATTRIBUTES_MAX}`,
+    );
+  }
+  if (
+    [...listKeyNames(...indexes), ...projected].some((name) => isLonger(name, INDEX_NAME_BYTES_MAX))
+  ) {
+    throw invalidValue(`An attribute name in an index exceeds ${INDEX_NAME_BYTES_MAX} bytes`);
+  }
+}

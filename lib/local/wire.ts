@@ -1,0 +1,39 @@
+import type { Attribute, Attributes } from '../table/attribute.ts';
+import { setAttribute } from '../table/memory/value.ts';
+import type { Item } from './dynalite.ts';
+
+/** Requests and dynalite's store have bytes in base64. The memory engine's rules take arrays. */
+
+export function decodeItem(item: Item): Attributes {
+  return convertItem(item, (text) => Buffer.from(text as string, 'base64')) as Attributes;
+}
+
+export function decodeValue(value: Item[string]): Attribute {
+  return decodeItem({ value }).value as Attribute;
+}
+
+export function encodeItem(item: Attributes): Item {
+  return convertItem(item, (bytes) => Buffer.from(bytes as Uint8Array).toString('base64'));
+}
+
+export function encodeValue(value: Attribute): Item[string] {
+  return encodeItem({ value }).value as Item[string];
+}
+
+type Convert = (binary: unknown) => unknown;
+
+function convertItem(item: Item, convert: Convert): Item {
+  const converted: Record<string, Attribute> = {};
+  for (const [name, value] of Object.entries(item)) {
+    setAttribute(converted, name, convertValue(value, convert) as Attribute);
+  }
+  return converted;
+}
+
+function convertValue(value: Item[string], convert: Convert): Item[string] {
+  if ('B' in value) return { B: convert(value.B) };
+  if ('BS' in value) return { BS: (value.BS as unknown[]).map(convert) };
+  if ('M' in value) return { M: convertItem(value.M as Item, convert) };
+  if (!('L' in value)) return value;
+  return { L: (value.L as Item[string][]).map((member) => convertValue(member, convert)) };
+}

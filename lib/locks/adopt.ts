@@ -1,0 +1,227 @@
+import { awaitBriefly } from '../hold/cleanup.ts';
+import type { Granted } from '../hold/grant.ts';
+import type { HeldRow, Proposal } from '../hold/held-row.ts';
+import type { Hold, SharedHold } from '../hold/hold.ts';
+import { Holdable, type LeaseOptions } from '../hold/holdable.ts';
+import { holdsOf } from '../hold/holds.ts';
+import type { LocalQueue } from '../hold/local-queue.ts';
+import { type Holder, proposeToken, type Row, TOKENS_PER_GRANT } from '../hold/rows.ts';
+import { type HoldfastInstance, runtimeOf } from '../runtime/runtime.ts';
+import type { Failure, WriteStatement } from '../table/engine.ts';
+import { errorOf } from '../table/failure.ts';
+import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { checkKnown } from '../util/option-checks.ts';
+import { changeEntry, findMoved, type SentMove, undoMoves } from './export-moves.ts';
+import { freeEntry, moveEntry, restoreEntry } from './export-rows.ts';
+import { buildAdopterId, buildBorrowerId, findState } from './export-state.ts';
+import {
+  busyError,
+  type Exported,
+  type ExportedHold,
+  type ExportedSlot,
+  termsOf,
+} from './exported.ts';
+import { hasFullLease } from './full-lease.ts';
+import type { Slot } from './slots.ts';
+
+/** Options for adopting a hold. */
+export interface AdoptOptions extends LeaseOptions {
+  /**
+   * For steps that may be retried. When this hold is released or its process dies, the export stays
+   * reserved and can be adopted again, until `releaseExport` or the end of its `leaseMs`.
+   * @default false
+   */
+  readonly repeatable?: boolean | undefined;
+}
+
+/** On a network that is always slow, further attempts at a full lease would gain nothing. */
+const RETAKES_MAX = 2;
+const NOT_UNDONE: Failure = {
+  reason: 'timeout',
+  retryable: true,
+  message: 'an adoption that failed earlier is not undone yet',
+};
+
+/** The hold that {@link adopt} returns for each kind of export. */
+export type Adopted<From extends Exported> = [From] extends [ExportedHold]
+  ? Hold
+  : [From] extends [ExportedSlot]
+    ? Slot
+    : SharedHold;
+
+/**
+ * Continues an exported hold, without a moment in which another process could acquire it. The token
+ * is larger than those of the exporter and of earlier adopters, whose fenced writes are then
+ * refused. Costs one read and one write unit.
+ *
+ * @throws
+ * - `export-stale` if the export was adopted without `repeatable`, released, or has expired
+ * - `export-busy` while the hold of a `repeatable` adopter lasts, up to a lease after its crash
+ * - `invalid-argument`, and the errors of `Lock.tryAcquire`
+ *
+ * @example
+ * ```ts
+ * await using hold = await adopt(holdfast, event.lock);
+ * ```
+ */
+export async function adopt<From extends Exported = ExportedHold>(
+  holdfast: HoldfastInstance,
+  exported: From,
+  options: AdoptOptions = {},
+): Promise<Adopted<From>> {
+  checkKnown(options, ['leaseMs', 'repeatable']);
+  const { repeatable = false, ...lease } = options;
+  if (typeof repeatable !== 'boolean') {
+    throw new InvalidArgumentError('repeatable', 'true or false', repeatable);
+  }
+  const terms = termsOf(exported);
+  const runtime = runtimeOf(holdfast);
+  runtime.closing.throwIfAborted();
+  const queue = new Holdable(holdsOf(runtime), terms).queue(lease);
+  const failed = runtime.shared('failed adoptions', () => new Set<FailedAdoption>());
+  const adoption = new Adoption(queue, exported.id, { repeatable, failed });
+  const work = adoption.run(runtime.closing);
+  runtime.track(work);
+  return (await work) as Adopted<From>;
+}
+
+/** A write that adopts an export. */
+type Attempt = SentMove & Proposal;
+
+/** An adoption that is not undone yet. It may be that of another copy of the package. */
+interface FailedAdoption {
+  readonly exportId: string;
+  /** Returns true once the export is back. */
+  undo(): Promise<boolean>;
+}
+
+/** One call of {@link adopt}. */
+class Adoption implements FailedAdoption {
+  readonly #queue: LocalQueue;
+  readonly #row: HeldRow;
+  readonly exportId: string;
+  readonly #isRepeatable: boolean;
+  readonly #failed: Set<FailedAdoption>;
+  /** Of several writes without a response, any one may have been applied. */
+  readonly #sent: Attempt[] = [];
+  #undoing: Promise<boolean> | undefined;
+
+  constructor(
+    queue: LocalQueue,
+    exportId: string,
+    { repeatable, failed }: { readonly repeatable: boolean; readonly failed: Set<FailedAdoption> },
+  ) {
+    this.#queue = queue;
+    this.#row = queue.row;
+    this.exportId = exportId;
+    this.#isRepeatable = repeatable;
+    this.#failed = failed;
+  }
+
+  /** Takes the export. If that fails, puts it back in the background, so that a retry finds it. */
+  async run(closing: AbortSignal): Promise<Hold> {
+    const row = this.#row;
+    await this.#undoEarlier();
+    try {
+      const granted = await this.#take();
+      closing.throwIfAborted();
+      const hold = this.#queue.receive(granted);
+      // Marks the grant, so that its release does not pass it on to another caller in this process.
+      if (this.#isRepeatable) hold.check();
+      return hold;
+    } catch (error) {
+      this.#failed.add(this);
+      row.track(awaitBriefly(row.client, this.undo()));
+      throw error;
+    }
+  }
+
+  /** A retry must not take the entry of its own failed attempt for that of another adopter. */
+  async #undoEarlier(): Promise<void> {
+    const { client, name } = this.#row;
+    for (const earlier of this.#failed) {
+      if (earlier.exportId !== this.exportId) continue;
+      if (await awaitBriefly(client, earlier.undo(), true)) continue;
+      throw errorOf(name, this.#row.failure ?? NOT_UNDONE);
+    }
+  }
+
+  undo(): Promise<boolean> {
+    this.#undoing ??= undoMoves(this.#row, this.#sent).then((isUndone) => {
+      this.#undoing = undefined;
+      if (isUndone) this.#failed.delete(this);
+      return isUndone;
+    });
+    return this.#undoing;
+  }
+
+  async #take(): Promise<Granted> {
+    const row = this.#row;
+    const { request } = this.#queue;
+    const applied = new Set<Attempt>();
+    const last = await changeEntry(row, async (seen) => {
+      if (seen === undefined) return undefined;
+      const own = this.#findOwn(seen);
+      if (own !== undefined) {
+        applied.add(own);
+        const isEnough = hasFullLease(own, request.leaseMs, row.client);
+        // If a late response has cost much of the lease, adopts again from our own entry.
+        if (isEnough || applied.size > RETAKES_MAX) return undefined;
+        return this.#propose(seen, own.to, own.restored.until);
+      }
+      const state = await findState(row, seen, this.exportId);
+      if (state.kind === 'borrowed') throw busyError(row.name, state.entry);
+      if (state.kind === 'expired') return freeEntry(row.address, state.entry, this.#now);
+      if (state.kind !== 'reserved' || state.entry.units !== request.units) return undefined;
+      return this.#propose(seen, state.entry, state.entry.until);
+    });
+    const own = this.#findOwn(last);
+    if (own === undefined) {
+      const message = 'the exported hold was already adopted or released, or has expired';
+      throw new HoldfastError('export-stale', `${row.name}: ${message}`);
+    }
+    const { entry, deadline, to, restored } = own;
+    const restore = () => restoreEntry(row.address, to.id, restored, this.#now);
+    const releasing = this.#isRepeatable ? restore : undefined;
+    const claim = { ...request, id: to.id };
+    return { kind: 'granted', claim, entry, deadline, row: last, releasing };
+  }
+
+  /** Returns the attempt that was applied, unless an operator has ended it since. */
+  #findOwn(row: Row | undefined): Attempt | undefined {
+    const { move, entry } = findMoved(row, this.#sent) ?? {};
+    return entry?.id === move?.to.id ? move : undefined;
+  }
+
+  #propose(seen: Row, from: Holder, reservedUntil: number): WriteStatement {
+    const row = this.#row;
+    const exportId = this.exportId;
+    const { entry: proposed, deadline } = row.propose(this.#queue.request);
+    // The token of a part of the units can be ahead of the row's revision.
+    const token = Math.max(proposeToken(this.#now, seen), from.token + TOKENS_PER_GRANT);
+    const entry = { ...proposed, token };
+    const id = row.client.newId();
+    const to = this.#isRepeatable
+      ? {
+          ...entry,
+          id: buildBorrowerId(id, exportId, entry.until),
+          until: Math.max(reservedUntil, entry.until),
+        }
+      : { ...entry, id: buildAdopterId(id, exportId) };
+    const attempt: Attempt = {
+      event: 'adopted',
+      from,
+      to,
+      isExclusiveGrant: seen.free === 0 && seen.holders.length === 1,
+      restored: { id: exportId, units: from.units, until: reservedUntil, token, isFinal: true },
+      entry,
+      deadline,
+    };
+    this.#sent.push(attempt);
+    return moveEntry(row.address, attempt, this.#now);
+  }
+
+  get #now(): number {
+    return this.#row.client.time.latest();
+  }
+}

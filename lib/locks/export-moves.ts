@@ -1,0 +1,86 @@
+/** Sends the changes of one entry, and undoes those whose caller has given up. */
+import { Cleanup } from '../hold/cleanup.ts';
+import type { HeldRow } from '../hold/held-row.ts';
+import { type Holder, type Row, release } from '../hold/rows.ts';
+import { originalId } from '../hold/tombstone.ts';
+import type { WriteStatement } from '../table/engine.ts';
+import { NO_TIME, RetryLoop, type Round } from '../table/retry-loop.ts';
+import { cancelMove, type Move, restoreEntry } from './export-rows.ts';
+
+/** A row that a response has shown, or its absence. */
+interface Seen {
+  readonly row: Row | undefined;
+}
+
+type Plan = (
+  row: Row | undefined,
+) => Promise<WriteStatement | undefined> | WriteStatement | undefined;
+
+/**
+ * Sends what `plan` finds to do in the row, until it finds nothing. It sees the outcome of each
+ * write, also of one without a response. Returns the last row.
+ *
+ * @param first saves the first read
+ * @throws `store-unavailable` if the table does not respond for 5 seconds
+ */
+export function changeEntry(row: HeldRow, plan: Plan, first?: Seen): Promise<Row | undefined> {
+  const { client } = row;
+  let seen = first;
+  const round = async (last: { isOutdated: boolean }): Promise<Round<Row | undefined>> => {
+    if (last.isOutdated) seen = undefined;
+    const statement = seen && (await plan(seen.row));
+    if (seen !== undefined && statement === undefined) return { kind: 'done', value: seen.row };
+    const isReadBack = statement === undefined;
+    const reply = await (statement ? row.write(statement) : row.read(true));
+    // Plans write expirations, which must not come from a guess.
+    if ('failure' in reply || !client.time.isKnown) {
+      seen = undefined;
+      return { kind: 'failed', failure: 'failure' in reply ? reply.failure : NO_TIME, isReadBack };
+    }
+    seen = reply;
+    if (isReadBack) return { kind: 'read-back' };
+    return reply.kind === 'refused' ? { kind: 'refused' } : { kind: 'progressed' };
+  };
+  return new RetryLoop(client, row.name).repeat(round);
+}
+
+/** A move that was sent. */
+export interface SentMove extends Move {
+  /** The entry that undoes it. Its token must be above that of `from`, for late copies to fail. */
+  readonly restored: Holder;
+}
+
+/** Returns the entry that one of the moves has written, if the row has it. */
+export function findMoved<Sent extends Move>(
+  row: Row | undefined,
+  moves: readonly Sent[],
+): { readonly move: Sent; readonly entry: Holder } | undefined {
+  for (const move of moves) {
+    const entry = row?.holders.find(({ id }) => originalId(id) === move.to.id);
+    if (entry !== undefined) return { move, entry };
+  }
+  return undefined;
+}
+
+/**
+ * Makes sure that none of the moves of one call has an effect, now or later. Outlasts an ordinary
+ * outage. Returns true if it has succeeded.
+ */
+export async function undoMoves(row: HeldRow, moves: readonly SentMove[]): Promise<boolean> {
+  const last = moves.at(-1);
+  if (last === undefined) return true;
+  const { address, client } = row;
+  const cleanup = new Cleanup(row);
+  // Earlier moves depend on the same entry, or on one that has changed for good.
+  const cancelled = await cleanup.cancel(cancelMove(address, last.from));
+  if ('failure' in cancelled) return false;
+  const { move } = findMoved(cancelled.row, moves) ?? {};
+  if (move === undefined) return true;
+  const restore = restoreEntry(address, move.to.id, move.restored, client.time.latest());
+  const restored = await cleanup.cancel(restore);
+  if ('failure' in restored) return false;
+  // It stays if an operator has ended it, or if the export was released meanwhile.
+  const { entry } = findMoved(restored.row, moves) ?? {};
+  if (entry === undefined) return true;
+  return !('failure' in (await cleanup.cancel(release(address, entry.id, client.time.latest()))));
+}

@@ -1,0 +1,197 @@
+import type { Failure } from '../table/engine.ts';
+import { errorOf } from '../table/failure.ts';
+import { RESERVE_MS } from '../table/invocation.ts';
+import { onAbort, raceAbort } from '../util/abort.ts';
+import { Fifo } from '../util/fifo.ts';
+import type { Runtime } from './runtime.ts';
+
+/** One caller's patience. Its wait also ends with its invocation, and when the instance closes. */
+export interface Caller {
+  /** Ends the call, with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** Longest wait. @default no limit, or until shortly before the invocation's deadline */
+  readonly timeoutMs?: number | undefined;
+  /** Makes the error for a wait that took too long. @default `store-unavailable` */
+  readonly timedOut?: ((limitMs: number) => Error) | undefined;
+}
+
+/** A caller of {@link SharedCalls.share}. */
+export interface Sharer extends Caller {
+  /** True if work that has already started will do, as for data that never changes. */
+  readonly joinsLate?: boolean | undefined;
+}
+
+/** Work of several callers. `signal` aborts when the last of them has left. */
+type SharedWork<Result, Options> = (
+  signal: AbortSignal,
+  callers: readonly Options[],
+) => Promise<Result>;
+
+interface Batch<Result, Options> {
+  readonly callers: Set<{ readonly options: Options }>;
+  readonly abandoned: AbortController;
+  readonly result: Promise<Result>;
+  hasStarted: boolean;
+}
+
+const OUT_OF_TIME: Failure = {
+  reason: 'timeout',
+  retryable: false,
+  message: 'no response before the deadline',
+};
+
+/**
+ * The calls of one instance for one resource, which take turns or share their work. Each caller
+ * waits on its own terms, and work that nobody waits for any more never starts.
+ */
+export class SharedCalls<Result = unknown, Options extends Sharer = Sharer> {
+  readonly #runtime: Runtime;
+  readonly #name: string;
+  /** Starts the turns that wait, in order of arrival. */
+  readonly #waiting = new Fifo<() => void>();
+  #freeLanes: number;
+  #batch: Batch<Result, Options> | undefined;
+
+  /**
+   * @param name for error messages, such as `config 'limits'`
+   * @param lanes number of turns that may run at once
+   */
+  constructor(runtime: Runtime, name: string, { lanes = 1 } = {}) {
+    this.#runtime = runtime;
+    this.#name = name;
+    this.#freeLanes = lanes;
+  }
+
+  /**
+   * Runs the caller's own work in its turn, and in its own invocation. `timeoutMs` bounds only the
+   * wait for the turn. Work that has started keeps the turn until it ends or calls `endTurn`, even
+   * if the signal has ended the call.
+   */
+  async queue<Own>(caller: Caller, work: (endTurn: () => void) => Promise<Own>): Promise<Own> {
+    const { signal } = caller;
+    signal?.throwIfAborted();
+    const { turn, endTurn } = this.#enter();
+    try {
+      if (turn !== undefined) await waitAs(this.#runtime, this.#name, caller, turn);
+      signal?.throwIfAborted();
+    } catch (error) {
+      endTurn();
+      throw error;
+    }
+    const working = (async () => work(endTurn))().finally(endTurn);
+    return signal === undefined ? working : raceAbort(working, signal, () => undefined);
+  }
+
+  /**
+   * Returns the result of work that starts after this call, in one turn for all callers who have
+   * gathered by then. It is the `work` of the first of them, and no invocation's deadline applies
+   * to it. Share single attempts and retry around them, so that each caller has its own patience.
+   */
+  async share(caller: Options, work: SharedWork<Result, Options>): Promise<Result> {
+    caller.signal?.throwIfAborted();
+    const last = this.#batch;
+    const canJoin = last !== undefined && (!last.hasStarted || caller.joinsLate === true);
+    const batch = canJoin ? last : this.#openBatch(work);
+    const member = { options: caller };
+    batch.callers.add(member);
+    try {
+      return await waitAs(this.#runtime, this.#name, caller, batch.result);
+    } catch (error) {
+      batch.callers.delete(member);
+      if (batch.callers.size === 0) {
+        this.#closeBatch(batch);
+        batch.abandoned.abort(error);
+      }
+      throw error;
+    }
+  }
+
+  #openBatch(work: SharedWork<Result, Options>): Batch<Result, Options> {
+    const abandoned = new AbortController();
+    const { turn, endTurn } = this.#enter();
+    const run = async (): Promise<Result> => {
+      // Also yields if the turn is free, so that the callers of one tick gather.
+      await turn;
+      try {
+        abandoned.signal.throwIfAborted();
+        batch.hasStarted = true;
+        const callers = [...batch.callers].map(({ options }) => options);
+        return await work(abandoned.signal, callers);
+      } finally {
+        this.#closeBatch(batch);
+        endTurn();
+      }
+    };
+    const result = this.#runtime.client.invocations.withoutDeadline(run);
+    const batch = {
+      callers: new Set<{ options: Options }>(),
+      abandoned,
+      result,
+      hasStarted: false,
+    };
+    this.#batch = batch;
+    return batch;
+  }
+
+  #closeBatch(batch: Batch<Result, Options>): void {
+    if (this.#batch === batch) this.#batch = undefined;
+  }
+
+  /** Takes a lane, or a place in the queue. `endTurn` gives up either, and may be called again. */
+  #enter(): { readonly turn: Promise<void> | undefined; readonly endTurn: () => void } {
+    let start = () => {};
+    let turn: Promise<void> | undefined;
+    if (this.#freeLanes > 0) this.#freeLanes -= 1;
+    else {
+      turn = new Promise((resolve) => {
+        start = resolve;
+      });
+      this.#waiting.add(start);
+    }
+    let hasEnded = false;
+    const endTurn = () => {
+      if (!hasEnded && !this.#waiting.delete(start)) this.#passLane();
+      hasEnded = true;
+    };
+    return { turn, endTurn };
+  }
+
+  #passLane(): void {
+    const start = this.#waiting.first;
+    if (start === undefined) this.#freeLanes += 1;
+    else {
+      this.#waiting.delete(start);
+      start();
+    }
+  }
+}
+
+/**
+ * Waits for work that is not the caller's own, as long as the caller's patience lasts.
+ *
+ * @throws the error of the work or of `timedOut`, the signal's reason, or `closed`
+ */
+export function waitAs<Result>(
+  { client: { clock, invocations }, closing }: Runtime,
+  name: string,
+  { signal, timeoutMs, timedOut }: Caller,
+  work: Promise<Result>,
+): Promise<Result> {
+  // A wait for the table may last as long as a request.
+  const limitMs = invocations.limitMs(timeoutMs, RESERVE_MS[timedOut ? 'wait' : 'request']);
+  // Shared work that waits for more of it must not end with the invocation that happened to start it.
+  const ended =
+    invocations.limitMs(undefined) === undefined ? undefined : invocations.current?.ended;
+  let stopWaiting = () => {};
+  return new Promise<Result>((resolve, reject) => {
+    work.then(resolve, reject);
+    const timeOut = (afterMs: number) => reject(timedOut?.(afterMs) ?? errorOf(name, OUT_OF_TIME));
+    const timer =
+      limitMs === undefined ? undefined : clock.startTimer(limitMs, () => timeOut(limitMs));
+    const stopListening = onAbort([signal, closing, ended], reject);
+    stopWaiting = () => {
+      timer?.cancel();
+      stopListening();
+    };
+  }).finally(() => stopWaiting());
+}

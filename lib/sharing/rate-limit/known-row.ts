@@ -1,0 +1,50 @@
+import { type Instant, instantOf } from '../../table/table-clock.ts';
+import type { Clock } from '../../util/clock.ts';
+import type { BucketRow } from './rows.ts';
+
+/** Leaves a second for a replica to catch up, so that a reset shows within five. */
+const TRUSTED_MS = 4_000;
+
+/** A bucket's row as this process last saw it. Only a reset can have added units since then. */
+export class KnownRow {
+  readonly #clock: Clock;
+  #row: BucketRow | undefined;
+  #asked: Instant | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** 0 without a row. */
+  get fullAt(): number {
+    return this.#row?.fullAt ?? 0;
+  }
+
+  get pausedUntil(): number {
+    return this.#row?.pausedUntil ?? 0;
+  }
+
+  /** Time for which it still answers calls without a request. */
+  get trustedForMs(): number {
+    if (this.#asked === undefined) return 0;
+    const { monotonicMs, wallMs } = instantOf(this.#clock);
+    // Either clock may have stopped in a freeze.
+    const ageMs = Math.max(monotonicMs - this.#asked.monotonicMs, wallMs - this.#asked.wallMs);
+    return Math.max(0, Math.floor(TRUSTED_MS - ageMs));
+  }
+
+  /** @param asked when the request was sent */
+  learn(row: BucketRow | undefined, asked: Instant): void {
+    const newerBy =
+      (row?.resets ?? 0) - (this.#row?.resets ?? 0) || (row?.pausedUntil ?? 0) - this.pausedUntil;
+    // A slow response, or a replica that lags, must not undo a reset or a pause.
+    if (newerBy < 0 && this.trustedForMs > 0) return;
+    this.#row = row;
+    this.#asked = asked;
+  }
+
+  /** Goes on trusting it, so that an outage doesn't turn denials into errors. */
+  extend(): void {
+    this.#asked = instantOf(this.#clock);
+  }
+}

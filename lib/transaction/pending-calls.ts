@@ -1,0 +1,181 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Clock } from '../util/clock.ts';
+import { HoldfastError } from '../util/errors.ts';
+import { yieldToEventLoop } from '../util/event-loop.ts';
+import { type RejectionWatch, watchUnhandledRejections } from '../util/rejections.ts';
+
+/** The run that a callback belongs to. Node restores it when it reports the callback's rejection. */
+const RUNS = new AsyncLocalStorage<PendingCalls>();
+
+/**
+ * The calls that one run of a transaction's function makes. It may leave some unawaited, and the
+ * commit must neither miss their writes nor overlook their failures.
+ */
+export class PendingCalls {
+  readonly #clock: Clock;
+  readonly #signal: AbortSignal;
+  readonly #pending = new Set<Promise<unknown>>();
+  readonly #failures: { readonly error: unknown; readonly call: Pick<Tracked, 'isHandled'> }[] = [];
+  #started = 0;
+  #hasReturned = false;
+  #isOver = false;
+  /** The first failure that rules out a commit. */
+  #fatal: { readonly error: unknown } | undefined;
+
+  /** @param signal makes all further calls fail */
+  constructor(clock: Clock, signal: AbortSignal) {
+    this.#clock = clock;
+    this.#signal = signal;
+  }
+
+  /** Runs the function, and waits for its calls and for those that they start. */
+  async run<Value>(body: () => Promise<Value> | Value): Promise<Value> {
+    const watch = this.#watch();
+    try {
+      const value = await this.#runToEnd(body);
+      const unhandled = this.#failures.find(({ call }) => !call.isHandled);
+      const [ofCallback] = watch.reasons().map((error) => ({ error }));
+      const failure = this.#fatal ?? ofCallback ?? unhandled;
+      if (failure !== undefined) throw failure.error;
+      return value;
+    } finally {
+      this.#isOver = true;
+      watch.stop();
+    }
+  }
+
+  /** Tracks an asynchronous call. Checks count as writes, because the commit depends on them. */
+  track<Result>(kind: 'read' | 'write', start: () => Promise<Result>): Promise<Result> {
+    if (this.#isOver) return Promise.reject(tooLate());
+    const work = (async () => {
+      this.#signal.throwIfAborted();
+      return start();
+    })();
+    const ended: Promise<unknown> = work
+      .catch((error: unknown) => {
+        // The function can no longer choose something else in place of this write.
+        if (kind === 'write' && this.#hasReturned) this.fail(error);
+      })
+      .then(() => this.#pending.delete(ended));
+    this.#pending.add(ended);
+    this.#started += 1;
+    return this.#observe(work);
+  }
+
+  /** Runs a synchronous write. */
+  write(work: () => void): void {
+    if (this.#isOver) throw tooLate();
+    this.#started += 1;
+    try {
+      this.#signal.throwIfAborted();
+      work();
+    } catch (error) {
+      if (!this.#hasReturned) {
+        this.#failures.push({ error, call: { isHandled: true } });
+        throw error;
+      }
+      // Nobody is left to catch it, so `transact` throws it.
+      this.fail(error);
+    }
+  }
+
+  /** Rules out a commit, even if the function handles the error. */
+  fail(error: unknown): void {
+    this.#fatal ??= { error };
+  }
+
+  #observe<Result>(work: Promise<Result>): Promise<Result> {
+    const call: Tracked = { isHandled: false, follow: (next) => this.#observe(next) };
+    const observed = new CallPromise(work, call);
+    work.catch((error: unknown) => {
+      // After the end, a failure is the program's again, and Node reports it unless it is handled.
+      if (this.#isOver && !call.isHandled) throw error;
+      if (!this.#isOver) this.#failures.push({ error, call });
+    });
+    return observed;
+  }
+
+  async #runToEnd<Value>(body: () => Promise<Value> | Value): Promise<Value> {
+    try {
+      const result = RUNS.run(this, body);
+      return isThenable(result) ? await result : result;
+    } finally {
+      // Also after a throw: a callback that goes on must not find the transaction closed.
+      await this.#drain();
+    }
+  }
+
+  /** Waits until a turn of the event loop passes without a call. */
+  async #drain(): Promise<void> {
+    this.#hasReturned = true;
+    let started: number;
+    do {
+      started = this.#started;
+      await Promise.all(this.#pending);
+      await this.#nextTurn();
+    } while (started !== this.#started);
+  }
+
+  /**
+   * In `forEach(async …)`, a callback's error goes to a promise that nobody has, and the rest of its
+   * writes are missing. Only Node can tell that from an error that the callback has caught.
+   */
+  #watch(): RejectionWatch {
+    return watchUnhandledRejections(
+      (reason) => RUNS.getStore() === this || this.#failures.some(({ error }) => error === reason),
+    );
+  }
+
+  /** The timer tells a virtual clock that work is left. */
+  #nextTurn(): Promise<void> {
+    return new Promise((resolve) => {
+      const timer = this.#clock.startTimer(0, resolve);
+      void yieldToEventLoop().then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+}
+
+/** What the promise of a call reports. */
+interface Tracked {
+  /** True once the promise has a handler, or another promise that its failure passes on to. */
+  isHandled: boolean;
+  /** Takes the promise of a `then()` without such a handler. */
+  readonly follow: <Next>(next: Promise<Next>) => Promise<Next>;
+}
+
+/** The promise of a call. Node never reports its rejection: the transaction does. */
+class CallPromise<Result> extends Promise<Result> {
+  readonly #call: Tracked;
+
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  constructor(work: Promise<Result>, call: Tracked) {
+    super((resolve, reject) => work.then(resolve, reject));
+    super.then(undefined, () => undefined);
+    this.#call = call;
+  }
+
+  // biome-ignore lint/suspicious/noThenProperty: it is a promise
+  override then<Next = Result, Recovered = never>(
+    onResult?: ((result: Result) => Next | PromiseLike<Next>) | null,
+    onFailure?: ((error: unknown) => Recovered | PromiseLike<Recovered>) | null,
+  ): Promise<Next | Recovered> {
+    const next = super.then(onResult, onFailure);
+    this.#call.isHandled = true;
+    return typeof onFailure === 'function' ? next : this.#call.follow(next);
+  }
+}
+
+function isThenable<Value>(value: Promise<Value> | Value): value is Promise<Value> {
+  return typeof (value as Partial<Promise<Value>> | undefined)?.then === 'function';
+}
+
+function tooLate(): HoldfastError {
+  const message = 'the function of this transaction has returned already: await everything in it';
+  return Object.assign(new HoldfastError('invalid-argument', message), { argument: 'tx' });
+}

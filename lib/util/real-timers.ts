@@ -1,0 +1,41 @@
+// Jest replaces only the globals. No imports, because the console's page uses the clock too.
+const timers = globalThis.process?.getBuiltinModule?.('node:timers') ?? globalThis;
+const { performance } = globalThis.process?.getBuiltinModule?.('node:perf_hooks') ?? globalThis;
+
+type TimerName = 'setTimeout' | 'clearTimeout' | 'setImmediate';
+
+/** A function of {@link timers}, which a test runner may have replaced. */
+interface Replaceable {
+  (...parameters: unknown[]): unknown;
+  /** The fakes of Vitest and Sinon keep the original here. */
+  readonly clock?: Readonly<Record<string, Replaceable | undefined>>;
+}
+
+function findOriginal(name: TimerName): Replaceable | undefined {
+  const found = timers[name] as Replaceable | undefined;
+  // The fakes of `node:test` are private methods, and don't reveal the original.
+  if (found?.name.startsWith('bound #')) return undefined;
+  return found?.clock?.[`_${name}`] ?? found;
+}
+
+function captureOriginal<Name extends TimerName>(name: Name): (typeof timers)[Name] {
+  let original = findOriginal(name);
+  const call: Replaceable = (...parameters) => {
+    original ??= findOriginal(name);
+    if (original !== undefined) return original(...parameters);
+    throw new Error('fake timers are on: import Holdfast before you call mock.timers.enable()');
+  };
+  return call as unknown as (typeof timers)[Name];
+}
+
+/**
+ * Node's timers, out of reach of a test runner's fake timers. A table responds in real time, and
+ * its leases run in real time, so a call that waited for a fake timer would wait forever.
+ */
+export const realTimers = {
+  setTimeout: captureOriginal('setTimeout'),
+  clearTimeout: captureOriginal('clearTimeout'),
+  setImmediate: captureOriginal('setImmediate'),
+  queueMicrotask: (callback: () => void): void => void Promise.resolve().then(callback),
+  performance,
+} as const;

@@ -1,0 +1,50 @@
+import { sharedByCopies } from './copies.ts';
+
+/** Returns true if a reason is the watcher's own, which then reports it in its own way. */
+type Claim = (reason: unknown) => boolean;
+
+/** The rejections that a watcher has taken, while they have no handler. */
+type Taken = Map<Promise<unknown>, unknown>;
+
+/** Shared, or each copy would take the other's listener for the program's. */
+const { watchers, offer, withdraw } = sharedByCopies('rejections', () => {
+  const watchers = new Map<Taken, Claim>();
+  const offer = (reason: unknown, promise: Promise<unknown>): void => {
+    const takers = [...watchers].filter(([, claim]) => claim(reason));
+    for (const [taken] of takers) taken.set(promise, reason);
+    if (takers.length > 0 || process.listenerCount('unhandledRejection') > 1) return;
+    // Node took this listener for the program's handler, so it must see the rejection again.
+    process.off('unhandledRejection', offer);
+    void Promise.reject(reason);
+  };
+  const withdraw = (promise: Promise<unknown>): void => {
+    for (const taken of watchers.keys()) taken.delete(promise);
+  };
+  return { watchers, offer, withdraw };
+});
+
+/** A watch for the rejections that nobody handles. Node reports them at the end of a turn. */
+export interface RejectionWatch {
+  /** Reasons of those that it has taken, and that still have no handler. */
+  reasons(): readonly unknown[];
+  stop(): void;
+}
+
+/**
+ * Offers `claim` the rejections that nobody handles. Those that it doesn't take end the process as
+ * usual, and the program's own listeners see all of them.
+ */
+export function watchUnhandledRejections(claim: Claim): RejectionWatch {
+  const taken: Taken = new Map();
+  const stopListening = () =>
+    process.off('unhandledRejection', offer).off('rejectionHandled', withdraw);
+  watchers.set(taken, claim);
+  stopListening().on('unhandledRejection', offer).on('rejectionHandled', withdraw);
+  return {
+    reasons: () => [...taken.values()],
+    stop() {
+      watchers.delete(taken);
+      if (watchers.size === 0) stopListening();
+    },
+  };
+}

@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import type { handler as fanOutHandler } from '../../../functions/fanout/handler.ts';
+import { publish, recordsOf } from '../../unit/functions/fanout/records.ts';
+import { startEventBridge } from './event-bridge-stub.ts';
+import { loadHandler } from './load-handler.ts';
+import { startSqs, UNREAD } from './sqs-stub.ts';
+
+/** Gives the function a change from just before a time and one from then. Returns the announced. */
+async function announceAround(seconds: number, queueUrl: string): Promise<string[]> {
+  await using bus = await startEventBridge('bus');
+  const handler = await loadHandler<typeof fanOutHandler>('fanout', {
+    AWS_ENDPOINT_URL_EVENTBRIDGE: bus.endpoint,
+    HOLDFAST_TABLE: 'coordination',
+    HOLDFAST_EVENT_BUS: 'bus',
+    HOLDFAST_FAILURES_QUEUE_URL: queueUrl,
+  });
+  const Records = recordsOf(publish('before', 1), publish('after', 1)).map((record, index) => ({
+    ...record,
+    dynamodb: { ...record.dynamodb, ApproximateCreationDateTime: seconds - 1 + index },
+  }));
+  expect(await handler({ Records })).toEqual({ batchItemFailures: [] });
+  return bus.events.map(({ detail }) => detail.name);
+}
+
+test('the fan-out announces the changes since its queue was created', async () => {
+  await using failures = await startSqs(UNREAD, 1);
+  expect(await announceAround(failures.createdSeconds, failures.queueUrl)).toEqual(['after']);
+});
+
+test('the fan-out loses nothing if its queue does not respond', async () => {
+  const failures = await startSqs(UNREAD, 1);
+  await failures[Symbol.asyncDispose]();
+  const names = await announceAround(failures.createdSeconds, failures.queueUrl);
+  expect(names).toEqual(['before', 'after']);
+});

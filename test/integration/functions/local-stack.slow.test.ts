@@ -1,0 +1,174 @@
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import type { EventBridgeHandler, SQSHandler } from 'aws-lambda';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import type { BusEvent, LockReleasedDetail } from '../../../functions/index.ts';
+import { config } from '../../../lib/config/index.ts';
+import { group } from '../../../lib/group/index.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import { type LocalStack, startLocalStack } from '../../../lib/local/index.ts';
+import { transactions } from '../../../lib/transaction/index.ts';
+
+const tables = { photos: ['pk', 'sk'] } as const;
+let stack: LocalStack;
+
+beforeEach(async () => {
+  stack = await startLocalStack({ tables });
+  for (const [name, value] of Object.entries(stack.env)) vi.stubEnv(name, value);
+});
+afterEach(async () => {
+  vi.useRealTimers();
+  vi.unstubAllEnvs();
+  await stack.stop();
+});
+
+const touch = (name: string) => stack.holdfast.lock(name).using(() => {});
+const nameIn = ({ detail }: BusEvent) => (detail as LockReleasedDetail).name;
+
+describe('a handler on the local stack', () => {
+  it('is refused what Lambda refuses, while the test can be a service', async () => {
+    await using holdfast = new Holdfast();
+    const follow = holdfast.handler(() => group(holdfast, 'a').follow());
+    await expect(stack.invoke(follow)).rejects.toThrow(/Lambda/);
+    await using service = new Holdfast({ mode: 'service' });
+    await expect(group(service, 'a').follow()).resolves.toBeDefined();
+  });
+
+  it('gets its event as JSON, and a context', async () => {
+    const seen = await stack.invoke(
+      (event, context) => ({ event, leftMs: context.getRemainingTimeInMillis() }),
+      { at: new Date(0), gone: undefined },
+      { timeoutMs: 60_000 },
+    );
+    expect(seen.event).toStrictEqual({ at: '1970-01-01T00:00:00.000Z' });
+    expect(seen.leftMs).toBeGreaterThan(30_000);
+    expect(seen.leftMs).toBeLessThanOrEqual(60_000);
+  });
+
+  it('may use a callback', async () => {
+    const handler: SQSHandler = (_event, _context, callback) => {
+      setImmediate(() => callback(null, { batchItemFailures: [] }));
+    };
+    expect(await stack.invoke(handler, { Records: [] })).toEqual({ batchItemFailures: [] });
+  });
+
+  it('fails at its deadline, or with a result that is no JSON', async () => {
+    const stuck = () => new Promise(() => {});
+    await expect(stack.invoke(stuck, {}, { timeoutMs: 20 })).rejects.toThrow('timed out after 20');
+    await expect(stack.invoke(() => 1n)).rejects.toThrow(/result of the handler.*JSON/);
+  });
+
+  it('takes and returns at most 6 MB', async () => {
+    const text = (megabytes: number) => 'é'.repeat(megabytes * 500_000);
+    await expect(stack.invoke(() => 1, text(7))).rejects.toThrow(/event.*at most/);
+    await expect(stack.invoke(() => text(7))).rejects.toThrow(/result.*at most/);
+    expect(await stack.invoke(() => 1, text(6))).toBe(1);
+  });
+});
+
+describe('a subscriber of the local stack', () => {
+  it('gets each later event that passes its filters, until it unsubscribes', async () => {
+    const [all, filtered]: [string[], string[]] = [[], []];
+    const handler: EventBridgeHandler<string, { name: string }, void> = async ({ detail }) => {
+      filtered.push(detail.name);
+    };
+    await touch('earlier');
+    const subscription = await stack.subscribe((event) => all.push(nameIn(event)));
+    await stack.subscribe(handler, { types: ['lock.released'], names: ['b', 'limits'] });
+    for (const name of ['a', 'a', 'b']) await touch(name);
+    await config(stack.holdfast, 'limits').publish({ size: 1 });
+    await stack.settled();
+    subscription.unsubscribe();
+    await touch('b');
+    await stack.settled();
+    expect({ all, filtered }).toEqual({ all: ['a', 'a', 'b', 'limits'], filtered: ['b', 'b'] });
+  });
+
+  it('is waited for, also with the events that it causes', async () => {
+    const names: string[] = [];
+    await stack.subscribe(async (event) => {
+      if (nameIn(event).length < 3) await touch(`${nameIn(event)}a`);
+      names.push(nameIn(event));
+    });
+    await touch('a');
+    await stack.settled();
+    expect(names).toEqual(['a', 'aa', 'aaa']);
+  });
+
+  it('fails the next wait with its error, or else the stop', async () => {
+    await stack.subscribe((event) => Promise.reject(new Error(nameIn(event))));
+    await touch('first');
+    await expect(stack.settled()).rejects.toThrow(/^first$/);
+    await stack.settled();
+    await touch('second');
+    await touch('third');
+    await expect(stack.stop()).rejects.toMatchObject({
+      errors: [{ message: 'second' }, { message: 'third' }],
+    });
+    await expect(fetch(stack.clientConfig.endpoint)).rejects.toThrow('fetch failed');
+    await expect(stack.invoke(() => {})).rejects.toMatchObject({ code: 'closed' });
+  });
+
+  it('is reported if it causes its own events without end', async () => {
+    await stack.subscribe(() => touch('again').catch(() => {}));
+    await touch('again');
+    await expect(stack.stop()).rejects.toThrow(/never stop coming.*lock\.released.*again/);
+  });
+
+  it.each([{ types: ['lock.release'] }, { names: 'a' }, { names: [] }, { type: [] }])(
+    'is refused the filter %j',
+    async (options) => {
+      const subscribing = stack.subscribe(() => {}, options as never);
+      await expect(subscribing).rejects.toMatchObject({ code: 'invalid-argument' });
+    },
+  );
+});
+
+describe('the tables of the local stack', () => {
+  it('can have any key, and belong to one stack', async () => {
+    await using other = await startLocalStack({
+      table: 'locks',
+      tables: {
+        orders: {
+          KeySchema: [{ AttributeName: 'number', KeyType: 'HASH' }],
+          AttributeDefinitions: [{ AttributeName: 'number', AttributeType: 'N' }],
+        },
+      },
+    });
+    const dynamo = new DynamoDB(other.clientConfig);
+    await dynamo.putItem({ TableName: 'orders', Item: { number: { N: '1' } } });
+    expect((await dynamo.listTables()).TableNames).toEqual(['locks', 'orders']);
+    expect((await new DynamoDB().listTables()).TableNames).toEqual(['coordination', 'photos']);
+  });
+
+  it.each([[['photos']], [{ photos: 'pk' }], [{ x: ['pk'] }], [{ coordination: ['id'] }]])(
+    'are refused as %j',
+    async (tables) => {
+      await expect(startLocalStack({ tables } as never)).rejects.toMatchObject({
+        code: 'invalid-argument',
+        message: expect.stringMatching(/^tables/),
+      });
+    },
+  );
+});
+
+it('the local stack starts, serves, waits and stops under fake timers', async () => {
+  // biome-ignore lint/nursery/noJsRestrictedProperties: users' fake timers are the subject
+  vi.useFakeTimers({ now: new Date('2020-02-29') });
+  await using faked = await startLocalStack({ tables });
+  const names: string[] = [];
+  await faked.subscribe((event) => names.push(nameIn(event)));
+  await using rival = new Holdfast({
+    table: 'coordination',
+    clientConfig: faked.clientConfig,
+    mode: 'service',
+  });
+  await faked.holdfast.lock('a').using(async () => {
+    const waiting = rival.lock('a').acquire({ timeoutMs: 50 });
+    await expect(waiting).rejects.toMatchObject({ code: 'acquire-timeout' });
+  });
+  const store = transactions(faked.holdfast, { tables });
+  await store.transact(async (tx) => tx.put('photos', { pk: 'a', sk: 'b' }));
+  await faked.holdfast.lock('b').using(() => {});
+  await faked.settled();
+  expect(names).toContain('b');
+});

@@ -1,0 +1,68 @@
+import { once } from 'node:events';
+import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { runProcess, startProcess } from '../../support/processes.ts';
+import { type Consumer, installPackage } from './consumer.ts';
+
+const page = readFileSync('docs/test-functions.md', 'utf8');
+let consumer: Consumer;
+
+beforeAll(async () => {
+  consumer = await installPackage();
+  write('package.json', '{ "type": "module" }');
+  write('functions.ts', findBlock('ts'));
+}, 120_000);
+afterAll(() => consumer?.remove());
+
+const findBlock = (language: string) => page.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? '';
+const write = (name: string, text: string) => writeFileSync(join(consumer.folder, name), text);
+const link = (name: string) =>
+  symlinkSync(
+    resolve('node_modules', name),
+    join(consumer.folder, 'node_modules', name),
+    'junction',
+  );
+
+it("the manual's tests of functions pass in a new project, in parallel files", async () => {
+  link('vitest');
+  const text = findBlock('typescript');
+  const tests = { 'one.test.ts': text, 'two.test.ts': text };
+  expect(await consumer.compile(tests, ['--skipLibCheck'])).toEqual([]);
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=2', '--reporter=json'];
+  const { stdout } = await runProcess(process.execPath, [...vitest, '--testTimeout=30000'], {
+    cwd: consumer.folder,
+  });
+  expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 6 });
+});
+
+it('`holdfast dev` loads a function in TypeScript, or says how', async () => {
+  write('changes.ts', "enum Kind { A }\nexport { onChange as handler } from './functions.js';");
+  const program = join(consumer.packageFolder, 'dist/lib/cli/main.mjs');
+  const command = [program, 'dev', '--port', '0', '--handler', 'changes.ts'];
+  const options = { cwd: consumer.folder, env: { ...process.env, NODE_PATH: '' } };
+  const { stderr } = await runProcess(process.execPath, command, options);
+  expect(stderr).toContain('npm install --save-dev esbuild');
+
+  link('esbuild');
+  const dev = startProcess(process.execPath, command, options);
+  const [printed] = await Promise.race([once(dev.stdout, 'data'), once(dev, 'exit')]);
+  expect(`${printed}`).toMatch(/HOLDFAST_TABLE='?coordination'?\n.*HOLDFAST_NAMESPACE='?default/);
+  expect(`${printed}`).not.toContain('AWS_LAMBDA');
+  dev.kill('SIGINT');
+  expect(await once(dev, 'exit')).toEqual([0, null]);
+  expect(readdirSync(consumer.folder).filter((name) => name.endsWith('.mjs'))).toEqual([]);
+});
+
+it('calls name the fake timers of node:test if those came first, and work after them', async () => {
+  const program = (step: string) => `
+    import { mock } from 'node:test';
+    mock.timers.enable();
+    const { localHoldfast } = await import('holdfast/local');
+    ${step}
+    const holdfast = await localHoldfast();
+    console.log(await holdfast.lock('a').using(() => 'done'));
+    await holdfast.close();`;
+  await expect(consumer.run(program(''))).rejects.toThrow('Error: fake timers are on');
+  expect(await consumer.run(program('mock.timers.reset();'))).toBe('done\n');
+});

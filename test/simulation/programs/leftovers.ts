@@ -1,0 +1,70 @@
+import { NEVER } from './lifetimes.ts';
+import { PERMITS, type Resource, SLOTS } from './program.ts';
+import { open, rowsBehind } from './resources.ts';
+import type { World } from './world.ts';
+
+/** The manual allows a lock to lie unused for the longest lease and this. */
+const SLACK_MS = 15_000;
+/** Without the wrapper, a hold lasts until the deadline. */
+const DEFAULT_LEASE_MS_MAX = 32_000;
+
+/** Checks that processes which nothing disturbed have left no entry in the table. */
+export async function checkEntries(world: World): Promise<void> {
+  const untidy = world.spans.filter((span) => !span.hasEndedInPeace);
+  const excused = new Set(untidy.map(({ instance }) => instance.host.label));
+  for (const { label, troubledAtMs } of world.hosts) if (troubledAtMs !== NEVER) excused.add(label);
+  for (const resource of usedRows(world)) {
+    const { holders, waiting } = await open(world.library, world.auditor, resource).explain();
+    // An export stays until its lease is over, and so does one that an adopter has put back.
+    const held = world.lastExport === undefined ? holders.map(({ label }) => label) : [];
+    const label = [...held, ...waiting].find((each) => !excused.has(each));
+    if (label === undefined) continue;
+    world.verdict.fail('leftovers', `${label} has left an entry in the row of '${resource}'`);
+  }
+}
+
+/** Checks that a newcomer gets all of everything, while the services live on. */
+export async function checkProgress(world: World): Promise<void> {
+  const { library, auditor, hosts } = world;
+  const leasesMs = hosts.map(({ actor }) => actor.leaseMs ?? DEFAULT_LEASE_MS_MAX);
+  const timeoutMs = Math.max(...leasesMs) + SLACK_MS;
+  const probes = new Map<string, () => Promise<unknown>>();
+  for (const resource of usedRows(world)) {
+    probes.set(`the row of '${resource}'`, () => takeAll(world, resource, timeoutMs));
+  }
+  for (const key of world.usedKeys) {
+    probes.set(`once '${key}'`, () => library.once(auditor, key, () => -1, { timeoutMs }));
+  }
+  const results = [...probes].map(([what, probe]) =>
+    probe().catch((error: unknown) => {
+      world.verdict.fail('leftovers', `${what} is blocked after all work has ended: ${error}`);
+    }),
+  );
+  await world.table.clock.run(Promise.all(results));
+}
+
+function usedRows({ usedResources }: World): ReadonlySet<Resource> {
+  return new Set([...usedResources].flatMap(rowsBehind));
+}
+
+async function takeAll(world: World, resource: Resource, timeoutMs: number): Promise<unknown> {
+  const { library, auditor, verdict } = world;
+  if (resource === 'permit') {
+    const pool = library.semaphore(auditor, 'pool', { permits: PERMITS });
+    return pool.acquire({ permits: PERMITS, timeoutMs });
+  }
+  const acquire = () => open(library, auditor, resource).acquire({ leaseMs: undefined, timeoutMs });
+  if (resource !== 'slot') return acquire();
+  const endMs = verdict.nowMs + timeoutMs;
+  // Slots have no queue to wait in.
+  for (let taken = 0; taken < SLOTS; ) {
+    try {
+      await acquire();
+      taken += 1;
+    } catch (error) {
+      if (verdict.nowMs > endMs) throw error;
+      await new Promise<void>((resolve) => world.after(2_000, resolve));
+    }
+  }
+  return undefined;
+}

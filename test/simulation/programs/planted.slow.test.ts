@@ -1,0 +1,41 @@
+import { describe, expect, it } from 'vitest';
+import { loadLibrary } from '../../mutation/load.ts';
+import type { MutantName } from '../../mutation/mutants.ts';
+import { runProgram } from './run.ts';
+import { search } from './search.ts';
+import type { ThemeName } from './themes.ts';
+import type { Check } from './verdict.ts';
+
+/** A search ends at its first finding, long before this. */
+const PROGRAMS_MAX = 1_500;
+const LINES_MAX = 40;
+
+/** A bug for each kind of fault, and for each check. */
+const BUGS: readonly (readonly [MutantName, ThemeName, Check])[] = [
+  ['exit-releases-under-work', 'scopes', 'exclusion'],
+  ['deadline-releases-under-work', 'scopes', 'exclusion'],
+  ['return-ends-shared-work', 'queues', 'interruption'],
+  ['transaction-overlooks-failed-call', 'transactions', 'atomicity'],
+  ['repair-reaches-the-next-caller', 'upgrades', 'exclusion'],
+  ['schedule-watches-its-own-lock', 'schedules', 'exclusion'],
+  ['outer-call-releases-under-work', 'scopes', 'exclusion'],
+  ['closing-releases-under-work', 'scopes', 'exclusion'],
+  ['schedule-stop-drops-the-result', 'schedules', 'repetition'],
+  ['schedule-stop-waits-for-itself', 'schedules', 'settling'],
+  ['lost-release-unreported', 'shutdowns', 'truth'],
+  ['frozen-before-cleanup', 'scopes', 'leftovers'],
+];
+
+describe('the generator', () => {
+  it.each(BUGS)('finds %s, and shrinks its program', async (bug, theme, check) => {
+    const { finding } = await search(await loadLibrary(bug), {
+      seed: 1,
+      count: PROGRAMS_MAX,
+      theme,
+    });
+    expect(finding?.check, finding?.text).toBe(check);
+    expect(finding?.text.split('\n').length).toBeLessThan(LINES_MAX);
+    const { violation } = await runProgram(await loadLibrary(), finding?.program ?? { actors: [] });
+    expect(violation).toBeUndefined();
+  });
+});

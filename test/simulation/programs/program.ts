@@ -1,0 +1,165 @@
+/** Programs as plain data, so that they can be generated, run, shrunk and printed. */
+
+/** A fleet of services and functions that share one table. */
+export interface Program {
+  readonly actors: readonly Actor[];
+}
+
+/** A service, or a function with all its environments. */
+export interface Actor {
+  readonly platform: Platform;
+  /** Of all its holds. */
+  readonly leaseMs: number | undefined;
+  /** Every fault of the network strikes some of its requests. */
+  readonly isFlaky: boolean;
+  /** Requests to a service, or invocations of a function. */
+  readonly tasks: readonly Task[];
+}
+
+export interface Task {
+  readonly atMs: number;
+  readonly body: Body;
+}
+
+export type Platform = { readonly kind: 'service' } | FunctionPlatform;
+
+export interface FunctionPlatform {
+  readonly kind: 'function';
+  readonly variant: (typeof VARIANTS)[number];
+  /** Uses `holdfast.handler`, and otherwise `beginInvocation`. */
+  readonly isWrapped: boolean;
+  readonly timeoutMs: number;
+  /** Time for which the code runs on after its deadline. */
+  readonly killLateMs: number;
+}
+
+export const VARIANTS = ['plain', 'clock-stops', 'snapshot', 'overlapping'] as const;
+
+/** `permit` is one of a semaphore's three, and `permits` are two. */
+export type Resource =
+  | 'a'
+  | 'b'
+  | 'a+b'
+  | 'read'
+  | 'write'
+  | 'permit'
+  | 'permits'
+  | 'slot'
+  | 'leader';
+
+/** Ends a wait. */
+export interface Limit {
+  readonly by: 'timeoutMs' | 'signal';
+  readonly ms: number;
+}
+
+export type Body = readonly Step[];
+
+/** Steps that need a hold or a schedule use the innermost one, and do nothing if there is none. */
+export type Step = Control | HoldStep | JobStep | Transact | Fault;
+
+export type Control =
+  | {
+      readonly kind: 'work';
+      readonly ms: number;
+      readonly onAbort: 'ignores' | 'returns' | 'throws';
+    }
+  | { readonly kind: 'throw' }
+  | { readonly kind: 'return' }
+  | { readonly kind: 'catch'; readonly body: Body }
+  | { readonly kind: 'close'; readonly isAwaited: boolean }
+  /** `detach` omits the `await`, and `batch` runs its body twice at once. */
+  | { readonly kind: 'detach' | 'enqueue' | 'batch'; readonly body: Body }
+  | { readonly kind: 'all' | 'race' | 'allSettled'; readonly branches: readonly Body[] };
+
+export type HoldStep =
+  | Using
+  | Acquire
+  | { readonly kind: 'upgrade' | 'downgrade'; readonly body: Body }
+  | { readonly kind: 'export' | 'releaseExport' }
+  | { readonly kind: 'adopt'; readonly isRepeatable: boolean; readonly body: Body }
+  /** An operator ends the first holder. */
+  | { readonly kind: 'end'; readonly resource: Resource; readonly isImmediate: boolean };
+
+/** For the leader, `lead`. */
+export interface Using {
+  readonly kind: 'using';
+  readonly resource: Exclude<Resource, 'slot'>;
+  readonly isReentrant: boolean;
+  readonly limit: Limit | undefined;
+  readonly body: Body;
+}
+
+export interface Acquire {
+  readonly kind: 'acquire';
+  readonly resource: Resource;
+  readonly isTry: boolean;
+  readonly isForgotten: boolean;
+  readonly limit: Limit | undefined;
+  readonly body: Body;
+}
+
+export type JobStep = Once | Schedule | { readonly kind: 'stop'; readonly isAwaited: boolean };
+
+export interface Once {
+  readonly kind: 'once';
+  readonly key: keyof typeof KEEP_MS;
+  readonly limit: Limit | undefined;
+  readonly body: Body;
+}
+
+export const KEEP_MS = { lasting: 86_400_000, brief: 5_000 } as const;
+
+/** Starts the schedule, and stops it after `ms`. */
+export interface Schedule {
+  readonly kind: 'schedule';
+  readonly overlap: boolean;
+  readonly ms: number;
+  readonly body: Body;
+}
+
+export const CRON = '*/5 * * * * *';
+
+export interface Transact {
+  readonly kind: 'transact';
+  /** Passes the signal of the innermost hold. */
+  readonly hasSignal: boolean;
+  readonly operations: readonly Operation[];
+}
+
+export const OPERATIONS = [
+  'put',
+  'insert',
+  'get-then-put',
+  'for-each',
+  'true-check',
+  'false-check',
+  'claim',
+  'next',
+  'guard',
+  'release',
+  'sleep',
+  'throw',
+] as const;
+
+export interface Operation {
+  readonly call: (typeof OPERATIONS)[number];
+  readonly isAwaited: boolean;
+}
+
+/** Strikes the actor `afterMs` after it first gets here. A kill has no duration. */
+export interface Fault {
+  readonly kind: 'fault';
+  readonly fault: 'outage' | 'lost-responses' | 'late-copies' | 'pause' | 'kill';
+  readonly afterMs: number;
+  readonly ms: number;
+}
+
+export const PERMITS = 3;
+export const SLOTS = 2;
+export const EXPORT_LEASE_MS = 4_000;
+
+/** Label of an actor's processes. */
+export function labelAt(index: number): string {
+  return `p${index + 1}`;
+}

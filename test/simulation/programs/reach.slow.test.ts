@@ -1,0 +1,35 @@
+import { expect, it } from 'vitest';
+import * as library from '../../mutation/surface.ts';
+import { VARIANTS } from './program.ts';
+import { search } from './search.ts';
+
+const CALLS = [
+  ...['using', 'acquire', 'tryAcquire', 'release', 'lead', 'end', 'close'],
+  ...['tryUpgrade', 'downgrade', 'exportHold', 'adopt', 'releaseExport'],
+  ...['once', 'schedule', 'stop', 'transact'],
+];
+const COMBINATORS = ['all', 'race', 'allSettled', 'batch', 'detach', 'enqueue', 'catch'];
+const PLATFORMS = [
+  'service',
+  'handler',
+  'beginInvocation',
+  ...VARIANTS.map((each) => `${each} function`),
+];
+const FAULTS = [
+  'outage',
+  'lost-responses',
+  'late-copies',
+  'pause',
+  'kill',
+  'timeout',
+  'flaky network',
+];
+const EVENTS = ['throw', 'return', 'reentrant call', 'upgraded', 'scheduled run', 'takeover'];
+
+it('generated programs reach every call, combinator, platform and fault', async () => {
+  const { finding, reached } = await search(library, { seed: 2, count: 500 });
+  expect(finding?.text).toBeUndefined();
+  const calls = CALLS.map((call) => `${call} returns`);
+  const expected = [...calls, ...COMBINATORS, ...PLATFORMS, ...FAULTS, ...EVENTS];
+  expect(expected.filter((each) => reached[each] === undefined)).toEqual([]);
+});

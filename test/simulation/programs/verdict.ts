@@ -1,0 +1,46 @@
+import type { Clock } from '../../../lib/util/clock.ts';
+
+export type Check =
+  /** A hold was freed, or given to another, while its work ran and its lease lasted. */
+  | 'exclusion'
+  /** A signal aborted, or a call failed, without a reason. */
+  | 'interruption'
+  /** A healthy run started again, or a recorded success did. */
+  | 'repetition'
+  /** A transaction committed in part. */
+  | 'atomicity'
+  /** A call never settled, or a rejection had no handler. */
+  | 'settling'
+  /** A result, a report or `remainingMs()` promised more than was true. */
+  | 'truth'
+  /** An entry stayed in the table, or kept others out. */
+  | 'leftovers';
+
+export interface Violation {
+  readonly check: Check;
+  readonly message: string;
+}
+
+/** Keeps the first violation of a run. Later ones are often only its consequences. */
+export class Verdict {
+  violation: Violation | undefined;
+  /** How often each kind of step, platform and outcome came up. */
+  readonly reached: Record<string, number> = {};
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get nowMs(): number {
+    return this.#clock.monotonicMs();
+  }
+
+  fail(check: Check, what: string): void {
+    this.violation ??= { check, message: `at ${Math.round(this.nowMs)} ms, ${what}` };
+  }
+
+  count(what: string): void {
+    this.reached[what] = (this.reached[what] ?? 0) + 1;
+  }
+}

@@ -1,0 +1,32 @@
+/** An application whose table is in one stack, and whose functions, alarm and topic in another. */
+import { App, Duration, RemovalPolicy, Stack } from 'aws-cdk-lib';
+import { Runtime } from 'aws-cdk-lib/aws-lambda';
+import { NodejsFunction } from 'aws-cdk-lib/aws-lambda-nodejs';
+import { type ITopic, Topic } from 'aws-cdk-lib/aws-sns';
+import { Holdfast } from 'holdfast/infra';
+
+const app = new App();
+const data = new Stack(app, 'Data', { env: { region: 'us-east-1' } });
+const coordination = new Holdfast(data, 'Holdfast', {
+  fanOut: true,
+  removalPolicy: RemovalPolicy.DESTROY,
+  deletionProtection: false,
+});
+
+const service = new Stack(app, 'Service', { env: { region: 'us-east-1' } });
+
+function createFunction(handler: string): NodejsFunction {
+  const common = { runtime: Runtime.NODEJS_24_X, timeout: Duration.minutes(1) };
+  return new NodejsFunction(service, handler, { entry: 'app/functions.ts', handler, ...common });
+}
+
+const client = createFunction('client');
+coordination.connect(client, { namespace: 'fleet' });
+coordination.subscribe(createFunction('subscriber'));
+const alarm = client
+  .metricErrors()
+  .createAlarm(service, 'Errors', { threshold: 1, evaluationPeriods: 1 });
+coordination.guardRollout({ alarm, namespace: 'fleet', name: 'limits' });
+// With `exactOptionalPropertyTypes`, CDK's own classes don't match its interfaces.
+const topic = new Topic(service, 'OnCall') as ITopic;
+Holdfast.fromTable(service, 'Monitoring', coordination.table, { alarms: { topic } });

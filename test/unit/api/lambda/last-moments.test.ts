@@ -1,0 +1,107 @@
+import { guarantee } from '../../../mutation/control.ts';
+import { captureWarnings } from '../../../support/warnings.ts';
+
+const codeOf = (error: unknown) => (error as { readonly code?: string }).code;
+
+guarantee(
+  'a renewal just before the deadline is not repeated in a loop',
+  { without: 'renewal-spins-at-the-deadline' },
+  async (library) => {
+    captureWarnings();
+    let writes = 0;
+    const table = new library.VirtualTable();
+    const work = { leaseMs: 3_000 };
+    const fn = table.function(
+      'fn',
+      ({ holdfast, sleep }) =>
+        holdfast.handler(() => holdfast.lock('it').using(() => sleep(5_000), work)),
+      { timeoutMs: 1_000 },
+    );
+    fn.network.onEvery({ kind: 'drop' }, ({ operation, request }) => {
+      const isBind = operation === 'write' && JSON.stringify(request).includes('"bound"');
+      if (isBind) writes += 1;
+      // Virtual time would never get past the loop.
+      if (writes > 100) fn.kill();
+      return isBind;
+    });
+    await table.clock.run(fn.invoke({}).catch(() => undefined));
+    return writes === 1;
+  },
+);
+
+for (const [whose, startMs] of [
+  ['its own', 0],
+  ['an earlier', 150],
+] as const) {
+  guarantee(
+    `a call that follows work of ${whose} invocation, as the wrapper returns, fails with closed`,
+    { without: 'call-slips-past-the-wrapper' },
+    async (library) => {
+      const table = new library.VirtualTable();
+      let outcome: unknown;
+      const fn = table.function('fn', ({ holdfast, sleep }) => {
+        const oneAfterAnother = async () => {
+          await sleep(startMs);
+          await holdfast.lock('first').using(() => sleep(200));
+          // Stands for the layers of a program, each of which takes a few microtasks.
+          for (let layer = 0; layer < 50; layer += 1) await undefined;
+          await holdfast.lock('second').using(() => undefined, { leaseMs: 60_000 });
+        };
+        return holdfast.handler((isFirst: boolean) => {
+          if (isFirst) oneAfterAnother().catch((error: unknown) => (outcome = codeOf(error)));
+          return sleep(100);
+        });
+      });
+      await table.clock.run(fn.invoke(true));
+      if (startMs > 0) await table.clock.run(fn.invoke(false));
+      return outcome === 'closed';
+    },
+  );
+}
+
+guarantee(
+  'a search for a slot that was frozen takes none in the next invocation',
+  { without: 'slot-taken-after-a-freeze' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    let outcome: unknown;
+    const fn = table.function('fn', ({ holdfast, sleep }) =>
+      holdfast.handler(async (isFirst: boolean) => {
+        if (!isFirst) return sleep(500);
+        const taking = library.slots(holdfast, 'workers', { size: 1 }).acquire();
+        void taking.then(() => 'taken', codeOf).then((result) => (outcome = result));
+      }),
+    );
+    await table.clock.run(fn.invoke(true));
+    await table.clock.run(fn.invoke(false));
+    return outcome === 'closed';
+  },
+);
+
+guarantee(
+  'a callback that gets its hold just as an overlapping handler throws is not told to stop',
+  { without: 'grant-taken-for-forgotten' },
+  async (library) => {
+    const outcomes = new Set<unknown>();
+    for (let microtasks = 0; microtasks < 20; microtasks += 1) {
+      const table = new library.VirtualTable();
+      const fn = table.function(
+        'fn',
+        ({ holdfast, sleep }) =>
+          holdfast.handler(async () => {
+            const lock = holdfast.lock('it');
+            const first = await lock.acquire();
+            const second = lock.using(({ signal }) => sleep(50).then(() => signal.aborted));
+            void second.catch(codeOf).then((outcome) => outcomes.add(outcome));
+            void first.release();
+            for (let count = 0; count < microtasks; count += 1) await undefined;
+            throw new Error('bad record');
+          }),
+        { concurrency: 8 },
+      );
+      await table.clock.run(fn.invoke({}).catch(() => undefined));
+      await table.clock.advance(200);
+    }
+    return [...outcomes].join() === 'false';
+  },
+);

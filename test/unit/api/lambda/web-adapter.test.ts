@@ -1,0 +1,93 @@
+import { once } from 'node:events';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { Holdfast } from '../../../../lib/index.ts';
+import { asInvocation, webAdapter } from '../../../../lib/integrations/web-adapter/index.ts';
+import { MemoryEngine } from '../../../../lib/testing/index.ts';
+
+const HEADER = 'x-amzn-lambda-context';
+const headersFor = (leftMs: number) => ({
+  [HEADER]: JSON.stringify({ deadline: Date.now() + leftMs }),
+});
+
+function open(mode: 'lambda' | 'service' = 'lambda') {
+  // A response that waited for this long would fail its test.
+  const holdfast = new Holdfast({ engine: new MemoryEngine(), mode, closeTimeoutMs: 60_000 });
+  const lock = holdfast.lock('it');
+  return { holdfast, lock, isFree: async () => (await lock.explain()).free === 1 };
+}
+
+async function request(holdfast: Holdfast, route: (response: ServerResponse) => unknown) {
+  const middleware = webAdapter(holdfast);
+  const server = createServer((incoming, response) => {
+    middleware(incoming, response, () => route(response));
+  });
+  onTestFinished(() => server.close().closeAllConnections());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { port } = server.address() as AddressInfo;
+  const response = await fetch(`http://127.0.0.1:${port}`, { headers: headersFor(120_000) });
+  return `${response.status} ${await response.text()}`;
+}
+
+describe('the middleware for the Lambda Web Adapter', () => {
+  test('sends a response from inside a callback only after the release', async () => {
+    const { holdfast, lock, isFree } = open();
+    const route = (response: ServerResponse) =>
+      lock.using(async () => {
+        response.statusCode = 201;
+        response.end('done').end('again');
+        await new Promise((resolve) => setTimeout(resolve, 200));
+      });
+    expect([await request(holdfast, route), await isFree()]).toEqual(['201 done', true]);
+  });
+
+  test('sends a response whose connection is closed after it, as Express does after an error', async () => {
+    const { holdfast, lock } = open();
+    const route = (response: ServerResponse) =>
+      lock.using(() => void response.end('done').req.socket.destroy());
+    expect(await request(holdfast, route)).toBe('200 done');
+  });
+
+  test('releases what a route has forgotten', async () => {
+    const { holdfast, lock, isFree } = open();
+    await request(holdfast, (response) => lock.acquire().then(() => response.end()));
+    expect(await isFree()).toBe(true);
+  });
+
+  test.each<[string, (response: ServerResponse) => Promise<unknown>, string]>([
+    ['a stream', (response) => pipeline(Readable.from(['a', 'b']), response), '200 ab'],
+    ['an empty stream', (response) => pipeline(Readable.from([]), response), '200 '],
+    ['a callback', (response) => new Promise<void>((done) => response.end('a', done)), '200 a'],
+  ])('lets a route await %s under a hold', async (_, respond, expected) => {
+    const { holdfast, lock } = open();
+    expect(await request(holdfast, (response) => lock.using(() => respond(response)))).toBe(
+      expected,
+    );
+  });
+
+  test('is named in the error of a server without it', async () => {
+    await expect(open().lock.acquire()).rejects.toThrow(/Web Adapter.*holdfast\/web-adapter/);
+  });
+});
+
+describe('asInvocation', () => {
+  test("ends a wait before the header's deadline", async () => {
+    const { holdfast, lock } = open();
+    await lock.acquire({ leaseMs: 60_000 });
+    const wait = asInvocation(holdfast, new Headers(headersFor(700)), () => lock.acquire());
+    await expect(wait).rejects.toMatchObject({ name: 'AcquireTimeoutError' });
+  });
+
+  test('only calls the work without the header, and ignores the header in a service', async () => {
+    expect(await asInvocation(open().holdfast, new Headers(), () => 'ready')).toBe('ready');
+    expect(await asInvocation(open('service').holdfast, { [HEADER]: '{' }, () => 7)).toBe(7);
+  });
+
+  test.each(['{', 'null', '{"deadline":"soon"}'])('refuses the header %s', async (text) => {
+    const call = asInvocation(open().holdfast, { [HEADER]: text }, () => {});
+    await expect(call).rejects.toMatchObject({ code: 'invalid-argument', argument: HEADER });
+  });
+});

@@ -1,0 +1,97 @@
+import { readFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { Project, ts } from 'ts-morph';
+
+/** Entry points whose functions don't work through an instance, so the contract is not theirs. */
+const WITHOUT_INSTANCE = ['./testing', './local', './functions', './infra', './mqtt'];
+
+/**
+ * Lists every function and method of the published types that returns a promise or an asynchronous
+ * iterable, with the names of its options. A method is named after the type that declares it.
+ */
+export function publishedCalls(): Map<string, Set<string>> {
+  const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const project = new Project({
+    compilerOptions: { strict: true, module: ts.ModuleKind.NodeNext, types: [] },
+  });
+  const files = Object.entries<{ types?: string }>(exports).flatMap(([entry, { types }]) =>
+    types === undefined || WITHOUT_INSTANCE.includes(entry)
+      ? []
+      : [project.addSourceFileAtPath(types.replace(/^\.\/dist\/(.*)\.d\.ts$/, '$1.ts'))],
+  );
+  const checker = project.getTypeChecker().compilerObject;
+  const calls = new Map<string, Set<string>>();
+  const seen = new Set<ts.Symbol | ts.Type>();
+
+  function visitValue(name: string, type: ts.Type): void {
+    for (const signature of type.getNonNullableType().getCallSignatures()) {
+      if (isHidden(signature)) continue;
+      const parameters = signature.parameters.map((each) => checker.getTypeOfSymbol(each));
+      if (isAsynchronous(signature.getReturnType())) {
+        const options = parameters
+          .flatMap((each) => each.getNonNullableType().getProperties())
+          // The `signal` of a hold that is passed is no option.
+          .filter((each) => each.flags & ts.SymbolFlags.Optional);
+        calls.set(name, new Set([...(calls.get(name) ?? []), ...options.map((each) => each.name)]));
+      }
+      visitType(signature.getReturnType());
+      // What a callback receives is the program's to call.
+      const callbacks = parameters.flatMap((each) => each.getCallSignatures());
+      for (const given of callbacks.flatMap((callback) => callback.parameters)) {
+        visitType(checker.getTypeOfSymbol(given));
+      }
+    }
+    visitType(type);
+  }
+
+  function visitType(type: ts.Type): void {
+    if (seen.has(type)) return;
+    seen.add(type);
+    if (type.isUnionOrIntersection()) for (const part of type.types) visitType(part);
+    if (!(type.flags & ts.TypeFlags.Object)) return;
+    for (const content of (type as ts.TypeReference).typeArguments ?? []) {
+      if (!isOwn(type.symbol)) visitType(content);
+    }
+    for (const member of type.getProperties()) {
+      const [declaration] = member.declarations ?? [];
+      const declared = (declaration as { symbol?: ts.Symbol } | undefined)?.symbol;
+      if (!isOwn(member) || declared === undefined || seen.has(declared)) continue;
+      seen.add(declared);
+      // Private members, and symbols such as `asyncDispose`, which stand for another call.
+      if (/[#@]/.test(member.name) || isInternal(member)) continue;
+      const name = `${ownerOf(declaration as ts.Node)}.${member.name}`;
+      visitValue(name, checker.getTypeOfSymbol(member));
+    }
+  }
+
+  for (const exported of files.flatMap((file) => file.getExportSymbols())) {
+    const symbol = (exported.getAliasedSymbol() ?? exported).compilerSymbol;
+    if (symbol.flags & ts.SymbolFlags.Class) visitType(checker.getDeclaredTypeOfSymbol(symbol));
+    else if (symbol.flags & ts.SymbolFlags.Value) {
+      visitValue(exported.getName(), checker.getTypeOfSymbol(symbol));
+    }
+  }
+  return calls;
+}
+
+function isAsynchronous(type: ts.Type): boolean {
+  if (type.isUnionOrIntersection()) return type.types.some(isAsynchronous);
+  return /^(Promise|AsyncIterable(Iterator)?|AsyncGenerator)$/.test(type.symbol?.name ?? '');
+}
+
+function isOwn(symbol: ts.Symbol | undefined): boolean {
+  return symbol?.declarations?.[0]?.getSourceFile().fileName.startsWith(resolve('lib')) === true;
+}
+
+function isInternal(member: ts.Symbol): boolean {
+  return member.getJsDocTags().some(({ name }) => name === 'internal');
+}
+
+/** Deprecated calls stay as they were released, and the compatibility check covers them. */
+function isHidden(declared: ts.Signature): boolean {
+  return declared.getJsDocTags().some(({ name }) => name === 'internal' || name === 'deprecated');
+}
+
+function ownerOf({ parent }: ts.Node): string {
+  return (parent as ts.NamedDeclaration).name?.getText() ?? ownerOf(parent);
+}

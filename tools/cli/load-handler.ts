@@ -1,0 +1,63 @@
+import { existsSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import type { LocalHandler } from '../../functions/local/invoke.ts';
+import { HoldfastError, InvalidArgumentError } from '../../lib/util/errors.ts';
+
+/** Errors of a Node that can't run TypeScript, or not this TypeScript. */
+const UNSUPPORTED = /^ERR_(UNKNOWN_FILE_EXTENSION|UNSUPPORTED_TYPESCRIPT_SYNTAX|MODULE_NOT_FOUND)$/;
+
+/** Imports the `handler` of a JavaScript or TypeScript file. */
+export async function loadHandler(file: string): Promise<LocalHandler<unknown, unknown>> {
+  const path = resolve(file);
+  const load = /\.[cm]?tsx?$/.test(path) ? importTypeScript : importFile;
+  const module = existsSync(path) ? await load(path) : {};
+  // Node doesn't find every export of a CommonJS module by name.
+  const handler = module.handler ?? module.default?.handler;
+  if (typeof handler === 'function') return handler;
+  throw new InvalidArgumentError('handler', 'a module that exports a function `handler`', file);
+}
+
+function importFile(path: string) {
+  return import(pathToFileURL(path).href);
+}
+
+/** Bundles the file with the project's esbuild, as the CDK does. Without it, Node may manage. */
+async function importTypeScript(path: string) {
+  const esbuild = findEsbuild(path);
+  if (esbuild === undefined) return importFile(path).catch(adviseEsbuild);
+  // Beside the source, where its packages are found.
+  const outfile = `${path}.${process.pid}.mjs`;
+  try {
+    await esbuild.build({
+      entryPoints: [path],
+      outfile,
+      bundle: true,
+      packages: 'external',
+      platform: 'node',
+      format: 'esm',
+      target: `node${process.versions.node}`,
+      banner: { js: "const require = (await import('module')).createRequire(import.meta.url);" },
+      logLevel: 'silent',
+    });
+    return await importFile(outfile);
+  } finally {
+    rmSync(outfile, { force: true });
+  }
+}
+
+function findEsbuild(path: string): { build(options: object): Promise<unknown> } | undefined {
+  try {
+    return createRequire(path)('esbuild');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'MODULE_NOT_FOUND') return undefined;
+    throw error;
+  }
+}
+
+function adviseEsbuild(cause: NodeJS.ErrnoException): never {
+  if (!UNSUPPORTED.test(`${cause.code}`) && cause.name !== 'SyntaxError') throw cause;
+  const advice = 'for a handler in TypeScript, run: npm install --save-dev esbuild';
+  throw new HoldfastError('peer-missing', `${cause.message}: ${advice}`, { cause });
+}
