@@ -11,6 +11,7 @@ import {
   passOn,
   serviceError,
   startWireServer,
+  type WireResponse,
   type WireServer,
 } from '../../../support/wire-server.ts';
 
@@ -26,6 +27,8 @@ interface StrongTable extends AsyncDisposable {
   conflicts: number;
   /** Makes every n-th write conflict, 0 for none. */
   every: number;
+  /** False for the policy of programs, which does not allow `DescribeTable`. */
+  isDescribed: boolean;
   readonly missed: string[];
 }
 
@@ -38,6 +41,10 @@ async function startStrongTable(): Promise<StrongTable> {
       table.missed.push(operation);
       return serviceError('ValidationException', `${operation} is not supported with MRSC`);
     }
+    if (operation === 'DescribeTable') {
+      if (!table.isDescribed) return serviceError('AccessDeniedException');
+      return passOn({ client: local.clientConfig }, request).then(withReplicas);
+    }
     if (!WRITE.test(operation)) return passOn({ client: local.clientConfig }, request);
     writes += 1;
     if (table.conflicts > 0) table.conflicts -= 1;
@@ -47,13 +54,21 @@ async function startStrongTable(): Promise<StrongTable> {
     return serviceError('ReplicatedWriteConflictException');
   });
   const table: StrongTable = {
-    ...{ wire, conflicts: 0, every: 0, missed: [] },
+    ...{ wire, conflicts: 0, every: 0, isDescribed: true, missed: [] },
     async [Symbol.asyncDispose]() {
       await wire.close();
       await local.stop();
     },
   };
   return table;
+}
+
+/** Adds what tells this table from an ordinary one whose transactions are broken. */
+function withReplicas(response: WireResponse): WireResponse {
+  if (typeof response === 'string' || response.status !== 200) return response;
+  const { Table } = JSON.parse(`${response.body}`);
+  const Replicas = [{ RegionName: 'us-east-2' }, { RegionName: 'us-west-2' }];
+  return { status: 200, body: { Table: { ...Table, Replicas, MultiRegionConsistency: 'STRONG' } } };
 }
 
 function open(table: StrongTable, library = { Holdfast }): Holdfast {
@@ -84,6 +99,9 @@ describe('on a strongly consistent table where one write in three has a conflict
 
   test('the doctor finds no problem', async () => {
     table.every = 0;
+    const text = expect.stringMatching(/replicas +strongly consistent/);
+    expect(await doctor(holdfast)).toMatchObject({ text, exitCode: 0 });
+    table.isDescribed = false;
     expect(await doctor(holdfast)).toMatchObject({ exitCode: 0 });
   });
 
