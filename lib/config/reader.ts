@@ -110,19 +110,22 @@ export class Reader<Output> {
     const { failed, pollMs, chain } = replica;
     const isPolled = this.#stopFollowing !== undefined;
     if (unit !== undefined) replica.servesUnits = true;
+    // A read that ends with its caller, such as an invocation, leaves no failure in the replica.
+    let isCutShort = false;
     if (failed === undefined) {
       const isKept = isPolled && (replica.ageMs ?? 0) < pollMs + POLL_LATE_MS;
       const usualMs = isKept ? Infinity : pollMs;
       // All processes take a step at the same time, or a unit's side would depend on which one asks.
       const maxAgeMs = unit !== undefined && replica.hasStepPending ? 0 : usualMs;
-      await this.#refresh(maxAgeMs, replica.applied === undefined);
+      isCutShort = !(await this.#refresh(maxAgeMs, replica.applied === undefined));
     } else if (!isPolled && ageOf(chain.runtime.client.clock, failed.at) >= pollMs) {
       await this.#refresh(0, false);
     } else {
       this.#tolerate(failed.error);
     }
     const choice = unit === undefined ? undefined : replica.choiceFor(unit);
-    return { ...this.#readingOf(choice ?? replica), ...(replica.failed && { stale: true }) };
+    const isStale = isCutShort || replica.failed !== undefined;
+    return { ...this.#readingOf(choice ?? replica), ...(isStale && { stale: true }) };
   }
 
   /** Returns false if the table can't be read but there is a value to use anyway. */

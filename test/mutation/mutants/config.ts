@@ -162,6 +162,13 @@ export const CONFIG_MUTANTS = [
     replace: 'undefined',
   },
   {
+    name: 'config-unfinished-read-counts-as-fresh',
+    realBug: 'valueFor returns an old value without `stale` if its invocation ends during the read',
+    file: 'lib/config/reader.ts',
+    find: 'isCutShort || replica.failed',
+    replace: 'replica.failed',
+  },
+  {
     name: 'rollout-step-taken-unconfirmed',
     realBug: 'a server that has not polled since a pause lets users into the next step',
     file: 'lib/config/replica.ts',

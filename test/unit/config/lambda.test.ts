@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { type Config, config } from '../../../lib/config/index.ts';
+import { type Config, config, type UnitReading } from '../../../lib/config/index.ts';
 import {
   type HoldfastFlags,
   HoldfastProvider,
@@ -149,3 +149,31 @@ test('publications that a handler has not awaited fail, and do not start after a
   expect(await Promise.all(outcomes)).toEqual(['closed', 'closed', 'closed']);
   expect(await clock.run(admin.history())).toHaveLength(1);
 });
+
+guarantee(
+  'a read that its invocation has left behind does not pass an old value for a fresh one',
+  { without: 'config-unfinished-read-counts-as-fresh' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const { clock } = table;
+    const admin = library.config(table.process('admin').holdfast, 'it');
+    const readings: Promise<UnitReading<unknown>>[] = [];
+    const fn = table.function('fn', async ({ holdfast, sleep }) => {
+      const document = library.config(holdfast, 'it', { fallback: 0 });
+      await document.ready();
+      return holdfast.handler(async (patienceMs: number) => {
+        const reading = document.valueFor('user');
+        readings.push(reading);
+        await Promise.race([reading, sleep(patienceMs)]);
+      });
+    });
+    for (let patienceMs = 0; patienceMs < 40; patienceMs += 2) {
+      await clock.run(admin.publish(patienceMs));
+      await clock.advance(60_000);
+      await clock.run(fn.invoke(patienceMs));
+      await clock.run(fn.invoke(1_000));
+    }
+    const all = await Promise.all(readings);
+    return all.every(({ stale, version }, at) => stale || version === 1 + Math.floor(at / 2));
+  },
+);
