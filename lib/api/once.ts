@@ -10,6 +10,12 @@
  */
 
 export { type OnceOptions, once } from '../jobs/once.ts';
+export {
+  type OnceControl,
+  type OnceStatus,
+  type OnceStatusOptions,
+  onceControl,
+} from '../jobs/once-control.ts';
 export * from './rate-limit.ts';
 export * from './schedule.ts';
 export * from './sharing.ts';

@@ -6,6 +6,7 @@ import { InvalidArgumentError } from '../util/errors.ts';
 import { warnUnknown } from '../util/option-checks.ts';
 import { once, runOnce } from './once.ts';
 import { parseResult } from './outcome.ts';
+import { FunctionRecorder } from './schedule/function-recorder.ts';
 import { SCHEDULE_OPTIONS, type ScheduleOptions } from './schedule/options.ts';
 import { type RunningSchedule, schedule } from './schedule/schedule.ts';
 
@@ -103,7 +104,8 @@ export interface ScheduledEvent {
  * Creates the handler of a Lambda function that EventBridge Scheduler invokes. The scheduler may
  * invoke it several times for the same time, but `fn` runs only until it has succeeded once.
  *
- * Wrap it in `holdfast.handler`, so that a retry can take over soon after a crash.
+ * Wrap it in `holdfast.handler`, so that a retry can take over soon after a crash. Its runs are
+ * listed with the schedules for a week, which costs two reads and two writes for each.
  *
  * @returns a handler that returns the result of `fn`, or `undefined` if that can't be stored. It
  *   throws as {@link once} does.
@@ -128,7 +130,9 @@ export function onSchedule<
       throw new InvalidArgumentError('event', expected, event);
     }
     const key = `${event.schedule} ${event.time}`;
-    const success = await runOnce(holdfast, key, (hold) => fn(event, hold, context), {});
+    const recorder = new FunctionRecorder(runtimeOf(holdfast), event.schedule, event.time, context);
+    const run = (hold: Hold) => recorder.run(hold, () => fn(event, hold, context));
+    const success = await runOnce(holdfast, key, run, {}).finally(() => recorder.recorded);
     // The scheduler ignores the result, and an error would report finished work as failed.
     return (success.kind === 'returned' ? parseResult(key, success) : undefined) as Result;
   };

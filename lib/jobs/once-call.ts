@@ -230,7 +230,7 @@ class OnceCall {
     if (!time.isKnown) await this.#read();
     const isKept = outcome.kind !== 'threw' && keepMs > 0;
     const until = isKept ? Math.min(time.latest() + Math.ceil(keepMs), 1_000 * NEVER) : 0;
-    return this.#store({ token, until, outcome, fingerprint: digest }, before);
+    return this.#store({ token, until, outcome, fingerprint: digest, by: label }, before);
   }
 
   async #store(own: Result, before: Result | undefined): Promise<Result | undefined> {

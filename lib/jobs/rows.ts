@@ -24,13 +24,19 @@ export interface Result {
   readonly outcome: Outcome;
   /** Hash of the payload. Unknown if the caller passed none, or ran 1.0.0-rc.1. */
   readonly fingerprint: string | undefined;
+  /** Label of the process that recorded it, and the time of that. Only for operators. */
+  readonly by?: string | undefined;
+  readonly endedAt?: number | undefined;
 }
 
 /** The row outlives all late copies of its write, which would otherwise create it again. */
 const COPIES_MS = 60 * 60 * 1_000;
 
 export function resultOf(item: Attributes): Result {
-  const { token, until, json, name, message, unstored, fingerprint } = decodeItem(item, Number);
+  const { token, until, json, name, message, unstored, fingerprint, ...rest } = decodeItem(
+    item,
+    Number,
+  );
   let outcome: Outcome = { kind: 'returned', json: json as string | undefined };
   if (unstored === true) outcome = { kind: 'unstored', message: `${message}` };
   else if (message !== undefined) {
@@ -43,6 +49,8 @@ export function resultOf(item: Attributes): Result {
     until: Number(until),
     outcome,
     fingerprint: fingerprint as string | undefined,
+    by: rest.by as string | undefined,
+    endedAt: rest.endedAt as number | undefined,
   };
 }
 
@@ -60,7 +68,7 @@ export function supersedes(own: Result, recorded: Result, now: number): boolean 
  */
 export function putResult(
   { table, key }: ItemAddress,
-  { token, until, outcome, fingerprint }: Result,
+  { token, until, outcome, fingerprint, by }: Result,
   seen: Result | undefined,
   now: number,
 ): WriteStatement {
@@ -70,6 +78,8 @@ export function putResult(
     token: Math.max(token, seenToken + 1),
     until,
     fingerprint,
+    by,
+    endedAt: Math.floor(now),
     ttl: Math.ceil((Math.max(until, now) + COPIES_MS) / 1_000),
   };
   return {

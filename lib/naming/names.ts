@@ -29,7 +29,9 @@ import {
   type HoldReference,
   type NameContent,
   type NameRow,
+  nameResource,
   nameRowOf,
+  PREFIX,
   writeName,
 } from './rows.ts';
 
@@ -43,8 +45,6 @@ const LEASE_MS_MAX = 86_400_000;
 const HOLD_MS_MAX = 366 * 86_400_000;
 /** Longest name, as written and normalized, in UTF-8 bytes. A sort key can have 1,024. */
 const NAME_BYTES_MAX = 512;
-/** Keeps names apart from the sort keys of other rows. */
-const PREFIX = '=';
 
 /**
  * A directory in which each name has one owner, such as user names, host names or tenants. Create
@@ -323,7 +323,7 @@ export class Names {
   }
 
   #addressOf(form: string): ItemAddress {
-    return this.#runtime.client.addressOf({ kind: 'names', name: this.scope, part: PREFIX + form });
+    return this.#runtime.client.addressOf(nameResource(this.scope, form));
   }
 }
 

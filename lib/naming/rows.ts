@@ -156,6 +156,13 @@ export interface NameRow extends NameContent {
  */
 const UNCHANGED = 'attribute_not_exists(#change) OR #change = :seen';
 
+/** Keeps names apart from the sort keys of other rows. */
+export const PREFIX = '=';
+
+export function nameResource(scope: string, form: string): Resource {
+  return { kind: 'names', name: scope, part: PREFIX + form };
+}
+
 export function nameRowOf(item: Attributes): NameRow {
   checkFormat(item);
   return decodeItem(item, Number) as unknown as NameRow;

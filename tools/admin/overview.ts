@@ -22,8 +22,13 @@ import { type HolderInfo, statusOf } from '../../lib/hold/holdable.ts';
 import { type Row, rowOf } from '../../lib/hold/rows.ts';
 import { type SessionRow, sessionRowOf } from '../../lib/hold/session-rows.ts';
 import { counterOf, ticketsWaiting } from '../../lib/hold/tickets.ts';
+import { FUNCTION_PART, parseFunctionRow } from '../../lib/jobs/schedule/function-rows.ts';
 import { controlOf, scheduleOf } from '../../lib/jobs/schedule/rows.ts';
-import { type ScheduleStatus, scheduleStatusOf } from '../../lib/jobs/schedule/status.ts';
+import {
+  functionStatus,
+  type ScheduleStatus,
+  scheduleStatusOf,
+} from '../../lib/jobs/schedule/status.ts';
 import type { Attributes } from '../../lib/table/attribute.ts';
 import { decodeItem, type PlainValue } from '../../lib/table/codec.ts';
 import { holdSortKey, MEMBER } from '../../lib/table/schema.ts';
@@ -37,12 +42,23 @@ export interface Overview {
   readonly sessions: readonly SessionView[];
   readonly groups: readonly GroupView[];
   readonly documents: readonly DocumentView[];
+  /** Schedules, and then functions that EventBridge Scheduler invokes. */
   readonly schedules: readonly ScheduleStatus[];
+  /** Rate limits that were used recently, without their keys, which may be secret. */
+  readonly rateLimits: readonly RowCount[];
+  /** Directories of names. */
+  readonly directories: readonly RowCount[];
   readonly sequences: readonly SequenceView[];
   /** Holds that were taken from their holders in the last week, newest first. */
   readonly endings: readonly EvictionRecord[];
   /** Keys of rows that are damaged or were written by another version of the library. */
   readonly unreadable: readonly string[];
+}
+
+/** Something with too many rows to list: one for each key or name, also for some that have ended. */
+export interface RowCount {
+  readonly name: string;
+  readonly rows: number;
 }
 
 /** Progress of a scan. */
@@ -184,6 +200,8 @@ export function overviewOf(items: readonly Attributes[], at: number, graceMs?: n
     groups: groups.filter(({ members }) => members.length > 0),
     documents,
     schedules: readSchedules(read, at, graceMs),
+    rateLimits: countRows(read, 'rate-limit', rateLimitName),
+    directories: countRows(read, 'names', (scope) => scope),
     endings: readEndings(read, at),
     sequences: read(({ kind }) => kind === 'sequence', sequenceOf),
     unreadable,
@@ -214,11 +232,34 @@ function readSchedules(read: Reader, at: number, graceMs: number | undefined): S
   const controls = new Map(
     read(isPart('control'), ({ name, item }) => [name, controlOf(item)] as const),
   );
-  return read(isPart('schedule'), ({ name, item }) => {
+  const schedules = read(isPart('schedule'), ({ name, item }) => {
     const schedule = scheduleOf(item);
     checkTimes(...schedule.runs.flatMap(({ dueAt, startedAt }) => [dueAt, startedAt]));
     return scheduleStatusOf(name, schedule, controls.get(name) ?? controlOf({}), at, graceMs);
   });
+  const functions = read(isPart(FUNCTION_PART), ({ name, item }) => {
+    const row = parseFunctionRow(item);
+    checkTimes(...row.runs.flatMap(({ dueAt, startedAt }) => [dueAt, startedAt]));
+    return functionStatus(name, row, at) ?? [];
+  });
+  return [...schedules, ...functions.flat()];
+}
+
+/** Counts the rows of one kind under each name. */
+function countRows(read: Reader, kind: string, groupOf: (name: string) => string): RowCount[] {
+  const counts = new Map<string, number>();
+  const groups = read(
+    (place) => place.kind === kind,
+    ({ name }) => groupOf(name),
+  );
+  for (const name of groups) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return [...counts].map(([name, rows]) => ({ name, rows }));
+}
+
+/** Takes the name out of `<name>#<key>#<length of the key>`. */
+function rateLimitName(name: string): string {
+  const end = name.lastIndexOf('#');
+  return name.slice(0, end - Number(name.slice(end + 1)) - 1);
 }
 
 function readEndings(read: Reader, at: number): EvictionRecord[] {

@@ -7,6 +7,8 @@ import { InvalidArgumentError } from '../../lib/util/errors.ts';
 interface ScanOptions {
   /** Start of the partition keys. @default all rows */
   readonly prefix?: string;
+  /** Attributes to return. @default all */
+  readonly projection?: string;
   /** Longest time without a usable response. @default 5000 */
   readonly outageMaxMs?: number;
 }
@@ -16,7 +18,7 @@ type Page = Extract<QueryResult, { readonly items: unknown }>;
 /** Reads the whole table consistently, in pages of up to one megabyte. */
 export async function* scanTable(
   runtime: Runtime,
-  { prefix, ...policy }: ScanOptions = {},
+  { prefix, projection, ...policy }: ScanOptions = {},
 ): AsyncGenerator<Page> {
   const { connection } = runtime;
   const { table } = runtime.client;
@@ -27,6 +29,14 @@ export async function* scanTable(
       : { condition: 'begins_with(pk, :prefix)', values: { ':prefix': { S: prefix } } };
   const retrying = runtime.retrying(`table '${table}'`, policy);
   yield* paginate((after) =>
-    retrying.send(() => scanPage(connection, { table, consistent: true, filter, after })),
+    retrying.send(() =>
+      scanPage(connection, {
+        table,
+        consistent: true,
+        filter,
+        after,
+        ...(projection && { projection }),
+      }),
+    ),
   );
 }

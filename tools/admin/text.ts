@@ -42,6 +42,13 @@ export function columns(header: readonly string[], rows: readonly (readonly stri
     .join('\n');
 }
 
+/** Formats titled lines, and leaves out those without a value. Values must be printable already. */
+export function formatFacts(facts: Readonly<Record<string, string | 0 | undefined>>): string {
+  return Object.entries(facts)
+    .flatMap(([title, fact]) => (fact ? `${title.padEnd(15)}${fact}` : []))
+    .join('\n');
+}
+
 const UNITS = [
   ['d', 86_400_000],
   ['h', 3_600_000],
@@ -52,6 +59,12 @@ const UNITS = [
 export function duration(ms: number): string {
   const [unit, size] = UNITS.find(([, length]) => ms >= length) ?? ['s', 1_000];
   return `${Math.max(0, Math.floor(ms / size))} ${unit}`;
+}
+
+/** Formats a duration without rounding, such as `90 s`. */
+export function exactDuration(ms: number): string {
+  const [unit, size] = UNITS.find(([, length]) => ms % length === 0) ?? ['s', 1_000];
+  return `${ms / size} ${unit}`;
 }
 
 /** Quotes a word for a POSIX shell, unless it needs no quotes. */

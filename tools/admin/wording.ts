@@ -1,5 +1,8 @@
 import type { EvictionRecord } from '../../lib/hold/eviction-rows.ts';
+import type { OnceStatus } from '../../lib/jobs/once-control.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
+import type { Whereabouts } from './namespaces.ts';
+import { printable } from './text.ts';
 
 /** Explanations that the command line and the console share. */
 
@@ -11,8 +14,8 @@ export function describeCause({ cause, isConfirmed }: EvictionRecord): string {
 export type Health = ScheduleStatus['state'] | 'unknown';
 
 /** A schedule without a stored expression may be overdue, so it must not look healthy. */
-export function healthOf({ state, cron }: ScheduleStatus): Health {
-  return cron === undefined && state !== 'failing' ? 'unknown' : state;
+export function healthOf({ state, cron, scheduleArn }: ScheduleStatus): Health {
+  return (cron ?? scheduleArn) === undefined && state !== 'failing' ? 'unknown' : state;
 }
 
 export function needsAttention(status: ScheduleStatus): boolean {
@@ -20,7 +23,10 @@ export function needsAttention(status: ScheduleStatus): boolean {
 }
 
 /** Reason why a schedule will not follow commands at the moment, if there is one. */
-export function obstacleOf({ cron, attended }: ScheduleStatus): string | undefined {
+export function obstacleOf({ cron, attended, scheduleArn }: ScheduleStatus): string | undefined {
+  if (scheduleArn !== undefined) {
+    return "EventBridge Scheduler invokes this function, so Holdfast can't tell if it is overdue.";
+  }
   if (cron === undefined) {
     return (
       'Only processes on 1.0.0-rc.1 have run this schedule. They ignore pause, resume and run, ' +
@@ -56,3 +62,43 @@ export const END_OUTCOMES: Readonly<Record<EndOutcome, string>> = {
   ending: 'Others can acquire it when the holder has noticed, or when its lease is over.',
   expired: 'Its lease was over already, so the next process to ask takes it over.',
 };
+
+/** What an operator must know before ending a hold of this kind, also if it is not immediate. */
+export function describeEndRisk(kind: string): string | undefined {
+  if (kind !== 'once' && kind !== 'schedule') return undefined;
+  return (
+    'The work may run again, even while the first run goes on or after it has had its effect. ' +
+    'Check what that run has done.'
+  );
+}
+
+export const FORGET_EFFECT = 'The next call with this key runs the work again.';
+
+export const RESET_EFFECT =
+  'The key gets its whole burst again, and a pause ends. Processes notice within five seconds.';
+
+/** Says what a call with the key would do now. */
+export function describeNextCall({ state, runsAgain }: OnceStatus): string {
+  if (state === 'running') return 'Other calls wait for this run.';
+  if (state === 'died') return 'It may have done its work. The next call runs it again.';
+  return runsAgain ? FORGET_EFFECT : "Calls get the stored result, and don't run the work.";
+}
+
+/** Number of other namespaces to name. */
+const NAMESPACES_MAX = 20;
+
+/** Explains an empty list. */
+export function describeWhereabouts(whereabouts: Whereabouts): string {
+  const { table, namespace, namespaces, isComplete } = whereabouts;
+  const here = `This is namespace ${printable(namespace)} of table ${printable(table)}.`;
+  const others = namespaces.filter((each) => each !== namespace).map(printable);
+  if (others.length > 0) {
+    const isCut = !isComplete || others.length > NAMESPACES_MAX;
+    const named = others.slice(0, NAMESPACES_MAX).join(', ');
+    const advice = 'Choose one with --namespace or HOLDFAST_NAMESPACE.';
+    return `${here} Other namespaces${isCut ? ' include' : ':'} ${named}. ${advice}`;
+  }
+  if (!isComplete) return here;
+  if (namespaces.length > 0) return `${here} It has no other namespace.`;
+  return `${here} The table has no rows of Holdfast: check HOLDFAST_TABLE and the region.`;
+}

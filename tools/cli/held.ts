@@ -2,7 +2,7 @@ import type { Holdfast } from '../../lib/api/holdfast.ts';
 import type { EndOptions } from '../../lib/hold/holdable.ts';
 import { endHold, inspectResource } from '../admin/inspect.ts';
 import { columns, isoTime, kindOf, printable } from '../admin/text.ts';
-import { END_OUTCOMES } from '../admin/wording.ts';
+import { describeEndRisk, END_OUTCOMES } from '../admin/wording.ts';
 import { parseResource } from './kinds.ts';
 import { type CommandResult, confirm, EXIT, UNCHANGED } from './result.ts';
 
@@ -54,8 +54,9 @@ export async function end(
     return { data: [], text: `${whom} ${title}.`, exitCode: EXIT.no };
   }
   const owners = ids.map(printable).join(', ');
-  const risk = immediate ? ' Two processes may then work at the same time.' : '';
-  const question = `Take ${title} from ${owners}?${risk}`;
+  const rerun = describeEndRisk(resource.kind);
+  const overlap = immediate && 'Two processes may then work at the same time.';
+  const question = [`Take ${title} from ${owners}?`, rerun, overlap].filter(Boolean).join(' ');
   if (!isSure && !(await confirm(question))) {
     return { ...UNCHANGED, data: [] };
   }
@@ -64,5 +65,6 @@ export async function end(
     const outcome = await endHold(holdfast, resource, each, { immediate });
     lines.push(`Told ${printable(each)} to release it. ${END_OUTCOMES[outcome]}`);
   }
+  if (rerun !== undefined) lines.push(rerun);
   return { data: ids, text: lines.join('\n') };
 }

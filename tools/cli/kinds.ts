@@ -3,11 +3,15 @@ import type { Resource } from '../../lib/table/client.ts';
 import { HoldfastError } from '../../lib/util/errors.ts';
 import { printable } from '../admin/text.ts';
 
+/** Kinds whose entries have a name and a key. */
+export const KEYED_KINDS = ['rate-limit', 'name'] as const;
+
 /** Words that the console and the manual use. */
 const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['document', 'config'],
   ['leader', 'election'],
   ['job', 'schedule'],
+  ['limit', 'rate-limit'],
 ]);
 
 /**

@@ -1,12 +1,18 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { describeReason } from '../../lib/config/rollout-machine.ts';
 import { HELD_KINDS } from '../../lib/hold/kinds.ts';
-import type { DocumentView, HeldResource, HolderView, Overview } from '../admin/overview.ts';
+import type {
+  DocumentView,
+  HeldResource,
+  HolderView,
+  Overview,
+  RowCount,
+} from '../admin/overview.ts';
 import { columns, duration, kindOf } from '../admin/text.ts';
 import { listEndings } from './history.ts';
 import { parseKind } from './kinds.ts';
 import type { CommandResult } from './result.ts';
-import { damageReport, scan } from './scan.ts';
+import { damageReport, explainEmpty, scan } from './scan.ts';
 import { listSchedules } from './schedule.ts';
 
 /** Number of waiters that `ls` names in a line. `show` names all. */
@@ -45,6 +51,8 @@ const LISTS: Readonly<Record<string, (overview: Overview) => CommandResult>> = {
     ),
   }),
   schedule: listSchedules,
+  'rate-limit': ({ rateLimits }) => listCounts(rateLimits),
+  name: ({ directories }) => listCounts(directories),
   ending: ({ endings }) => listEndings(endings),
   sequence: ({ sequences }) => ({
     data: sequences,
@@ -60,7 +68,14 @@ export async function list(holdfast: Holdfast, word: string | undefined): Promis
   const kind = word === undefined ? word : parseKind(word, [...HELD_KINDS, ...Object.keys(LISTS)]);
   const overview = await scan(holdfast);
   const { data, text } = LISTS[kind ?? '']?.(overview) ?? listHeld(overview, kind);
-  return { data, text: text + damageReport(overview.unreadable) };
+  const isEmpty = Array.isArray(data) && data.length === 0;
+  const place = isEmpty ? await explainEmpty(holdfast) : '';
+  return { data, text: text + place + damageReport(overview.unreadable) };
+}
+
+function listCounts(counts: readonly RowCount[]): CommandResult {
+  const lines = counts.map(({ name, rows }) => [`${rows}`, name]);
+  return { data: counts, text: columns(['ROWS', 'NAME'], lines) };
 }
 
 function listHeld(overview: Overview, kind: string | undefined): CommandResult {

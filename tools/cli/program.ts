@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { addClearingCommands } from './commands/clear.ts';
 import { addCompletionCommands } from './commands/completion.ts';
 import { addConfigCommands } from './commands/config.ts';
 import { addDiagnosticCommands } from './commands/diagnostics.ts';
@@ -51,6 +52,7 @@ function createProgram(): Command {
 
   addServerCommands(program);
   addHoldCommands(program);
+  addClearingCommands(program);
   addRunCommands(program);
   addDiscoveryCommands(program);
   addScheduleCommands(program);

@@ -4,7 +4,7 @@ import type { Run, ScheduleCommand } from '../../lib/jobs/schedule/rows.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
 import { controlSchedule } from '../admin/inspect.ts';
 import type { Overview } from '../admin/overview.ts';
-import { columns, duration, isoTime, printable, relativeTime } from '../admin/text.ts';
+import { columns, duration, formatFacts, isoTime, printable, relativeTime } from '../admin/text.ts';
 import {
   describeAction,
   healthOf,
@@ -13,12 +13,13 @@ import {
   type ScheduleAction,
 } from '../admin/wording.ts';
 import { type CommandResult, EXIT } from './result.ts';
-import { damageReport, scan } from './scan.ts';
+import { damageReport, explainEmpty, scan } from './scan.ts';
 
 /** `schedule ls`: one line for each schedule. */
 export function listSchedules({ schedules, at }: Overview): CommandResult {
   const rows = schedules.map((status) => {
-    const { name, cron = '-', timeZone = '-', nextDueAt, runs } = status;
+    const { name, scheduleArn, timeZone = '-', nextDueAt, runs } = status;
+    const cron = status.cron ?? (scheduleArn === undefined ? '-' : 'EventBridge');
     const run = runs.at(-1);
     const last = run ? [relativeTime(run.startedAt, at), run.outcome, run.by] : ['-', '-', '-'];
     const due = nextDueAt === undefined ? '-' : relativeTime(nextDueAt, at);
@@ -34,6 +35,7 @@ export async function show(holdfast: Holdfast, name: string): Promise<CommandRes
   const { cron, timeZone, nextDueAt, lastError, paused, resumed, requested, runs } = status;
   const facts = {
     State: healthOf(status),
+    'Invoked by': status.scheduleArn && printable(status.scheduleArn),
     Expression: cron && printable(cron),
     'Time zone': timeZone && printable(timeZone),
     'Next due': nextDueAt && isoTime(nextDueAt),
@@ -42,13 +44,10 @@ export async function show(holdfast: Holdfast, name: string): Promise<CommandRes
     'Run requested': requested && describeEvent(requested),
     'Last error': lastError && describeEvent({ ...lastError, reason: lastError.message }),
   };
-  const lines = Object.entries(facts).flatMap(([title, fact]) =>
-    fact ? `${title.padEnd(15)}${fact}` : [],
-  );
   const header = ['DUE', 'OUTCOME', 'TOOK', 'BY', 'REQUESTED BY', 'RESULT'];
   const history =
     runs.length === 0 ? 'No runs yet.' : columns(header, runs.toReversed().map(rowOf));
-  const parts = [lines.join('\n'), obstacleOf(status), history];
+  const parts = [formatFacts(facts), obstacleOf(status), history];
   return { data: status, text: parts.filter(Boolean).join('\n\n') };
 }
 
@@ -67,7 +66,7 @@ export async function check(
   const isEmpty = statuses.length === 0;
   const isUnknown = isEmpty || damaged.length > 0 || statuses.map(healthOf).includes('unknown');
   const report = isEmpty
-    ? `There are no schedules in namespace ${holdfast.namespace}.`
+    ? `There are no schedules in namespace ${holdfast.namespace}.${await explainEmpty(holdfast)}`
     : statuses.map(diagnose).join('\n');
   const result = { data: statuses, text: report + damageReport(damaged) };
   if (statuses.some(needsAttention)) return { ...result, exitCode: EXIT.no };
@@ -86,11 +85,12 @@ export async function control(
 }
 
 function diagnose(status: ScheduleStatus): string {
-  const { name, overdue, nextDueAt, failing, lastError } = status;
+  const { name, overdue, nextDueAt, failing, lastError, scheduleArn } = status;
+  const last = status.runs.at(-1);
   const parts = [
     `${printable(name)}: ${healthOf(status)}.`,
     overdue && nextDueAt && `Due at ${isoTime(nextDueAt)}.`,
-    obstacleOf(status),
+    scheduleArn && last ? `Last started at ${isoTime(last.startedAt)}.` : obstacleOf(status),
     failing && lastError && `Last error: ${printable(lastError.message)}`,
   ];
   return parts.filter(Boolean).join(' ');

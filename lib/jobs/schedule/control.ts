@@ -4,9 +4,10 @@ import { type Runtime, runtimeOf } from '../../runtime/runtime.ts';
 import { HoldfastError } from '../../util/errors.ts';
 import { checkKnown, checkLength, checkNumber } from '../../util/option-checks.ts';
 import { pendingRequest } from './decide.ts';
+import { functionResource } from './function-rows.ts';
 import type { Control, Run, Schedule } from './rows.ts';
-import { type ScheduleStatus, scheduleStatusOf } from './status.ts';
-import { controlRow, scheduleRow, tableNow } from './versioned-row.ts';
+import { functionStatus, type ScheduleStatus, scheduleStatusOf } from './status.ts';
+import { controlRow, functionRow, scheduleRow, tableNow } from './versioned-row.ts';
 
 /** Options of {@link ScheduleControl.status}. */
 export interface ScheduleStatusOptions {
@@ -32,6 +33,8 @@ type Command = (control: Control, now: number, schedule: Schedule) => Control | 
  * Opens a schedule to monitor or control it, without running its job. Works in any process, also in
  * Lambda. Sends no request.
  *
+ * @param name for a function with `onSchedule`, which can only be monitored: the name of its
+ *   schedule, `group/name`, or the ARN
  * @throws `invalid-argument`
  * @example
  * ```ts
@@ -68,7 +71,8 @@ export class ScheduleControl {
    */
   async history(): Promise<readonly Run[]> {
     await this.#register?.();
-    const { runs } = await scheduleRow(this.#runtime, this.#name).read();
+    const schedule = await scheduleRow(this.#runtime, this.#name).read();
+    const { runs } = (schedule.revision === 0 && (await this.#readFunction())) || schedule;
     return runs.toReversed();
   }
 
@@ -80,7 +84,7 @@ export class ScheduleControl {
   async status(options: ScheduleStatusOptions = {}): Promise<ScheduleStatus> {
     checkKnown(options, ['graceMs']);
     checkNumber('graceMs', options.graceMs, 0, Infinity);
-    return this.#execute(() => undefined, options.graceMs);
+    return this.#execute(undefined, options.graceMs);
   }
 
   /**
@@ -140,19 +144,27 @@ export class ScheduleControl {
     return by;
   }
 
-  async #execute(command: Command, graceMs?: number): Promise<ScheduleStatus> {
+  async #readFunction(): Promise<ScheduleStatus | undefined> {
+    const row = await functionRow(this.#runtime, this.#name).read();
+    return functionStatus(functionResource(this.#name).name, row, tableNow(this.#runtime));
+  }
+
+  async #execute(command: Command | undefined, graceMs?: number): Promise<ScheduleStatus> {
     await this.#register?.();
     const [runtime, name] = [this.#runtime, this.#name];
     const row = controlRow(runtime, name);
     const [schedule] = await Promise.all([scheduleRow(runtime, name).read(), row.read()]);
     if (schedule.revision === 0) {
-      const why = `no process has started it in namespace '${runtime.client.namespace}'`;
-      throw new HoldfastError(
-        'schedule-missing',
-        `schedule '${name}': ${why}. List the names with \`npx holdfast schedule ls\``,
-      );
+      const invoked = await this.#readFunction();
+      if (invoked !== undefined && command === undefined) return invoked;
+      const why =
+        invoked === undefined
+          ? `no process has started it in namespace '${runtime.client.namespace}', and no function ` +
+            'has run for it in the last week. List the names with `npx holdfast schedule ls`'
+          : 'EventBridge Scheduler invokes this function. Disable its schedule there, or invoke it';
+      throw new HoldfastError('schedule-missing', `schedule '${name}': ${why}`);
     }
-    await row.amend((control, now) => command(control, now, schedule));
+    await row.amend((control, now) => command?.(control, now, schedule));
     return scheduleStatusOf(name, schedule, row.last, tableNow(runtime), graceMs);
   }
 }

@@ -3,11 +3,11 @@ import type { DueAfter } from './cron.ts';
 import type { Control, Definition, Run, Schedule, ScheduleCommand } from './rows.ts';
 
 /** Number of ended runs to keep. */
-const RUNS_MAX = 20;
+export const RUNS_MAX = 20;
 /** Overlapping runs beyond this wait, so that the row stays below DynamoDB's 400 KB. */
 const OPEN_RUNS_MAX = 1_000;
 /** Number of characters to keep of a result or an error. */
-const TEXT_MAX = 500;
+export const TEXT_MAX = 500;
 /** A request that no process has served by then lapses, so that it surprises no one weeks later. */
 const REQUEST_TTL_MS = 24 * 60 * 60 * 1_000;
 
@@ -151,12 +151,17 @@ export function end(
   const own = findOpen(schedule, id);
   if (own === undefined) return undefined;
   return replace(schedule, own, {
-    endedAt,
+    endedAt: endTime(schedule.runs, endedAt),
     interrupted: undefined,
     outcome: how.kind === 'threw' ? 'failed' : 'succeeded',
     error: how.kind === 'threw' ? how.message.slice(0, TEXT_MAX) : undefined,
     result: how.kind === 'returned' ? how.json?.slice(0, TEXT_MAX) : undefined,
   });
+}
+
+/** Never before a recorded end, so that the ends show their order although the clocks differ. */
+export function endTime(runs: readonly Run[], now: number): number {
+  return Math.max(now, ...runs.map(({ endedAt = 0 }) => endedAt));
 }
 
 /** Changes one run, and drops the other runs that ended longest ago. */

@@ -1,8 +1,9 @@
 import type { CronDialect } from './cron.ts';
-import { firstDue, isOpen, pendingRequest } from './decide.ts';
+import { endTime, firstDue, isOpen, pendingRequest } from './decide.ts';
 import { storedDueTimes } from './definition.ts';
+import { type FunctionRow, recentRuns } from './function-rows.ts';
 import { livePollers } from './pollers.ts';
-import type { Control, Run, Schedule, ScheduleCommand } from './rows.ts';
+import { type Control, controlOf, type Run, type Schedule, type ScheduleCommand } from './rows.ts';
 
 /** A run that threw, or whose attempts were used up. */
 export interface ScheduleFailure extends Pick<Run, 'dueAt' | 'by'> {
@@ -42,6 +43,11 @@ export interface ScheduleStatus {
   readonly requested: ScheduleCommand | undefined;
   /** The last 20 runs, oldest first, and all that are still running. */
   readonly runs: readonly Run[];
+  /**
+   * Only for a function with `onSchedule`: the ARN of its schedule in EventBridge Scheduler, which
+   * alone knows when it is due. Its `runs` also have the last 20 failures, and go back a week.
+   */
+  readonly scheduleArn?: string | undefined;
 }
 
 /** Covers a takeover with the default lease, and the polling for commands. */
@@ -70,9 +76,7 @@ export function scheduleStatusOf(
     ...abandoned.map((run) => run.startedAt),
   );
   const overdue = now - waitingSince > graceMs;
-  // Only the last attempt for each due time counts.
-  const lastAttempts = new Map(runs.map((run) => [run.dueAt, run]));
-  const finished = [...lastAttempts.values()].filter((run) => !isOpen(run));
+  const finished = finishedRuns(runs);
   const failed = finished.findLast((run) => run.outcome !== 'succeeded');
   const failing = failed !== undefined && failed === finished.at(-1);
   const facts = { paused, overdue, failing, running: open.length > 0 };
@@ -93,6 +97,31 @@ export function scheduleStatusOf(
     requested,
     runs,
   };
+}
+
+/** Returns `undefined` if the function has not run in the last week. */
+export function functionStatus(
+  name: string,
+  row: FunctionRow,
+  now: number,
+): ScheduleStatus | undefined {
+  const runs = recentRuns(row, now);
+  if (runs.length === 0) return undefined;
+  const schedule = { revision: row.revision, upTo: 0, runs };
+  return { ...scheduleStatusOf(name, schedule, controlOf({}), now), scheduleArn: row.scheduleArn };
+}
+
+/** In the order of their ends. An attempt that died doesn't count if another one followed it. */
+function finishedRuns(runs: readonly Run[]): readonly Run[] {
+  const lastAttempts = new Map(runs.map((run) => [run.dueAt, run]));
+  const finished = runs.filter((run) =>
+    run.outcome === 'died' ? lastAttempts.get(run.dueAt) === run : !isOpen(run),
+  );
+  // The time of a death is unknown, so it counts as after the ends of the runs that began earlier.
+  const ends = new Map(
+    finished.map((run, at) => [run, run.endedAt ?? endTime(finished.slice(0, at), run.startedAt)]),
+  );
+  return finished.sort((one, other) => (ends.get(one) ?? 0) - (ends.get(other) ?? 0));
 }
 
 function failureOf({ error, dueAt, by, startedAt, endedAt }: Run): ScheduleFailure {

@@ -5,6 +5,7 @@ import type { ItemAddress } from '../../table/engine.ts';
 import type { RetryingClient } from '../../table/retrying-client.ts';
 import { Queue } from '../../util/queue.ts';
 import { recordClient } from '../records.ts';
+import { type FunctionRow, functionResource, parseFunctionRow } from './function-rows.ts';
 import { type Control, controlOf, KIND, putRevision, type Schedule, scheduleOf } from './rows.ts';
 
 /** Lower bound of the table's time, so that no run starts early. `-Infinity` if it is unknown. */
@@ -22,6 +23,14 @@ export function controlRow(
   signal?: AbortSignal,
 ): VersionedRow<Control> {
   return new VersionedRow(runtime, { kind: KIND, name, part: 'control' }, controlOf, signal);
+}
+
+export function functionRow(
+  runtime: Runtime,
+  schedule: string,
+  signal?: AbortSignal,
+): VersionedRow<FunctionRow> {
+  return new VersionedRow(runtime, functionResource(schedule), parseFunctionRow, signal);
 }
 
 /**

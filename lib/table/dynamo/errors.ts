@@ -88,7 +88,9 @@ const KEY_WORDS = /key element does not match|missing the key|type mismatch for 
 /** Key of the library's own table. */
 export const TABLE_KEY = `${PARTITION_KEY} (S, HASH), ${SORT_KEY} (S, RANGE)`;
 
-const CREATION = 'create one with `npx holdfast table create` or `cdk deploy`';
+const CREATION =
+  'set HOLDFAST_TABLE to the name of your table. If you have none, create one with ' +
+  '`npx holdfast table create` or `cdk deploy`';
 
 /** The first matching rule applies. */
 const RULES: readonly Rule[] = [

@@ -280,6 +280,11 @@ async function control(context: Context) {
   return lib.scheduleControl(context.holdfast, 'it');
 }
 
+async function finished({ lib, holdfast, other }: Context) {
+  await other.lib.once(other.holdfast, 'it', () => 1);
+  return lib.onceControl(holdfast, 'it');
+}
+
 /** Starts a call whose callback goes on until the returned function is called. */
 function busy(call: (context: Context, work: () => Promise<void>) => Promise<unknown>) {
   return (context: Context) =>
@@ -293,6 +298,8 @@ const JOBS: Subjects = {
     takes: BOTH,
     occupy: busy(({ lib, holdfast }, work) => lib.once(holdfast, 'it', work)),
   }),
+  'OnceControl.status': on(finished, (it, options) => it.status(options), { takes: BOTH }),
+  'OnceControl.forget': on(finished, (it, options) => it.forget(options), { takes: BOTH }),
   'runCoordinator.shouldRun': direct((c) => c.lib.runCoordinator(c.holdfast).shouldRun('it')),
   'ScheduleControl.history': on(control, (it) => it.history()),
   'ScheduleControl.status': on(control, (it) => it.status()),

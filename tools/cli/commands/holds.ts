@@ -1,5 +1,7 @@
-import type { Command } from 'commander';
+import { Argument, type Command } from 'commander';
+import { HELD_KINDS } from '../../../lib/hold/kinds.ts';
 import { printing, WATCH } from '../action.ts';
+import { KEYED_KINDS } from '../kinds.ts';
 import { parseWhole } from '../values.ts';
 
 /** Declares the commands that show and end holds. */
@@ -7,7 +9,7 @@ export function addHoldCommands(program: Command): void {
   program
     .command('ls')
     .description('list everything that is held: by whom, for how long, and who is waiting')
-    .argument('[kind]', 'such as lock, session, group, config, schedule, sequence or ending')
+    .argument('[kind]', 'such as lock, session, group, config, schedule, rate-limit or ending')
     .option(...WATCH)
     .action(
       printing(async (holdfast, [kind]) => (await import('../list.ts')).list(holdfast, kind)),
@@ -15,20 +17,22 @@ export function addHoldCommands(program: Command): void {
 
   program
     .command('show')
-    .description('show who holds something, and who is waiting for it')
-    .argument('<kind>', 'as ls shows it')
+    .description('show who holds something, how a once ended, a rate limit, or who owns a name')
+    .addArgument(kindArgument([...HELD_KINDS, ...KEYED_KINDS]))
     .argument('<name>')
+    .argument('[key]', 'the key of a rate limit, or the name in a directory')
+    .option('--content', 'also show the result or error of a once, which may be personal data')
     .option(...WATCH)
     .action(
-      printing(async (holdfast, [kind = '', name = '']) =>
-        (await import('../held.ts')).show(holdfast, kind, name),
+      printing(async (holdfast, words, options) =>
+        (await import('../show.ts')).show(holdfast, words, options),
       ),
     );
 
   program
     .command('history')
     .description('list who lost something in the last week: when, why and to whom')
-    .argument('<kind>', 'as ls shows it')
+    .addArgument(kindArgument(HELD_KINDS))
     .argument('<name>')
     .option('-n, --limit <number>', 'number of endings to list', parseWhole, 20)
     .action(
@@ -40,7 +44,7 @@ export function addHoldCommands(program: Command): void {
   program
     .command('end')
     .description('tell the holders of something to release it')
-    .argument('<kind>', 'as ls shows it')
+    .addArgument(kindArgument(HELD_KINDS))
     .argument('<name>')
     .argument('[id]', 'only from the holder with this id, as printed by show')
     .option('--immediate', 'free it before the holder has noticed: two may work at the same time')
@@ -50,4 +54,9 @@ export function addHoldCommands(program: Command): void {
         (await import('../held.ts')).end(holdfast, { kind, name, id, immediate }, yes === true),
       ),
     );
+}
+
+/** Offers the kinds in help and completion. `choices()` would refuse plurals and synonyms. */
+function kindArgument(kinds: readonly string[]): Argument {
+  return Object.assign(new Argument('<kind>', 'as ls shows it'), { argChoices: [...kinds] });
 }

@@ -55,7 +55,9 @@ test('kinds can be named in the plural, and an unknown kind is an error', async 
   await using _leadership = await holdfast.election('indexer').campaign('');
   expect((await list(holdfast, 'elections')).data).toMatchObject([{ name: 'indexer' }]);
   expect(await show(holdfast, 'elections', 'indexer')).toMatchObject({ exitCode: 0 });
-  expect((await list(holdfast, 'semaphores')).text).toBe('No semaphore is held.');
+  expect((await list(holdfast, 'semaphores')).text).toBe(
+    'No semaphore is held.\nThis is namespace default of table coordination. It has no other namespace.',
+  );
   for (const kind of ['lokc', 'constructor', '']) {
     await expect(list(holdfast, kind)).rejects.toThrow('unknown kind');
     await expect(show(holdfast, kind, 'a')).rejects.toMatchObject({ code: 'invalid-argument' });

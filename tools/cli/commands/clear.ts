@@ -1,0 +1,33 @@
+import { Argument, type Command } from 'commander';
+import { FORGET_EFFECT, RESET_EFFECT } from '../../admin/wording.ts';
+import { printing } from '../action.ts';
+
+/** Declares `forget` and `reset`. */
+export function addClearingCommands(program: Command): void {
+  program
+    .command('forget')
+    .description('erase the stored result of a once, so that its work runs again')
+    .addArgument(new Argument('<kind>').choices(['once']))
+    .argument('<key>')
+    .option('-y, --yes', 'do not ask')
+    .addHelpText('after', `\n${FORGET_EFFECT}`)
+    .action(
+      printing(async (holdfast, [, key = ''], options) =>
+        (await import('../once.ts')).forgetOnce(holdfast, key, options),
+      ),
+    );
+
+  program
+    .command('reset')
+    .description('fill the bucket of one key of a rate limit')
+    .addArgument(new Argument('<kind>').choices(['rate-limit']))
+    .argument('<name>')
+    .argument('[key]', 'default: the bucket of calls without a key')
+    .option('-y, --yes', 'do not ask')
+    .addHelpText('after', `\n${RESET_EFFECT}`)
+    .action(
+      printing(async (holdfast, [, name = '', key], options) =>
+        (await import('../rate-limit.ts')).resetKey(holdfast, { name, key }, options),
+      ),
+    );
+}

@@ -1,0 +1,60 @@
+import type { Holdfast } from '../../lib/api/holdfast.ts';
+import {
+  type BucketView,
+  inspectRateLimit,
+  type RateLimitKey,
+  resetRateLimit,
+} from '../admin/rate-limits.ts';
+import { duration, exactDuration, formatFacts, isoTime, printable } from '../admin/text.ts';
+import { RESET_EFFECT } from '../admin/wording.ts';
+import { type CommandResult, confirm, EXIT, UNCHANGED } from './result.ts';
+import { describePlace } from './scan.ts';
+
+/** `show rate-limit`: shows what a key has left. */
+export async function showRateLimit(
+  holdfast: Holdfast,
+  target: RateLimitKey,
+): Promise<CommandResult> {
+  const buckets = await inspectRateLimit(holdfast, target);
+  if (buckets.length === 0) return { ...unused(holdfast, target), data: buckets };
+  const parts = buckets.map(describeBucket);
+  if (parts.length > 1) parts.push('Programs with different options use different buckets.');
+  return { data: buckets, text: parts.join('\n\n') };
+}
+
+/** `reset rate-limit`: fills the bucket of a key. */
+export async function resetKey(
+  holdfast: Holdfast,
+  target: RateLimitKey,
+  { yes = false } = {},
+): Promise<CommandResult> {
+  if (!yes && !(await confirm(`Reset ${buildTitle(target)}? ${RESET_EFFECT}`))) {
+    return { ...UNCHANGED, data: false };
+  }
+  if (await resetRateLimit(holdfast, target)) return { data: true, text: `Reset. ${RESET_EFFECT}` };
+  return { ...unused(holdfast, target), data: false };
+}
+
+function unused(holdfast: Holdfast, target: RateLimitKey): Omit<CommandResult, 'data'> {
+  const text =
+    `No recent use of ${buildTitle(target)} is recorded ${describePlace(holdfast)}, ` +
+    'so its bucket is full. `ls rate-limit` lists the names.';
+  return { text, exitCode: EXIT.no };
+}
+
+function buildTitle({ name, key = '' }: RateLimitKey): string {
+  const which = key === '' ? 'without a key' : `with the key ${printable(key)}`;
+  return `rate limit ${printable(name)} ${which}`;
+}
+
+function describeBucket(bucket: BucketView): string {
+  const { limit, perMs, burst, remaining, retryAfterMs, fraction, fullAfterMs } = bucket;
+  const wait = (ms: number) => `in ${duration(Math.max(1_000, ms))}`;
+  return formatFacts({
+    Left: burst === undefined ? `${Math.floor(100 * fraction)}%` : `${remaining} of ${burst}`,
+    Limit: perMs === undefined ? 'not stored' : `${limit} per ${exactDuration(perMs)}`,
+    'Paused until': bucket.pausedUntil && isoTime(bucket.pausedUntil),
+    'Next unit': retryAfterMs && wait(retryAfterMs),
+    Full: fullAfterMs === 0 ? 'now' : wait(fullAfterMs),
+  });
+}

@@ -1,0 +1,30 @@
+import type { Holdfast } from '../../lib/api/holdfast.ts';
+import { HELD_KINDS } from '../../lib/hold/kinds.ts';
+import { HoldfastError } from '../../lib/util/errors.ts';
+import { show as showHeld } from './held.ts';
+import { KEYED_KINDS, parseKind } from './kinds.ts';
+import { showName } from './name.ts';
+import { showOnce } from './once.ts';
+import { showRateLimit } from './rate-limit.ts';
+import type { CommandResult } from './result.ts';
+
+/** `show`: picks the view for a kind. */
+export async function show(
+  holdfast: Holdfast,
+  [word = '', name = '', key]: readonly string[],
+  options: { readonly content?: boolean },
+): Promise<CommandResult> {
+  const kind = parseKind(word.replace(/\/.*/s, ''), [...HELD_KINDS, ...KEYED_KINDS]);
+  if (options.content && kind !== 'once') throw misuse('--content is only for `show once`');
+  if (kind === 'rate-limit') return showRateLimit(holdfast, { name, key });
+  if (kind === 'name') {
+    if (key === undefined) throw misuse('give the directory and the name: show name users zoe');
+    return showName(holdfast, name, key);
+  }
+  if (key !== undefined) throw misuse(`\`show ${kind}\` takes one name. Quote it if it has spaces`);
+  return kind === 'once' ? showOnce(holdfast, name, options) : showHeld(holdfast, word, name);
+}
+
+function misuse(message: string): HoldfastError {
+  return new HoldfastError('invalid-argument', message);
+}
