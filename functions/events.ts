@@ -8,13 +8,17 @@
 export const EVENT_SOURCE = 'holdfast';
 
 /** Members that all details have. */
-interface Detail {
+interface Detail extends Partial<Position> {
   /** Version of the format. New members may be added without a new version. */
   readonly v: 1;
   /** Namespace of the `Holdfast` instance. */
   readonly namespace: string;
   /** Name of the document, the group, the election or the lock. */
   readonly name: string;
+}
+
+/** The place of a change among the others. An event that you build for a test can leave it out. */
+interface Position {
   /**
    * Whole number that grows strictly for each resource, and in a group for each member id. Skip an
    * event unless its number is larger than the last one that you handled.
@@ -23,6 +27,9 @@ interface Detail {
   /** Time of the change, in epoch milliseconds, with an accuracy of one second. */
   readonly changedAt: number;
 }
+
+/** A detail as `onChanges` passes it on: `sequence` and `changedAt` are always there. */
+export type Sequenced<Given extends Detail> = Given & Position;
 
 /** Detail of `config.changed`: a version was published, or a rollout was changed. */
 export interface ConfigChangedDetail extends Detail {
@@ -109,5 +116,8 @@ export const DETAIL_TYPES: readonly DetailType[] = [
 
 /** An event with its type, before it is sent. */
 export type Announcement = {
-  readonly [Type in DetailType]: { readonly type: Type; readonly detail: DetailByType[Type] };
+  readonly [Type in DetailType]: {
+    readonly type: Type;
+    readonly detail: Sequenced<DetailByType[Type]>;
+  };
 }[DetailType];

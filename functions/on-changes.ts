@@ -1,5 +1,6 @@
 import type { InvocationContext } from '../lib/table/invocation.ts';
-import { type DetailByType, type DetailType, EVENT_SOURCE } from './events.ts';
+import { type DetailByType, type DetailType, EVENT_SOURCE, type Sequenced } from './events.ts';
+import { withPosition } from './position.ts';
 
 /** An event from EventBridge, with the members that are used here. */
 export interface BusEvent {
@@ -14,6 +15,14 @@ export interface BusEvent {
 /** Functions to call, by the type of the event. They get the handler's `context`, and may be async. */
 export type Reactions<Context = InvocationContext> = {
   readonly [Type in DetailType]?: (detail: DetailByType[Type], context: Context) => unknown;
+};
+
+/** Like {@link Reactions}, for functions that rely on `sequence` or `changedAt`. */
+export type SequencedReactions<Context = InvocationContext> = {
+  readonly [Type in DetailType]?: (
+    detail: Sequenced<DetailByType[Type]>,
+    context: Context,
+  ) => unknown;
 };
 
 /** Version of the event format that this package understands. */
@@ -36,7 +45,7 @@ const VERSION = 1;
  * ```
  */
 export function onChanges<Context = InvocationContext>(
-  reactions: Reactions<Context>,
+  reactions: SequencedReactions<Context>,
 ): (event: BusEvent, context?: Context) => Promise<void> {
   return async (event, context) => {
     if (event.source !== EVENT_SOURCE || !Object.hasOwn(reactions, event['detail-type'])) return;
@@ -46,6 +55,6 @@ export function onChanges<Context = InvocationContext>(
     const react = reactions[event['detail-type'] as DetailType] as
       | ((detail: object, context?: Context) => unknown)
       | undefined;
-    await react?.(detail, context);
+    await react?.(withPosition(event, detail), context);
   };
 }

@@ -21,8 +21,13 @@ const NUMBERS_PER_REJOIN = 100_000;
 /** Returns the number of the latest change that a row shows. */
 export function lastSequence({ member, sequenceBase }: MemberRow): number {
   const { generation = 0, version = 0 } = member ?? {};
+  return (sequenceBase ?? baseOfGeneration(generation)) + version;
+}
+
+/** Returns the base of an incarnation that has stored none. */
+export function baseOfGeneration(generation: number): number {
   const rejoins = generation % NUMBERS_PER_MS;
-  return (sequenceBase ?? generation + rejoins * NUMBERS_PER_REJOIN) + version;
+  return generation + rejoins * NUMBERS_PER_REJOIN;
 }
 
 /**

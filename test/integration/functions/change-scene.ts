@@ -2,6 +2,7 @@ import type { Announcement } from '../../../functions/events.ts';
 import type { EventEntry } from '../../../functions/fanout/entries.ts';
 import { STREAM_FILTERS } from '../../../functions/fanout/filters.ts';
 import type { StreamRecord } from '../../../functions/fanout/stream-record.ts';
+import { withPosition } from '../../../functions/position.ts';
 import type { GroupMember } from '../../../lib/group/index.ts';
 import { type MemberRow, memberRowOf, membersOf } from '../../../lib/group/rows.ts';
 import { rowOf } from '../../../lib/hold/rows.ts';
@@ -130,7 +131,8 @@ export class ChangeScene {
 export function consume(entries: readonly EventEntry[]): Fact[] {
   const last = new Map<string, number>();
   return entries.flatMap(({ DetailType, Detail }) => {
-    const event = { type: DetailType, detail: JSON.parse(Detail) } as Announcement;
+    const detail = withPosition({ 'detail-type': DetailType }, JSON.parse(Detail));
+    const event = { type: DetailType, detail } as Announcement;
     const fact = factOf(event);
     if (event.detail.sequence <= (last.get(fact.subject) ?? -1)) return [];
     last.set(fact.subject, event.detail.sequence);

@@ -1,8 +1,10 @@
+import { expect, test } from 'vitest';
+import type { EventEntry } from '../../../functions/fanout/entries.ts';
 import type { StreamRecord } from '../../../functions/fanout/stream-record.ts';
 import type { Membership } from '../../../lib/group/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { checkConsumer, type Fact } from '../../simulation/checkers/consumer.ts';
 import { demand } from '../../simulation/checkers/verdict.ts';
 import { ChangeScene, consume, describeMember } from './change-scene.ts';
@@ -81,6 +83,25 @@ guarantee(
       return canBeFollowed(scene);
     }),
 );
+
+test('a consumer follows events without a sequence, also if later ones have one', async () => {
+  const withoutPosition = (entry: EventEntry) => {
+    const { sequence: _, changedAt: __, ...detail } = JSON.parse(entry.Detail);
+    // The scene's facts name a free lock by its revision, which such an event doesn't have.
+    return entry.DetailType === 'lock.released'
+      ? entry
+      : { ...entry, Detail: JSON.stringify(detail) };
+  };
+  const isKept = await isTrueForAllSeeds(await loadLibrary(), async (scene) => {
+    await runSwept(scene, [churn(scene, 'a'), contend(scene), contend(scene)]);
+    const sent = await scene.fanOut();
+    return [sent.length, sent.length / 2].every((old) => {
+      const entries = sent.map((entry, at) => (at < old ? withoutPosition(entry) : entry));
+      return isFollowed(scene.table, consume(scene.scramble(entries)));
+    });
+  });
+  expect(isKept).toBe(true);
+});
 
 guarantee(
   'a consumer follows a member through a rejoin, also if its rows have no base',

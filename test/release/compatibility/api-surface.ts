@@ -13,6 +13,27 @@ const DEPTH_MAX = 5;
  * @param wanted follows these paths and no others, through exported types too
  */
 export function apiSurface(folder: string, wanted?: ReadonlySet<string>): Set<string> {
+  return explore(folder, wanted).paths;
+}
+
+/**
+ * Lists the members that a newer package requires of an object, but an older one didn't. A program
+ * that builds such an object, as for a test, no longer compiles.
+ */
+export function newlyRequired(
+  folder: string,
+  older: string,
+  surface: ReadonlySet<string>,
+): string[] {
+  const before = explore(older, surface);
+  const { required } = explore(folder, surface);
+  return [...required].filter(
+    (path) =>
+      !before.required.has(path) && before.objects.has(path.slice(0, path.lastIndexOf('.'))),
+  );
+}
+
+function explore(folder: string, wanted?: ReadonlySet<string>) {
   const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   const project = new Project({
     compilerOptions: { strict: true, module: ts.ModuleKind.NodeNext, types: [] },
@@ -31,6 +52,8 @@ export function apiSurface(folder: string, wanted?: ReadonlySet<string>): Set<st
   const isOwn = (node: ts.Node | undefined) =>
     node === undefined || node.getSourceFile().fileName.startsWith(join(folder, 'dist'));
   const paths = new Set<string>();
+  /** Paths of the objects that a program can build, and of the members that it must give them. */
+  const [objects, required] = [new Set<string>(), new Set<string>()];
 
   function visit(path: string, type: ts.Type, depth: number): void {
     if (wanted !== undefined && !wanted.has(path)) return;
@@ -54,10 +77,13 @@ export function apiSurface(folder: string, wanted?: ReadonlySet<string>): Set<st
       }
       visit(`${path}()`, signature.getReturnType(), depth + 1);
     }
+    const isBuildable = !(type.symbol?.flags & ts.SymbolFlags.Class);
+    if (isBuildable) objects.add(path);
     for (const member of type.getProperties()) {
       if (/#|^prototype$/.test(member.name) || !isOwn(member.declarations?.[0])) continue;
       if (isInternal(member)) continue;
       const name = member.name.replace(/^__(@\w+)@\d+$/, '$1');
+      if (isBuildable && !(member.flags & ts.SymbolFlags.Optional)) required.add(`${path}.${name}`);
       visit(`${path}.${name}`, checker.getTypeOfSymbol(member), depth + 1);
     }
   }
@@ -66,7 +92,7 @@ export function apiSurface(folder: string, wanted?: ReadonlySet<string>): Set<st
     if (symbol.flags & ts.SymbolFlags.Type) visit(path, checker.getDeclaredTypeOfSymbol(symbol), 0);
     if (symbol.flags & ts.SymbolFlags.Value) visit(path, checker.getTypeOfSymbol(symbol), 0);
   }
-  return paths;
+  return { paths, objects, required };
 }
 
 function isInternal(declared: ts.Symbol | ts.Signature): boolean {

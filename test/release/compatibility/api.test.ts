@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { apiSurface, removedFrom } from './api-surface.ts';
+import { apiSurface, newlyRequired, removedFrom } from './api-surface.ts';
 import { EARLIER, load, TODAY } from './releases.ts';
 
 describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (_, released) => {
@@ -9,6 +9,10 @@ describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (_, released) => {
 
   it('keeps every export, method, option, field and error code', () => {
     expect(removedFrom(TODAY, surface)).toEqual([]);
+  });
+
+  it('requires no new member of an object that a program can build', () => {
+    expect(newlyRequired(TODAY, released, surface)).toEqual([]);
   });
 
   it('keeps every value that it exports at run time', () => {
@@ -25,7 +29,8 @@ describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (_, released) => {
     for (const path of ['dist', 'package.json']) {
       cpSync(join(released, path), join(folder, path), { recursive: true });
     }
-    const renamed = /\b(isHoldfastError|beginInvocation|closeTimeoutMs|name-taken)\b/g;
+    const renamed =
+      /\b(isHoldfastError|beginInvocation|closeTimeoutMs|name-taken|member(?=: string))\b/g;
     for (const file of readdirSync(folder, { recursive: true, encoding: 'utf8' })) {
       if (!file.endsWith('.d.ts')) continue;
       const path = join(folder, file);
@@ -39,5 +44,6 @@ describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (_, released) => {
         ". HoldfastErrorCode = 'name-taken'",
       ]),
     );
+    expect(newlyRequired(folder, released, surface)).toContain('./functions MemberDetail.member_');
   });
 });

@@ -1,5 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { type BusEvent, onChanges, type PatternOptions } from '../../../functions/index.ts';
+import {
+  type BusEvent,
+  type LockReleasedDetail,
+  onChanges,
+  type PatternOptions,
+  type Reactions,
+  type Sequenced,
+} from '../../../functions/index.ts';
 import { matchesRule, ruleFor } from '../../integration/functions/rule-matcher.ts';
 
 const resource = { v: 1, namespace: 'photos', name: 'it' };
@@ -32,6 +39,18 @@ describe('a function for changes', () => {
     });
     await handler(strange);
     expect(calls).toBe(0);
+  });
+
+  test('gets numbers for an event that has none, which still equals the one that was sent', async () => {
+    const detail: LockReleasedDetail = { v: 1, namespace: 'photos', name: 'it', token: 7 };
+    const heard: Sequenced<LockReleasedDetail>[] = [];
+    const reactions: Reactions = { 'lock.released': ({ token }) => token };
+    expect(reactions['lock.released']?.(detail, {} as never)).toBe(7);
+    await onChanges(reactions)(event('lock.released', detail));
+    const timed = { ...event('lock.released', detail), time: '1970-01-01T00:00:05Z' };
+    await onChanges({ 'lock.released': (given) => heard.push(given) })(timed);
+    expect(heard).toEqual([detail]);
+    expect(heard.map(({ sequence, changedAt }) => [sequence, changedAt])).toEqual([[7, 5_000]]);
   });
 
   test('fails if its reaction does, so that the event is retried', async () => {

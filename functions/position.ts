@@ -1,0 +1,37 @@
+import { baseOfGeneration } from '../lib/group/sequence.ts';
+import type { DetailByType, DetailType } from './events.ts';
+
+/** A detail, with the type of its event. */
+type Typed = { [Type in DetailType]: DetailByType[Type] & { readonly type: Type } }[DetailType];
+
+/**
+ * Gives a detail `sequence` and `changedAt` if it has none: 1.0.0-rc.2 sent none, and a test may
+ * leave them out. They are not enumerable, so the detail still equals the one that was sent.
+ */
+export function withPosition(
+  event: { readonly 'detail-type': string; readonly time?: string },
+  detail: object,
+): object {
+  const typed = { ...detail, type: event['detail-type'] } as Typed;
+  if (typed.sequence !== undefined && typed.changedAt !== undefined) return detail;
+  const { sequence = deriveSequence(typed), changedAt = Date.parse(event.time ?? '') || 0 } = typed;
+  const position = { sequence: { value: sequence }, changedAt: { value: changedAt } };
+  return Object.defineProperties({ ...detail }, position);
+}
+
+/** Never above the number that the fan-out function gives to the same change, or to a later one. */
+function deriveSequence(detail: Typed): number {
+  switch (detail.type) {
+    case 'config.changed':
+      return detail.revision + (detail.change === 'removed' ? 1 : 0);
+    case 'lock.released':
+      return detail.token;
+    case 'leader.changed':
+      // Nothing tells the proclamations of a term apart. A grant takes more tokens than these.
+      return detail.term + ['elected', 'proclaimed', 'resigned'].indexOf(detail.change);
+    default: {
+      const departure = detail.type === 'group.member-left' ? 1 : 0;
+      return baseOfGeneration(detail.generation) + detail.version + departure;
+    }
+  }
+}
