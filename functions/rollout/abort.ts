@@ -1,13 +1,15 @@
+import type { Alarm } from '../../lib/config/rollout-control.ts';
 import { ALARM_AGE_MAX_MS, type GuardedDocument } from '../settings.ts';
 
-/** Returns the names of the alarms that just went off, from an event of EventBridge or SNS. */
-export function alarmsOf(event: unknown, nowMs: number): readonly string[] {
+/** Returns the alarms that just went off, from an event of EventBridge or SNS. */
+export function alarmsOf(event: unknown, nowMs: number): readonly Alarm[] {
   const { Records } = event as { readonly Records?: unknown };
   const changes = Array.isArray(Records) ? Records.map(ofSns) : [ofEventBridge(event)];
   return changes.flatMap(({ name, state, time }) => {
     // Events that people send by hand, to try this out, may have no time.
-    const isLate = typeof time === 'string' && nowMs - Date.parse(time) > ALARM_AGE_MAX_MS;
-    return state === 'ALARM' && typeof name === 'string' && !isLate ? name : [];
+    const raisedAt = Date.parse(`${time}`) || undefined;
+    const isLate = raisedAt !== undefined && nowMs - raisedAt > ALARM_AGE_MAX_MS;
+    return state === 'ALARM' && typeof name === 'string' && !isLate ? { name, raisedAt } : [];
   });
 }
 
@@ -57,13 +59,16 @@ interface AbortResult extends GuardedDocument {
  * aborted, and then this throws, so that the event is delivered again.
  */
 export async function abortRollouts(
-  alarms: readonly string[],
+  alarms: readonly Alarm[],
   guarded: readonly GuardedDocument[],
-  abort: (document: GuardedDocument) => Promise<'aborted' | 'no-rollout'>,
+  abort: (document: GuardedDocument, alarm: Alarm) => Promise<'aborted' | 'no-rollout'>,
 ): Promise<readonly AbortResult[]> {
-  const affected = guarded.filter(({ alarm }) => alarms.includes(alarm));
   const results = await Promise.allSettled(
-    affected.map(async (document) => ({ ...document, outcome: await abort(document) })),
+    alarms.flatMap((alarm) =>
+      guarded
+        .filter((document) => document.alarm === alarm.name)
+        .map(async (document) => ({ ...document, outcome: await abort(document, alarm) })),
+    ),
   );
   const failures = results.flatMap((each) => (each.status === 'rejected' ? [each.reason] : []));
   if (failures.length > 0) throw new AggregateError(failures, 'not every rollout was aborted');

@@ -1,5 +1,6 @@
 import { Logger } from '@aws-lambda-powertools/logger';
 import { config } from '../../lib/config/index.ts';
+import type { Alarm } from '../../lib/config/rollout-control.ts';
 import { Holdfast, isHoldfastError } from '../../lib/index.ts';
 import { type GuardedDocument, ROLLOUT_GRACE_MS, rolloutSettings } from '../settings.ts';
 import { abortRollouts, alarmsOf } from './abort.ts';
@@ -13,11 +14,10 @@ export async function handler(event: unknown): Promise<void> {
   for (const result of results) logger.warn('An alarm went off', { ...result });
 }
 
-async function abort({
-  alarm,
-  namespace,
-  name,
-}: GuardedDocument): Promise<'aborted' | 'no-rollout'> {
+async function abort(
+  { namespace, name }: GuardedDocument,
+  alarm: Alarm,
+): Promise<'aborted' | 'no-rollout'> {
   // Alarms are rare, and a new instance has no estimate of the table's time from before a freeze.
   const holdfast = new Holdfast({ table, namespace });
   try {

@@ -33,6 +33,7 @@ import {
 } from './options.ts';
 import { inSteps } from './patience.ts';
 import {
+  basisOf,
   type Draft,
   type Publication,
   publicationOf,
@@ -233,7 +234,8 @@ export class Config<Output, Input = Output> {
 
   /**
    * Reads the newest document, passes it to `change`, and publishes the result. If another caller
-   * publishes in between, it starts over, so `change` can run several times.
+   * publishes in between, it starts over, so `change` can run several times. It leaves out a
+   * version whose rollout was aborted, or that `supersede` without `rollout` is about to end.
    *
    * @param change receives the value as it was published, or `undefined` if there is no document
    * @throws the same errors as {@link publish}, except for {@link ConfigConflictError}
@@ -251,11 +253,12 @@ export class Config<Output, Input = Output> {
     return inSteps(chain, options, (patience) =>
       repeatOnConflict(chain, patience, async () => {
         const head = await chain.freshHead(patience);
-        const { version, document } = await patience.read(chain.load(head, standing));
+        const loading = chain.load(head, (known) => basisOf(chain, known, options));
+        const { document, ...basis } = await patience.read(loading);
         const value = document === undefined ? undefined : (JSON.parse(document) as Input);
         patience.signal.throwIfAborted();
         const draft = await this.#draftOf(await change(value), options);
-        return publish(chain, { ...draft, expectedVersion: version }, this.#keep, patience);
+        return publish(chain, { ...draft, basis }, this.#keep, patience);
       }),
     );
   }

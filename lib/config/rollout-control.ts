@@ -14,7 +14,7 @@ import {
   type RolloutState,
   transition,
 } from './rollout-machine.ts';
-import type { Head } from './rows.ts';
+import type { Head, Version } from './rows.ts';
 
 /** Options of a change to a rollout. */
 export interface RolloutControlOptions {
@@ -74,6 +74,20 @@ interface Target {
 }
 
 type Command = Omit<RolloutCommand, 'by'>;
+
+/**
+ * An alarm that has gone off.
+ *
+ * @internal
+ */
+export interface Alarm {
+  readonly name: string;
+  /** Epoch milliseconds. Without it, the alarm counts as new. */
+  readonly raisedAt?: number | undefined;
+}
+
+/** An alarm's time is rounded down to the second, and that of a publication is an upper bound. */
+const ALARM_TIME_ERROR_MS = 3_000;
 
 /**
  * Controls the staged rollout of a document's newest version. Get it from {@link Config.rollout}.
@@ -176,12 +190,19 @@ export class RolloutControl {
 
   /**
    * Aborts the rollout for an alarm, if it is under way or its last step ended less than `graceMs`
-   * ago. Otherwise throws `rollout-missing`.
+   * ago, and if it began before the alarm. Otherwise throws `rollout-missing`.
    *
    * @internal
    */
-  abortRecent(graceMs: number, alarm?: string): Promise<RolloutChange> {
-    return this.#change({ order: 'abort', cause: 'alarm', note: alarm, graceMs }, {});
+  async abortRecent(graceMs: number, alarm: Alarm): Promise<RolloutChange> {
+    const chain = this.#chain;
+    const newest = await chain.load(await chain.freshHead(), (head) => head);
+    if (isOlderThan(alarm, newest)) {
+      const message = `${chain.title}: the alarm went off before version ${newest.version}`;
+      throw new HoldfastError('rollout-missing', message);
+    }
+    const { id } = newest;
+    return this.#change({ order: 'abort', cause: 'alarm', note: alarm.name, graceMs }, { id });
   }
 
   /** The command that a rejection calls for, judging by the known head. */
@@ -251,4 +272,12 @@ export class RolloutControl {
     if (version === undefined) throw this.#chain.missing(number);
     return predecessorOf(version, head).version;
   }
+}
+
+/** True for an alarm that went off before a version was published, and arrives late or again. */
+function isOlderThan({ name, raisedAt }: Alarm, { publishedAt, parentOutcome }: Version): boolean {
+  if (raisedAt === undefined) return false;
+  // A pipeline can publish within the error, but the same alarm can't go off twice in it.
+  const isHandled = parentOutcome?.cause === 'alarm' && parentOutcome.note === name;
+  return raisedAt < publishedAt - (isHandled ? 0 : ALARM_TIME_ERROR_MS);
 }

@@ -22,7 +22,16 @@ beforeAll(async () => {
     namespace: 'photos',
   });
   await holdfast.createTable();
-  const names = ['limits', 'colours', 'gone', 'ended-14', 'ended-16', 'ended-43200', 'paused'];
+  const names = [
+    'limits',
+    'colours',
+    'gone',
+    'ended-14',
+    'ended-16',
+    'ended-43200',
+    'paused',
+    'again',
+  ];
   const guarded = names.map((name) => ({ alarm: `${name}-alarm`, namespace: 'photos', name }));
   handler = await loadHandler<typeof rolloutHandler>('rollout', {
     AWS_ENDPOINT_URL_DYNAMODB: local.endpoint,
@@ -77,6 +86,16 @@ describe('an alarm', () => {
     expect(await stateOf('colours')).toBe('running');
     const reading = await config<{ readonly n: number }>(holdfast, 'limits').get({ maxAgeMs: 0 });
     expect(reading.value).toEqual({ n: 1 });
+  });
+
+  test('that arrives again leaves the next rollout alone', async () => {
+    await roll('again');
+    const event = { ...alarm('again-alarm'), time: new Date().toISOString() };
+    await handler(event);
+    expect(await stateOf('again')).toBe('aborted');
+    await config(holdfast, 'again').publish({ n: 3 }, { rollout: { steps: STEPS } });
+    await handler(event);
+    expect(await stateOf('again')).toBe('running');
   });
 
   test('through a topic also aborts a rollout', async () => {

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
-import { Configs } from '../../support/configs.ts';
+import { Configs, type Limits } from '../../support/configs.ts';
 
 const HOUR_MS = 3_600_000;
+const HOLDING = { steps: [{ percent: 10, forMs: HOUR_MS }] };
 const schema = z.object({ uploads: z.number().max(1) });
 
 /** Version 1 is published, and a server runs it whose schema will refuse version 2. */
@@ -111,9 +113,9 @@ test('a finish() that is overtaken by an abort and the next version throws', asy
 test('an alarm is recorded by its name, and only within its grace period', async () => {
   const { stage, operator } = await rollingOut();
   await stage.advance(60_000);
-  const late = stage.run(operator.rollout.abortRecent(30_000, 'errors'));
+  const late = stage.run(operator.rollout.abortRecent(30_000, { name: 'errors' }));
   await expect(late).rejects.toMatchObject({ code: 'rollout-missing' });
-  await stage.run(operator.rollout.abortRecent(60_000, 'errors'));
+  await stage.run(operator.rollout.abortRecent(60_000, { name: 'errors' }));
   const status = await stage.run(operator.rollout.status());
   expect(status).toMatchObject({
     state: 'aborted',
@@ -141,3 +143,44 @@ test('finishing twice gives the same answer', async () => {
   }
   expect((await stage.run(operator.rollout.status()))?.by).toBe('pipeline');
 });
+
+guarantee(
+  'an alarm that arrives again or late does not abort a rollout that began after it',
+  { without: ['alarm-aborts-a-later-rollout', 'alarm-aborts-a-quick-retry'] },
+  async (library) => {
+    const { stage, pipeline, operator } = await rollingOut(library);
+    const deliver = async (name: string, raisedAt: number) => {
+      await stage.run(operator.rollout.abortRecent(0, { name, raisedAt }).catch(() => undefined));
+      return (await stage.run(operator.rollout.status()))?.state;
+    };
+    const raisedAt = stage.clock.wallMs();
+    const states = [await deliver('errors', raisedAt)];
+    await stage.run(pipeline.publish({ uploads: 3 }, { rollout: HOLDING }));
+    states.push(await deliver('errors', raisedAt), await deliver('latency', raisedAt - 60_000));
+    await stage.advance(10_000);
+    states.push(await deliver('errors', stage.clock.wallMs()));
+    return `${states}` === 'aborted,running,running,aborted';
+  },
+);
+
+/** Returns what an update with `supersede` has started from, each time that it was called. */
+async function supersede(library: Library, rollout?: typeof HOLDING, thinkMs = 0) {
+  const { stage, operator } = await rollingOut(library);
+  const bases: unknown[] = [];
+  const change = async (value: Limits | undefined) => {
+    bases.push(value?.uploads);
+    await sleep(stage.clock, thinkMs);
+    return { uploads: 3 };
+  };
+  await stage.run(operator.update(change, { supersede: true, rollout }));
+  return `${bases}`;
+}
+
+guarantee(
+  'an update lets no superseded change skip its stages, and drops no finished one',
+  { without: ['update-ships-a-superseded-change', 'update-ignores-its-basis'] },
+  async (library) =>
+    (await supersede(library)) === '1' &&
+    (await supersede(library, HOLDING)) === '2' &&
+    (await supersede(library, undefined, 30_000)) === '1,2',
+);

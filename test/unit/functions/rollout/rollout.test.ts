@@ -28,18 +28,21 @@ describe('an event of an alarm', () => {
         NOW_MS,
       ),
     ];
-    expect(at('2026-12-17T12:06:00Z')).toEqual([['errors'], ['errors']]);
+    expect(at('2026-12-17T12:06:00Z')).toEqual([
+      [{ name: 'errors', raisedAt: NOW_MS - 240_000 }],
+      [{ name: 'errors', raisedAt: NOW_MS - 239_877 }],
+    ]);
     expect(at('2026-12-17T12:04:00Z')).toEqual([[], []]);
   });
 
   test('names the alarms that went off', () => {
-    expect(alarmsOf(change('errors', 'ALARM'), NOW_MS)).toEqual(['errors']);
+    expect(alarmsOf(change('errors', 'ALARM'), NOW_MS)).toEqual([{ name: 'errors' }]);
     const Records = [
       sns({ AlarmName: 'a', NewStateValue: 'ALARM' }),
       sns({ AlarmName: 'b', NewStateValue: 'OK' }),
       sns({ AlarmName: 'c', NewStateValue: 'ALARM' }),
     ];
-    expect(alarmsOf({ Records }, NOW_MS)).toEqual(['a', 'c']);
+    expect(alarmsOf({ Records }, NOW_MS)).toEqual([{ name: 'a' }, { name: 'c' }]);
   });
 
   test.each([
@@ -62,7 +65,7 @@ describe('the rollouts that alarms guard', () => {
 
   test('are aborted, and no others', async () => {
     const asked: string[] = [];
-    const results = await abortRollouts(['errors'], guarded, async ({ name }) => {
+    const results = await abortRollouts([{ name: 'errors' }], guarded, async ({ name }) => {
       asked.push(name);
       return name === 'limits' ? 'aborted' : 'no-rollout';
     });
@@ -72,7 +75,7 @@ describe('the rollouts that alarms guard', () => {
 
   test('are all tried before a failure is reported', async () => {
     const asked: string[] = [];
-    const aborting = abortRollouts(['errors'], guarded, async ({ name }) => {
+    const aborting = abortRollouts([{ name: 'errors' }], guarded, async ({ name }) => {
       asked.push(name);
       if (name === 'limits') throw new Error('throttled');
       return 'aborted';
