@@ -1,5 +1,6 @@
 import { HoldfastError } from '../../../lib/util/errors.ts';
 import { printable } from '../text.ts';
+import { explainNumber, explainText } from './ambiguity.ts';
 
 /** Keys and list indexes, from the root of the document. */
 export type Path = readonly (string | number)[];
@@ -10,8 +11,8 @@ export interface Position {
   readonly path: Path;
 }
 
-/** Protects the stack. Publishing has a lower limit. */
-const DEPTH_MAX = 128;
+/** Protects the stack, and is far more than any document needs. */
+export const DEPTH_MAX = 128;
 /** Three times the largest document. Stops YAML aliases that multiply each other. */
 const CHARACTERS_MAX = 1_000_000;
 const WARNINGS_MAX = 20;
@@ -22,6 +23,8 @@ export class DocumentChecks {
   readonly warnings: string[] = [];
   readonly #name: string;
   readonly #text: string;
+  /** Each alias in YAML reads the same place again. */
+  readonly #warned = new Set<string>();
   #characters = 0;
 
   constructor(name: string, text: string) {
@@ -31,9 +34,7 @@ export class DocumentChecks {
 
   /** Counts a value or a key against the limits. */
   count(value: unknown, { offset, path }: Position): void {
-    if (path.length > DEPTH_MAX) {
-      throw this.error({ offset, path: [] }, 'values are nested too deeply, or in themselves');
-    }
+    if (path.length > DEPTH_MAX) throw this.depthError(offset);
     this.#characters += 2 + (typeof value === 'string' ? value.length : 0);
     if (this.#characters <= CHARACTERS_MAX) return;
     const message = `${this.#name} holds more than the 300 KB that a document can have as JSON`;
@@ -41,21 +42,27 @@ export class DocumentChecks {
   }
 
   /** Checks that a number is published as it was written. Surplus decimal places only warn. */
-  number(written: string, value: number, position: Position): void {
+  number(written: string, value: number, position: Position, { isYaml = false } = {}): void {
     const fix = 'put it in quotes to keep it as text';
     if (!Number.isFinite(value)) {
       throw this.error(position, `${excerpt(written)} is not a number that JSON can hold: ${fix}`);
     }
     const change = `${excerpt(written)} would become ${value}: ${fix}`;
     if (significantDigits(written) === significantDigits(`${value}`)) {
-      // YAML allows leading zeros, as in a postal code or an AWS account id.
-      if (/^[-+]?0\d/.test(written))
-        this.warn(position, `${excerpt(written)} is read as ${value}: ${fix}`);
+      const key = position.path.findLast((part) => typeof part === 'string') ?? '';
+      const doubt = explainNumber(written, value, { key, isYaml });
+      if (doubt !== undefined) this.warn(position, `${excerpt(written)} ${doubt}`);
       return;
     }
     if (value === 0 || Math.abs(value) > Number.MAX_SAFE_INTEGER)
       throw this.error(position, change);
     this.warn(position, `${excerpt(written)} is rounded to ${value}: ${fix}`);
+  }
+
+  /** Checks YAML text that has no quotes. */
+  plainText(written: string, position: Position): void {
+    const doubt = explainText(written);
+    if (doubt !== undefined) this.warn(position, `${excerpt(written)} ${doubt}`);
   }
 
   /** Adds a member to an object. As in `JSON.parse`, the last of two with the same key wins. */
@@ -73,12 +80,20 @@ export class DocumentChecks {
 
   warn(position: Position, cause: string): void {
     const { warnings } = this;
+    const id = `${position.offset} ${cause}`;
+    if (this.#warned.has(id)) return;
+    this.#warned.add(id);
     if (warnings.length < WARNINGS_MAX) warnings.push(this.#describe(position, cause));
     else warnings[WARNINGS_MAX] = `${this.#name}: further warnings are not shown`;
   }
 
   error(position: Position, cause: string): HoldfastError {
     return new HoldfastError('invalid-argument', this.#describe(position, cause));
+  }
+
+  depthError(offset: number): HoldfastError {
+    const cause = `values are nested too deeply, or in themselves: the limit is ${DEPTH_MAX} levels`;
+    return this.error({ offset, path: [] }, cause);
   }
 
   #describe({ offset, path }: Position, cause: string): string {

@@ -1,35 +1,52 @@
 import {
   type Alias,
+  Composer,
+  type CST,
   type Document,
   isAlias,
   isMap,
   isScalar,
   isSeq,
+  Lexer,
   type ParsedNode,
-  parseAllDocuments,
+  Parser,
   visit,
   type YAMLMap,
 } from 'yaml';
-import { type DocumentChecks, excerpt, type Path, type Position } from './checks.ts';
+import { DEPTH_MAX, type DocumentChecks, excerpt, type Path, type Position } from './checks.ts';
 
 /** Without the tags for dates, sets and binary data, which JSON does not have. */
-const OPTIONS = { resolveKnownTags: false, uniqueKeys: false, prettyErrors: false } as const;
+const OPTIONS = { resolveKnownTags: false, uniqueKeys: false } as const;
+
+const REPEATED_MERGE =
+  'duplicate key: the first << wins here, and the last in some other YAML readers: ' +
+  'write one, as in <<: [*winner, *other]';
 
 /** Parses one document of YAML 1.2, with merge keys. Returns `undefined` if there is no value. */
 export function parseYaml(text: string, checks: DocumentChecks): unknown {
-  try {
-    const document = parseOnlyDocument(text, checks);
-    return document && new Converter(document, checks).convert(document.contents, []);
-  } catch (error) {
-    // The parser is recursive.
-    if (!(error instanceof RangeError)) throw error;
-    throw checks.error({ offset: 0, path: [] }, 'values are nested too deeply');
+  const document = parseOnlyDocument(text, checks);
+  return document && new Converter(document, checks).convert(document.contents, []);
+}
+
+/** Stops at the first excess. A megabyte of brackets would take 600 MB, and then the stack. */
+function* parseTokens(text: string, checks: DocumentChecks): Generator<CST.Token> {
+  const parser = new Parser();
+  for (const lexeme of new Lexer().lex(text)) {
+    for (const token of parser.next(lexeme)) {
+      yield token;
+      if (token.type === 'error') return;
+    }
+    // Besides the open collections, the stack holds the document and the innermost value.
+    if (parser.stack.length > DEPTH_MAX + 2) throw checks.depthError(parser.offset);
   }
+  yield* parser.end();
 }
 
 function parseOnlyDocument(text: string, checks: DocumentChecks): Document.Parsed | undefined {
   const refuse = (offset: number, cause: string) => checks.error({ offset, path: [] }, cause);
-  const documents = [...parseAllDocuments(text, OPTIONS)];
+  const documents = [
+    ...new Composer(OPTIONS).compose(parseTokens(text, checks), true, text.length),
+  ];
   for (const {
     errors: [error],
     warnings: [warning],
@@ -85,8 +102,10 @@ class Converter {
     this.#checks.count(isScalar(node) ? node.value : node, position);
     if (isMap(node)) return this.#convertMap(node, path);
     if (isSeq(node)) return node.items.map((item, index) => this.convert(item, [...path, index]));
-    if (typeof node.value === 'number') this.#checks.number(node.source, node.value, position);
-    return node.value;
+    const { value, source, type, tag } = node;
+    if (typeof value === 'number') this.#checks.number(source, value, position, { isYaml: true });
+    else if (type === 'PLAIN' && tag === undefined) this.#checks.plainText(source, position);
+    return value;
   }
 
   #convertMap(map: YAMLMap.Parsed, parent: Path): object {
@@ -106,8 +125,13 @@ class Converter {
       const value = this.convert(pair.value, position.path);
       if (key.source !== '<<' || key.type !== 'PLAIN') {
         this.#checks.addMember(members, key.source, value, position);
-      } else if ([value].flat().every(isObject)) defaults.push(value);
-      else throw this.#checks.error(position, 'only maps can be merged');
+        continue;
+      }
+      if (![value].flat().every(isObject)) {
+        throw this.#checks.error(position, 'only maps can be merged');
+      }
+      if (defaults.length > 0) this.#checks.warn(position, REPEATED_MERGE);
+      defaults.push(value);
     }
     // The map's own members win, then those of the first merged map.
     const layers = [...defaults.flat().filter(isObject).reverse(), members];

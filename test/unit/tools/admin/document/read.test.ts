@@ -74,6 +74,9 @@ test.each<[string, string | Uint8Array, string]>([
   ['pasted.yaml', 'a:\u00a01\nb: 2', 'a:<no-break space>1'],
   ['deep.yaml', `${'- '.repeat(20_000)}a\nb`, 'nested too deeply'],
   ['deep.json', '['.repeat(100_000), 'nested too deeply'],
+  // The line shows that the parser stopped at the limit.
+  ['brackets.yaml', ' [\n'.repeat(300_000), 'line 130: values are nested too deeply'],
+  ['closed.yaml', ']'.repeat(1_000_000), 'line 1: not YAML'],
 ])('%s is refused with the cause', (name, input, cause) => {
   const error = { code: 'invalid-argument', message: expect.stringContaining(cause) };
   expect(() => read(name, input)).toThrow(expect.objectContaining(error));
@@ -84,8 +87,38 @@ test.each([
   ['twice.yaml', 'a: 1\n"a": 2', 2, 'line 2, key a: duplicate key'],
   ['pi.json', '{"a": 3.14159265358979323846}', Math.PI, 'is rounded to 3.141592653589793'],
   ['zip.yaml', 'a: 01234', 1234, '01234 is read as 1234'],
+  ['commit.yaml', 'a: 7314e25', 7.314e28, 'line 1, key a: 7314e25 is read as 7.314e+28'],
+  ['commit.json', '{"a": 0e41827}', 0, '0e41827 is read as 0'],
+  ['version.yaml', 'a: [3.9, 3.10]', [3.9, 3.1], 'key a.1: 3.10 is read as 3.1'],
+  ['version.json', '{"a": {"minVersion": 1.50}}', { minVersion: 1.5 }, '1.50 is read as 1.5'],
+  ['phone.yaml', 'a: +4930123456', 4930123456, '+4930123456 is read as 4930123456'],
+  ['off.yaml', 'a: off', 'off', 'off is read as text, but as false by other YAML readers'],
+  ['norway.yaml', 'a: [DE, NO]', ['DE', 'NO'], 'NO is read as text, but as false'],
+  ['yes.yaml', 'a: Yes', 'Yes', 'but as true'],
+  ['grouped.yaml', 'a: 10_000', '10_000', '10_000 is read as text, but as a number'],
+  ['ports.yaml', 'a: 22:22', '22:22', 'a number in base 60'],
+  ['alias.yaml', 'a: [&b [on], *b]', [['on'], ['on']], 'but as true'],
+  ['merges.yaml', '<<: {a: 1}\n<<: {a: 2}', 1, 'line 2, key <<: duplicate key: the first'],
 ])('%s is read with a warning', (name, input, a, warning) => {
   expect(read(name, input)).toEqual({ value: { a }, warnings: [expect.stringContaining(warning)] });
+});
+
+test.each([
+  ['numbers.yaml', 'version: 1.0\nb: [0, -1, 100, 0.5, 0.50, 10.00, 1e6, 1e-3, 6.02e23, 0xff]'],
+  ['text.yaml', 'on: [1.2.10, 10.0.0.1, 8080:80, 08:30, 2026-01-02, none, 1_a, true, null]'],
+  ['quoted.yaml', 'a: ["off", \'2.10\', "7314e25", "+49", !!str no]\nb: |-\n  no'],
+  ['prices.json', '{"price": 9.90, "version": 1.0, "a": "off"}'],
+])('%s is read without a warning', (name, input) => {
+  expect(read(name, input).warnings).toEqual([]);
+});
+
+test.each<[string, (levels: number) => string]>([
+  ['lists.json', (levels) => `${'['.repeat(levels)}1${']'.repeat(levels)}`],
+  ['flow.yaml', (levels) => `${'{a: '.repeat(levels)}1${'}'.repeat(levels)}`],
+  ['block.yaml', (levels) => `${'- '.repeat(levels)}1`],
+])('%s is read up to the stated depth', (name, nest) => {
+  expect(JSON.stringify(read(name, nest(128)).value).match(/[[{]/g)).toHaveLength(128);
+  expect(() => read(name, nest(129))).toThrow('the limit is 128 levels');
 });
 
 test('aliases cannot multiply a small file into a huge document', () => {
