@@ -277,6 +277,11 @@ export class Grant implements SessionListener {
     return special ?? release(this.row.address, this.id, this.row.client.time.latest());
   }
 
+  /** Why the last attempt to renew it has failed, if it has. */
+  get outage(): Failure | undefined {
+    return this.#session?.failure ?? this.row.failure;
+  }
+
   #lose(loss: Loss): void {
     this.#dispatch({ kind: 'lost', loss });
   }
@@ -284,7 +289,7 @@ export class Grant implements SessionListener {
   /** Makes a transition, and does what the new state needs. Every way out passes through here. */
   #dispatch(event: GrantEvent): void {
     const before = this.#state;
-    const outage = this.#session?.failure ?? this.row.failure;
+    const { outage } = this;
     const state = transition(before, event, instantOf(this.row.client.clock), outage?.message);
     this.#state = state;
     if (state === before || !('deadline' in before)) return;

@@ -17,6 +17,7 @@ import { columns, escaped, jsonLines, printable } from '../admin/text.ts';
 import { readInput, runEditor } from './config-input.ts';
 import { outputClosed } from './output.ts';
 import { type CommandResult, confirm, UNCHANGED } from './result.ts';
+import { whenStopped } from './signals.ts';
 
 /** `config get`: prints the current document, or one of its versions. */
 export async function get(
@@ -165,7 +166,7 @@ export async function rolloutStatus(
 
 /** `config watch`: prints each new version, until a signal ends it. */
 export async function watch(holdfast: Holdfast, name: string, isJson: boolean): Promise<number> {
-  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => void holdfast.close());
+  void whenStopped().then(() => holdfast.close());
   outputClosed.addEventListener('abort', () => void holdfast.close());
   for await (const event of config(holdfast, name).watch()) {
     const { type, version } = event;

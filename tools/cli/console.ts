@@ -1,11 +1,10 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { type ConsoleOptions, startConsole } from '../console/console.ts';
+import { whenStopped } from './signals.ts';
 
 /** `console`: serves the console, until a signal ends it. */
 export async function serveConsole(holdfast: Holdfast, options: ConsoleOptions): Promise<number> {
-  const stopped = new Promise((resolve) => {
-    for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, resolve);
-  });
+  const stopped = whenStopped();
   await using page = await startConsole(holdfast, options);
   const note = options.write
     ? 'You can change things there'

@@ -8,6 +8,7 @@ import { operatorLabel } from '../admin/operator.ts';
 import { startConsole } from '../console/console.ts';
 import { type Broker, startBroker } from './broker.ts';
 import { loadHandler } from './load-handler.ts';
+import { whenStopped } from './signals.ts';
 
 /** Lambda waits a minute before it retries, which is too long for development. */
 const RETRY_MS = 5_000;
@@ -28,9 +29,7 @@ export interface DevOptions {
 export async function dev({ table, namespace, port, data, handler }: DevOptions): Promise<void> {
   // The next two are needed too.
   checkWhole('port', port, 0, 65_533);
-  const stopped = new Promise((resolve) => {
-    for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, resolve);
-  });
+  const stopped = whenStopped();
   let broker: Broker | undefined;
   const stack = await LocalStack.start(
     { table, namespace, port, directory: data },

@@ -1,7 +1,8 @@
 import { spawn } from 'node:child_process';
 import { systemClock, type Timer } from '../../lib/util/clock.ts';
-import { endGroup, exitCodeOf, SIGNALS, signalGroup } from './process-group.ts';
+import { endGroup, exitCodeOf, OTHER_SIGNALS, signalGroup } from './process-group.ts';
 import { EXIT } from './result.ts';
+import { STOP_SIGNALS } from './signals.ts';
 
 /**
  * Runs a command on behalf of its parent, which holds the lock, and leads the command's process
@@ -12,7 +13,7 @@ export function guard([file = '', ...parameters]: readonly string[]): void {
   let deadlineMs: number | undefined;
   let timer: Timer | undefined;
   // Signals go to the whole group, so the command gets them too. The guard has to outlive them.
-  for (const signal of SIGNALS) process.on(signal, () => undefined);
+  for (const signal of [...STOP_SIGNALS, ...OTHER_SIGNALS]) process.on(signal, () => undefined);
 
   process.on('message', (leftMs: number) => {
     if (deadlineMs === undefined) run(file, parameters);

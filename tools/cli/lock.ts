@@ -83,12 +83,10 @@ async function hold(
   try {
     await using held = await acquire(signals.signal);
     signals.signal.throwIfAborted();
-    const code = await runUnder(held, leaseMs, command, signals);
-    if (code === undefined) {
-      const why = held.ended?.message ?? `${held.name} was not renewed in time`;
-      console.error(`holdfast: stopped the command: ${why}`);
-    }
-    return code;
+    const result = await runUnder(held, leaseMs, command, signals);
+    if (result.kind === 'exited') return result.code;
+    console.error(`holdfast: stopped the command: ${escaped(result.why)}`);
+    return undefined;
   } catch (error) {
     if (signals.signal.aborted) return signals.exitCode;
     throw error;

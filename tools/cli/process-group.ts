@@ -3,8 +3,8 @@ import { sleep, systemClock } from '../../lib/util/clock.ts';
 
 /** Signals for a process group: a command and everything it starts. Its id is the leader's. */
 
-/** Signals that users and service managers send to a command. */
-export const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
+/** Signals that users and service managers send to a command, besides the two that stop it. */
+export const OTHER_SIGNALS = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
 const POLL_MS = 25;
 

@@ -3,7 +3,8 @@ import { once } from 'node:events';
 import type { SharedHold } from '../../lib/hold/hold.ts';
 import { sleep, systemClock } from '../../lib/util/clock.ts';
 import { INHERITED_ENVIRONMENT } from './aws-options.ts';
-import { endGroup, exitCodeOf, SIGNALS, signalGroup } from './process-group.ts';
+import { endGroup, exitCodeOf, OTHER_SIGNALS, signalGroup } from './process-group.ts';
+import { onStop } from './signals.ts';
 
 const POLL_MS = 500;
 /** Safety margin between the end of the last process and the earliest grant to somebody else. */
@@ -14,11 +15,12 @@ const LEFT_BEHIND_MS = 5_000;
 /** Passes signals on to the command. Before it starts, a signal ends the wait for the lock. */
 export class SignalRelay implements Disposable {
   readonly #waiting = new AbortController();
+  readonly #stops = onStop((signal) => this.#receive(signal));
   /** Process group of the command, while it runs. */
   group: number | undefined;
 
   constructor() {
-    for (const signal of SIGNALS) process.on(signal, this.#receive);
+    for (const signal of OTHER_SIGNALS) process.on(signal, this.#receive);
     // Ctrl+Z would suspend this process but not the command, and the lock would be lost.
     process.on('SIGTSTP', ignore);
   }
@@ -34,7 +36,8 @@ export class SignalRelay implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const signal of SIGNALS) process.off(signal, this.#receive);
+    this.#stops[Symbol.dispose]();
+    for (const signal of OTHER_SIGNALS) process.off(signal, this.#receive);
     process.off('SIGTSTP', ignore);
   }
 
@@ -44,17 +47,22 @@ export class SignalRelay implements Disposable {
   };
 }
 
+/** How a command under a hold has ended. */
+export type RunResult =
+  | { readonly kind: 'exited'; readonly code: number }
+  | { readonly kind: 'stopped'; readonly why: string };
+
 /**
  * Runs a command while the hold lasts. If only a third of the lease is left because renewals fail,
  * the command and everything it started get SIGTERM, and SIGKILL before anybody else can be granted
- * the hold. Returns the exit code, or `undefined` if the hold was lost.
+ * the hold.
  */
 export async function runUnder(
   hold: SharedHold,
   leaseMs: number,
   command: readonly string[],
   signals: SignalRelay,
-): Promise<number | undefined> {
+): Promise<RunResult> {
   const [node = '', program = ''] = process.argv;
   const guard = spawn(node, [program, 'guard', '--', ...command], {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
@@ -65,7 +73,7 @@ export async function runUnder(
   const exit = once(guard, 'exit').finally(() => over.abort());
   const { pid: group } = guard;
   // The guard could not be started. Awaiting `exit` throws the reason.
-  if (group === undefined) return (await exit)[0];
+  if (group === undefined) return { kind: 'exited', code: (await exit)[0] };
 
   signals.group = group;
   const stopped = AbortSignal.any([over.signal, hold.signal]);
@@ -76,12 +84,21 @@ export async function runUnder(
     await sleep(systemClock, POLL_MS, stopped);
   }
   const isLost = !over.signal.aborted || leftMs() <= 0;
+  // Asked now, because a renewal may succeed while the command ends.
+  const why = isLost ? explainLoss(hold) : undefined;
   // The command is already ending, so later signals are meant for this process.
   signals.group = undefined;
   // Background processes of the command must not run without the lock either.
   await endGroup(group, isLost ? leftMs() : Math.min(leftMs(), LEFT_BEHIND_MS));
   const [code, signal] = await exit;
-  return isLost ? undefined : (code ?? exitCodeOf(signal));
+  if (why !== undefined) return { kind: 'stopped', why };
+  return { kind: 'exited', code: code ?? exitCodeOf(signal) };
+}
+
+/** A command is stopped before its hold ends, so there may be no error yet that names the cause. */
+function explainLoss({ name, ended, grant }: SharedHold): string {
+  const cause = grant.outage === undefined ? '' : `: ${grant.outage.message}`;
+  return ended?.message ?? `${name} was not renewed in time${cause}`;
 }
 
 function ignore(): void {}
