@@ -2,7 +2,7 @@ import type { Command, OptionValues } from 'commander';
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { operatorLabel } from '../admin/operator.ts';
 import { jsonLines } from '../admin/text.ts';
-import { type AwsOptions, applyAwsOptions } from './aws-options.ts';
+import { type AwsOptions, applyAwsOptions, connectProxy } from './aws-options.ts';
 import type { CommandResult } from './result.ts';
 
 interface GlobalOptions extends AwsOptions {
@@ -41,7 +41,9 @@ export function withHoldfast(run: Run<number>): Action {
     applyAwsOptions(options, process.env);
     const { Holdfast } = await import('../../lib/api/holdfast.ts');
     const { table, namespace } = options;
-    await using holdfast = new Holdfast({ table, namespace, label: operatorLabel() });
+    using proxy = await connectProxy(process.env);
+    const clientConfig = proxy?.clientConfig;
+    await using holdfast = new Holdfast({ table, namespace, clientConfig, label: operatorLabel() });
     process.exitCode = await run(holdfast, command.args, options);
   };
 }

@@ -1,3 +1,6 @@
+import type { ProxyConnections } from './proxy.ts';
+import { ProxySettings } from './proxy-settings.ts';
+
 /** Options that mean the same as in the AWS CLI. */
 export interface AwsOptions {
   readonly region?: string | undefined;
@@ -31,4 +34,16 @@ export function applyAwsOptions(options: AwsOptions, environment: NodeJS.Process
     environment.AWS_ENDPOINT_URL = options.endpointUrl;
     environment.AWS_IGNORE_CONFIGURED_ENDPOINT_URLS = 'false';
   }
+}
+
+/**
+ * Follows the proxy variables, which the AWS SDK ignores. Returns `undefined` if there are none.
+ *
+ * @throws `invalid-argument`
+ */
+export async function connectProxy(
+  environment: NodeJS.ProcessEnv,
+): Promise<ProxyConnections | undefined> {
+  const settings = ProxySettings.read(environment);
+  return settings && (await import('./proxy.ts')).openProxy(settings);
 }

@@ -12,6 +12,7 @@ import {
 } from '../admin/verify/replication.ts';
 import { checkRowFormat } from './doctor-format.ts';
 import type { Finding } from './finding.ts';
+import { ProxySettings } from './proxy-settings.ts';
 import { type CommandResult, EXIT } from './result.ts';
 
 const KINDS = { holds: 'fine', skipped: 'advice', broken: 'problem' } as const;
@@ -49,6 +50,9 @@ async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undef
   const { engine, namespace, clock, random } = client;
   if (connection === undefined) return;
   const { config } = await connection.client();
+  // First, because fetching credentials may already need it.
+  const proxy = ProxySettings.read(process.env);
+  if (proxy !== undefined) yield { about: 'proxy', kind: 'fine', detail: proxy.describe() };
   yield await finding('region', 'set AWS_REGION', () => config.region());
   yield await finding('credentials', 'set AWS_PROFILE, or log in', async () => {
     const { accessKeyId } = await config.credentials();

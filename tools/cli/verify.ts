@@ -1,11 +1,13 @@
 import { lineOf, priceOf } from '../admin/verify/report.ts';
 import { type Result, type VerifyOptions, verify } from '../admin/verify/verify.ts';
+import { connectProxy } from './aws-options.ts';
 import { EXIT } from './result.ts';
 
 /** `verify`: checks that the table behaves as the library needs. Prints each result at once. */
 export async function check(options: VerifyOptions, isJson: boolean): Promise<number> {
   const results: Result[] = [];
-  const cost = await verify(options, (result) => {
+  using proxy = await connectProxy(process.env);
+  const cost = await verify({ ...options, clientConfig: proxy?.clientConfig }, (result) => {
     results.push(result);
     if (!isJson) console.log(lineOf(result));
   });

@@ -18,11 +18,12 @@ export interface Certificate {
   readonly cert: string;
 }
 
-/** Writes a self-signed certificate for DynamoDB's name, and returns the paths. */
+/** Writes a self-signed certificate for DynamoDB's name and this machine, and returns the paths. */
 export function createCertificate(folder: string): Certificate {
   const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')];
   const kind = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 1'.split(' ');
-  const names = ['-subj', `/CN=${HOST}`, '-addext', `subjectAltName=DNS:${HOST}`];
+  const others = `subjectAltName=DNS:${HOST},DNS:table.localhost,IP:127.0.0.1`;
+  const names = ['-subj', `/CN=${HOST}`, '-addext', others];
   execFileSync('openssl', [...kind, ...names, '-keyout', key, '-out', cert], { stdio: 'pipe' });
   return { key, cert };
 }
