@@ -1,6 +1,6 @@
-import { withPatience } from '../runtime/patience.ts';
+import { waitAs, withPatience } from '../runtime/patience.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { type SharedCalls, waitAs } from '../runtime/shared-calls.ts';
+import type { SharedCalls } from '../runtime/shared-calls.ts';
 import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS, type Responded, type RetryLoop } from '../table/retry-loop.ts';

@@ -1,6 +1,5 @@
-import { withPatience } from '../runtime/patience.ts';
+import { waitAs, withPatience } from '../runtime/patience.ts';
 import type { CloseReport, Runtime } from '../runtime/runtime.ts';
-import { waitAs } from '../runtime/shared-calls.ts';
 import { failureOf } from '../table/failure.ts';
 import { isPassingFault, outlast } from '../table/outlast.ts';
 import type { Timer } from '../util/clock.ts';

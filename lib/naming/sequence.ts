@@ -1,6 +1,5 @@
-import { withPatience } from '../runtime/patience.ts';
+import { waitAs, withPatience } from '../runtime/patience.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { waitAs } from '../runtime/shared-calls.ts';
 import type { Failure, ItemAddress } from '../table/engine.ts';
 import type { JoiningStep } from '../table/joining.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';

@@ -1,19 +1,60 @@
 import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
+import { RESERVE_MS } from '../table/invocation.ts';
 import { deriveAbort, onAbort, raceAbort } from '../util/abort.ts';
 import { deriveDeadline, type Timer } from '../util/clock.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
 import type { Runtime } from './runtime.ts';
 
+/** One caller's patience. Its wait also ends with its invocation, and when the instance closes. */
+export interface Caller {
+  /** Ends the call, with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** Longest wait. @default no limit, or until shortly before the invocation's deadline */
+  readonly timeoutMs?: number | undefined;
+  /** Makes the error for a wait that took too long. @default `store-unavailable` */
+  readonly timedOut?: ((limitMs: number) => Error) | undefined;
+}
+
 const OUT_OF_TIME: Failure = {
   reason: 'timeout',
   retryable: false,
-  message: 'not finished within timeoutMs',
+  message: 'no response within timeoutMs, or before the deadline of the invocation',
 };
 
 /** Gives a call's first attempt the time of one request, so that 0 still gets what is free. */
 export function firstAttemptMs({ client }: Runtime, timeoutMs: number | undefined) {
   return timeoutMs === undefined ? undefined : Math.max(timeoutMs, client.requestTimeoutMs);
+}
+
+/**
+ * Waits for work that is not the caller's own, as long as the caller's patience lasts.
+ *
+ * @throws the error of the work or of `timedOut`, the signal's reason, or `closed`
+ */
+export function waitAs<Result>(
+  { client: { clock, invocations }, closing }: Runtime,
+  name: string,
+  { signal, timeoutMs, timedOut }: Caller,
+  work: Promise<Result>,
+): Promise<Result> {
+  // A wait for the table may last as long as a request.
+  const limitMs = invocations.limitMs(timeoutMs, RESERVE_MS[timedOut ? 'wait' : 'request']);
+  // Shared work that waits for more of it must not end with the invocation that happened to start it.
+  const ended =
+    invocations.limitMs(undefined) === undefined ? undefined : invocations.current?.ended;
+  let stopWaiting = () => {};
+  return new Promise<Result>((resolve, reject) => {
+    work.then(resolve, reject);
+    const timeOut = (afterMs: number) => reject(timedOut?.(afterMs) ?? errorOf(name, OUT_OF_TIME));
+    const timer =
+      limitMs === undefined ? undefined : clock.startTimer(limitMs, () => timeOut(limitMs));
+    const stopListening = onAbort([signal, closing, ended], reject);
+    stopWaiting = () => {
+      timer?.cancel();
+      stopListening();
+    };
+  }).finally(() => stopWaiting());
 }
 
 /**

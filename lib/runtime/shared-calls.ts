@@ -1,19 +1,7 @@
-import type { Failure } from '../table/engine.ts';
-import { errorOf } from '../table/failure.ts';
-import { RESERVE_MS } from '../table/invocation.ts';
-import { onAbort, raceAbort } from '../util/abort.ts';
+import { raceAbort } from '../util/abort.ts';
 import { Fifo } from '../util/fifo.ts';
+import { type Caller, waitAs } from './patience.ts';
 import type { Runtime } from './runtime.ts';
-
-/** One caller's patience. Its wait also ends with its invocation, and when the instance closes. */
-export interface Caller {
-  /** Ends the call, with the signal's reason. */
-  readonly signal?: AbortSignal | undefined;
-  /** Longest wait. @default no limit, or until shortly before the invocation's deadline */
-  readonly timeoutMs?: number | undefined;
-  /** Makes the error for a wait that took too long. @default `store-unavailable` */
-  readonly timedOut?: ((limitMs: number) => Error) | undefined;
-}
 
 /** A caller of {@link SharedCalls.share}. */
 export interface Sharer extends Caller {
@@ -33,12 +21,6 @@ interface Batch<Result, Options> {
   readonly result: Promise<Result>;
   hasStarted: boolean;
 }
-
-const OUT_OF_TIME: Failure = {
-  reason: 'timeout',
-  retryable: false,
-  message: 'no response before the deadline',
-};
 
 /**
  * The calls of one instance for one resource, which take turns or share their work. Each caller
@@ -164,34 +146,4 @@ export class SharedCalls<Result = unknown, Options extends Sharer = Sharer> {
       start();
     }
   }
-}
-
-/**
- * Waits for work that is not the caller's own, as long as the caller's patience lasts.
- *
- * @throws the error of the work or of `timedOut`, the signal's reason, or `closed`
- */
-export function waitAs<Result>(
-  { client: { clock, invocations }, closing }: Runtime,
-  name: string,
-  { signal, timeoutMs, timedOut }: Caller,
-  work: Promise<Result>,
-): Promise<Result> {
-  // A wait for the table may last as long as a request.
-  const limitMs = invocations.limitMs(timeoutMs, RESERVE_MS[timedOut ? 'wait' : 'request']);
-  // Shared work that waits for more of it must not end with the invocation that happened to start it.
-  const ended =
-    invocations.limitMs(undefined) === undefined ? undefined : invocations.current?.ended;
-  let stopWaiting = () => {};
-  return new Promise<Result>((resolve, reject) => {
-    work.then(resolve, reject);
-    const timeOut = (afterMs: number) => reject(timedOut?.(afterMs) ?? errorOf(name, OUT_OF_TIME));
-    const timer =
-      limitMs === undefined ? undefined : clock.startTimer(limitMs, () => timeOut(limitMs));
-    const stopListening = onAbort([signal, closing, ended], reject);
-    stopWaiting = () => {
-      timer?.cancel();
-      stopListening();
-    };
-  }).finally(() => stopWaiting());
 }

@@ -1,4 +1,5 @@
 import type { Hint } from '../runtime/hints.ts';
+import { waitAs } from '../runtime/patience.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type { Failure, ItemAddress, Sight } from '../table/engine.ts';
@@ -6,7 +7,7 @@ import type { Instant } from '../table/table-clock.ts';
 import { onAbort } from '../util/abort.ts';
 import type { Timer } from '../util/clock.ts';
 import { afterRead, type HeadState, msUntilPoll } from './decide.ts';
-import { ageOf, beforeDeadline, OUT_OF_TIME } from './freshness.ts';
+import { ageOf } from './freshness.ts';
 import type { DatedSight, SharedPoll } from './shared-poll.ts';
 
 /** Describes a head row: one that has a revision and is polled for changes. */
@@ -159,17 +160,18 @@ export class HeadPoller<Head> {
   }
 
   /**
-   * Reads the row, consistently. Callers at the same time share one request, and each waits for it
-   * until the deadline of its own invocation.
+   * Reads the row, consistently. Callers at the same time share one request.
+   *
+   * @throws `store-unavailable` at the deadline of the caller's invocation, or `closed`
    */
   async fresh(): Promise<PollResult<Head>> {
     const { invocations } = this.#runtime.client;
     const { thaws } = invocations;
+    const { kind, name } = this.spec;
     const askedMs = this.#nowMs();
     while (true) {
       const flight = this.#flight ?? invocations.withoutDeadline(() => this.#poll(true));
-      const result = await beforeDeadline(this.#runtime, flight.landed);
-      if (result === undefined) return { kind: 'failed', failure: OUT_OF_TIME };
+      const result = await waitAs(this.#runtime, `${kind} '${name}'`, {}, flight.landed);
       if (flight.consistent && flight.sentMs >= askedMs && flight.thaws >= thaws) return result;
     }
   }
