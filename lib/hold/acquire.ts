@@ -38,6 +38,8 @@ type Acquired =
   /** The caller gave up first. */
   | { readonly kind: 'stopped' };
 
+export type InTurn = (send: () => Promise<Reply<Row>>) => Promise<Reply<Row>>;
+
 export interface Attempt {
   readonly row: HeldRow;
   readonly request: HoldRequest;
@@ -50,6 +52,8 @@ export interface Attempt {
   readonly idSuffix?: string | undefined;
   /** Called when it has to wait for others, or for the table. It may abort `stop`. */
   readonly onWait?: () => void;
+  /** Runs a repeated take after those of the other tries in this process. */
+  readonly inTurn?: InTurn;
   /** Makes closing wait for background work. */
   readonly track: (work: Promise<unknown>) => void;
 }
@@ -223,7 +227,7 @@ export class Acquisition {
     const claim = this.#contender;
     switch (step.kind) {
       case 'take':
-        return row.write(take(address, claim, this.#propose(), now));
+        return this.#take();
       case 'take-turn':
         return row.write(takeFromQueue(address, claim, this.#propose(), step, now));
       case 'clear': {
@@ -255,6 +259,19 @@ export class Acquisition {
       case 'read-back':
         return row.read(true);
     }
+  }
+
+  /** Takes that are sent together refuse each other by their tokens, so they repeat in turn. */
+  #take(): Promise<Reply<Row>> {
+    const { row, inTurn } = this.#attempt;
+    const send = () =>
+      row.write(take(row.address, this.#contender, this.#propose(), row.client.time.latest()));
+    if (inTurn === undefined || this.#asked === 0) return send();
+    return inTurn(async () => {
+      // An earlier turn may have taken the last unit, or met an outage. Not each must find that out.
+      if (row.failure !== undefined) return { kind: 'failed', failure: row.failure };
+      return this.#decide(row.last).kind === 'take' ? send() : { kind: 'read', row: row.last };
+    });
   }
 
   #newId(): string {

@@ -1,3 +1,4 @@
+import { retryInTurn } from '../runtime/retry-turns.ts';
 import type { CloseReport, Runtime } from '../runtime/runtime.ts';
 import type { Resource, TableClient } from '../table/client.ts';
 import type { PlainValue } from '../table/codec.ts';
@@ -78,6 +79,7 @@ export class Holds {
     const owner = invocation?.isWrapped ? invocation : undefined;
     const scope = owner && this.#scopeOf(owner);
     const renews = this.runtime.renews || owner !== undefined;
+    const closing = scope?.signal ?? this.runtime.closing;
     const leaseNow = () =>
       Math.max(leaseMs ?? defaultLeaseMs(invocation), this.client.shortestLeaseMs);
     const queue = new LocalQueue<Made>({
@@ -86,7 +88,8 @@ export class Holds {
       canGrow: terms.canGrow ?? false,
       request: () => ({ units, limit, leaseMs: leaseNow(), value, isFinal: !renews }),
       sessionNow: renews ? () => this.#session(leaseNow()) : undefined,
-      closing: scope?.signal ?? this.runtime.closing,
+      closing,
+      inTurn: (send) => retryInTurn(this.runtime, `take of ${row.name}`, closing, send),
       invocation: owner,
       holds: this.#registryOf(scope),
       track: (work) => this.runtime.track(work, owner),

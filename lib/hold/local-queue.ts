@@ -3,7 +3,7 @@ import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { onAbort } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
-import { Acquisition } from './acquire.ts';
+import { Acquisition, type InTurn } from './acquire.ts';
 import { holdsAround } from './body.ts';
 import { Callback } from './callback.ts';
 import { awaitBriefly, awaitWithdrawal } from './cleanup.ts';
@@ -34,6 +34,8 @@ interface QueueOptions<Made extends Hold> {
   readonly invocation: Invocation | undefined;
   /** Keeps track of the holds, for the ends of their scopes. */
   readonly holds: HoldRegistry;
+  /** Lines up the tries of this process that have lost a race for the row. */
+  readonly inTurn: InTurn;
   /** Makes closing wait for background work. */
   readonly track: (work: Promise<unknown>) => void;
 }
@@ -105,7 +107,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   }
 
   async #try(outageMaxMs: number, idSuffix?: string): Promise<TryResult<Made>> {
-    const { row, request, closing, track } = this.#options;
+    const { row, request, closing, inTurn, track } = this.#options;
     closing.throwIfAborted();
     const attempt = {
       row,
@@ -114,6 +116,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       outageMaxMs,
       idSuffix,
       stop: closing,
+      inTurn,
       track,
     };
     const result = await new Acquisition(attempt).run();

@@ -7,17 +7,9 @@ import { Trial } from './trial.ts';
 
 const lib = await loadLibrary();
 
-/** Calls that break a rule, and how. Each must still do so, so that a fix removes its entry. */
-const OPEN: Partial<Record<keyof typeof RULES, Readonly<Record<string, RegExp>>>> = {
-  // Takes of shared units refuse each other by their tokens, also within one process.
-  'ten times the callers cost about ten times the requests': { 'Holdable.tryAcquire': /for 40/ },
-};
-
-describe.each(Object.entries(RULES))('%s', (rule, { appliesTo, check }) => {
+describe.each(Object.entries(RULES))('%s', (_, { appliesTo, check }) => {
   for (const [name, subject] of Object.entries(SUBJECTS).filter(([, it]) => appliesTo(it))) {
-    const fault = OPEN[rule as keyof typeof RULES]?.[name];
-    if (fault === undefined) test(name, () => check(lib, subject));
-    else test(`not yet ${name}`, () => expect(check(lib, subject)).rejects.toThrow(fault));
+    test(name, () => check(lib, subject));
   }
 });
 
