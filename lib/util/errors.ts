@@ -130,7 +130,12 @@ export interface HoldfastErrorTypes {
  */
 export type HoldfastErrorWith<Code> = Code extends keyof HoldfastErrorTypes
   ? HoldfastError & Omit<HoldfastErrorTypes[Code], 'code'>
-  : HoldfastError;
+  : HoldfastError & WithoutFields;
+
+/** Differs from `HoldfastError`, or a failed test for one code would rule out all others. */
+interface WithoutFields {
+  readonly [BRAND]?: true;
+}
 
 /**
  * Tests for an error of this library with a specific code, and narrows it to the fields of that
