@@ -16,7 +16,7 @@ const CONTEXT = { getRemainingTimeInMillis: () => 30_000 };
 /** The SDK's standard retry mode for throttled requests. */
 const SDK_RETRIES = { attempts: 3, firstMs: 500, longestMs: 20_000 };
 
-export const LIMITERS: Readonly<Record<string, StartLimiter>> = {
+export const LIMITERS: Readonly<Record<'holdfast' | 'rate-limiter-flexible', StartLimiter>> = {
   holdfast(world, options) {
     const { holdfast } = world.process({ mode: 'lambda' });
     const limiter = rateLimit(holdfast, 'api', options);

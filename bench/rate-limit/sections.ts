@@ -70,28 +70,39 @@ async function measure(
   const calls: Promise<unknown>[] = [];
   const allowedMs: number[] = [];
   let failures = 0;
+  let longestMs = 0;
   while (clock.monotonicMs() < 1_000 * traffic.seconds) {
     const call = random.pick(limiters)(`${random.integer(1, traffic.keys)}`);
+    const calledMs = clock.monotonicMs();
+    const counted = call.then(
+      (isAllowed) => isAllowed && allowedMs.push(clock.monotonicMs()),
+      () => (failures += 1),
+    );
     calls.push(
-      call.then(
-        (isAllowed) => isAllowed && allowedMs.push(clock.monotonicMs()),
-        () => (failures += 1),
-      ),
+      counted.then(() => (longestMs = Math.max(longestMs, clock.monotonicMs() - calledMs))),
     );
     await clock.advance((-1_000 * Math.log(1 - random.fraction())) / traffic.perSecond);
   }
   await clock.run(Promise.all(calls));
   const { writeUnits, readUnits, throttled } = capacity.bill();
-  const inSecondFrom = (fromMs: number) =>
-    allowedMs.filter((ms) => ms >= fromMs && ms < fromMs + 1_000).length;
   return {
     'writes per call': writeUnits / calls.length,
     'reads per call': (2 * readUnits) / calls.length,
     'throttled requests': throttled,
     'failed calls': failures,
+    'longest call in ms': longestMs,
     'percent allowed': (100 * allowedMs.length) / calls.length,
-    'most allowed in any second': Math.max(...allowedMs.map(inSecondFrom)),
+    'most allowed in any second': mostInASecond(allowedMs),
   };
+}
+
+/** @param timesMs in ascending order */
+function mostInASecond(timesMs: readonly number[]): number {
+  let most = 0;
+  for (const [at, ms] of timesMs.entries()) {
+    if (ms - (timesMs[at - most] ?? ms) < 1_000) most += 1;
+  }
+  return most;
 }
 
 /** Measures `take` alone. */
@@ -134,7 +145,34 @@ const waiting: Section = {
   },
 };
 
+/** Calls a second, on both sides of what one row can serve. */
+const CEILING_RATES = [600, 650, 750, 2_000];
+
+/** One key whose limit allows every call, so that only DynamoDB holds them back. */
+const ceiling: Section = {
+  name: 'ceiling',
+  async run(scale) {
+    const seconds = scale === 'quick' ? 0.2 : 10;
+    const options = { limit: 5_000, perMs: 1_000 };
+    const figures: Figure[] = [];
+    for (const perSecond of scale === 'quick' ? [650] : CEILING_RATES) {
+      const traffic = { options, environments: 1_000, keys: 1, perSecond, seconds };
+      const runs = await withSeeds(scale, (seed) => measure(LIMITERS.holdfast, traffic, seed));
+      for (const what of Object.keys(runs[0] ?? {})) {
+        const values = runs.map((run) => run[what] ?? 0);
+        figures.push(medianFigure(`${perSecond} a second: ${what}`, values, ''));
+      }
+    }
+    return {
+      title: `the ceiling of one key, ${JSON.stringify(options)}`,
+      method: `${MODEL}; 1000 environments for ${seconds} s, cold starts included`,
+      figures,
+    };
+  },
+};
+
 export const SECTIONS: readonly Section[] = [
   ...Object.entries(TRAFFIC).map(([name, traffic]) => compare(name, traffic)),
   waiting,
+  ceiling,
 ];
