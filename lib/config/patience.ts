@@ -76,6 +76,7 @@ export class Patience {
       signal: waiting.signal,
       timeoutMs: Number.isFinite(leftMs) ? leftMs : undefined,
       timedOut: () => this.#overtaken(),
+      outageMaxMs: OUTAGE_MAX_MS.try,
     };
     try {
       return await queue.queue(caller, () => {

@@ -14,6 +14,8 @@ export interface Caller {
   readonly timeoutMs?: number | undefined;
   /** Makes the error for a wait that took too long. @default `store-unavailable` */
   readonly timedOut?: ((limitMs: number) => Error) | undefined;
+  /** True for work that closing, or the end of its invocation, waits for. It goes on that long. */
+  readonly isAwaited?: boolean | undefined;
 }
 
 const OUT_OF_TIME: Failure = {
@@ -33,23 +35,23 @@ export function firstAttemptMs({ client }: Runtime, timeoutMs: number | undefine
  * @throws the error of the work or of `timedOut`, the signal's reason, or `closed`
  */
 export function waitAs<Result>(
-  { client: { clock, invocations }, closing }: Runtime,
+  { client: { clock, invocations }, closing, overdue }: Runtime,
   name: string,
-  { signal, timeoutMs, timedOut }: Caller,
+  { signal, timeoutMs, timedOut, isAwaited }: Caller,
   work: Promise<Result>,
 ): Promise<Result> {
   // A wait for the table may last as long as a request.
   const limitMs = invocations.limitMs(timeoutMs, RESERVE_MS[timedOut ? 'wait' : 'request']);
   // Shared work that waits for more of it must not end with the invocation that happened to start it.
-  const ended =
-    invocations.limitMs(undefined) === undefined ? undefined : invocations.current?.ended;
+  const invocation = invocations.limitMs(undefined) === undefined ? undefined : invocations.current;
+  const ends = isAwaited ? [overdue, invocation?.overdue] : [closing, invocation?.ended];
   let stopWaiting = () => {};
   return new Promise<Result>((resolve, reject) => {
     work.then(resolve, reject);
     const timeOut = (afterMs: number) => reject(timedOut?.(afterMs) ?? errorOf(name, OUT_OF_TIME));
     const timer =
       limitMs === undefined ? undefined : clock.startTimer(limitMs, () => timeOut(limitMs));
-    const stopListening = onAbort([signal, closing, ended], reject);
+    const stopListening = onAbort([signal, ...ends], reject);
     stopWaiting = () => {
       timer?.cancel();
       stopListening();

@@ -1,3 +1,4 @@
+import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { Runtime } from './runtime.ts';
 import { SharedCalls } from './shared-calls.ts';
 
@@ -13,7 +14,7 @@ interface Turns {
  * Repeats an attempt that lost a race for a row, one caller of this instance at a time. If all of
  * them tried again at once, one would win each round, and n callers would cost n² requests.
  *
- * @param signal ends the wait for the turn, and nothing else does
+ * @param signal ends the wait for the turn, as does an outage that an attempt ahead gave up on
  */
 export async function retryInTurn<Result>(
   runtime: Runtime,
@@ -23,14 +24,15 @@ export async function retryInTurn<Result>(
 ): Promise<Result> {
   const all = runtime.shared('retry turns', () => new Map<string, Turns>());
   const turns = all.get(row) ?? {
-    calls: new SharedCalls({ ...runtime, closing: runtime.overdue }, row),
+    calls: new SharedCalls(runtime, row),
     callers: 0,
   };
   all.set(row, turns);
   turns.callers += 1;
+  const caller = { signal, isAwaited: true, outageMaxMs: OUTAGE_MAX_MS.try };
   let started: Promise<Result> | undefined;
   try {
-    return await turns.calls.queue({ signal }, (endTurn) => {
+    return await turns.calls.queue(caller, (endTurn) => {
       const timer = runtime.client.clock.startTimer(TURN_MAX_MS, endTurn);
       started = attempt().finally(() => timer.cancel());
       return started;

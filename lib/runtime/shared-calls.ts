@@ -1,7 +1,24 @@
+import type { Failure } from '../table/engine.ts';
+import { errorOf, failureOf } from '../table/failure.ts';
+import { SILENCE } from '../table/retry-loop.ts';
 import { raceAbort } from '../util/abort.ts';
+import { isHoldfastError } from '../util/errors.ts';
 import { Fifo } from '../util/fifo.ts';
 import { type Caller, waitAs } from './patience.ts';
 import type { Runtime } from './runtime.ts';
+
+/** A caller of {@link SharedCalls.queue}. */
+interface Queuer extends Caller {
+  /** Outage that it would give up on. If a turn ahead has sat through one, it doesn't again. */
+  readonly outageMaxMs?: number | undefined;
+}
+
+/** A turn that ended because its retries were used up. Times are on the monotonic clock. */
+interface Outage {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly failure: Failure;
+}
 
 /** A caller of {@link SharedCalls.share}. */
 export interface Sharer extends Caller {
@@ -33,6 +50,7 @@ export class SharedCalls<Result = unknown, Options extends Sharer = Sharer> {
   readonly #waiting = new Fifo<() => void>();
   #freeLanes: number;
   #batch: Batch<Result, Options> | undefined;
+  #outage: Outage | undefined;
 
   /**
    * @param name for error messages, such as `config 'limits'`
@@ -49,18 +67,23 @@ export class SharedCalls<Result = unknown, Options extends Sharer = Sharer> {
    * wait for the turn. Work that has started keeps the turn until it ends or calls `endTurn`, even
    * if the signal has ended the call.
    */
-  async queue<Own>(caller: Caller, work: (endTurn: () => void) => Promise<Own>): Promise<Own> {
-    const { signal } = caller;
+  async queue<Own>(caller: Queuer, work: (endTurn: () => void) => Promise<Own>): Promise<Own> {
+    const { signal, outageMaxMs = Infinity } = caller;
+    const calledMs = this.#nowMs();
     signal?.throwIfAborted();
     const { turn, endTurn } = this.#enter();
     try {
       if (turn !== undefined) await waitAs(this.#runtime, this.#name, caller, turn);
       signal?.throwIfAborted();
+      const outage = this.#outage;
+      if (outage && outage.toMs - Math.max(outage.fromMs, calledMs) > outageMaxMs) {
+        throw errorOf(this.#name, outage.failure);
+      }
     } catch (error) {
       endTurn();
       throw error;
     }
-    const working = (async () => work(endTurn))().finally(endTurn);
+    const working = this.#takeTurn(() => work(endTurn)).finally(endTurn);
     return signal === undefined ? working : raceAbort(working, signal, () => undefined);
   }
 
@@ -86,6 +109,21 @@ export class SharedCalls<Result = unknown, Options extends Sharer = Sharer> {
       }
       throw error;
     }
+  }
+
+  async #takeTurn<Own>(work: () => Promise<Own>): Promise<Own> {
+    const fromMs = this.#nowMs();
+    try {
+      return await work();
+    } catch (error) {
+      const failure = isHoldfastError(error, 'outcome-unknown') ? SILENCE : failureOf(error);
+      if (failure?.retryable) this.#outage = { fromMs, toMs: this.#nowMs(), failure };
+      throw error;
+    }
+  }
+
+  #nowMs(): number {
+    return this.#runtime.client.clock.monotonicMs();
   }
 
   #openBatch(work: SharedWork<Result, Options>): Batch<Result, Options> {

@@ -17,7 +17,7 @@ export const OUTAGE_MAX_MS = { try: 5_000, wait: 30_000 } as const;
 const REFUSALS_AT_SPEED = 3;
 const BACKOFF: Backoff = { firstMs: 50, longestMs: 1_000 };
 
-const SILENCE: Failure = { reason: 'timeout', retryable: true, message: 'no response yet' };
+export const SILENCE: Failure = { reason: 'timeout', retryable: true, message: 'no response yet' };
 const CONTENTION: Failure = {
   reason: 'conflict',
   retryable: true,

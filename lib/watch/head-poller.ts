@@ -167,11 +167,11 @@ export class HeadPoller<Head> {
   async fresh(): Promise<PollResult<Head>> {
     const { invocations } = this.#runtime.client;
     const { thaws } = invocations;
-    const { kind, name } = this.spec;
+    const title = `${this.spec.kind} '${this.spec.name}'`;
     const askedMs = this.#nowMs();
     while (true) {
       const flight = this.#flight ?? invocations.withoutDeadline(() => this.#poll(true));
-      const result = await waitAs(this.#runtime, `${kind} '${name}'`, {}, flight.landed);
+      const result = await waitAs(this.#runtime, title, { isAwaited: true }, flight.landed);
       if (flight.consistent && flight.sentMs >= askedMs && flight.thaws >= thaws) return result;
     }
   }

@@ -2,7 +2,6 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { SharedCalls } from '../../runtime/shared-calls.ts';
 import type { Reply, Resource } from '../../table/client.ts';
 import type { Failure, ItemAddress, WriteStatement } from '../../table/engine.ts';
-import { errorOf } from '../../table/failure.ts';
 import { NO_TIME, OUTAGE_MAX_MS, RetryLoop, type Round } from '../../table/retry-loop.ts';
 import { instantOf } from '../../table/table-clock.ts';
 import { KnownRow } from './known-row.ts';
@@ -21,8 +20,6 @@ const COOLDOWN = { firstMs: 250, longestMs: 4_000 };
 export interface BucketRequest {
   readonly costUs: number;
   readonly size: BucketSize;
-  /** Start of the call, on the monotonic clock. */
-  readonly calledMs: number;
   /** It also accepts units that become available before this time, on the monotonic clock. */
   readonly reserveUntilMs: number;
   /** False if the caller paces itself. */
@@ -63,12 +60,9 @@ export class Bucket {
   readonly #title: string;
   readonly #predictor: FullnessPredictor;
   readonly #calls: SharedCalls;
+  readonly #looks: SharedCalls<void>;
   readonly #lines = new Map<string, { readonly line: SharedCalls; length: number }>();
   readonly #cooldowns: RetryLoop;
-  /** Set while every request fails. Times are on the monotonic clock. */
-  #outage:
-    | { readonly fromMs: number; readonly toMs: number; readonly failure: Failure }
-    | undefined;
   /** Number of times in a row that the table showed that others had got the units. */
   #losses = 0;
   /** Extra time for which this process leaves new units to others, so that a crowd thins out. */
@@ -89,6 +83,7 @@ export class Bucket {
     this.#title = title;
     this.#predictor = predictor;
     this.#calls = new SharedCalls(runtime, title, { lanes: LANES });
+    this.#looks = new SharedCalls(runtime, title);
     this.#cooldowns = new RetryLoop(client, 'cooldown', { backoff: COOLDOWN, isBackground: true });
   }
 
@@ -99,7 +94,8 @@ export class Bucket {
 
   /** Takes the units, or finds out when they are available. Throws the signal's reason. */
   take(request: BucketRequest): Promise<BucketOutcome> {
-    return this.#calls.queue({ signal: request.signal }, () => this.#take(request));
+    const caller = { signal: request.signal, outageMaxMs: OUTAGE_MAX_MS.wait };
+    return this.#calls.queue(caller, () => this.#take(request));
   }
 
   /** Lines up waiters that want the same, so that a free unit doesn't wake all of them. */
@@ -124,10 +120,10 @@ export class Bucket {
     }
   }
 
-  /** True if a pause covers the time of a reservation. In an outage, it goes by what it knows. */
-  async isPausedAt(time: number, signal: AbortSignal): Promise<boolean> {
-    if (this.known.trustedForMs === 0) await this.#calls.queue({ signal }, () => this.#refresh());
-    return this.known.pausedUntil > time;
+  /** Brings {@link known} up to date for waiters with a reservation. In an outage, it stays. */
+  async look(signal: AbortSignal): Promise<void> {
+    if (this.known.trustedForMs > 0) return;
+    await this.#looks.share({ signal, joinsLate: true }, () => this.#refresh());
   }
 
   read({ consistent = false } = {}): Promise<Reply<BucketRow>> {
@@ -187,15 +183,14 @@ export class Bucket {
         const since = now - microseconds(elapsedMs);
         debit = { id, size, cost, since, now, ceiling: now + refillUs + aheadUs };
       }
-      if (last === undefined) this.#throwIfOutageOutlasted(request.calledMs);
       const reply = await (debit ? this.#send(debit, last, written !== undefined) : this.read());
       if (debit !== undefined) written = undefined;
       last = reply.kind;
-      if ('failure' in reply) return this.#noteFailure(reply.failure);
+      if ('failure' in reply) return failed(reply.failure);
       if (reply.row?.by === id) written = reply.row.fullAt;
       else if (reply.kind === 'refused') return { kind: 'refused' };
       const lacksTime = reply.kind === 'read' && usableTime() === undefined;
-      return lacksTime ? this.#noteFailure(NO_TIME) : { kind: 'read-back' };
+      return lacksTime ? failed(NO_TIME) : { kind: 'read-back' };
     });
   }
 
@@ -204,19 +199,6 @@ export class Bucket {
     if (this.known.trustedForMs > 0) return;
     const reply = await this.read();
     if ('failure' in reply) this.known.extend();
-  }
-
-  /** A call that has waited behind others for a whole outage doesn't sit through it again. */
-  #throwIfOutageOutlasted(calledMs: number): void {
-    if (this.#outage === undefined) return;
-    const { fromMs, toMs, failure } = this.#outage;
-    if (toMs - Math.max(fromMs, calledMs) > OUTAGE_MAX_MS.wait) throw errorOf(this.#title, failure);
-  }
-
-  #noteFailure(failure: Failure): Round<never> {
-    const toMs = this.#runtime.client.clock.monotonicMs();
-    this.#outage = { fromMs: this.#outage?.fromMs ?? toMs, toMs, failure };
-    return { kind: 'failed', failure, isReadBack: false };
   }
 
   #noteWin(): void {
@@ -258,10 +240,13 @@ export class Bucket {
     const asked = instantOf(this.#runtime.client.clock);
     const reply = await send();
     if ('failure' in reply) return reply;
-    this.#outage = undefined;
     this.known.learn(reply.row, asked);
     return reply;
   }
+}
+
+function failed(failure: Failure): Round<never> {
+  return { kind: 'failed', failure, isReadBack: false };
 }
 
 function done(value: BucketOutcome): Round<BucketOutcome> {

@@ -20,6 +20,10 @@ export class KnownRow {
     return this.#row?.fullAt ?? 0;
   }
 
+  get resets(): number {
+    return this.#row?.resets ?? 0;
+  }
+
   get pausedUntil(): number {
     return this.#row?.pausedUntil ?? 0;
   }
@@ -35,8 +39,7 @@ export class KnownRow {
 
   /** @param asked when the request was sent */
   learn(row: BucketRow | undefined, asked: Instant): void {
-    const newerBy =
-      (row?.resets ?? 0) - (this.#row?.resets ?? 0) || (row?.pausedUntil ?? 0) - this.pausedUntil;
+    const newerBy = (row?.resets ?? 0) - this.resets || (row?.pausedUntil ?? 0) - this.pausedUntil;
     // A slow response, or a replica that lags, must not undo a reset or a pause.
     if (newerBy < 0 && this.trustedForMs > 0) return;
     this.#row = row;

@@ -260,7 +260,7 @@ export class RateLimit {
     return Buckets.of(this.#runtime).get(this.#name, key, this.#size.refillUs);
   }
 
-  #demandOf({ units = 1 }: TryTakeOptions): Pick<BucketRequest, 'costUs' | 'size' | 'calledMs'> {
+  #demandOf({ units = 1 }: TryTakeOptions): Pick<BucketRequest, 'costUs' | 'size'> {
     checkWhole('units', units, 1, this.#size.burst);
     const costUs = this.#size.costUs(units);
     // Only a call shows this: a high limit is fine if each call takes many units.
@@ -271,6 +271,6 @@ export class RateLimit {
           'can serve. Spread it over several keys, take more units in each call, or use quota()',
       );
     }
-    return { costUs, size: this.#size, calledMs: this.#runtime.client.clock.monotonicMs() };
+    return { costUs, size: this.#size };
   }
 }

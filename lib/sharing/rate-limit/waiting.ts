@@ -1,5 +1,5 @@
 import type { TableClient } from '../../table/client.ts';
-import { RetryLoop } from '../../table/retry-loop.ts';
+import { OUTAGE_MAX_MS, RetryLoop } from '../../table/retry-loop.ts';
 import { sleep } from '../../util/clock.ts';
 import type { Bucket, BucketOutcome, BucketRequest } from './bucket.ts';
 
@@ -50,16 +50,32 @@ export async function waitForUnits(
     }
   }
 
+  /** Waits until a reservation is due. Returns false if a pause has made it void. */
+  async function awaitReserved(reserved: BucketOutcome): Promise<boolean> {
+    const { known } = bucket;
+    const dueMs = clock.monotonicMs() + dueInMs(reserved);
+    let { resets } = known;
+    do {
+      await sleep(clock, Math.min(dueMs - clock.monotonicMs(), known.trustedForMs + 1), signal);
+      signal.throwIfAborted();
+      await bucket.look(signal);
+      if (known.resets > resets && clock.monotonicMs() < dueMs) {
+        resets = known.resets;
+        const sooner = await bucket.take({ ...waiter, reserveUntilMs: dueMs, coolsDown: false });
+        if (sooner.isTaken) return sooner.dueInUs <= 0 || awaitReserved(sooner);
+      }
+    } while (clock.monotonicMs() < dueMs);
+    return known.pausedUntil <= reserved.dueAt;
+  }
+
   while (true) {
     let outcome = await ask();
     if (!outcome.isTaken) {
-      const caller = { signal, timedOut, timeoutMs: endMs === Infinity ? undefined : leftMs() };
+      const timeoutMs = endMs === Infinity ? undefined : leftMs();
+      const caller = { signal, timedOut, timeoutMs, outageMaxMs: OUTAGE_MAX_MS.wait };
       outcome = await bucket.inLine(costUs, aheadMs, (line) => line.queue(caller, poll));
     }
-    if (outcome.dueInUs <= 0) return;
-    await sleep(clock, dueInMs(outcome), signal);
-    signal.throwIfAborted();
-    if (!(await bucket.isPausedAt(outcome.dueAt, signal))) return;
+    if (outcome.dueInUs <= 0 || (await awaitReserved(outcome))) return;
   }
 }
 

@@ -85,6 +85,20 @@ export const CONTRACT_MUTANTS = [
     replace: 'failure.retryable && ',
   },
   {
+    name: 'each-turn-sits-out-the-outage',
+    realBug: 'in an outage, the last of 30 callers gets its error after three minutes',
+    file: 'lib/runtime/shared-calls.ts',
+    find: 'if (failure?.retryable) this.#outage',
+    replace: 'if (false) this.#outage',
+  },
+  {
+    name: 'tries-repeat-together',
+    realBug: "a process's readers refuse each other by their tokens, round after round",
+    file: 'lib/hold/acquire.ts',
+    find: 'inTurn === undefined || this.#asked === 0',
+    replace: 'true',
+  },
+  {
     name: 'wait-ignores-closing',
     realBug: 'a wait for others goes on after its instance has closed',
     file: MEETING,

@@ -75,9 +75,16 @@ export const RATE_LIMIT_MUTANTS = [
   {
     name: 'rate-pause-ignored-by-waiters',
     realBug: 'callers with a reservation go on for a minute after a 429',
-    file: 'lib/sharing/rate-limit/bucket.ts',
-    find: 'return this.known.pausedUntil > time;',
-    replace: 'return false;',
+    file: 'lib/sharing/rate-limit/waiting.ts',
+    find: 'return known.pausedUntil <= reserved.dueAt;',
+    replace: 'return true;',
+  },
+  {
+    name: 'rate-reset-ignored-by-waiters',
+    realBug: 'callers with a reservation wait for a minute although the bucket is full again',
+    file: 'lib/sharing/rate-limit/waiting.ts',
+    find: 'known.resets > resets &&',
+    replace: 'false &&',
   },
   {
     name: 'rate-waiters-all-poll',

@@ -36,6 +36,10 @@ const CONTROLS: Record<keyof typeof RULES, readonly [bug: MutantName, call: stri
     'call-retries-for-good',
     'Latch.remaining',
   ],
+  'an outage ends the calls of a crowd about as soon as a single one': [
+    'each-turn-sits-out-the-outage',
+    'Config.publish',
+  ],
   'close() ends a wait, and leaves nothing in the way of others': [
     'wait-ignores-closing',
     'Latch.wait',
@@ -66,6 +70,15 @@ for (const [rule, [without, call]] of Object.entries(CONTROLS)) {
     passes(check(lib, SUBJECTS[call] as Subject)),
   );
 }
+
+guarantee(
+  'readers that try at once cost linear work',
+  { without: 'tries-repeat-together' },
+  (lib) => {
+    const { check } = RULES['ten times the callers cost about ten times the requests'];
+    return passes(check(lib, SUBJECTS['Holdable.tryAcquire'] as Subject));
+  },
+);
 
 guarantee('a document keeps NaN or refuses it', { without: 'value-silently-converted' }, (lib) =>
   passes(checkValue(lib, 'a document', Number.NaN)),

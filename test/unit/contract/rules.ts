@@ -57,6 +57,15 @@ async function requestsOf(lib: Library, subject: Subject, callers: number): Prom
   return trial.process.sent.length - before;
 }
 
+/** Returns the time after which the last caller has given up on a table that never responds. */
+async function giveUpMs(lib: Library, subject: Subject, callers: number): Promise<number> {
+  const trial = await new Trial(lib, { callers }).free(subject);
+  trial.cutOffAfter(0);
+  const calls = Array.from({ length: callers }, (_, number) => trial.call({}, number));
+  const outcomes = await trial.stage.run(Promise.all(calls), 600_000);
+  return Math.max(...outcomes.map(({ ms }) => ms));
+}
+
 /** Stores a value in one of `STORES`, and returns what another process finds. */
 export function roundTrip(lib: Library, store: string, value: unknown): Promise<unknown> {
   const { stage, context } = new Trial(lib);
@@ -208,6 +217,15 @@ export const RULES = {
       trial.cutOffAfter(0);
       const expected = subject.neverThrows ? /^returned$/ : /^(store-unav|outcome-unk|hold-ended)/;
       ends(await trial.end(trial.call()), expected);
+    },
+  },
+
+  'an outage ends the calls of a crowd about as soon as a single one': {
+    appliesTo: always,
+    async check(lib, subject) {
+      const [one, many] = [await giveUpMs(lib, subject, 1), await giveUpMs(lib, subject, 20)];
+      // A call whose turn begins during the outage has its own retries before it.
+      assert.ok(many <= one + 3 * OUTAGE_MAX_MS.try, `${one} ms for one caller, ${many} for 20`);
     },
   },
 

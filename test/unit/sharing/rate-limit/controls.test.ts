@@ -62,6 +62,25 @@ describe('reset()', () => {
     await expect(clock.run(waiting, 5_000)).resolves.toBeUndefined();
   });
 
+  guarantee(
+    'reaches waiters with a reservation within five seconds, with one read for all',
+    { without: 'rate-reset-ignored-by-waiters' },
+    async (library) => {
+      const { clock, capacity, start } = setUp({ limit: 20, perMs: 1_000 }, library);
+      const [operator, { limiter }] = [start().limiter, start()];
+      await clock.run(operator.pause('', 50_000));
+      let served = 0;
+      for (let count = 0; count < 20; count += 1) void limiter.take().then(() => (served += 1));
+      await clock.advance(1_000);
+      const { readUnits } = capacity.bill();
+      await clock.advance(20_000);
+      expect([served, capacity.bill().readUnits - readUnits]).toEqual([0, 2.5]);
+      await clock.run(operator.reset());
+      await clock.advance(5_000);
+      return served === 20;
+    },
+  );
+
   test('leaves denials in force while the table is away', async () => {
     const { clock, start, allowedOf } = setUp(DAILY);
     const { limiter, network } = start();
