@@ -1,11 +1,13 @@
 import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { Holdfast } from '../../../../lib/index.ts';
 import { asInvocation, webAdapter } from '../../../../lib/integrations/web-adapter/index.ts';
+import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
 import { MemoryEngine } from '../../../../lib/testing/index.ts';
 
 const HEADER = 'x-amzn-lambda-context';
@@ -20,7 +22,11 @@ function open(mode: 'lambda' | 'service' = 'lambda') {
   return { holdfast, lock, isFree: async () => (await lock.explain()).free === 1 };
 }
 
-async function request(holdfast: Holdfast, route: (response: ServerResponse) => unknown) {
+async function request(
+  holdfast: Holdfast,
+  route: (response: ServerResponse) => unknown,
+  signal: AbortSignal | null = null,
+) {
   const middleware = webAdapter(holdfast);
   const server = createServer((incoming, response) => {
     middleware(incoming, response, () => route(response));
@@ -28,7 +34,10 @@ async function request(holdfast: Holdfast, route: (response: ServerResponse) => 
   onTestFinished(() => server.close().closeAllConnections());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
-  const response = await fetch(`http://127.0.0.1:${port}`, { headers: headersFor(120_000) });
+  const response = await fetch(`http://127.0.0.1:${port}`, {
+    headers: headersFor(120_000),
+    signal,
+  });
   return `${response.status} ${await response.text()}`;
 }
 
@@ -66,6 +75,31 @@ describe('the middleware for the Lambda Web Adapter', () => {
     expect(await request(holdfast, (response) => lock.using(() => respond(response)))).toBe(
       expected,
     );
+  });
+
+  test.each<[string, (response: ServerResponse) => unknown, boolean]>([
+    ['before its response', () => undefined, true],
+    ['in its response', (response) => response.write('a'), true],
+    ['in a stream', (response) => new PassThrough().pipe(response), false],
+    ['after the route has cut it off', (response) => response.destroy(), false],
+  ])('leaves a route its hold if the client goes %s', async (_, begin, endsResponse) => {
+    const { holdfast, lock, isFree } = open();
+    const client = new AbortController();
+    let wasKept: boolean | undefined;
+    const route = async (response: ServerResponse) => {
+      const hold = await lock.acquire();
+      begin(response);
+      client.abort();
+      await once(response, 'close');
+      await sleep(20);
+      wasKept = !hold.signal.aborted && !(await isFree());
+      if (endsResponse) response.end();
+      else await hold.release();
+    };
+    await expect(request(holdfast, route, client.signal)).rejects.toThrow();
+    await expect.poll(() => wasKept).toBe(true);
+    await expect.poll(() => runtimeOf(holdfast).client.invocations.isRunning).toBe(false);
+    expect(await isFree()).toBe(true);
   });
 
   test('is named in the error of a server without it', async () => {
