@@ -1,10 +1,9 @@
 import { holdsOf } from '../hold/holds.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { type InvocationContext, isContext } from '../table/invocation.ts';
+import { type Invocation, type InvocationContext, isContext } from '../table/invocation.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
-import { warn } from '../util/warn.ts';
 
-const USE_DURABLY = "use usingDurably() from 'holdfast/durable', or release it within one step";
+const USE_DURABLY = "use usingDurably() from 'holdfast/durable', or end it within one step";
 
 /** Makes each call of a Lambda handler an invocation of the instance. */
 export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
@@ -16,8 +15,12 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
   }
   const wrapped = (event: Event, context: Context, ...rest: Rest) => {
     const call = async (): Promise<Awaited<Result>> => {
+      const invocation = runtime.client.invocations.current as Invocation;
       const result = await handler(event, context, ...rest);
-      const failure = isSuspension(event, result) ? refuseSuspension(runtime) : undefined;
+      const status = findDurableStatus(event, result);
+      const failure = status === 'PENDING' ? refuseSuspension(runtime, invocation) : undefined;
+      invocation.endsExecution =
+        failure !== undefined || status === 'SUCCEEDED' || status === 'FAILED';
       return (failure ?? result) as Awaited<Result>;
     };
     // A handler that streams its response gets the stream second, and the context third.
@@ -32,25 +35,23 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
   return Object.assign(wrapped, Object.fromEntries(marks));
 }
 
-/** True if a durable execution ends this invocation, to be replayed in a later one. */
-function isSuspension(event: unknown, result: unknown): boolean {
+/** Returns the status with which an invocation of a durable execution has ended, if this is one. */
+function findDurableStatus(event: unknown, result: unknown): unknown {
   const { DurableExecutionArn: arn } = (event ?? {}) as { DurableExecutionArn?: unknown };
-  return arn !== undefined && (result as { Status?: unknown } | undefined)?.Status === 'PENDING';
+  return arn === undefined ? undefined : (result as { Status?: unknown } | undefined)?.Status;
 }
 
 /**
- * Returns the result that fails an execution which has suspended under a hold. An error would only
- * make Lambda replay it, after others have had the lock.
+ * Returns the result that fails an execution which has suspended under a hold or in a transaction.
+ * An error would only make Lambda replay it, with the recorded reads of a time before others wrote.
  */
-function refuseSuspension(runtime: Runtime): object | undefined {
+function refuseSuspension(runtime: Runtime, invocation: Invocation): object | undefined {
   const holds = holdsOf(runtime).ofInvocation();
-  if (holds.length === 0) return undefined;
+  if (holds.length === 0 && invocation.openTransactions === 0) return undefined;
   const names = holds.map(({ name }) => name).join(', ');
-  const message = `the durable execution has suspended while it held ${names}: ${USE_DURABLY}`;
-  const suspended = holds.filter(({ callback }) => callback?.isUnderWay);
-  // Without a callback, it may only have been forgotten in a step that is over.
-  if (suspended.length === 0) return void warn('HOLDFAST_SUSPENDED', message);
+  const mistake = holds.length > 0 ? `while it held ${names}` : 'in a transaction';
+  const message = `the durable execution has suspended ${mistake}: ${USE_DURABLY}`;
   const error = new ClosedError(message);
-  for (const hold of suspended) hold.leaveToLease(error);
+  for (const hold of holds) if (hold.callback?.isUnderWay) hold.leaveToLease(error);
   return { Status: 'FAILED', Error: { ErrorType: error.name, ErrorMessage: message } };
 }

@@ -81,15 +81,18 @@ function keepExport(grant: Grant, sent: readonly SentMove[]): Promise<ReleaseRes
 /** Returns why a reservation is over, or `undefined` if it certainly lasts. One consistent read. */
 export async function findLoss(row: HeldRow, reservation: Reservation): Promise<Loss | undefined> {
   const seen = await changeEntry(row, () => undefined);
-  const { id, until } = reservation;
   if (isRevoked(seen, reservation)) {
     return { reason: 'ended-by-force', detail: 'an operator ended it' };
   }
-  if (until <= row.client.time.latest()) {
-    const advice = 'give usingDurably a leaseMs above the longest time that its function takes';
-    const detail = `its lease ended at ${new Date(until).toISOString()}; ${advice}, waits included`;
-    return { reason: 'expired', detail };
-  }
-  if (seen?.holders.some((holder) => holder.id === id)) return undefined;
-  return { reason: 'taken', detail: 'its entry is gone from the row' };
+  const isThere = seen?.holders.some((holder) => holder.id === reservation.id);
+  const gone = { reason: 'taken', detail: 'its entry is gone from the row' } as const;
+  return findExpiry(row, reservation) ?? (isThere ? undefined : gone);
+}
+
+/** Returns a loss if the lease may be over. Sends no request. */
+export function findExpiry(row: HeldRow, { until }: Reservation): Loss | undefined {
+  if (until > row.client.time.latest()) return undefined;
+  const advice = 'give usingDurably a leaseMs above the longest time that its function takes';
+  const detail = `its lease ended at ${new Date(until).toISOString()}; ${advice}, waits included`;
+  return { reason: 'expired', detail };
 }

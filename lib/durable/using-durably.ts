@@ -8,7 +8,8 @@ import { sharedByCopies } from '../util/copies.ts';
 import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
 import { buildHold, type DurableHold, type SharedDurableHold } from './durable-hold.ts';
-import { findLoss, type Loss, type Reservation, reserve } from './reservation.ts';
+import { findExpiry, findLoss, type Loss, type Reservation, reserve } from './reservation.ts';
+import { RunningSteps } from './running-steps.ts';
 import {
   type DurableContextLike,
   type Outcome,
@@ -44,8 +45,8 @@ export function usingDurably<Context extends DurableContextLike, Result>(
 ): Promise<Result>;
 /**
  * Acquires a lock, runs `body` in a child context of a durable execution, and releases the lock
- * when `body` has returned or thrown. The lock stays held across suspensions, replays and crashes.
- * While others have it, the execution suspends and tries again.
+ * when `body` has returned or thrown, and none of its steps runs. The lock stays held across
+ * suspensions, replays and crashes. While others have it, the execution suspends and retries.
  *
  * @throws
  * - what `context.runInChildContext` throws for an error of `body`
@@ -99,6 +100,12 @@ type Body<Result> = (hold: DurableHold, context: DurableContextLike) => Promise<
 /** Why a block can't go on. It is returned, because a child context strips what it throws. */
 type Failure = { readonly error: StoredError } | { readonly loss: Loss; readonly token: number };
 
+interface Check {
+  /** It came after the body, so a replay must check no more: the lock may be released. */
+  readonly isLast: boolean;
+  readonly failure: Failure | undefined;
+}
+
 /**
  * One block, in one invocation. All requests are sent from steps: the SDK suspends an execution
  * whose steps are all idle, whatever else is under way.
@@ -133,11 +140,14 @@ class Block<Result> {
     this.#timeoutMs = timeoutMs;
   }
 
-  async run(context: DurableContextLike): Promise<Outcome<Result> | Failure> {
+  async run(own: DurableContextLike): Promise<Outcome<Result> | Failure> {
     const { row } = this;
     const { client } = row;
+    const steps = new RunningSteps();
+    const context = steps.watch(own);
     const begin = async () => ({ id: client.newId(), at: client.clock.wallMs() });
     const { id, at } = await context.step('begin', begin);
+    const stopWatchingEnd = this.#freeIfAbandoned(id, steps);
     const acquiring = { name: 'acquire', retriesUntil: at + this.#timeoutMs };
     const acquired = await runStep(context, client, acquiring, async () => {
       const terms = { id, leaseMs: this.#leaseMs, timeoutMs: this.#timeoutMs };
@@ -151,62 +161,87 @@ class Block<Result> {
       // An acquisition that has failed may have left its export. If this fails too, the lease ends.
       const retriesUntil = 'error' in acquired ? 0 : acquired.value.until;
       await runStep(context, client, { name: 'release', retriesUntil }, () => freeExport(row, id));
+      stopWatchingEnd?.();
     }
+  }
+
+  /** An execution can end before its block, as when a branch beside it throws. No replay follows. */
+  #freeIfAbandoned(id: string, steps: RunningSteps): (() => void) | undefined {
+    const invocation = this.row.client.invocations.current;
+    return invocation?.atExit(async () => {
+      if (!invocation.endsExecution) return;
+      await steps.finish();
+      await freeExport(this.row, id);
+    });
   }
 
   /** Runs the body, between a check in each invocation and a last one. */
   async #use(context: DurableContextLike, held: Reservation): Promise<Outcome<Result> | Failure> {
     const checked = createDeferred<Failure | undefined>();
     const bodyEnded = createDeferred<void>();
-    // Their number differs between replays, so the checks have a context of their own. It ends with
-    // the body, so that a replay after the release checks nothing.
+    // Their number differs between replays, so the checks have a context of their own.
     const checks = context.runInChildContext('checks', async (child) => {
-      checked.resolve(this.#isJustAcquired ? undefined : await this.#checkAnew(child, held));
+      const first = this.#isJustAcquired ? undefined : await this.#checkAnew(child, held);
+      if (first?.isLast) return first;
+      checked.resolve(first?.failure);
       await bodyEnded.promise;
-      return undefined;
+      // The SDK waits until a step is recorded, and with it the end of the body. Only then may the
+      // release follow.
+      return this.#check(child, held, { isLast: true, known: first?.failure });
     });
-    const early = await Promise.race([checked.promise, checks]);
+    const early = await Promise.race([checked.promise, checks.then(() => undefined)]);
     const [outcome] = await Promise.allSettled([
       context.runInChildContext('body', async (child) => {
         if (early !== undefined) throw new Error(`${this.row.name} may no longer be held`);
-        return this.#body(buildHold(this.row, held), child);
+        return this.#runBody(child, held);
       }),
     ]);
     bodyEnded.resolve();
-    await checks;
-    // The SDK waits until a step is recorded, and with it the end of the body. Only then may the
-    // release follow.
-    const failure = (await this.#check(context, held)) ?? early;
+    const { failure } = await checks;
     if (failure !== undefined) return failure;
     if (outcome.status === 'rejected') throw unwrap(outcome.reason);
     return { value: outcome.value };
   }
 
-  /** Passes over the checks of earlier invocations, until one really runs or has failed. */
-  async #checkAnew(context: DurableContextLike, held: Reservation): Promise<Failure | undefined> {
-    let hasRun = false;
-    let failure: Failure | undefined;
-    while (!hasRun && failure === undefined) {
-      failure = await this.#check(context, held, () => {
-        hasRun = true;
-      });
+  async #runBody(context: DurableContextLike, held: Reservation): Promise<Result> {
+    const { row } = this;
+    // The lease can also end while an invocation runs.
+    const steps = new RunningSteps(() => {
+      const loss = findExpiry(row, held);
+      if (loss) throw new HoldEndedError(row.name, held.token, loss.reason, loss.detail);
+    });
+    try {
+      return await this.#body(buildHold(row, held), steps.watch(context));
+    } finally {
+      await steps.finish();
     }
-    return failure;
+  }
+
+  /** Passes over the checks of earlier invocations, until one really runs, fails or is the last. */
+  async #checkAnew(context: DurableContextLike, held: Reservation): Promise<Check> {
+    let hasRun = false;
+    const onRun = () => {
+      hasRun = true;
+    };
+    while (true) {
+      const check = await this.#check(context, held, { isLast: false, onRun });
+      if (hasRun || check.isLast || check.failure !== undefined) return check;
+    }
   }
 
   async #check(
     context: DurableContextLike,
     held: Reservation,
-    onRun?: () => void,
-  ): Promise<Failure | undefined> {
+    { isLast, known, onRun }: { isLast: boolean; known?: Failure | undefined; onRun?: () => void },
+  ): Promise<Check> {
     const step = { name: 'check', retriesUntil: held.until };
-    const outcome = await runStep(context, this.row.client, step, () => {
+    const outcome = await runStep(context, this.row.client, step, async () => {
       onRun?.();
-      return findLoss(this.row, held);
+      if (known !== undefined) return { isLast, failure: known };
+      const loss = await findLoss(this.row, held);
+      return { isLast, failure: loss && { loss, token: held.token } };
     });
-    return 'error' in outcome
-      ? outcome
-      : outcome.value && { loss: outcome.value, token: held.token };
+    return 'error' in outcome ? { isLast, failure: outcome } : outcome.value;
   }
 }
 

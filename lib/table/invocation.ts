@@ -62,6 +62,10 @@ export class Invocation {
   exit: 'returned' | 'threw' | undefined;
   /** True once the wrapper has returned. */
   hasReturned = false;
+  /** True if a durable execution has succeeded or failed in it, so that no replay follows. */
+  endsExecution = false;
+  /** Number of calls of `transact` that are under way. */
+  openTransactions = 0;
   readonly #clock: Clock;
   readonly #end = new AbortController();
   readonly #overdue = new AbortController();
@@ -109,6 +113,13 @@ export class Invocation {
     this.#work.add(work);
     const forget = () => this.#work.delete(work);
     work.then(forget, forget);
+  }
+
+  trackTransaction(work: Promise<unknown>): void {
+    this.openTransactions += 1;
+    const end = () => (this.openTransactions -= 1);
+    work.then(end, end);
+    this.track(work);
   }
 
   /**

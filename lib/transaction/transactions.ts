@@ -155,7 +155,7 @@ export class Transactions {
       return { unreleased: [] };
     };
     closers.add(closer);
-    invocations.current?.track(work);
+    invocations.current?.trackTransaction(work);
     try {
       return await work;
     } finally {

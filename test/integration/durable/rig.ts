@@ -2,6 +2,7 @@
 import {
   type DurableContext,
   type DurableExecutionClient,
+  type DurableExecutionConfig,
   type DurableExecutionInvocationInput,
   withDurableExecution,
 } from '@aws/durable-execution-sdk-js';
@@ -22,6 +23,11 @@ export function useRunner(): void {
 const START_MS = Date.UTC(2026, 0, 5);
 let skippedMs = 0;
 
+/** Lets time pass in a running invocation. */
+export function skip(durationMs: number): void {
+  skippedMs += durationMs;
+}
+
 /**
  * Time of the table and the processes. It passes only while an execution is suspended. The runner
  * moves the global clocks too, but doesn't add up its waits. No timer is needed without faults.
@@ -40,6 +46,7 @@ export interface Execution {
   readonly work: (holdfast: Holdfast, context: DurableContext) => Promise<unknown>;
   /** Where `holdfast.handler` stands. @default 'outside' */
   readonly wrapper?: 'outside' | 'inside' | 'none';
+  readonly config?: DurableExecutionConfig;
   /** Runs before each invocation. */
   readonly beforeInvocation?: (number: number) => unknown;
   /** Asked before and after each request, to the table or for a checkpoint. */
@@ -157,7 +164,7 @@ async function invoke(execution: Execution, history: History, context: Context) 
   const own = (_: unknown, durable: DurableContext) => work(holdfast, durable);
   const durable = withDurableExecution(
     wrapper === 'inside' ? (holdfast.handler(own as never) as typeof own) : own,
-    { durableExecutionClient: history.connect(around) },
+    { ...execution.config, durableExecutionClient: history.connect(around) },
   );
   const handler = wrapper === 'outside' ? holdfast.handler(durable) : durable;
   const crashed = new Promise<'crashed'>((resolve) => {

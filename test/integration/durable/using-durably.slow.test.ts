@@ -1,39 +1,17 @@
 import type { DurableContext } from '@aws/durable-execution-sdk-js';
 import { describe, expect, test } from 'vitest';
-import type { DurableHold, DurableOptions } from '../../../lib/durable/index.ts';
-import type { Holdfast, HoldfastError } from '../../../lib/index.ts';
+import type { DurableHold } from '../../../lib/durable/index.ts';
+import type { Holdfast } from '../../../lib/index.ts';
 import { encodeItem } from '../../../lib/table/codec.ts';
 import { intercept } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { clock, type Execution, execute, useRunner } from './rig.ts';
+import { type Body, open } from './blocks.ts';
+import { type Execution, useRunner } from './rig.ts';
 
 const DAY = { leaseMs: 86_400_000 };
 
 useRunner();
-
-function open(library: Library) {
-  const engine = new library.MemoryEngine({ clock });
-  const observer = new library.Holdfast({ engine, clock, label: 'observer', mode: 'service' });
-  return {
-    engine,
-    lock: observer.lock('it'),
-    run: (work: Execution['work'], more: Partial<Execution> = {}) =>
-      execute({ library, engine, work, ...more }),
-    /** Runs one block on the lock, and returns its result or the fields of its error. */
-    block: (body: Body, options: DurableOptions = {}, more: Partial<Execution> = {}) => {
-      const work: Execution['work'] = (holdfast, context) =>
-        library.usingDurably(context, holdfast.lock('it'), body, options).catch(describeError);
-      return execute({ library, engine, work, ...more });
-    },
-  };
-}
-
-type Body = (hold: DurableHold, context: DurableContext) => Promise<unknown>;
-
-function describeError(error: HoldfastError) {
-  return { ...error, message: error.message };
-}
 
 /**
  * Two executions of the manual's example withdraw from one account. The second starts when the first
@@ -124,7 +102,7 @@ describe.each([
 });
 
 guarantee(
-  'a block that resumes after its lease runs no further step',
+  'a block that resumes after its lease goes no further',
   { without: 'durable-resume-unchecked' },
   async (library) => {
     const { block, lock } = open(library);
@@ -132,9 +110,7 @@ guarantee(
     const { result } = await block(async (_, context) => {
       await context.wait({ minutes: 10 });
       await context.wait({ hours: 1 });
-      await context.step(async () => {
-        hasWritten = true;
-      });
+      hasWritten = true;
     });
     const message = expect.stringContaining('leaseMs');
     expect(result).toMatchObject({ code: 'hold-ended', reason: 'expired', message });

@@ -15,6 +15,15 @@ const FORMS: Record<string, Form> = {
   'a lock': (holdfast, body) => holdfast.lock('it').using(body),
   'a semaphore': (holdfast, body) => library.semaphore(holdfast, 'it', { permits: 2 }).using(body),
   'several locks': (holdfast, body) => library.locks(holdfast, ['a', 'b']).using(body),
+  'a hold from acquire()': async (holdfast, body) => {
+    const hold = await holdfast.lock('it').acquire();
+    return body().finally(() => hold.release());
+  },
+  lead: (holdfast, body) => holdfast.election('it').lead('me', body),
+  'a transaction': async (holdfast, body) => {
+    const shop = library.transactions(holdfast, { tables: { stock: ['sku'] } });
+    return (await shop.transact(body)).value;
+  },
   once: (holdfast, body) => library.once(holdfast, 'it', body, KEPT),
 };
 

@@ -1,0 +1,29 @@
+import type { DurableContext } from '@aws/durable-execution-sdk-js';
+import type { DurableHold, DurableOptions } from '../../../lib/durable/index.ts';
+import type { HoldfastError } from '../../../lib/index.ts';
+import type { Library } from '../../mutation/load.ts';
+import { clock, type Execution, execute } from './rig.ts';
+
+/** Creates a table, on which executions contend for the lock `it`. */
+export function open(library: Library) {
+  const engine = new library.MemoryEngine({ clock });
+  const observer = new library.Holdfast({ engine, clock, label: 'observer', mode: 'service' });
+  return {
+    engine,
+    lock: observer.lock('it'),
+    run: (work: Execution['work'], more: Partial<Execution> = {}) =>
+      execute({ library, engine, work, ...more }),
+    /** Runs one block on the lock, and returns its result or the fields of its error. */
+    block: (body: Body, options: DurableOptions = {}, more: Partial<Execution> = {}) => {
+      const work: Execution['work'] = (holdfast, context) =>
+        library.usingDurably(context, holdfast.lock('it'), body, options).catch(describeError);
+      return execute({ library, engine, work, ...more });
+    },
+  };
+}
+
+export type Body = (hold: DurableHold, context: DurableContext) => Promise<unknown>;
+
+function describeError(error: HoldfastError) {
+  return { ...error, message: error.message };
+}

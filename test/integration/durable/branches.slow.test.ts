@@ -1,0 +1,152 @@
+import type { DurableContext } from '@aws/durable-execution-sdk-js';
+import { describe, expect, test } from 'vitest';
+import { guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { open } from './blocks.ts';
+import { type Execution, skip, useRunner } from './rig.ts';
+
+useRunner();
+
+const NO_RETRY = { retryStrategy: () => ({ shouldRetry: false }) };
+
+type Branch = (context: DurableContext) => Promise<unknown>;
+
+const fail: Branch = (context) => context.step(() => Promise.reject(new Error('no')), NO_RETRY);
+
+/** A step that takes longer than a release would, and reports whether the lock was held to its end. */
+function createSlowStep(lock: ReturnType<typeof open>['lock']) {
+  let report: (wasHeld: boolean) => void = () => undefined;
+  const wasHeld = new Promise<boolean>((resolve) => {
+    report = resolve;
+  });
+  const work = async () => {
+    const isHeld = async () => (await lock.explain()).holders.length > 0;
+    for (let turns = 0; turns < 60 && (await isHeld()); turns++) {
+      await new Promise((resolve) => setTimeout(resolve, 1));
+    }
+    report(await isHeld());
+  };
+  return { work, wasHeld };
+}
+
+type Shape = (context: DurableContext, work: () => Promise<void>) => PromiseLike<unknown>;
+
+const SHAPES: Record<string, Shape> = {
+  'Promise.all': (context, work) => Promise.all([context.step(work), fail(context)]),
+  map: (context, work) =>
+    context.map([0, 1], (child, number) => (number === 0 ? child.step(work) : fail(child))),
+  parallel: (context, work) =>
+    context.parallel([{ name: 'slow', func: (child) => child.step(work) }, fail]),
+  'a forgotten await': async (context, work) => void context.step(work),
+};
+
+async function keepsLockFor(library: Library, shape: Shape): Promise<boolean> {
+  const { block, lock } = open(library);
+  const { work, wasHeld } = createSlowStep(lock);
+  await block(async (_, context) => void (await shape(context, work)));
+  expect((await lock.explain()).holders).toEqual([]);
+  return wasHeld;
+}
+
+describe('a block whose function leaves a step running', async () => {
+  const library = await loadLibrary();
+
+  guarantee('keeps its lock', { without: 'durable-releases-under-a-step' }, (library) =>
+    keepsLockFor(library, SHAPES['Promise.all'] as Shape),
+  );
+
+  test.each(Object.entries(SHAPES).slice(1))('waits for it after %s', async (_, shape) => {
+    expect(await keepsLockFor(library, shape)).toBe(true);
+  });
+
+  test('runs no later step without the lock, and lets the execution suspend', async () => {
+    const { run, lock } = open(library);
+    const { work } = createSlowStep(lock);
+    const heldAtNext: number[] = [];
+    const branch: Branch = async (context) => {
+      await context.step(work);
+      await context.step(async () => heldAtNext.push((await lock.explain()).holders.length));
+    };
+    const { result } = await run(async (holdfast, context) => {
+      const body = (_: unknown, child: DurableContext) => Promise.all([branch(child), fail(child)]);
+      await library.usingDurably(context, holdfast.lock('it'), body).catch(() => undefined);
+      await context.wait({ minutes: 1 });
+      return 'done';
+    });
+    expect([result, heldAtNext.includes(0)]).toEqual(['done', false]);
+  });
+});
+
+guarantee(
+  'no step begins after the lease, even in the same invocation',
+  { without: 'durable-step-begins-after-the-lease' },
+  async (library) => {
+    let hasWritten = false;
+    const { result } = await open(library).block(async (_, context) => {
+      await context.step(async () => skip(3_600_000));
+      await context.step(async () => {
+        hasWritten = true;
+      });
+    });
+    expect(result).toMatchObject({ code: 'hold-ended', reason: 'expired' });
+    return !hasWritten;
+  },
+);
+
+describe('an execution that ends before its block', async () => {
+  const library = await loadLibrary();
+
+  test('frees the lock when the running step is over', async () => {
+    const { run, lock } = open(library);
+    const { work, wasHeld } = createSlowStep(lock);
+    const { error } = await run((holdfast, context) => {
+      return new Promise((_, reject) => {
+        void library.usingDurably(context, holdfast.lock('it'), (_, context) =>
+          context.step(() => {
+            reject(new Error('another branch has failed'));
+            return work();
+          }),
+        );
+      });
+    });
+    expect(error).toBe('another branch has failed');
+    expect([await wasHeld, (await lock.explain()).holders]).toEqual([true, []]);
+  });
+
+  test('frees the locks of a map in which one item fails', async () => {
+    const { run, lock } = open(library);
+    const { result } = await run(async (holdfast, context) => {
+      const batch = await context.map(['it', 'other'], (child, name) =>
+        library.usingDurably(child, holdfast.lock(name), (_, context) =>
+          name === 'it' ? context.wait({ hours: 1 }) : fail(context),
+        ),
+      );
+      return batch.status;
+    });
+    expect([result, (await lock.explain()).holders]).toEqual(['FAILED', []]);
+  });
+
+  guarantee(
+    'is not one that suspends',
+    { without: 'durable-block-freed-at-a-suspension' },
+    async (library) => {
+      const { result } = await open(library).block((_, context) =>
+        context.wait({ minutes: 1 }).then(() => 'done'),
+      );
+      return result === 'done';
+    },
+  );
+});
+
+test('a finished block is replayed as it ended if the SDK keeps its children', async () => {
+  const library = await loadLibrary();
+  const work: Execution['work'] = async (holdfast, context) => {
+    const value = await library.usingDurably(context, holdfast.lock('it'), (_, context) =>
+      context.wait({ minutes: 1 }).then(() => 'done'),
+    );
+    await context.wait({ hours: 2 });
+    return value;
+  };
+  const config = { pluginsConfig: { childOperationsDepth: Infinity } };
+  expect((await open(library).run(work, { config })).result).toBe('done');
+});
