@@ -7,13 +7,10 @@ import { readFileSync } from 'node:fs';
 
 const changelog = readFileSync(new URL('../CHANGELOG.md', import.meta.url), 'utf8');
 const manifest = readFileSync(new URL('../package.json', import.meta.url), 'utf8');
-const { version } = JSON.parse(manifest);
+const { version, repository } = JSON.parse(manifest);
 
-if (manifest.includes('github.com/OWNER/')) {
-  refuse(
-    "package.json has no address yet: put the repository's owner in place of OWNER, in all files " +
-      'that `git grep github.com/OWNER` lists.',
-  );
+if (repository === undefined) {
+  refuse('package.json has no address yet: add "repository", with the URL of this repository.');
 }
 
 const sections = new Map();

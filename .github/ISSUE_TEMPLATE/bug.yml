@@ -6,7 +6,7 @@ body:
     attributes:
       value: >
         Two holders at the same time, a lost write or a leak of data? Please
-        [report it privately](https://github.com/OWNER/holdfast/security/advisories/new).
+        report it privately, in the Security tab.
   - type: textarea
     id: happened
     attributes:

@@ -6,7 +6,8 @@ import { defineConfig } from 'vitepress';
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const read = (path) => readFileSync(join(root, path), 'utf8');
 const { description, exports, repository } = JSON.parse(read('package.json'));
-const source = repository.url.replace(/^git\+|\.git$/g, '');
+/** Without an address in package.json, the site has no links to the repository. */
+const source = repository?.url.replace(/^git\+|\.git$/g, '');
 
 const HOME = {
   layout: 'home',
@@ -55,8 +56,10 @@ export default defineConfig({
       { text: 'Errors', link: '/errors' },
       { text: 'Reference', link: '/reference/holdfast' },
     ],
-    socialLinks: [{ icon: 'github', link: source }],
-    editLink: { pattern: `${source}/edit/main/docs/:path` },
+    ...(source && {
+      socialLinks: [{ icon: 'github', link: source }],
+      editLink: { pattern: `${source}/edit/main/docs/:path` },
+    }),
   },
   buildEnd({ outDir }) {
     // For programs that read: the index, and the pages as they were written.
@@ -102,7 +105,9 @@ function linkOutside(md) {
       if (href === null || /^([a-z]+:|#)/.test(href)) continue;
       const target = posix.join('docs', posix.dirname(env.relativePath), href);
       const isPage = target.startsWith('docs/') && /\.md(#|$)/.test(target);
-      if (!isPage) token.attrSet('href', `${source}/blob/main/${target}`);
+      if (isPage) continue;
+      if (source) token.attrSet('href', `${source}/blob/main/${target}`);
+      else token.attrs = [['title', `${target} in the repository`]];
     }
   });
 }

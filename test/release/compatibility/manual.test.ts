@@ -20,7 +20,8 @@ describe.each(EARLIER)("the manual of %s, with today's package", (_, released) =
   it('neither compiles nor runs once the package loses an entry point', async () => {
     const path = join(consumer.packageFolder, 'package.json');
     writeFileSync(path, readFileSync(path, 'utf8').replace('"./local"', '"./other"'));
-    const first = programs(readFileSync(join(released, 'README.md'), 'utf8'))[0]?.text ?? '';
+    const all = programs(readFileSync(join(released, 'README.md'), 'utf8'));
+    const first = all.find(({ text }) => text.includes('holdfast/local'))?.text ?? '';
     expect(await consumer.compile({ 'first.mts': first })).not.toEqual([]);
     await expect(consumer.run(first)).rejects.toThrow('ERR_PACKAGE_PATH_NOT_EXPORTED');
   });

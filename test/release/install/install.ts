@@ -7,12 +7,12 @@
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build } from 'esbuild';
 import { startLocalTable } from '../../../lib/local/index.ts';
 import { runOrThrow } from '../../support/processes.ts';
-import { programs } from '../package/markdown.ts';
+import { followReadme } from './readme.ts';
 
 const SDK = '@aws-sdk/client-dynamodb';
 const SDK_VERSIONS = ['3.568.0', '3.893.0', '3.1000.0', '3.1164.0', '3.1189.0'];
@@ -92,25 +92,18 @@ async function withSdk(version: string, node: string): Promise<void> {
   await lockByNode(node, await installByNpm(tarball, `${SDK}@${version}`));
 }
 
-/** Follows the README, with the last commit of this repository in place of GitHub's. */
 async function withGit(): Promise<void> {
-  const readme = readFileSync('README.md', 'utf8');
-  const peers = /^npm install git\+\S+ (.+)$/m.exec(readme)?.[1];
-  const [first] = programs(readme);
-  if (peers === undefined || first === undefined) throw new Error('The README has no first steps.');
   const folder = makeProject();
   const source = `git+${pathToFileURL('.')}`;
-  await execute(folder, 'npm', 'install', '--prefer-offline', source, ...peers.split(' '));
-  writeFileSync(join(folder, 'first.mjs'), first.text);
-  await execute(folder, process.execPath, 'first.mjs');
-  await withCommandLine(folder);
+  await execute(folder, 'npm', 'install', '--prefer-offline', source, NEWEST_SDK);
+  await lockByNode(process.execPath, folder);
 }
 
-async function withPnpm(): Promise<void> {
-  const pnpm = await fetchProgram('pnpm@10.34.10', 'bin/pnpm.cjs');
-  const folder = makeProject();
-  await execute(folder, process.execPath, pnpm, 'add', tarball, NEWEST_SDK);
-  await lockByNode(process.execPath, folder);
+/** Follows the README in a copy of this repository, once for npm and once for pnpm. */
+async function withReadme(): Promise<void> {
+  const tools = await installByNpm('pnpm@10.34.10');
+  const PATH = `${join(tools, 'node_modules/.bin')}${delimiter}${process.env.PATH}`;
+  await followReadme(mkdtempSync(join(root, 'readme-')), { ...process.env, PATH });
 }
 
 /** With Yarn, packages can only import their declared dependencies. */
@@ -196,8 +189,8 @@ const [newest, bun, deno, ...nodes] = await Promise.all([
 ]);
 // Two or three at a time, because they often wait for the registry.
 await Promise.all([
-  check("from git, with the README's first program", withGit()),
-  check('pnpm', withPnpm()),
+  check('the README, with npm and pnpm', withReadme()),
+  check('from git', withGit()),
   check('Yarn', withYarn()),
   check('Jest', withJest()),
 ]);

@@ -26,10 +26,11 @@ function runScript(script: string, files: Record<string, string>, event = '', ar
 }
 
 describe('the release guard', () => {
+  const ADDRESS = { repository: 'https://example.com/holdfast' };
   const DESCRIBED = '# Changelog\n\n## Unreleased\n\n## 1.2.0 (2026-01-01)\n\n- a\n';
 
-  function releasing(changelog: string, event: string, owner = 'somebody') {
-    const manifest = { version: '1.2.0', repository: `https://github.com/${owner}/holdfast` };
+  function releasing(changelog: string, event: string, address: object = ADDRESS) {
+    const manifest = { version: '1.2.0', ...address };
     const files = { 'CHANGELOG.md': changelog, 'package.json': JSON.stringify(manifest) };
     return runScript('scripts/check-release.mjs', files, event);
   }
@@ -56,9 +57,9 @@ describe('the release guard', () => {
   });
 
   it('refuses to publish before the repository has an address', () => {
-    expect(releasing(DESCRIBED, 'prepublishOnly', 'OWNER')).toEqual({
+    expect(releasing(DESCRIBED, 'prepublishOnly', {})).toEqual({
       status: 1,
-      output: expect.stringContaining('in place of OWNER'),
+      output: expect.stringContaining('add "repository"'),
     });
   });
 });

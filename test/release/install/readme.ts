@@ -1,0 +1,74 @@
+import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { runOrThrow } from '../../support/processes.ts';
+import { codeBlocks, programs } from '../package/markdown.ts';
+
+/** `.ci/run` begins with the first, and the others need an AWS account. */
+const LEFT_OUT = /^(npm ci && |npx cdk (bootstrap|deploy) )/;
+
+const readme = readFileSync('README.md', 'utf8');
+const blocks = codeBlocks(readme);
+
+/** Runs the README's commands and programs as they are printed, with npm and then with pnpm. */
+export async function followReadme(root: string, variables: NodeJS.ProcessEnv): Promise<void> {
+  const [, pack, byNpm, byPnpm, ...steps] = blocks
+    .filter(({ language }) => language === 'sh')
+    .map(({ code }) => code.split('\n').filter((line) => !LEFT_OUT.test(line)))
+    .map((lines) => lines.join('\n'));
+  if (!pack?.includes('npm pack') || !byPnpm?.startsWith('pnpm')) {
+    throw new Error("The README's commands are not in the order that this check expects.");
+  }
+  const env = { ...variables, ...OFFLINE };
+  const shell = (cwd: string, script: string) => runOrThrow('sh', ['-ec', script], { cwd, env });
+
+  await shell(await copyRepository(join(root, 'clone')), pack);
+  const [npmProject, pnpmProject] = [join(root, 'photos'), join(root, 'photos-by-pnpm')];
+  writePrograms(npmProject);
+  cpSync(npmProject, pnpmProject, { recursive: true });
+
+  const rest = [...steps, 'node tour.mjs'].join('\n');
+  for (const [folder, script] of [
+    [npmProject, `${byNpm}\n${rest}`],
+    [pnpmProject, `${byPnpm}\n${rest.replaceAll('npx ', 'pnpm exec ')}`],
+  ] as const) {
+    const { stdout } = await shell(folder, script);
+    const missing = EXPECTED.filter((pattern) => !pattern.test(stdout));
+    if (missing.length > 0) throw new Error(`${missing.join(', ')} is not in:\n${stdout}`);
+  }
+}
+
+/** The test's count, the synthesized table, and the tour's line. */
+const EXPECTED = [/pass 1\n/, /AWS::DynamoDB::(Global)?Table/, /The lock is mine/];
+
+/** Keeps the CDK from asking any server for an account, notices, or its newest version. */
+const OFFLINE = {
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_ENDPOINT_URL: 'http://127.0.0.1:9',
+  CDK_DISABLE_CLI_TELEMETRY: 'true',
+  CDK_DISABLE_VERSION_CHECK: 'true',
+  npm_config_prefer_offline: 'true',
+};
+
+/** The files of the working tree, after `npm ci`. */
+async function copyRepository(folder: string): Promise<string> {
+  const { stdout } = await runOrThrow('git', ['ls-files', '-z', '-co', '--exclude-standard']);
+  mkdirSync(folder);
+  for (const file of stdout.split('\0').filter((path) => existsSync(path))) {
+    cpSync(file, join(folder, file));
+  }
+  symlinkSync(resolve('node_modules'), join(folder, 'node_modules'), 'junction');
+  return folder;
+}
+
+function writePrograms(folder: string): void {
+  const [handler, stack, tour] = programs(readme).map(({ text }) => text);
+  const test = blocks.find(({ language }) => language === 'javascript')?.code;
+  const files = {
+    'resize.ts': handler,
+    'resize.test.mjs': test,
+    'stack.mjs': stack,
+    'tour.mjs': tour,
+    'cdk.json': '{ "notices": false }',
+  };
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text ?? '');
+}
