@@ -139,12 +139,11 @@ export const HOLDER_MUTANTS = [
     replace: '{ firstMs: 250, longestMs: 5_000 }',
   },
   {
-    name: 'deadline-from-stepped-clock',
-    realBug: 'the wall clock is set back during an adoption, and the hold outlives its entry',
-    file: GRANT,
-    find: 'this.#ownDeadline = time',
-    replace:
-      'this.#ownDeadline = !time.isKnown ? time.deadlineIn(this.entry.until - clock.wallMs()) : time',
+    name: 'export-from-stepped-clock',
+    realBug: 'the wall clock steps during an export, which then lasts too long or too short',
+    file: 'lib/locks/export-moves.ts',
+    find: "if ('failure' in reply || !client.time.isKnown) {",
+    replace: "if ('failure' in reply) {",
   },
   {
     name: 'forgotten-hold-keeps-process-alive',

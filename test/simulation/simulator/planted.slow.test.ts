@@ -47,7 +47,6 @@ const LATE_JOINS = only(
   { rates: { duplicated: 0.8 }, lateness: { fromMs: 0, toMs: 15_000 } },
   { workload: WORKLOADS.group },
 );
-const CLOCK_STEPS = { nemeses: new Map([['wall-step', 60_000] as const]) };
 
 /** Each planted bug, the check and the anomaly that must expose it, and where to search. */
 const CONTROLS: readonly [MutantName, string, string, Search][] = [
@@ -58,12 +57,6 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['used-lease-passed-on', 'leases', 'short-lease', only({}, TURNS)],
   ['guess-believed', 'progress', 'starved', IDLE],
   ['guess-believed', 'progress', 'starved', { ...IDLE, fleet: '1.0.0-rc.1' }],
-  [
-    'deadline-from-stepped-clock',
-    'terms',
-    'overlong-hold',
-    only(CLOCK_STEPS, untidy({ calls: ['export'] })),
-  ],
   ['end-before-the-signal', 'signals', 'two-holders', untidy(TRIES)],
   ['refused-release-believed', 'releases', 'wrong-outcome', LONG],
   [

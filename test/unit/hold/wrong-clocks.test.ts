@@ -57,3 +57,22 @@ guarantee(
     return hold.signal.aborted && stage.holders().length === 1;
   },
 );
+
+guarantee(
+  'a step of the wall clock during an export does not change when it expires',
+  { without: 'export-from-stepped-clock' },
+  async (library) => {
+    for (const stepMs of [WRONG_MS, -WRONG_MS]) {
+      const stage = new HoldStage(library);
+      const a = stage.process('a');
+      const hold = await stage.run(a.holdfast.lock('it').acquire({ leaseMs: 3_600_000 }));
+      const exporting = library.exportHold(hold, { leaseMs: 60_000 });
+      await stage.clock.advance(1);
+      a.clock.stepWall(stepMs);
+      await stage.run(exporting);
+      const leftMs = (stage.row().holders[0]?.until ?? 0) - stage.clock.wallMs();
+      if (Math.abs(leftMs - 60_000) > 5_000) return false;
+    }
+    return true;
+  },
+);
