@@ -78,8 +78,11 @@ test('several locks are acquired even if the queue of the last one takes minutes
 test('a function without the wrapper holds none of several locks when its call fails', async () => {
   const stage = new HoldStage();
   const frozen = stage.process('frozen', { mode: 'lambda' });
-  const call = locks(frozen.holdfast, ['it', 'other']).acquire({ leaseMs: 60_000, timeoutMs: 3 });
-  await stage.run(call.catch(() => frozen.die()));
+  const controller = new AbortController();
+  stage.clock.startTimer(3, () => controller.abort(new Error('during the first request')));
+  const { signal } = controller;
+  const call = locks(frozen.holdfast, ['it', 'other']).acquire({ leaseMs: 60_000, signal });
+  await expect(stage.run(call.finally(() => frozen.die()))).rejects.toThrow('first request');
   await stage.advance(100);
   expect(stage.row().holders).toEqual([]);
 });
