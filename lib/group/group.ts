@@ -8,6 +8,7 @@ import { checkWait, type WaitOptions, warnUnknown } from '../util/option-checks.
 import { Balancer, type BalancerOptions } from './balancer.ts';
 import { Membership } from './membership.ts';
 import {
+  checkHeartbeat,
   checkJoinOptions,
   checkMeta,
   checkWatch,
@@ -91,7 +92,8 @@ export class Group<Meta extends object = ValueMap> {
    *
    * Joining costs two write units and two read units, and a write unit for each older process with
    * the same id. The heartbeat costs three write units for each lease and group. Locks with the
-   * same lease share it. In a function with `holdfast.handler`, the member leaves at its end.
+   * same lease share it, unless you set `heartbeatMs`. In a function with `holdfast.handler`, the
+   * member leaves at its end.
    *
    * @throws `invalid-argument`; `store-unavailable`; `clock-unknown`; `access-denied`;
    *   `table-missing`; `closed`; the signal's reason
@@ -105,7 +107,7 @@ export class Group<Meta extends object = ValueMap> {
     options: JoinOptions<MetaInput<Meta, Given>> = {},
   ): Promise<Membership<Meta>> {
     checkJoinOptions(options as JoinOptions<never>);
-    const { leaseMs, address, zone, weight = 1, timeoutMs, signal } = options;
+    const { leaseMs, heartbeatMs, address, zone, weight = 1, timeoutMs, signal } = options;
     checkLease({ leaseMs });
     const id = options.id ?? this.#runtime.client.random.id();
     const parts = {
@@ -113,10 +115,13 @@ export class Group<Meta extends object = ValueMap> {
       id,
       title: `member '${id}' of group '${this.name}'`,
       leaseMs: () => leaseMs ?? this.#runtime.defaultLeaseMs(),
+      heartbeatMs,
       renews: this.#runtime.renews || this.#runtime.client.invocations.current?.isWrapped === true,
       rejoins: options.onLost !== 'end',
       checkMeta: (value: object) => checkMeta(this.#schema, value),
     };
+    // Without heartbeats, the default lease is the rest of the invocation, however short.
+    checkHeartbeat(heartbeatMs, parts.renews ? parts.leaseMs() : leaseMs);
     const meta = await parts.checkMeta(options.meta ?? {});
     const details = { state: 'active', address, zone, weight, meta } as const;
     return Membership.begin<Meta>(parts, details, { timeoutMs, signal });

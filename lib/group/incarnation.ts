@@ -29,6 +29,7 @@ export interface MemberParts {
   readonly title: string;
   /** Called for each incarnation: after `beginInvocation`, it is the rest of the invocation. */
   readonly leaseMs: () => number;
+  readonly heartbeatMs: number | undefined;
   /** True if heartbeats may run: in a service, and inside `holdfast.handler`. */
   readonly renews: boolean;
 }
@@ -183,22 +184,21 @@ export async function beginIncarnation(
   generation: number,
   earlier: readonly MemberRow[],
 ): Promise<Incarnation> {
-  const { store, id, title, leaseMs, renews } = parts;
+  const { store, id, title, leaseMs, heartbeatMs, renews } = parts;
   const { client } = store.runtime;
   const { random } = client;
   const holds = holdsOf(store.runtime);
   const member = { id, incarnation: random.id(), generation, version: 1, ...details };
   const sequenceBase = chooseBase(generation, earlier, client.time.known()?.earliest ?? 0);
   const leaseEnds: number[] = [];
-  const session = await holds.beginSession(
-    memberSessionId(store.group, id, member.incarnation),
-    leaseMs(),
-    title,
-    (row, beat) => {
+  const session = await holds.beginSession(title, leaseMs(), {
+    id: memberSessionId(store.group, id, member.incarnation),
+    heartbeatMs,
+    begin: (row, beat) => {
       leaseEnds.push(beat.until);
       return enter(row, beat, member, sequenceBase);
     },
-  );
+  });
   const current = new Incarnation(parts, session, member);
   current.mayBeginLate = leaseEnds.length > 1;
   current.firstLeaseEnd = Math.max(...leaseEnds);

@@ -3,6 +3,7 @@ import type { WaitOptions } from '../util/option-checks.ts';
 import type { HeadState } from '../watch/decide.ts';
 import type { GroupPace } from './pace.ts';
 import { type GroupHead, type GroupMember, isPresent, lapsedAmong } from './rows.ts';
+import { SHARED_REFRESH_MIN, SharedRefresh } from './shared-refresh.ts';
 import type { Snapshot } from './snapshot.ts';
 import {
   LARGE_GROUP,
@@ -50,6 +51,7 @@ export class MemberList {
   readonly #store: GroupStore;
   readonly #loads: SharedCalls<void, Demand>;
   #cache: SnapshotCache | undefined;
+  #refresh: SharedRefresh | undefined;
   #snapshot: Snapshot | undefined;
   #known: Known | undefined;
   /** Number of sweeps, as of the last poll. */
@@ -104,15 +106,18 @@ export class MemberList {
     // Each join raises the revision.
     const sizeMax =
       (snapshot?.members.length ?? 0) + state.revision - (snapshot?.stamp.revision ?? 0);
+    const isUnchanged = snapshot?.stamp.revision === state.revision && !isVoid;
+    const isMedium = sizeMax >= SHARED_REFRESH_MIN && sizeMax < LARGE_GROUP;
     if (snapshot !== undefined && isCurrent && !isVoid) {
       if (wanted.revision > (this.#known?.revision ?? 0)) this.#adopt(snapshot, wanted);
+    } else if (isUnchanged && isMedium && check === 'never') {
+      this.#refresh ??= new SharedRefresh(this.#store);
+      this.#adoptShared(await this.#refresh.load(state.revision, snapshot, load.signal), state);
     } else if (isVoid || sizeMax < LARGE_GROUP || check === 'always') {
       await this.#query(state, { ...load, checksLeases: checks() });
     } else {
       this.#cache ??= new SnapshotCache(this.#store);
-      const loaded = await this.#cache.load(state.revision, snapshot, load);
-      this.#checkedUntil = loaded.leasesEnd ?? 0;
-      this.#adopt(loaded, state);
+      this.#adoptShared(await this.#cache.load(state.revision, snapshot, load), state);
     }
     if (checks() && time.now().earliest > this.#checkedUntil) {
       await this.#query(state, { ...load, checksLeases: true });
@@ -134,6 +139,11 @@ export class MemberList {
       const ends = shown.map(({ expiresAt }) => expiresAt + (expiresAt < from ? sweepMs : 0));
       this.#checkedUntil = Math.min(...ends);
     }
+    this.#adopt(snapshot, state);
+  }
+
+  #adoptShared(snapshot: Snapshot, state: HeadState<GroupHead>): void {
+    this.#checkedUntil = snapshot.leasesEnd ?? 0;
     this.#adopt(snapshot, state);
   }
 

@@ -88,6 +88,14 @@ export interface JoinOptions<Meta extends object = ValueMap> extends MemberDetai
    */
   readonly leaseMs?: number | undefined;
   /**
+   * Longest time between two heartbeats, in milliseconds: 1,000 to 3,600,000, and at least 10
+   * seconds less than the lease. Rarer heartbeats cost less, but the member has only the rest of its
+   * lease to get through an outage. Locks don't share such a heartbeat.
+   *
+   * @default a third of the lease
+   */
+  readonly heartbeatMs?: number | undefined;
+  /**
    * Longest time to wait for the table, in milliseconds. The first attempt is always made.
    *
    * @default no limit, once the instance has had a response
@@ -115,6 +123,9 @@ export interface WatchOptions {
 export const DEFAULT_POLL_MS = 5_000;
 export const DEFAULT_SWEEP_MS = 5_000;
 const PERIOD_MS_MAX = 3_600_000;
+const HEARTBEAT_MS_MIN = 1_000;
+/** Part of the lease that is left when a heartbeat is due. The default lease leaves as much. */
+const HEARTBEAT_MARGIN_MS = 10_000;
 const ID_BYTES_MAX = 128;
 const ADDRESS_BYTES_MAX = 256;
 const ZONE_BYTES_MAX = 64;
@@ -131,9 +142,9 @@ export function checkGroupOptions(options: GroupOptions<never>): void {
   checkNumber('sweepMs', options.sweepMs, 200, PERIOD_MS_MAX);
 }
 
-/** Checks everything but `leaseMs`. @throws `invalid-argument` */
+/** Checks everything but `leaseMs` and `heartbeatMs`. @throws `invalid-argument` */
 export function checkJoinOptions(options: JoinOptions<never>): void {
-  checkWait(withoutDeprecated(options, 'onLost'), ...DETAILS, 'id', 'leaseMs');
+  checkWait(withoutDeprecated(options, 'onLost'), ...DETAILS, 'id', 'leaseMs', 'heartbeatMs');
   const { id, onLost = 'rejoin' } = options;
   if (onLost !== 'rejoin' && onLost !== 'end') {
     throw new InvalidArgumentError('onLost', "'rejoin' or 'end'", onLost);
@@ -143,6 +154,15 @@ export function checkJoinOptions(options: JoinOptions<never>): void {
   }
   checkText('id', id, ID_BYTES_MAX);
   checkDetails(options);
+}
+
+/** @throws `invalid-argument` */
+export function checkHeartbeat(heartbeatMs: number | undefined, leaseMs = Infinity): void {
+  checkNumber('heartbeatMs', heartbeatMs, HEARTBEAT_MS_MIN, PERIOD_MS_MAX);
+  if (heartbeatMs === undefined || heartbeatMs + HEARTBEAT_MARGIN_MS <= leaseMs) return;
+  const advice = `raise leaseMs from ${leaseMs} to ${Math.ceil(heartbeatMs + HEARTBEAT_MARGIN_MS)}`;
+  const expected = `at least ${HEARTBEAT_MARGIN_MS} ms less than the lease (lower it, or ${advice})`;
+  throw new InvalidArgumentError('heartbeatMs', expected, heartbeatMs);
 }
 
 /** @throws `invalid-argument` */

@@ -234,7 +234,6 @@ export class Roster {
     const tableMs = time ? Math.max(lastMs ?? 0, Math.floor(time.earliest - ageMs)) : lastMs;
     this.#confirmed = { tableMs, ...asOf };
     this.#isFailing = false;
-    this.#sharePolls();
   }
 
   #leaseCheck({ heldBack, sweeps }: GroupHead, pace: GroupPace, isUnattended: boolean): LeaseCheck {
@@ -252,13 +251,13 @@ export class Roster {
     this.#outage = instantOf(this.store.runtime.client.clock);
   }
 
-  /** Shares polls only while a large group is followed, so a small fleet pays no write for it. */
+  /** Shares polls only while a group is followed, which suggests that there are other processes. */
   #sharePolls(): void {
     const { runtime, group } = this.store;
     const shared = sharedPollSlot(runtime).poll ?? new SharedPoll(runtime);
     sharedPollSlot(runtime).poll = shared;
-    if (this.isFollowed && this.#list.isLarge) shared.largeGroups.add(group);
-    else shared.largeGroups.delete(group);
+    if (this.isFollowed) shared.groups.add(group);
+    else shared.groups.delete(group);
   }
 }
 

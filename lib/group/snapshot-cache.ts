@@ -1,8 +1,16 @@
-import { isDeepStrictEqual } from 'node:util';
 import { failureOf } from '../table/failure.ts';
 import { sleep } from '../util/clock.ts';
 import { CacheRow } from '../watch/cache-row.ts';
-import { deltasUpTo, fromJson, type Log, replay, type Snapshot, type Stamp } from './snapshot.ts';
+import {
+  deltasUpTo,
+  fromJson,
+  isAfter,
+  type Log,
+  replay,
+  type Snapshot,
+  type Stamp,
+  survivesJson,
+} from './snapshot.ts';
 import type { GroupStore } from './store.ts';
 
 /** Followers of a group with this many members share their queries. */
@@ -11,6 +19,8 @@ export const LARGE_GROUP = 64;
 export const SNAPSHOT_AGE_MAX_MS = 60_000;
 /** At most one process queries the group in this time. */
 const REBUILD_MS = 1_000;
+/** After a hint, all followers wait for the same query, which takes far less than a second. */
+const HINTED_WAIT_MS = 500;
 /** Spreads the claims of followers that a hint has woken together. */
 const SPLAY_MS = 150;
 /** A claim from further in the future is not explained by the error of the table's clock. */
@@ -63,10 +73,12 @@ export class SnapshotCache {
     const { clock, random } = this.#store.runtime.client;
     const untilMs = clock.monotonicMs() + waitMs;
     const retry = this.#store.table.loop();
+    let waitForMs = this.#store.poller.isHinted ? HINTED_WAIT_MS : REBUILD_MS;
     while (true) {
       const found = await this.#lookUp(revision, known, terms);
       if (typeof found === 'object') return found;
-      const pauseMs = REBUILD_MS * (0.7 + 0.4 * random.fraction());
+      const pauseMs = waitForMs * (0.7 + 0.4 * random.fraction());
+      waitForMs = REBUILD_MS;
       const mayWait = clock.monotonicMs() + pauseMs <= untilMs;
       try {
         if (found === 'query' || !mayWait) return await this.#query(revision, terms);
@@ -158,14 +170,6 @@ export class SnapshotCache {
 
   #fits(snapshot: Snapshot, deltas: Log['deltas'] = []): boolean {
     if (snapshot.members.length < LARGE_GROUP || this.#claim.isReadOnly) return false;
-    // JavaScript callers can put bytes and sets into `meta`, which JSON would alter.
-    const metas = snapshot.members.map(({ meta }) => meta);
-    if (!isDeepStrictEqual(JSON.parse(JSON.stringify(metas)), metas)) return false;
-    return this.#snapshot.pack({ ...snapshot, deltas }) !== undefined;
+    return survivesJson(snapshot) && this.#snapshot.pack({ ...snapshot, deltas }) !== undefined;
   }
-}
-
-/** Revisions can't show this: a query may see changes that are newer than its revision. */
-function isAfter({ from }: Stamp, known: Snapshot | undefined): boolean {
-  return known === undefined || from > known.stamp.to;
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { deepFreeze } from '../util/freeze.ts';
 import type { GroupMember } from './rows.ts';
 
@@ -80,4 +81,15 @@ export function replay(known: Snapshot, { stamp, deltas }: Log): Snapshot | unde
 export function fromJson(member: GroupMember): GroupMember {
   if (Object.isFrozen(member)) return member;
   return deepFreeze(Object.assign(member, { address: member.address, zone: member.zone }));
+}
+
+/** Revisions can't show this: a query may see changes that are newer than its revision. */
+export function isAfter({ from }: Stamp, known: Snapshot | undefined): boolean {
+  return known === undefined || from > known.stamp.to;
+}
+
+/** JavaScript callers can put bytes and sets into `meta`, which JSON would alter. */
+export function survivesJson({ members }: Snapshot): boolean {
+  const metas = members.map(({ meta }) => meta);
+  return isDeepStrictEqual(JSON.parse(JSON.stringify(metas)), metas);
 }

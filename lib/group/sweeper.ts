@@ -2,6 +2,7 @@ import { endSession } from '../hold/session-rows.ts';
 import { sleep } from '../util/clock.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { READ_ONLY_MS } from '../watch/cache-row.ts';
+import { Deputies } from './deputies.ts';
 import type { MemberList } from './member-list.ts';
 import { DEFAULT_SWEEP_MS } from './options.ts';
 import {
@@ -33,6 +34,7 @@ const AT_ONCE = 16;
 export class Sweeper {
   readonly #store: GroupStore;
   readonly #list: MemberList;
+  readonly #deputies: Deputies;
   #intervalMs = DEFAULT_SWEEP_MS;
   /** Sessions that were alive at this process's last sweep. */
   #living: readonly MemberRow[] = [];
@@ -45,6 +47,8 @@ export class Sweeper {
    * to all members, so the next sweep ends none.
    */
   #skipNextEviction = false;
+  /** True after leaving the checks to others, because an outage fits between two hinted polls. */
+  #mayHaveMissedOutage = false;
   /** The sweep that was found due, while it runs. Callers who find the same make no claim. */
   #due: Promise<void> | undefined;
   #stop: AbortController | undefined;
@@ -54,6 +58,7 @@ export class Sweeper {
   constructor(store: GroupStore, list: MemberList) {
     this.#list = list;
     this.#store = store;
+    this.#deputies = new Deputies(store);
   }
 
   /** True if this process's credentials don't allow it to sweep. */
@@ -108,23 +113,37 @@ export class Sweeper {
   }
 
   async #tick(): Promise<void> {
-    const { poller, runtime } = this.#store;
+    const { runtime } = this.#store;
     // If this clock is an hour ahead, its claim would keep others from sweeping for an hour.
     if (!runtime.client.time.isKnown) this.#own = undefined;
     if (this.#own === undefined) {
-      const { head } = poller.state ?? {};
-      const lateMs = head === undefined ? 0 : -this.#untilDueMs(head, this.#intervalMs);
-      // A shared poll shows sweeps a little later, which is no reason for a whole fleet to check.
-      if (lateMs < (this.#list.isLarge ? this.#intervalMs / 2 : 0)) return;
-      // Only a poll that was sent after the sweep was due can show that it is missing.
-      const result = await poller.recent(lateMs);
-      if (result.kind === 'failed') this.#skipNextEviction = true;
-      else await this.sweepIfDue(this.#intervalMs);
+      await this.#takeOverIfLate();
     } else if (runtime.client.clock.monotonicMs() >= this.#own.claimedMs + this.#intervalMs) {
       await this.#sweep(this.#own.head);
     } else {
       await this.#evictBetweenSweeps();
     }
+  }
+
+  async #takeOverIfLate(): Promise<void> {
+    const { poller } = this.#store;
+    const { head } = poller.state ?? {};
+    const lateMs = head === undefined ? 0 : -this.#untilDueMs(head, this.#intervalMs);
+    // A shared poll shows sweeps a little later, which is no reason for a whole fleet to check.
+    if (lateMs < (this.#list.isLarge ? this.#intervalMs / 2 : 0)) return;
+    // Rare and shared polls are mostly too old to tell, and then a few followers check for all.
+    const mayLeaveIt = (poller.isHinted || poller.isShared) && !this.isOverdue(this.#intervalMs);
+    if (mayLeaveIt && !(await this.#deputies.isOnDuty())) {
+      this.#mayHaveMissedOutage = poller.isHinted;
+      return;
+    }
+    // Only a poll that was sent after the sweep was due can show that it is missing.
+    const result = await poller.recent(lateMs);
+    if (this.#mayHaveMissedOutage && this.isOverdue(this.#intervalMs))
+      this.#skipNextEviction = true;
+    this.#mayHaveMissedOutage = false;
+    if (result.kind === 'failed') this.#skipNextEviction = true;
+    else await this.sweepIfDue(this.#intervalMs);
   }
 
   #untilTurnMs(): number {

@@ -12,8 +12,7 @@ import { Hold, type HoldParts } from './hold.ts';
 import { InvocationHolds } from './invocation-holds.ts';
 import { type HoldRegistry, LocalQueue } from './local-queue.ts';
 import { OtherSessions } from './other-sessions.ts';
-import { Session } from './session.ts';
-import type { beat } from './session-rows.ts';
+import { Session, type SessionOptions } from './session.ts';
 
 /** Rows and queues are kept because of what they remember, but not without limit. */
 const IDLE_ROWS_MAX = 1_000;
@@ -178,21 +177,20 @@ export class Holds {
 
   /**
    * Starts a session for a purpose of its own, such as a group membership. New holds with the same
-   * lease are bound to it too, so that one heartbeat serves both.
+   * lease are bound to it too, so that one heartbeat serves both, unless it has its own interval.
    *
-   * @param begin creates the statement of the first heartbeat
    * @throws as {@link Session.begin}
    */
   async beginSession(
-    id: string,
-    leaseMs: number,
     name: string,
-    begin: typeof beat,
+    leaseMs: number,
+    options: SessionOptions = {},
   ): Promise<Session> {
     const lastingMs = Math.max(leaseMs, this.client.shortestLeaseMs);
-    const session = new Session(this.client, lastingMs, id, begin);
+    const session = new Session(this.client, lastingMs, options);
     await session.begin(name, this.runtime.closing);
-    return this.#remember(session);
+    // With rarer heartbeats, a hold would survive shorter outages than its lease promises.
+    return options.heartbeatMs === undefined ? this.#remember(session) : session;
   }
 
   /** Returns the session for holds with this lease. */

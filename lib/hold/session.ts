@@ -26,6 +26,15 @@ export interface SessionListener {
   sessionChanged(): void;
 }
 
+/** Settings of a session that serves a purpose of its own, such as a group membership. */
+export interface SessionOptions {
+  readonly id?: string;
+  /** Creates the statement of the first heartbeat, if that writes more than others. */
+  readonly begin?: typeof beat;
+  /** Longest time between two heartbeats. @default about a third of the lease */
+  readonly heartbeatMs?: number | undefined;
+}
+
 /**
  * - `open`: sends heartbeats while it has listeners.
  * - `lapsed`: expired without a response. Each listener lasts until its own end.
@@ -43,6 +52,7 @@ export class Session {
   readonly leaseMs: number;
   readonly #client: TableClient;
   readonly #begin: typeof beat;
+  readonly #heartbeatMs: number | undefined;
   readonly #listeners = new Set<SessionListener>();
   #state: SessionState = 'open';
   #isBeating = false;
@@ -57,12 +67,12 @@ export class Session {
   #timer: Timer | undefined;
   #refreshes: (() => void)[] = [];
 
-  /** @param begin creates the statement of the first heartbeat, if that writes more than others */
-  constructor(client: TableClient, leaseMs: number, id = client.newId(), begin = beat) {
+  constructor(client: TableClient, leaseMs: number, options: SessionOptions = {}) {
     this.#client = client;
-    this.#begin = begin;
+    this.#begin = options.begin ?? beat;
+    this.#heartbeatMs = options.heartbeatMs;
     this.leaseMs = leaseMs;
-    this.id = id;
+    this.id = options.id ?? client.newId();
   }
 
   get state(): SessionState {
@@ -167,7 +177,7 @@ export class Session {
 
   /** Sends one heartbeat. Returns false if the response does not extend the session. */
   async #beat(): Promise<boolean> {
-    const { clock, random, time, label } = this.#client;
+    const { clock, time, label } = this.#client;
     // With a guessed time, the session could be over at once, or outlive a crash by hours.
     if (!time.isKnown) {
       this.#failure = await this.#askForTime();
@@ -192,13 +202,20 @@ export class Session {
     const isInRow = reply.row?.endedAt === undefined && reply.row?.expiresAt === until;
     if (!isInRow) this.#end('ended');
     if (!time.isKnown || this.state !== 'open') return false;
-    // Random spread keeps processes that started together from sending all heartbeats together.
-    this.#dueMs = sentMs + (this.leaseMs / BEATS_PER_LEASE) * (0.96 + 0.1 * random.fraction());
+    this.#dueMs = sentMs + this.#intervalMs();
     this.#deadline = time.deadlineOf(until, deadline);
     this.#dropped = reply.row?.dropped ?? [];
     this.#watch();
     this.#notify();
     return true;
+  }
+
+  /** Random spread keeps processes that started together from sending all heartbeats together. */
+  #intervalMs(): number {
+    const fraction = this.#client.random.fraction();
+    // Never later than asked, because the rest of the lease is all that is left for an outage.
+    if (this.#heartbeatMs !== undefined) return this.#heartbeatMs * (1 - 0.02 * fraction);
+    return (this.leaseMs / BEATS_PER_LEASE) * (0.96 + 0.1 * fraction);
   }
 
   /** Notices the expiration, even if no response arrives. */

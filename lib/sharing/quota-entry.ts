@@ -2,7 +2,6 @@ import type { HeldRow } from '../hold/held-row.ts';
 import type { Holds } from '../hold/holds.ts';
 import { garbageAt, type Holder, proposeToken, type Row, without } from '../hold/rows.ts';
 import type { Session } from '../hold/session.ts';
-import { beat } from '../hold/session-rows.ts';
 import type { WriteStatement } from '../table/engine.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { RetryingClient } from '../table/retrying-client.ts';
@@ -88,9 +87,7 @@ export class QuotaEntry {
     const { runtime } = this.#holds;
     const sessions = runtime.shared('quota sessions', () => new Map<number, Promise<Session>>());
     const orBegin = (known: Session | undefined) =>
-      known?.state === 'open'
-        ? known
-        : this.#holds.beginSession(this.row.client.newId(), this.#leaseMs, this.row.name, beat);
+      known?.state === 'open' ? known : this.#holds.beginSession(this.row.name, this.#leaseMs);
     const before = sessions.get(this.#leaseMs)?.catch(() => undefined);
     const opening = Promise.resolve(before).then(orBegin);
     sessions.set(this.#leaseMs, opening);

@@ -122,6 +122,7 @@ export class HeadPoller<Head> {
   #failures = 0;
   #laggingPolls = 0;
   #isConnected = false;
+  #isShared = false;
   /** The next poll must be consistent, because a replica may not have the change yet. */
   #wantsConsistent = false;
   #stopListening: (() => void) | undefined;
@@ -142,6 +143,11 @@ export class HeadPoller<Head> {
   /** True while a transport brings hints about the row. */
   get isHinted(): boolean {
     return this.#isConnected;
+  }
+
+  /** True while polls read a copy that another process has made. */
+  get isShared(): boolean {
+    return this.#isShared;
   }
 
   /** The row as last seen. `undefined` until a poll gets a response. */
@@ -424,6 +430,7 @@ export class HeadPoller<Head> {
         consistent,
       );
     this.#flight = undefined;
+    if (!consistent) this.#isShared = response.ageMs !== undefined;
     this.#failures = result.kind === 'failed' ? this.#failures + 1 : 0;
     const isStillWanted = result.kind === 'failed' && consistent;
     this.#want(sentMs - this.#nowMs() + this.#intervalMs(), isStillWanted);

@@ -23,8 +23,8 @@ const RETRY_PART = 1 / 16;
  * row. A process that finds the copy too old reads the heads and replaces it.
  */
 export class SharedPoll {
-  /** Large groups that this process follows. They show that there is a fleet to share with. */
-  readonly largeGroups = new Set<string>();
+  /** Groups that this process follows. They suggest that there is a fleet to share with. */
+  readonly groups = new Set<string>();
   readonly #runtime: Runtime;
   #cache: { readonly key: string; readonly row: CacheRow<Copy> } | undefined;
   /** Cost of recent misses that hits have not made up for, in polled rows. */
@@ -35,7 +35,7 @@ export class SharedPoll {
   }
 
   isWorthTrying(): boolean {
-    if (this.largeGroups.size === 0) return false;
+    if (this.groups.size === 0) return false;
     return this.#loss < LOSS_MAX || this.#runtime.client.random.fraction() < RETRY_PART;
   }
 

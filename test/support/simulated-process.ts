@@ -15,7 +15,7 @@ import { nameOfCall, type RequestName } from './request-name.ts';
 
 export interface ProcessOptions
   extends Omit<ConnectionOptions, 'engine'>,
-    Pick<HoldfastOptions, 'namespace' | 'mode' | 'requestTimeoutMs' | 'random'> {
+    Pick<HoldfastOptions, 'namespace' | 'mode' | 'requestTimeoutMs' | 'random' | 'hints'> {
   /** Runs in place of each request that gets through the network. */
   readonly atTable?: Interceptor | undefined;
   /** Another release. @default the library of the stage */
@@ -62,6 +62,7 @@ export class Process implements VirtualProcess {
       namespace,
       mode,
       requestTimeoutMs,
+      hints: parts.hints,
     });
   }
 

@@ -32,6 +32,7 @@ export const WORKLOADS = {
   naming: (random) => new NamingWorkload(random),
   group: (random) => new GroupWorkload(random),
   'large-group': (random) => new GroupWorkload(random, { isLarge: true }),
+  'frugal-group': (random) => new GroupWorkload(random, { isFrugal: true }),
   config: (random) => new ConfigWorkload(random),
   partitions: (random) => new PartitionsWorkload(random),
   quota: (random) => new QuotaWorkload(random),

@@ -30,6 +30,7 @@ const FAULTS_OF_RC_1 = {
 } as const;
 
 const GAPS_OF_RC_2 = {
+  'heartbeat-interval': 'its join() takes no heartbeatMs',
   'rate-limit-controls': 'its rate limits have no peek(), reset() or pause()',
 } as const;
 

@@ -47,6 +47,11 @@ const PLANS: Readonly<Record<string, Plan>> = {
     traffic: { published: 3, controlled: 1, newSides: 5, reads: 10 },
   },
   'large-group': { seeds: 2, operations: 1_000, traffic: { cacheWrites: 10, cacheFaults: 2 } },
+  'frugal-group': {
+    seeds: 2,
+    operations: 1_000,
+    traffic: { rareJoins: 5, cacheWrites: 10, cacheFaults: 2 },
+  },
   partitions: { seeds: 3, operations: 600, traffic: { grants: 5, errors: 1 } },
   quota: { seeds: 4, operations: 600, traffic: { uses: 10 } },
   holdings: { seeds: 5, operations: 400, traffic: { grants: 20, adopted: 1, atOnce: 1 } },

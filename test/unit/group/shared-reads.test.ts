@@ -151,6 +151,6 @@ test.each([
     return table.capacity.bill().dollarsPerMonth;
   };
   const alone = await dollarsPerMonth();
-  shared.largeGroups.add('it');
+  shared.groups.add('it');
   expect((await dollarsPerMonth()) / alone).toBeLessThan(each.partMax);
 });

@@ -1,10 +1,14 @@
 import type { Group, Membership } from '../../../../lib/group/index.ts';
 import { announce, enter, HEAD } from '../../../../lib/group/rows.ts';
+import { SHARED_REFRESH_MIN } from '../../../../lib/group/shared-refresh.ts';
 import { LARGE_GROUP } from '../../../../lib/group/snapshot-cache.ts';
+import { LocalHints } from '../../../../lib/local/local-hints.ts';
+import type { HintTransport } from '../../../../lib/runtime/hints.ts';
 import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
 import { failureOf } from '../../../../lib/table/failure.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
+import { HINTED_FACTOR } from '../../../../lib/watch/decide.ts';
 import { readOnly } from '../../../support/read-only.ts';
 import { member } from '../../../unit/group/member.ts';
 import type { SimulatedClient } from '../client.ts';
@@ -29,6 +33,11 @@ export interface GroupWorkloadOptions {
   readonly checkedLeaseFactor?: number | undefined;
   /** Adds so many idle members that followers share cache rows, and damages those rows. */
   readonly isLarge?: boolean | undefined;
+  /**
+   * Uses what lowers a fleet's bill: rare heartbeats, hints of which some are lost, and the cache
+   * rows of a medium group, which it damages.
+   */
+  readonly isFrugal?: boolean | undefined;
   /** Gives all watchers read-only credentials, so that no process sweeps. @default at random */
   readonly isUnswept?: boolean | undefined;
 }
@@ -39,6 +48,22 @@ const LATENESS_MS = 65_000;
 const GROUP_KEY = `${NAMESPACE}#group#it`;
 const YEARS_MS = 1e12;
 
+/** More clients than there are deputies, and leases that leave room for `heartbeatMs`. */
+function frugalHabits(random: SeededRandom): Partial<Habits> {
+  const transport = new LocalHints();
+  const losses = random.fork('hints');
+  const lossRate = random.pick([0, 0.3, 1]);
+  const hints: HintTransport = {
+    subscribe: (topic, subscriber) => transport.subscribe(topic, subscriber),
+    publish: (hint) => losses.chance(lossRate) || transport.publish(hint),
+  };
+  return {
+    clientNames: Array.from({ length: 7 }, (_, index) => `client-${index + 1}`),
+    leaseMs: random.pick([20_000, 30_000]),
+    hints: random.chance(0.7) ? hints : undefined,
+  };
+}
+
 /** Processes join a group, change, drain, leave and die, and watch each other. */
 export class GroupWorkload implements Workload {
   readonly #habits: Habits;
@@ -48,9 +73,10 @@ export class GroupWorkload implements Workload {
   readonly #settleMs: number;
   readonly #record: GroupRecord;
   readonly #endings = new Endings();
-  readonly #traffic = { sessions: 0, updates: 0, drains: 0, leaves: 0, events: 0 };
+  readonly #traffic = { sessions: 0, updates: 0, drains: 0, leaves: 0, events: 0, rareJoins: 0 };
   readonly #ready = new Set<string>();
   readonly #isLarge: boolean;
+  readonly #isFrugal: boolean;
   readonly #isUnswept: boolean;
   readonly #cacheFaults = new CacheFaults();
   /** Idle members that still have to join. */
@@ -59,18 +85,26 @@ export class GroupWorkload implements Workload {
   #watchFailure: unknown;
 
   constructor(random: SeededRandom, options: GroupWorkloadOptions = {}) {
-    const habits = { ...drawHabits(random), threads: 1, keepsSessions: false };
+    this.#isFrugal = options.isFrugal === true;
+    const drawn = { ...drawHabits(random), ...(this.#isFrugal && frugalHabits(random)) };
+    const habits = { ...drawn, threads: 1, keepsSessions: false };
     this.#habits = habits;
     this.#isLarge = options.isLarge === true;
     // Some groups cross the threshold again and again.
     this.#idleLeft = this.#isLarge ? LARGE_GROUP - random.pick([0, 0, 3]) : 0;
-    this.#pollMs = random.pick(this.#isLarge ? [1_000, 5_000] : [300, 1_000, 3_000]);
+    if (this.#isFrugal) this.#idleLeft = SHARED_REFRESH_MIN;
+    this.#pollMs = random.pick(this.#usesCache ? [1_000, 5_000] : [300, 1_000, 3_000]);
     this.#sweepMs = Math.max(500, habits.leaseMs / 3);
-    const agreeWithinMs = 2 * habits.leaseMs + 5 * this.#sweepMs + 3 * this.#pollMs + 5_000;
+    const pollMs = this.#pollMs * (habits.hints === undefined ? 1 : HINTED_FACTOR);
+    const agreeWithinMs = 2 * habits.leaseMs + 5 * this.#sweepMs + 3 * pollMs + 5_000;
     const leaseMs = habits.leaseMs * (options.checkedLeaseFactor ?? 1);
     this.#record = new GroupRecord({ leaseMs, promisedMs: habits.leaseMs, agreeWithinMs });
     this.#settleMs = agreeWithinMs + LATENESS_MS;
-    this.#isUnswept = options.isUnswept ?? (!this.#isLarge && random.chance(0.25));
+    this.#isUnswept = options.isUnswept ?? (!this.#usesCache && random.chance(0.25));
+  }
+
+  get #usesCache(): boolean {
+    return this.#isLarge || this.#isFrugal;
   }
 
   get clientNames(): readonly string[] {
@@ -80,7 +114,7 @@ export class GroupWorkload implements Workload {
   async program(client: SimulatedClient, world: World): Promise<void> {
     this.#record.begin(world.clock, world.exempts('late-join'));
     this.#addIdleMembers(client, world);
-    if (this.#isLarge) void this.#cacheFaults.run(client, world);
+    if (this.#usesCache) void this.#cacheFaults.run(client, world);
     while (world.phase !== 'ending') {
       this.#traffic.sessions += 1;
       await runSession(client, world, this.#habits, (thread) => this.#work(thread));
@@ -181,7 +215,7 @@ export class GroupWorkload implements Workload {
 
   #open({ holdfast }: Thread): Group {
     // With further heads to follow, processes share their polls too.
-    for (const name of this.#isLarge ? ['b', 'c', 'd'] : []) {
+    for (const name of this.#usesCache ? ['b', 'c', 'd'] : []) {
       group(holdfast, name, { sweepMs: 600_000 })
         .follow()
         .catch((error) => this.#endings.expect(error));
@@ -193,7 +227,9 @@ export class GroupWorkload implements Workload {
     const { leaseMs } = this.#habits;
     // Usually the same id for each process of a client, which then replaces its predecessor.
     const id = random.chance(0.7) ? client.name : undefined;
-    return images.join({ id, leaseMs });
+    if (!this.#isFrugal || client.lacks('heartbeat-interval')) return images.join({ id, leaseMs });
+    this.#traffic.rareJoins += 1;
+    return images.join({ id, leaseMs, heartbeatMs: leaseMs - 10_000 });
   }
 
   async #use(thread: Thread, membership: Membership): Promise<void> {

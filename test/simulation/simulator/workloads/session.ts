@@ -1,5 +1,6 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import type { LeaseOptions } from '../../../../lib/index.ts';
+import type { HintTransport } from '../../../../lib/runtime/hints.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
 import { isHoldfastError } from '../../../../lib/util/errors.ts';
@@ -19,6 +20,8 @@ export interface Habits {
   readonly thinkMsMax: number;
   /** True if threads sometimes have their own heartbeat. */
   readonly hasManySessions: boolean;
+  /** @default none */
+  readonly hints?: HintTransport | undefined;
 }
 
 export function drawHabits(random: SeededRandom): Habits {
@@ -87,6 +90,7 @@ export async function runSession(
     namespace: NAMESPACE,
     mode: 'service',
     requestTimeoutMs: habits.requestTimeoutMs,
+    hints: habits.hints,
   });
   const holds = new Set<() => void>();
   const threads = Array.from(
