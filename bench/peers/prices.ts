@@ -14,6 +14,8 @@ const PRICES: Readonly<Record<string, (results: Results, size: number) => number
   'Holdfast, on demand': (results, size) => results.month?.[size]?.dollars,
   'Holdfast, on demand, with hints': (results, size) =>
     results['month-with-hints']?.[size]?.dollars,
+  'Holdfast, on demand, with hints and rare heartbeats': (results, size) =>
+    results['month-tuned']?.[size]?.dollars,
   'Holdfast, provisioned': (results, size) => results.month?.[size]?.provisioned,
   'Holdfast, provisioned, with hints': (results, size) =>
     results['month-with-hints']?.[size]?.provisioned,

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { fill, markdownOf } from '../../common/markdown.ts';
 import type { Figure, Section } from '../../common/report.ts';
+import { publish } from '../fleet/publish.ts';
 import { MODEL } from '../world.ts';
 import { background } from './background.ts';
 import { barriers } from './barriers.ts';
@@ -12,6 +13,7 @@ import { jobs } from './jobs.ts';
 import { type Cases, type Cost, MeteredWorld } from './metered-world.ts';
 import { naming } from './naming.ts';
 import { rateLimits } from './rate-limits.ts';
+import { serverlessBill } from './serverless.ts';
 import { transacting } from './transactions.ts';
 
 export interface CostTable {
@@ -52,6 +54,11 @@ export const calls: Section = {
           { name, value: readUnits, unit: 'read units' },
         );
       }
+    }
+    const bill = await serverlessBill();
+    publish(scale, 'serverless', 1, [bill]);
+    for (const [name, value] of Object.entries(bill)) {
+      figures.push({ name: `a month of a serverless API: ${name}`, value, unit: '$' });
     }
     return { title: 'Requests and units of each call', method: `${MODEL}; one seed`, figures };
   },

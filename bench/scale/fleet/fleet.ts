@@ -1,4 +1,4 @@
-import { type Group, group, type Membership } from '../../../lib/group/index.ts';
+import { type Group, group, type JoinOptions, type Membership } from '../../../lib/group/index.ts';
 import type { HintSubscriber, HintTransport } from '../../../lib/runtime/hints.ts';
 import type { Bill } from '../../../lib/testing/capacity-meter.ts';
 import { sleep } from '../../../lib/util/clock.ts';
@@ -64,9 +64,11 @@ export class Fleet extends World {
     return Promise.all(servers.map((server) => delayed(server).then(() => work(server))));
   }
 
-  async join(server: Server, name = 'servers'): Promise<void> {
+  async join(server: Server, name = 'servers', options: JoinOptions = {}): Promise<void> {
     const address = `10.0.${server.number >> 8}.${server.number & 255}:8080`;
-    server.membership = await group(server.holdfast, name).join({ address, zone: 'eu-1a' });
+    const details = { address, zone: 'eu-1a', ...options };
+    const membership = await group(server.holdfast, name).join(details);
+    if (name === 'servers') server.membership = membership;
   }
 
   /** Joins and follows. After an error it tries again a second later. */
@@ -85,15 +87,20 @@ export class Fleet extends World {
   }
 
   /** Makes all servers members and followers, and waits until they are quiet. */
-  async settle(servers: Server[], names = ['servers']): Promise<Server[]> {
-    const inEach = (work: (server: Server, name: string) => unknown) =>
+  async settle(
+    servers: Server[],
+    names = ['servers'],
+    options: JoinOptions = {},
+  ): Promise<Server[]> {
+    const inEach = (spreadMs: number, work: (server: Server, name: string) => unknown) =>
       this.clock.run(
-        this.spread(servers, 5_000, (server) =>
+        this.spread(servers, spreadMs, (server) =>
           Promise.all(names.map((name) => work(server, name))),
         ),
       );
-    await inEach((server, name) => this.join(server, name));
-    await inEach(({ holdfast }, name) => group(holdfast, name).follow());
+    // Spread over a whole interval, heartbeats weigh the same on any part of a bill.
+    await inEach(options.heartbeatMs ?? 5_000, (server, name) => this.join(server, name, options));
+    await inEach(5_000, ({ holdfast }, name) => group(holdfast, name).follow());
     await this.clock.advance(10_000);
     return servers;
   }
@@ -111,11 +118,15 @@ export class Fleet extends World {
   }
 
   /** Returns the seconds until every server is a member and sees exactly the running ones. */
-  async secondsUntilAgreement(): Promise<number> {
+  secondsUntilAgreement(): Promise<number> {
+    return this.secondsUntil(() => this.#agrees(), 250);
+  }
+
+  async secondsUntil(isDone: () => boolean, stepMs = 20): Promise<number> {
     const startMs = this.clock.monotonicMs();
-    while (!this.#agrees()) {
-      if (this.clock.monotonicMs() - startMs > GIVE_UP_MS) throw new Error('views never agree');
-      await this.clock.advance(250);
+    while (!isDone()) {
+      if (this.clock.monotonicMs() - startMs > GIVE_UP_MS) throw new Error('processes never agree');
+      await this.clock.advance(stepMs);
     }
     return (this.clock.monotonicMs() - startMs) / 1_000;
   }

@@ -11,6 +11,8 @@ interface Series extends Metric {
 }
 
 const SIZES = [10, 100, 1_000];
+/** Sizes that are measured only to show that a smaller fleet costs less. */
+const CLIFF = [63, 64];
 
 /** Sections that are measured at one size, each with the figure that the manual shows. */
 const JOBS = [
@@ -58,9 +60,14 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
   const ceilings = seriesOf(STEADY)
     .filter(({ key }) => key.startsWith('ceiling'))
     .map((series) => [series.label, cellOf(series, 1_000)]);
+  const delays = seriesOf(STEADY).filter(({ unit }) => unit === 's');
   const churn = seriesOf(CHURN);
   return new Map([
-    fill('docs/costs.md', { month: tableOf(costs, SIZES) }),
+    fill('docs/costs.md', {
+      bills: billsTableOf(results),
+      month: tableOf(costs, [10, ...CLIFF, 100, 1_000]),
+      delays: tableOf(delays, SIZES),
+    }),
     fill('docs/limits.md', {
       ceilings: markdownOf([['', 'fill one key'], ...ceilings]),
       churn: tableOf(churn, [...SIZES, 3_000]),
@@ -93,6 +100,20 @@ function tableOf(all: readonly Series[], wanted: readonly number[]): string {
   ]);
 }
 
+function billsTableOf(results: Results): string {
+  const { dollars, tuned, provisioned } = results.serverless?.[1] ?? {};
+  const fleetOf = (size: number) => {
+    const lowered = results['month-tuned']?.[size];
+    return [results.month?.[size]?.dollars, lowered?.dollars, lowered?.provisioned].map(priceOf);
+  };
+  return markdownOf([
+    ['a month', 'with the defaults', 'with the settings below', 'and provisioned capacity'],
+    ['a serverless API', ...[dollars, tuned, provisioned].map(priceOf)],
+    ['ten services', ...fleetOf(10)],
+    ['a thousand services', ...fleetOf(1_000)],
+  ]);
+}
+
 function jobsTableOf(all: Results): string {
   const rows = JOBS.map(({ section, size, ...metric }) => {
     const results = all[section] ?? {};
@@ -108,19 +129,26 @@ function cellOf({ key, unit, results }: Series, size: number): string {
   if (value === undefined) return '–';
   if (unit !== '$')
     return `${value.toLocaleString('en-US', { maximumFractionDigits: 1 })} ${unit}`.trim();
+  return priceOf(value);
+}
+
+function priceOf(value: number | undefined): string {
+  if (value === undefined) return '–';
   return `$${value < 10 ? value.toFixed(2) : Math.round(value).toLocaleString('en-US')}`;
 }
 
 function plotOf(title: string, all: readonly Series[], factor: (size: number) => number): string {
   const rows = all.flatMap(({ label, key, unit, results }): [string, Bar[]][] => [
     [label.replace(/.*(?=, with hints)/, 'the same').replace(/4 locks a minute/, 'locks'), []],
-    ...Object.entries(results).map(([size, values]): [string, Bar[]] => {
-      const to = (values[key] ?? 0) * factor(Number(size));
-      return [
-        `${Number(size).toLocaleString('en-US')} processes`,
-        [{ from: 0, to, kind: 'one', label: to.toFixed(unit === 's' ? 1 : 0) }],
-      ];
-    }),
+    ...Object.entries(results)
+      .filter(([size]) => !CLIFF.includes(Number(size)))
+      .map(([size, values]): [string, Bar[]] => {
+        const to = (values[key] ?? 0) * factor(Number(size));
+        return [
+          `${Number(size).toLocaleString('en-US')} processes`,
+          [{ from: 0, to, kind: 'one', label: to.toFixed(unit === 's' ? 1 : 0) }],
+        ];
+      }),
   ]);
   return plot(title, rows);
 }

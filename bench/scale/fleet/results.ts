@@ -1,8 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { changes, deploy, massStart } from './churn.ts';
-import { hintedMonth, members, month, partitions, quota, watchers } from './steady.ts';
+import { hintedMonth, month, tunedMonth } from './example.ts';
+import { members, partitions, quota, watchers } from './steady.ts';
 
-export const STEADY = [members, watchers, month, hintedMonth, partitions, quota];
+export const STEADY = [members, watchers, month, hintedMonth, tunedMonth, partitions, quota];
 export const CHURN = [changes, massStart, deploy];
 
 /** The medians of each metric and the number of `seeds`, by scenario and size of the fleet. */

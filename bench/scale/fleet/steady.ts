@@ -4,17 +4,16 @@ import { quota as quotaOf, partitions as share } from '../../../lib/api/once.ts'
 import { config } from '../../../lib/config/index.ts';
 import { GroupStore } from '../../../lib/group/store.ts';
 import { runtimeOf } from '../../../lib/runtime/runtime.ts';
-import { monthProvisioned } from '../../../lib/table/prices.ts';
 import type { Bill } from '../../../lib/testing/capacity-meter.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import type { Fleet, Scenario, Server } from './fleet.ts';
 
-const SIZES = [10, 100, 1_000];
-const BILLED_MS = 60_000;
+export const SIZES = [10, 100, 1_000];
+export const BILLED_MS = 60_000;
 const POLL_S = 5;
 const PARTITIONS = 1_024;
 
-async function watchDocuments(fleet: Fleet, servers: readonly Server[], count: number) {
+export async function watchDocuments(fleet: Fleet, servers: readonly Server[], count: number) {
   const names = Array.from({ length: count }, (_, number) => `document-${number}`);
   const publisher = fleet.process().holdfast;
   for (const name of names) await fleet.clock.run(config(publisher, name).publish({ limit: 1 }));
@@ -23,7 +22,7 @@ async function watchDocuments(fleet: Fleet, servers: readonly Server[], count: n
   await fleet.clock.run(fleet.spread(servers, 5_000, watch));
 }
 
-function perSecond({ readUnits, writeUnits, durationMs }: Bill) {
+export function perSecond({ readUnits, writeUnits, durationMs }: Bill) {
   return { reads: (1_000 * readUnits) / durationMs, writes: (1_000 * writeUnits) / durationMs };
 }
 
@@ -45,35 +44,6 @@ async function unsharedCeilingOf(fleet: Fleet, size: number): Promise<number> {
   const unitsPerMember = fleet.capacity.bill().readUnits / size;
   return 10 * Math.floor(Math.sqrt((3_000 * POLL_S) / unitsPerMember) / 10);
 }
-
-function monthOf(name: string, hasHints: boolean): Scenario {
-  const title = `2 groups, 20 documents, 4 locks a minute${hasHints ? ', with hints' : ''}`;
-  return {
-    name,
-    title,
-    sizes: SIZES,
-    metrics: {
-      dollars: { label: title, unit: '$', ...(!hasHints && { atMost: 950 }) },
-      provisioned: { label: 'the same with provisioned capacity', unit: '$' },
-    },
-    async measure(fleet, size) {
-      const servers = fleet.start(size, hasHints ? fleet.hints() : undefined);
-      await fleet.settle(servers, ['servers', 'workers']);
-      await watchDocuments(fleet, servers, 20);
-      void fleet.spread(servers, 15_000, async ({ holdfast, clock, number }) => {
-        const job = holdfast.lock(`job/${number}`);
-        while (true) await Promise.all([job.using(() => sleep(clock, 50)), sleep(clock, 15_000)]);
-      });
-      await fleet.clock.advance(hasHints ? 30_000 : 10_000);
-      // Rare polls need longer to average out in a small fleet.
-      const bill = await fleet.billFor(size < 100 ? 3 * BILLED_MS : BILLED_MS);
-      return { dollars: bill.dollarsPerMonth, provisioned: monthProvisioned(perSecond(bill)) };
-    },
-  };
-}
-
-export const month = monthOf('month', false);
-export const hintedMonth = monthOf('month-with-hints', true);
 
 export const members: Scenario = {
   name: 'members',

@@ -1,12 +1,19 @@
 import { test } from 'vitest';
 import { HOUR_TABLE } from '../../../bench/scale/calls/section.ts';
+import { month } from '../../../bench/scale/fleet/example.ts';
 import { STEADY } from '../../../bench/scale/fleet/results.ts';
 import { expectPublishedCost, expectPublishedTable } from './remeasure.ts';
 
-// Shared reads and standbys begin at 64 processes.
+// Shared queries and standbys begin at 64 processes.
 test.each(STEADY)(
   '100 processes cost what the manual says: $name',
   (scenario) => expectPublishedCost(scenario, 100),
+  120_000,
+);
+
+test(
+  '63 processes, which share no snapshot, cost what the manual says',
+  () => expectPublishedCost(month, 63),
   120_000,
 );
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { CALL_TABLES } from '../../../bench/scale/calls/section.ts';
+import { serverlessBill } from '../../../bench/scale/calls/serverless.ts';
 import { filesOf } from '../../../bench/scale/fleet/pages.ts';
 import { readResults, STEADY } from '../../../bench/scale/fleet/results.ts';
 import { expectPublishedCost, expectPublishedTable } from './remeasure.ts';
@@ -8,6 +9,19 @@ import { expectPublishedCost, expectPublishedTable } from './remeasure.ts';
 test('the manual shows the costs and limits that were measured', () => {
   for (const [path, text] of filesOf(readResults())) {
     expect(readFileSync(path, 'utf8'), path).toBe(text);
+  }
+});
+
+test('no measured size of the example fleet costs more than a larger one', () => {
+  const bills = Object.values(readResults().month ?? {}).map(({ dollars = 0 }) => dollars);
+  expect(bills.length).toBeGreaterThan(3);
+  expect(bills).toEqual(bills.toSorted((one, other) => one - other));
+});
+
+test('a serverless API costs what the manual says', async () => {
+  const advice = 'if intended, run PUBLISH=1 npm run bench -- scale calls';
+  for (const [key, dollars] of Object.entries(await serverlessBill())) {
+    expect(readResults().serverless?.[1]?.[key], advice).toBe(Number(dollars.toFixed(2)));
   }
 });
 
