@@ -3,6 +3,13 @@ import type { Mutant } from '../mutant.ts';
 /** Bugs that make a fleet do something twice or never instead of once. */
 export const ONCE_MUTANTS = [
   {
+    name: 'once-forgets-by-deleting',
+    realBug: 'a result is forgotten by deleting its row, which a late copy creates again',
+    file: 'lib/jobs/once-control.ts',
+    find: 'putResult(this.#address, record, seen, time.latest())',
+    replace: "{ kind: 'delete', ...this.#address }",
+  },
+  {
     name: 'once-no-second-read',
     realBug: 'check for a result, then lock and run: another run may have ended in between',
     file: 'lib/jobs/once-call.ts',

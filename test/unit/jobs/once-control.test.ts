@@ -3,19 +3,15 @@ import { once, onceControl } from '../../../lib/api/once.ts';
 import type { WriteStatement } from '../../../lib/table/engine.ts';
 import type { Interceptor } from '../../../lib/testing/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { Stage } from '../../support/stage.ts';
 
 function open() {
   const stage = new Stage();
-  const puts: WriteStatement[] = [];
-  const atTable: Interceptor = ({ operation, request }, next) => {
-    if (operation === 'write' && request.kind === 'put') puts.push(request);
-    return next();
-  };
-  const worker = stage.process('worker', { atTable });
-  const control = onceControl(stage.process('ada', { atTable }).holdfast, 'it');
+  const worker = stage.process('worker');
+  const control = onceControl(stage.process('ada').holdfast, 'it');
   const status = () => stage.run(control.status({ content: true }));
-  return { stage, worker, puts, control, status };
+  return { stage, worker, control, status };
 }
 
 test('a long run is running until its process has died', async () => {
@@ -40,17 +36,40 @@ test.each([
   expect(await status()).toMatchObject({ state: 'succeeded', by: 'worker', ...facts });
 });
 
-test('late copies neither bring a forgotten result back nor forget the next one', async () => {
-  const { stage, worker, puts, control, status } = open();
-  const pay = (value: string) =>
-    stage.run(once(worker.holdfast, 'it', () => value, { fingerprint: value }));
-  const replay = () => stage.run(Promise.all(puts.map((put) => stage.engine.write(put))));
-  await pay('first');
+guarantee(
+  'late copies neither bring a forgotten result back nor forget the next one',
+  { without: 'once-forgets-by-deleting' },
+  async (library) => {
+    const stage = new Stage(library);
+    const writes: WriteStatement[] = [];
+    const atTable: Interceptor = ({ operation, request }, next) => {
+      if (operation === 'write' && request.kind !== 'update') writes.push(request);
+      return next();
+    };
+    const { holdfast } = stage.process('a', { atTable });
+    const pay = async (value: string) => {
+      for (const copy of writes.toReversed()) await stage.run(stage.engine.write(copy));
+      return stage.run(library.once(holdfast, 'it', () => value));
+    };
+    await pay('first');
+    expect(await stage.run(library.onceControl(holdfast, 'it').forget())).toBe(true);
+    return [await pay('second'), await pay('third')].join() === 'second,second';
+  },
+);
+
+test('a forgotten key runs again, also in a process that keeps calling', async () => {
+  const { stage, worker, control, status } = open();
+  let runs = 0;
+  const call = () => once(worker.holdfast, 'it', () => (runs += 1));
+  await stage.run(call());
+  const calls: Promise<number>[] = [];
+  for (let ms = 0; ms < 200; ms += 2) {
+    calls.push(call());
+    if (ms === 20) void control.forget();
+    await stage.advance(2);
+  }
+  expect((await stage.run(Promise.all(calls))).at(-1)).toBe(2);
   expect(await stage.run(control.forget())).toBe(true);
   expect(await stage.run(control.forget())).toBe(false);
-  await replay();
-  expect(await status()).toMatchObject({ state: 'forgotten', by: 'ada' });
-  expect(await pay('second')).toBe('second');
-  expect(await replay()).toMatchObject(Array(3).fill({ kind: 'refused' }));
-  expect(await status()).toMatchObject({ state: 'succeeded', result: 'second' });
+  expect(await status()).toMatchObject({ state: 'forgotten', by: 'ada', runsAgain: true });
 });

@@ -1,0 +1,38 @@
+import { describe, expect, test } from 'vitest';
+import { loadLibrary } from '../../mutation/load.ts';
+import { Stage } from '../../support/stage.ts';
+import { EARLIER, load } from './releases.ts';
+
+const today = await loadLibrary();
+
+describe.each(EARLIER)('an operator beside %s', (_, folder) => {
+  const earlier = load(folder, '', '/once');
+
+  test('sees its results, and can make it run the work again', async () => {
+    const stage = new Stage();
+    const old = stage.process('old', { library: earlier }).holdfast;
+    const { holdfast } = stage.process('new');
+    const control = today.onceControl(holdfast, 'it');
+    const pay = (value: string) => stage.run(earlier.once(old, 'it', () => value));
+    await pay('first');
+    const status = await stage.run(control.status({ content: true }));
+    expect(status).toMatchObject({ state: 'succeeded', by: undefined, result: 'first' });
+    await stage.run(control.forget());
+    expect(await pay('second')).toBe('second');
+    await stage.run(control.forget());
+    await stage.run(today.once(holdfast, 'it', () => 'third'));
+    expect(await pay('fourth')).toBe('third');
+  });
+
+  test('sees a scheduled function that it does not run again', async () => {
+    const stage = new Stage();
+    const old = stage.process('old', { library: earlier, mode: 'lambda' }).holdfast;
+    const { holdfast } = stage.process('new', { mode: 'lambda' });
+    const event = { schedule: 'nightly', time: '2026-01-05T03:00:00Z' };
+    const context = { getRemainingTimeInMillis: () => 30_000 };
+    await stage.run(today.onSchedule(holdfast, () => 'new')(event, context));
+    expect(await stage.run(earlier.onSchedule(old, () => 'old')(event, context))).toBe('new');
+    const history = await stage.run(today.scheduleControl(holdfast, 'nightly').history());
+    expect(history).toMatchObject([{ by: 'new', outcome: 'succeeded' }]);
+  });
+});
