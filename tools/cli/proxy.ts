@@ -2,16 +2,16 @@ import { setMaxListeners } from 'node:events';
 import { Agent, type ClientRequest } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
-import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { HttpProxyAgent } from 'http-proxy-agent';
 import { HttpsProxyAgent } from 'https-proxy-agent';
+import type { HoldfastOptions } from '../../lib/runtime/options.ts';
 import { CONNECTION_TIMEOUT_MS } from '../../lib/table/dynamo/request.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 
 /** Connections through the proxies of the environment. */
 export interface ProxyConnections extends Disposable {
   /** For any client of the AWS SDK. */
-  readonly clientConfig: DynamoDBClientConfig;
+  readonly clientConfig: HoldfastOptions['clientConfig'];
 }
 
 interface Target extends Pick<ConnectionOptions, 'checkServerIdentity'> {

@@ -10,7 +10,7 @@ const PACKAGES: readonly { readonly name: RegExp; readonly from: RegExp }[] = [
   { name: /^@aws-sdk\/client-dynamodb-streams$/, from: /^lib\/local\// },
   { name: /^@aws-sdk\/client-(dynamodb|eventbridge|sqs)$/, from: SDK_USERS },
   { name: /^dynalite(\/|$)/, from: /^lib\/local\// },
-  { name: /^(aedes|commander)$/, from: /^tools\/cli\// },
+  { name: /^(aedes|commander|https?-proxy-agent)$/, from: /^tools\/cli\// },
   { name: /^(jsonc-parser|yaml)$/, from: /^tools\/admin\/document\// },
   { name: /^croner$/, from: /^lib\/jobs\// },
   { name: /^preact(\/|$)/, from: /^tools\/console\/page\// },
