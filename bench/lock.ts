@@ -15,7 +15,8 @@ import { burst } from './lock/burst.ts';
 import { contention } from './lock/contention.ts';
 import { deadHolder } from './lock/dead-holder.ts';
 import { idle } from './lock/idle.ts';
+import { inTurn } from './lock/in-turn.ts';
 import { uncontended } from './lock/uncontended.ts';
 import { zookeeper } from './lock/zookeeper.ts';
 
-await runBenchmark('lock', [uncontended, deadHolder, contention, zookeeper, burst, idle]);
+await runBenchmark('lock', [uncontended, inTurn, deadHolder, contention, zookeeper, burst, idle]);

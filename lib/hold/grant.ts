@@ -198,7 +198,7 @@ export class Grant implements SessionListener {
       // Even the right units need a write of ours, because an earlier conversion may be under way.
       const isDone = units === own.units && own.token >= asked;
       if (isDone || (units > own.units && !isFree)) return undefined;
-      const token = proposeToken(this.row.client.time.latest(), row);
+      const token = proposeToken(this.row.client.time.forToken(), row);
       asked = Math.min(asked, token);
       return { ...own, units, token };
     });

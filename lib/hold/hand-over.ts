@@ -31,7 +31,7 @@ export function planHandOver(
   const queuedMs = timeOfToken(holder.token) - timeOfToken(next.order);
   if (Math.max(heldMs, queuedMs) >= RECENT_MS) return undefined;
   const now = row.client.time.latest();
-  const token = proposeToken(now, row.last);
+  const token = proposeToken(row.client.time.forToken(), row.last);
   const entry = { units: next.units, until: now + leaseMs, token, isFinal: isFinal || undefined };
   return handOver(row.address, holder.id, next, entry, now);
 }

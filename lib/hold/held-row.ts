@@ -89,7 +89,7 @@ export class HeldRow {
     const { time } = this.client;
     const now = time.latest();
     const until = now + leaseMs;
-    const token = proposeToken(now, this.last, asked);
+    const token = proposeToken(time.forToken(), this.last, asked);
     const guess = time.isKnown ? undefined : { until, leaseMs };
     const entry = { units, until, token, value, isFinal: isFinal || undefined, guess };
     return { entry, deadline: time.deadlineIn(leaseMs) };

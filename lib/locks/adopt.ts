@@ -198,7 +198,8 @@ class Adoption implements FailedAdoption {
     const exportId = this.exportId;
     const { entry: proposed, deadline } = row.propose(this.#queue.request);
     // The token of a part of the units can be ahead of the row's revision.
-    const token = Math.max(proposeToken(this.#now, seen), from.token + TOKENS_PER_GRANT);
+    const next = proposeToken(row.client.time.forToken(), seen);
+    const token = Math.max(next, from.token + TOKENS_PER_GRANT);
     const entry = { ...proposed, token };
     const id = row.client.newId();
     const to = this.#isRepeatable

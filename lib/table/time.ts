@@ -1,10 +1,18 @@
 import type { Clock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import type { TableTime } from './table-clock.ts';
-import { DRIFT_RATE, type Instant, instantOf, type TableClock } from './table-clock.ts';
+import {
+  DRIFT_RATE,
+  FRONT_END_SKEW_MS,
+  type Instant,
+  instantOf,
+  type TableClock,
+} from './table-clock.ts';
 
 /** Assumed error of the wall clock until the first response from the table. */
 const INITIAL_CLOCK_ERROR_MS = 2_000;
+/** A right wall clock is at most this far behind a guess of the latest time. */
+const GUESS_AHEAD_MAX_MS = 3_000;
 
 /**
  * End of something we hold, on both local clocks. The earlier one counts, because one of the clocks
@@ -67,6 +75,18 @@ export class TimeKeeper {
   /** Returns the latest possible time in whole milliseconds, as stored in rows. */
   latest(): number {
     return Math.ceil(this.now().latest);
+  }
+
+  /**
+   * Returns the time for a fencing token, on which processes agree as well as they can. After a few
+   * responses, {@link latest} differs between them by up to a second, and a token behind that of the
+   * last holder is refused. So this is the value that `latest` approaches with many responses, by
+   * the wall clock as far as the bounds allow. It must not decide that anything has expired.
+   */
+  forToken(): number {
+    const { earliest, latest } = this.now();
+    const least = Math.max(earliest + FRONT_END_SKEW_MS, latest - GUESS_AHEAD_MAX_MS);
+    return Math.ceil(Math.min(latest, Math.max(least, this.#clock.wallMs()) + FRONT_END_SKEW_MS));
   }
 
   /**

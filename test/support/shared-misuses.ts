@@ -15,7 +15,7 @@ export const SHARED_MISUSES: readonly Misuse[] = [
     title: 'a semaphore with a different number of permits',
     error: ['count-mismatch', /semaphore 'it': declared with 2 units, not 3/],
     given: async ({ a, b, run }) => {
-      await run(semaphore(a.holdfast, 'it', { permits: 2 }).acquire());
+      await run(semaphore(a.holdfast, 'it', { permits: 2 }).acquire({ permits: 2 }));
       return () => semaphore(b.holdfast, 'it', { permits: 3 }).tryAcquire();
     },
   },

@@ -19,6 +19,20 @@ export const CLOCK_MUTANTS = [
     replace: 'export const FRONT_END_SKEW_MS = 0;',
   },
   {
+    name: 'token-from-the-latest-time',
+    realBug: 'each process has another bound of the time, so a free lock refuses those behind',
+    file: 'lib/hold/held-row.ts',
+    find: 'time.forToken()',
+    replace: 'now',
+  },
+  {
+    name: 'token-from-any-wall-clock',
+    realBug: 'a wall clock that is far behind restarts the tokens of a deleted row too low',
+    file: 'lib/table/time.ts',
+    find: 'Math.max(least, this.#clock.wallMs())',
+    replace: 'this.#clock.wallMs()',
+  },
+  {
     name: 'drift-ignored',
     realBug: 'an old measurement is used as if clocks did not drift',
     file: TABLE_CLOCK,

@@ -27,6 +27,17 @@ describe('misuse', () => {
       expect(stage.table.snapshot()).toEqual(before);
     },
   );
+
+  test('gives back a free permit that it took with a different number of permits', async () => {
+    const { stage, a, b, run } = await sceneOf(new Stage());
+    const right = semaphore(a.holdfast, 'it', { permits: 2 });
+    await run(right.acquire());
+    const wrong = semaphore(b.holdfast, 'it', { permits: 3 }).tryAcquire();
+    await expect(run(wrong)).rejects.toMatchObject({ code: 'count-mismatch' });
+    await stage.advance(20);
+    expect(b.sent.slice(-2)).toEqual(['taken', 'released']);
+    expect(await run(right.explain())).toMatchObject({ free: 1, holders: [{ label: 'a' }] });
+  });
 });
 
 interface Releasable {
