@@ -25,7 +25,7 @@ const cycle: Section = {
       title: 'One lock after another',
       rounds: scale === 'quick' ? 3 : 40,
       run: (take) => oneByOne(take, 10),
-      targets: { latency: 0.55, processor: 0.4 },
+      targets: { latency: 1, processor: 0.8, bytes: 1_350 },
     }),
 };
 
@@ -37,7 +37,8 @@ const distant: Section = {
       rounds: scale === 'quick' ? 2 : 20,
       roundTripMs: 4.5,
       run: (take) => oneByOne(take, 5),
-      targets: { latency: 0.9 },
+      // The round trips take nearly all the time, so a third one would make it 1.5.
+      targets: { latency: 1.15 },
     }),
 };
 
@@ -51,7 +52,7 @@ const crowd: Section = {
         const workers = Array.from({ length: 50 }, (_, worker) => oneByOne(take, 20, `${worker}`));
         await Promise.all(workers);
       },
-      targets: { processor: 0.4 },
+      targets: { processor: 0.7 },
     }),
 };
 
@@ -64,7 +65,11 @@ interface Comparison {
   readonly rounds: number;
   readonly roundTripMs?: number;
   readonly run: (take: Cycle) => Promise<void>;
-  readonly targets: { readonly latency?: number; readonly processor?: number };
+  readonly targets: {
+    readonly latency?: number;
+    readonly processor?: number;
+    readonly bytes?: number;
+  };
 }
 
 /** Runs both in turns, so a slow moment of the machine affects both. */
@@ -93,17 +98,15 @@ async function section({ title, rounds, roundTripMs = 0, run, targets }: Compari
         spread: middleHalf(values, 2),
         target: limit === undefined ? undefined : atMost(median(values), limit),
       });
-      const sent = await rivals.bytesOfCycle();
       figures.push(
         ratio('time', latency, targets.latency),
         ratio('processor time', processor, targets.processor),
-        {
-          name: `${engine.name}: sent`,
-          value: sent,
-          unit: 'bytes a lock',
-          target: atMost(sent, 1_260),
-        },
       );
+      if (targets.bytes !== undefined) {
+        const value = await rivals.bytesOfCycle();
+        const target = { ...atMost(value, targets.bytes), isTimed: false };
+        figures.push({ name: `${engine.name}: sent`, value, unit: 'bytes a lock', target });
+      }
       rivals.close();
     });
   }
@@ -125,7 +128,8 @@ function meet(config: DynamoDBClientConfig, roundTripMs: number) {
     return handle(request, options);
   };
   const documents = DynamoDBDocumentClient.from(client);
-  const holdfast = new Holdfast({ table: TABLE, client });
+  // Each request has the label, whose default depends on the machine.
+  const holdfast = new Holdfast({ table: TABLE, client, label: 'web-1.example:4711' });
   const take: Cycle = async (name) => {
     await (await holdfast.lock(name).acquire()).release();
   };

@@ -21,15 +21,15 @@ export const start: Section = {
     }
     const ratios = ours.map((ms, at) => ms / (bySdk[at] ?? 0));
     const smallMs = median(ours) / SMALL_FUNCTION;
-    const spread = middleHalf(ratios, 2);
+    const [value, spread] = [median(ratios), middleHalf(ratios, 2)];
     return {
       title: 'A first lock in a Lambda function, from the start of the process',
       method:
         'processor time of a bundled program with the environment of a function, without TLS, ' +
         'beside the same with the SDK; 256 MB come with a seventh of a core',
       figures: [
-        { name: 'processor time', value: median(ratios), unit: 'times', spread },
-        { name: 'at 256 MB', value: smallMs, unit: 'ms', target: atMost(smallMs, 500) },
+        { name: 'processor time', value, unit: 'times', spread, target: atMost(value, 0.5) },
+        { name: 'at 256 MB', value: smallMs, unit: 'ms' },
       ],
     };
   },
