@@ -28,6 +28,8 @@ export interface HoldRequest {
   readonly isFinal: boolean;
   /** Value that the holder publishes. */
   readonly value?: PlainValue | undefined;
+  /** True if a take must show whether it has created the row. */
+  readonly notesPrior?: boolean | undefined;
 }
 
 /** An acquisition in progress. */

@@ -27,6 +27,8 @@ export interface Terms<Made extends Hold = Hold> extends Resource {
   readonly canGrow?: boolean | undefined;
   readonly leaseMs?: number | undefined;
   readonly value?: PlainValue | undefined;
+  /** True if a take must show whether it has created the row. The same for all its callers. */
+  readonly notesPrior?: boolean | undefined;
   /** Creates the caller's hold. @default a plain {@link Hold} */
   readonly make?: ((parts: HoldParts) => Made) | undefined;
 }
@@ -69,7 +71,7 @@ export class Holds {
    */
   queue<Made extends Hold>(terms: Terms<Made>): LocalQueue<Made> {
     const { row, queues } = this.#find(terms);
-    const { units, limit, leaseMs, value } = terms;
+    const { units, limit, leaseMs, value, notesPrior } = terms;
     const invocation = this.client.invocations.current;
     const key = JSON.stringify([units, limit, leaseMs, value, invocation?.number]);
     const known = queues.get(key);
@@ -85,7 +87,7 @@ export class Holds {
       row,
       make: (parts) => terms.make?.(parts) ?? (new Hold(parts) as Made),
       canGrow: terms.canGrow ?? false,
-      request: () => ({ units, limit, leaseMs: leaseNow(), value, isFinal: !renews }),
+      request: () => ({ units, limit, leaseMs: leaseNow(), value, isFinal: !renews, notesPrior }),
       sessionNow: renews ? () => this.#session(leaseNow()) : undefined,
       closing,
       inTurn: (send) => retryInTurn(this.runtime, `take of ${row.name}`, closing, send),

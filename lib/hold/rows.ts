@@ -88,6 +88,8 @@ export interface Claim {
   readonly id: string;
   readonly units: number;
   readonly limit: number;
+  /** True if a take must show whether it has created the row: see {@link wasCreatedWith}. */
+  readonly notesPrior?: boolean | undefined;
 }
 
 /** Callers in the same process can pass a grant on this often, each with a token of its own. */
@@ -173,20 +175,30 @@ function digitsOf(attribute: Attribute | undefined): string {
  * - `waiting = :none`: a newcomer does not overtake the queue.
  * - no `#held`: a second copy would subtract the units twice.
  */
-const TAKE = updateText(
-  'SET #held = :entry, #free = if_not_exists(#free, :limit) - :units, ' +
-    'waiting = :none, revision = :token + :spare, changedAt = :now, ' +
-    '#epoch = if_not_exists(#epoch, :token), #ttl = if_not_exists(keep, :ttl), event = :event',
+const MAY_TAKE =
   'attribute_not_exists(revision) OR (revision < :token AND #free >= :units ' +
-    'AND waiting = :none AND attribute_not_exists(#held))',
-);
+  'AND waiting = :none AND attribute_not_exists(#held))';
+const TAKING =
+  'SET #held = :entry, #free = if_not_exists(#free, :limit) - :units, ' +
+  'waiting = :none, revision = :token + :spare, changedAt = :now, ' +
+  '#epoch = if_not_exists(#epoch, :token), #ttl = if_not_exists(keep, :ttl), event = :event';
+const TAKE = updateText(TAKING, MAY_TAKE);
+const TAKE_AND_NOTE = updateText(`${TAKING}, #prior = if_not_exists(revision, :token)`, MAY_TAKE);
 
 export function take(row: ItemAddress, claim: Claim, entry: Entry, now: number): WriteStatement {
-  return updateOf(row, TAKE, namesOf(claim), {
+  return updateOf(row, claim.notesPrior ? TAKE_AND_NOTE : TAKE, namesOf(claim), {
     ...granting(entry, now),
     ':limit': claim.limit,
     ':none': 0,
   });
+}
+
+/**
+ * True if the take with this token has created the row: any other finds a smaller revision. `epoch`
+ * can't tell, because a take also sets it in a row that 1.0.0-rc.1 has created.
+ */
+export function wasCreatedWith(row: Row | undefined, token: number): boolean {
+  return numberOf(row?.item.prior) === token;
 }
 
 /**

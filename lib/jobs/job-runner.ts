@@ -1,7 +1,7 @@
 import { runWith } from '../hold/body.ts';
 import type { Hold, HoldParts } from '../hold/hold.ts';
 import { Holdable, type HolderInfo, type LeaseOptions } from '../hold/holdable.ts';
-import type { Holds } from '../hold/holds.ts';
+import type { Holds, Terms } from '../hold/holds.ts';
 import type { Resource } from '../table/client.ts';
 import type { Failure } from '../table/engine.ts';
 import { failureOf } from '../table/failure.ts';
@@ -19,6 +19,8 @@ const THROTTLED_POLL_MS = 500;
 /** Each try gives up after 5 seconds, and a crowd can throttle the key for longer. */
 const RETRIES_MS = OUTAGE_MAX_MS.wait - OUTAGE_MAX_MS.try;
 
+type JobLock = Resource & Pick<Terms, 'notesPrior'>;
+
 /** Result of {@link JobRunner.tryRun}. */
 type RunAttempt<Value> =
   | { readonly kind: 'ran'; readonly value: Value }
@@ -31,11 +33,11 @@ type RunAttempt<Value> =
  */
 export class JobRunner {
   readonly #holds: Holds;
-  readonly #resource: Resource;
+  readonly #resource: JobLock;
   readonly #signal: AbortSignal;
 
   /** @param signal ends waits and retries, but not a running body */
-  constructor(holds: Holds, resource: Resource, signal: AbortSignal) {
+  constructor(holds: Holds, resource: JobLock, signal: AbortSignal) {
     this.#holds = holds;
     this.#resource = resource;
     this.#signal = signal;

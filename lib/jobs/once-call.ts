@@ -10,10 +10,12 @@ import { failureOf } from '../table/failure.ts';
 import type { Invocation } from '../table/invocation.ts';
 import { NO_TIME, OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
+import { instantOf } from '../table/table-clock.ts';
 import { type DerivedAbort, onAbort } from '../util/abort.ts';
 import { deriveDeadline } from '../util/clock.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import { warn } from '../util/warn.ts';
+import { type Absence, isStillAbsent, noteAbsence } from './absence.ts';
 import { wasInterrupted } from './job-hold.ts';
 import { JobRunner } from './job-runner.ts';
 import { outcomeOf } from './outcome.ts';
@@ -50,6 +52,8 @@ interface Duplicates {
   turns: SharedCalls;
   /** The result with the largest token. */
   newest?: Result;
+  /** Set if the last read found no result. */
+  absence?: Absence | undefined;
   /** Label of the process that had the lock at the last attempt. */
   heldBy?: string | undefined;
   /** Time since which the caller whose turn it is has been waiting for another process. */
@@ -180,7 +184,8 @@ class OnceCall {
     const { clock, requestTimeoutMs } = runtime.client;
     const { signal } = this.#deadline;
     const duplicates = this.#duplicates;
-    const runner = new JobRunner(holdsOf(runtime), { kind: KIND, name: key }, signal);
+    const lock = { kind: KIND, name: key, notesPrior: true };
+    const runner = new JobRunner(holdsOf(runtime), lock, signal);
     const run = (hold: Hold) => {
       // A function that goes on after its lock is lost must not keep the others from taking over.
       onAbort([hold.signal], endTurn);
@@ -212,7 +217,8 @@ class OnceCall {
     this.#duplicates.heldBy = label;
     this.#duplicates.watchedSinceMs = undefined;
     // Another run may have ended before this process got the lock.
-    const before = await this.#read();
+    const { absence } = this.#duplicates;
+    const before = isStillAbsent(runtime.client, absence, hold) ? undefined : await this.#read();
     if (this.#applies(before)) return before;
     signal?.throwIfAborted();
     // If reading the record took long, the lock may be lost and another process may run by now.
@@ -256,7 +262,9 @@ class OnceCall {
     const { runtime } = this.#call;
     const { client } = runtime;
     const read = async (): Promise<Reply<Result>> => {
+      const sent = instantOf(client.clock);
       const reply = await client.read(this.#address, true, resultOf);
+      this.#duplicates.absence = noteAbsence(client, reply, sent);
       const isUsable = 'failure' in reply || client.time.isKnown;
       return isUsable ? reply : { kind: 'failed', failure: NO_TIME };
     };

@@ -58,7 +58,8 @@ export function once(
  * If the process that runs `fn` dies, the function of another caller runs after its lease. So `fn`
  * can start more than once: make it harmless to repeat, or use `hold.fence()` for its writes.
  *
- * Costs one read if there is a result, and two reads and three writes to run the function.
+ * Costs one read if there is a result, and one read and three writes to run the function. A key
+ * that was used in the last week takes a second read to run it again.
  *
  * @param key any string of 1 to 1,024 bytes
  * @param fn its result is converted to JSON and back, even in this process: at most 300 KB

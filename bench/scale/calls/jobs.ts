@@ -19,6 +19,10 @@ const takePartitions =
 export const jobs: Cases = {
   '`once()` that runs the function': (world) =>
     world.costOf(() => once(world.holdfast, 'a', () => 1)),
+  '`once()` that runs it again within a week': async (world) => {
+    await once(world.process().holdfast, 'a', () => 1, { keepMs: 0 });
+    return world.costOf(() => once(world.holdfast, 'a', () => 1));
+  },
   '`once()` that finds a result': async (world) => {
     await once(world.process().holdfast, 'a', () => 1);
     return world.costOf(() => once(world.holdfast, 'a', () => 1));

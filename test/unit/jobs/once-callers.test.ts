@@ -80,7 +80,7 @@ describe('duplicates in one process', () => {
     await stage.run(
       Promise.all(Array.from({ length: 1_000 }, (_, i) => call(a, 'a', 9, options(i)))),
     );
-    expect(a.sent).toEqual(['read', 'taken', 'read', 'other', 'released']);
+    expect(a.sent).toEqual(['read', 'taken', 'other', 'released']);
   });
 });
 
@@ -133,9 +133,11 @@ guarantee(
   { without: 'once-starts-for-nobody' },
   async (library) => {
     const work = vi.fn();
-    // Each of the three requests before the start takes 10 ms.
+    // Each request before the start takes 10 ms. A key that was used before needs a third.
     for (const afterMs of [0, 5, 15, 25]) {
       const stage = new Stage(library);
+      const { holdfast } = stage.process('earlier');
+      if (afterMs > 20) await stage.run(library.once(holdfast, 'it', () => 1, { keepMs: 0 }));
       const leave = new AbortController();
       const options = { signal: leave.signal };
       const left = library.once(stage.process('a').holdfast, 'it', work, options).catch(String);

@@ -31,11 +31,11 @@ describe('once', () => {
     expect(await stage.run(call(stage.process('e'), keep))).toBe('e');
   });
 
-  test('costs two reads and three writes to run, and one read afterwards', async () => {
+  test('costs one read and three writes to run, and one read afterwards', async () => {
     const stage = new Stage();
     const a = stage.process('a');
     await stage.run(Promise.all([call(a), call(a)]));
-    expect(a.sent).toEqual(['read', 'taken', 'read', 'other', 'released']);
+    expect(a.sent).toEqual(['read', 'taken', 'other', 'released']);
     a.sent.length = 0;
     expect(await stage.run(call(a))).toBe('a');
     expect(a.sent).toEqual(['read']);
@@ -255,6 +255,8 @@ guarantee(
         await sleep(process.clock, 30_000);
       });
     };
+    // After an earlier run, `a` has to read under the lock.
+    await stage.run(call(stage.process('earlier'), { keepMs: 0 }, library.once));
     a.isCutOff = (name) => name !== 'taken' && a.count('taken') > 0;
     const both = [work(a)];
     await stage.advance(500);
