@@ -9,7 +9,7 @@ import { HoldfastError } from '../util/errors.ts';
 import { type HeadPoller, headPoller } from '../watch/head-poller.ts';
 import { Recent } from './recent.ts';
 import { isUnderWay } from './rollout.ts';
-import { type RolloutState, rolloutState } from './rollout-machine.ts';
+import { outcomeBefore, type RolloutState, rolloutState } from './rollout-machine.ts';
 import {
   addressOf,
   HEAD,
@@ -148,7 +148,7 @@ export class Chain {
   /** State of a version's rollout. `undefined` if it had none, or that is not known any more. */
   async rolloutOf(number: number, head: Head): Promise<RolloutState | undefined> {
     if (number === head.version) return rolloutState(head, this.#client.time.known()?.earliest);
-    return (await this.find(number + 1, head))?.parentOutcome;
+    return outcomeBefore(await this.find(number + 1, head));
   }
 
   async write(version: Version, sender: Sender): Promise<void> {

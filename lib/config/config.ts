@@ -45,7 +45,7 @@ import { Replica } from './replica.ts';
 import { readReports, report } from './reports.ts';
 import { predecessorOf, standing } from './rollout.ts';
 import { RolloutControl } from './rollout-control.ts';
-import type { RolloutState } from './rollout-machine.ts';
+import { outcomeBefore, type RolloutState } from './rollout-machine.ts';
 import { type Head, NOTHING, type ReaderReport, type Version } from './rows.ts';
 import { type ConfigEvent, placeOf, watchEvery, watchLatest } from './watch.ts';
 
@@ -338,7 +338,7 @@ export class Config<Output, Input = Output> {
     const newest = await this.#chain.rolloutOf(head.version, head);
     const entries = versions.map((entry, index): HistoryEntry => {
       const { version, publishedAt, by, note, repeats } = entry;
-      const rollout = version === head.version ? newest : versions[index + 1]?.parentOutcome;
+      const rollout = version === head.version ? newest : outcomeBefore(versions[index + 1]);
       const value = documentOf(entry);
       return { version, value, publishedAt, by, note, repeats, ...(rollout && { rollout }) };
     });

@@ -1,5 +1,5 @@
 import { elapsedMs, isUnderWay, lengthOf, percentAt } from './rollout.ts';
-import type { Head, Rollout, RolloutOutcome } from './rows.ts';
+import type { Head, Rollout, RolloutOutcome, Version } from './rows.ts';
 
 /**
  * The states of a rollout, and the orders that change them.
@@ -93,6 +93,12 @@ export function finalOutcome(
 ): RolloutOutcome | undefined {
   if (!isUnderWay(head.rollout, nowMs)) return endedState(head);
   return { state: 'superseded', cause: 'request', ...publication };
+}
+
+/** How the rollout of the version before this one ended. `undefined` if it had none. */
+export function outcomeBefore(next: Version | undefined): RolloutOutcome | undefined {
+  // 1.0.0-rc.2 records only that the fleet did not get that version.
+  return next?.parentOutcome ?? (next?.replaces && { state: 'aborted' });
 }
 
 /** Outcome of a rollout that is not under way. */

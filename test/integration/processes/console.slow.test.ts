@@ -261,7 +261,7 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     expect(await shared.history()).toHaveLength(2);
   });
 
-  it('closes a dialog about a rollout when another one begins', async () => {
+  it('closes a dialog about a rollout when another one begins, and tells how both end', async () => {
     const staged = config(operator, 'staged');
     await staged.publish(1);
     const rollout = { steps: [{ percent: 10, forMs: 600_000 }] };
@@ -273,6 +273,17 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     await staged.publish(3, { rollout, supersede: true });
     await page.getByRole('dialog').waitFor({ state: 'hidden' });
     await page.getByText('Version 3 runs on 10%').waitFor();
+    const expand = (version: number) =>
+      page.locator('summary strong', { hasText: `${version}` }).click();
+    await expand(2);
+    await page.getByText('Rollout superseded by operator').waitFor();
+    await staged.rollout.abort({ note: 'too slow' });
+    const aborted = page.getByText('Rollout aborted by operator: too slow');
+    await aborted.waitFor();
+    await staged.publish(4);
+    await page.getByText('Version 3 was rolled back').waitFor({ state: 'hidden' });
+    await expand(3);
+    await aborted.waitFor();
   });
 
   it('keeps other views working when one fails to render', async () => {

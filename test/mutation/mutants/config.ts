@@ -158,7 +158,7 @@ export const CONFIG_MUTANTS = [
     name: 'rollout-outcome-forgotten',
     realBug: 'only the head knows how a rollout ended, and the next version replaces that',
     file: CHAIN,
-    find: '(await this.find(number + 1, head))?.parentOutcome',
+    find: 'outcomeBefore(await this.find(number + 1, head))',
     replace: 'undefined',
   },
   {

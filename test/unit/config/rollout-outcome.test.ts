@@ -184,3 +184,16 @@ guarantee(
     (await supersede(library, HOLDING)) === '2' &&
     (await supersede(library, undefined, 30_000)) === '1,2',
 );
+
+test('an abort outlasts the next version, also if its publisher records no outcome', async () => {
+  const { configs, stage, pipeline, operator } = await rollingOut();
+  await stage.run(operator.rollout.abort());
+  await configs.publishes(operator, 3);
+  for (const { parentOutcome: _, pk, sk, ...row } of configs.rows('version#')) {
+    await stage.table.write({ kind: 'put', item: { ...row, pk: `${pk}`, sk: `${sk}` } });
+  }
+  const aborted = { outcome: 'rejected', rollout: { state: 'aborted' } };
+  expect(await stage.run(pipeline.converged({ version: 2 }))).toMatchObject(aborted);
+  const history = await stage.run(pipeline.history());
+  expect(history.map(({ rollout }) => rollout)).toEqual([undefined, aborted.rollout, undefined]);
+});
