@@ -83,7 +83,7 @@ export function documentStatement(
   keys: readonly string[],
 ): PolicyStatement {
   return new PolicyStatement({
-    actions: ['dynamodb:GetItem', 'dynamodb:BatchGetItem', 'dynamodb:PutItem'],
+    actions: [...READING, 'dynamodb:PutItem'],
     resources: [table.tableArn],
     conditions: onlyPartitions(keys),
   });

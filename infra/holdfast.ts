@@ -1,4 +1,4 @@
-import { Names, Stack, Token, TokenComparison } from 'aws-cdk-lib';
+import { Names, Reference, Stack, Token, TokenComparison, Tokenization } from 'aws-cdk-lib';
 import { type ITableV2, type TableAttributesV2, TableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import { EventBus, type IEventBus } from 'aws-cdk-lib/aws-events';
 import { Grant, type IGrantable, type PolicyStatement } from 'aws-cdk-lib/aws-iam';
@@ -202,7 +202,7 @@ export class Holdfast extends Construct {
    */
   guardRollout(guarded: GuardedRollout): RolloutGuard {
     checkGuarded(guarded, 'guardRollout');
-    const stack = Stack.of(Construct.isConstruct(guarded.alarm) ? guarded.alarm : this);
+    const stack = Stack.of(findOwner(guarded.alarm) ?? this);
     const differs = (part: 'account' | 'region') =>
       Token.compareStrings(stack[part], Stack.of(this)[part]) === TokenComparison.DIFFERENT;
     if (differs('account') || differs('region')) {
@@ -278,6 +278,12 @@ export class Holdfast extends Construct {
     const { actions, resources, conditions } = statement;
     return Grant.addToPrincipal({ grantee, actions, resourceArns: resources, conditions });
   }
+}
+
+/** The alarm itself or, for `{ alarmName }`, the construct that the name refers to. */
+function findOwner(alarm: GuardedRollout['alarm']): Construct | undefined {
+  if (Construct.isConstruct(alarm)) return alarm;
+  return Tokenization.reverseString(alarm.alarmName).tokens.find(Reference.isReference)?.target;
 }
 
 function importTable(scope: Construct, existing: TableAttributesV2 | ITableV2): ITableV2 {

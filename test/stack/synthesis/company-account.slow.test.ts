@@ -64,7 +64,9 @@ describe('a table in its own stack', () => {
   test('has its rollouts guarded by one function beside the alarms', async () => {
     const { data, service } = await synthesizeSplit({ alarms: true }, (holdfast, stack) => {
       for (const name of ['limits', 'flags']) {
-        holdfast.guardRollout({ alarm: createAlarm(stack, name), namespace: 'photos', name });
+        const created = createAlarm(stack, name);
+        const alarm = name === 'limits' ? created : { alarmName: created.alarmName };
+        holdfast.guardRollout({ alarm, namespace: 'photos', name });
       }
     });
     expect(listAll(data, 'Lambda::Function')).toEqual([]);

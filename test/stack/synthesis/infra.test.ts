@@ -317,6 +317,8 @@ describe('a grant', SLOW, () => {
     const may = asksOf(template, 'HoldfastRolloutGuard');
     expect(may('dynamodb:PutItem', ['photos#config#limits'])).toBe(true);
     expect(may('dynamodb:PutItem', ['photos#config#limits2'])).toBe(false);
+    // It looks into the history if the rollout has been finished, or another version overtakes it.
+    expect(may('dynamodb:Query', ['photos#config#limits'])).toBe(true);
     expect(may('dynamodb:DeleteItem', ['photos#config#limits'])).toBe(false);
     expect(may('dynamodb:PutItem')).toBe(false);
     const [alarmed] = resources(template, 'AWS::Events::Rule').filter(
