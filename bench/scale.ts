@@ -18,6 +18,7 @@ import { coldConfig } from './scale/cold-config.ts';
 import { coldView } from './scale/cold-view.ts';
 import { FLEET_SECTIONS } from './scale/fleet/sections.ts';
 import { onceBurst, schedules } from './scale/jobs.ts';
+import { shards } from './scale/shards.ts';
 import { slotBursts } from './scale/slots.ts';
 import { standbys } from './scale/standbys.ts';
 
@@ -29,6 +30,7 @@ await runBenchmark('scale', [
   bursts,
   permits,
   overload,
+  shards,
   slotBursts,
   standbys,
   onceBurst,

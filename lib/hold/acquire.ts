@@ -307,11 +307,14 @@ export class Acquisition {
  */
 function checkSize(name: string, row: Row, { id, units, limit }: Contender): void {
   if (!accepts(row, limit)) {
-    const message = `${name}: declared with ${sizesOf(row)[0]} units, not ${limit}`;
+    const difference = row.item.shards
+      ? "the option 'shards', which this process lacks"
+      : `${sizesOf(row)[0]} units, not ${limit}`;
+    const message = `${name}: declared with ${difference}`;
     throw new HoldfastError('count-mismatch', message);
   }
   const others = row.holders.filter((holder) => holder.id !== id);
   if (others.length < HOLDERS_MAX || row.free < units) return;
   const message = `${name}: permits are free, but it admits only ${HOLDERS_MAX} holders at a time`;
-  warn('HOLDFAST_HOLDERS_LIMIT', `${message}. For more, use slots() from holdfast/naming`);
+  warn('HOLDFAST_HOLDERS_LIMIT', `${message}. For more, use the option 'shards', under a new name`);
 }

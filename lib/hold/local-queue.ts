@@ -99,15 +99,27 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     return this.#grants.size === 0 && this.#callers.size === 0 && this.#acquisition === undefined;
   }
 
-  /** Takes the units if they are free and no one waits for them. */
-  tryAcquire(outageMaxMs: number = OUTAGE_MAX_MS.try, idSuffix?: string): Promise<TryResult<Made>> {
-    const result = this.#try(outageMaxMs, idSuffix);
+  /**
+   * Takes the units if they are free and no one waits for them.
+   *
+   * @param stop must also abort when the instance closes, or the invocation ends
+   */
+  tryAcquire(
+    outageMaxMs: number = OUTAGE_MAX_MS.try,
+    idSuffix?: string,
+    stop = this.#options.closing,
+  ): Promise<TryResult<Made>> {
+    const result = this.#try(stop, outageMaxMs, idSuffix);
     this.#options.track(result);
     return result;
   }
 
-  async #try(outageMaxMs: number, idSuffix?: string): Promise<TryResult<Made>> {
-    const { row, request, closing, inTurn, track } = this.#options;
+  async #try(
+    closing: AbortSignal,
+    outageMaxMs: number,
+    idSuffix?: string,
+  ): Promise<TryResult<Made>> {
+    const { row, request, inTurn, track } = this.#options;
     closing.throwIfAborted();
     const attempt = {
       row,

@@ -5,6 +5,7 @@ import type { Terms } from '../hold/holds.ts';
 import { type Holder, labelOf } from '../hold/rows.ts';
 import { checkName } from '../runtime/options.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { findShardNumber, shardResource } from './shards/shard-rows.ts';
 import { Slot, slotResource } from './slots.ts';
 
 /** The exported hold of a lock, as plain JSON. */
@@ -21,8 +22,10 @@ export interface ExportedPermits {
   readonly semaphore: string;
   /** Number of permits held. */
   readonly permits: number;
-  /** Number of permits that the semaphore was declared with. */
+  /** Number of permits that the semaphore was declared with, or those of its shard. */
   readonly limit: number;
+  /** Number of the shard that the permits are from, if the semaphore has shards. */
+  readonly shard?: number;
   /** Identifies the hold. */
   readonly id: string;
 }
@@ -51,7 +54,15 @@ export function exportedOf(
   if (kind === 'slots' && hold.number !== undefined)
     return { slots: name, number: hold.number, id };
   if (kind === 'semaphore') {
-    return { semaphore: name, permits: entry.units, limit: row.last?.declared ?? entry.units, id };
+    const limit = row.last?.declared ?? entry.units;
+    const shard = findShardNumber(row.resource);
+    return {
+      semaphore: name,
+      permits: entry.units,
+      limit,
+      ...(shard !== undefined && { shard }),
+      id,
+    };
   }
   throw new InvalidArgumentError('hold', 'a lock, permits of a semaphore or a slot', hold.name);
 }
@@ -72,9 +83,11 @@ export function busyError(name: string, borrower: Holder): HoldfastError {
 }
 
 function parse(fields: Partial<ExportedHold & ExportedPermits & ExportedSlot>): Terms | undefined {
-  const { lock, semaphore, permits, limit, slots, number } = fields;
+  const { lock, semaphore, permits, limit, shard, slots, number } = fields;
   if (typeof lock === 'string') return { kind: 'lock', name: lock, units: 1, limit: 1 };
   if (typeof semaphore === 'string' && isCount(permits) && isCount(limit)) {
+    if (isCount(shard)) return { ...shardResource(semaphore, shard), units: permits, limit };
+    if (shard !== undefined) return undefined;
     return { kind: 'semaphore', name: semaphore, units: permits, limit, canGrow: true };
   }
   if (typeof slots !== 'string' || !isCount(number)) return undefined;

@@ -1,3 +1,4 @@
+import type { HeldRow } from '../hold/held-row.ts';
 import type { SharedHold } from '../hold/hold.ts';
 import {
   type AcquireOptions,
@@ -10,28 +11,40 @@ import {
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
 import type { LocalQueue } from '../hold/local-queue.ts';
-import { unitsOf } from '../hold/rows.ts';
+import { type Row, unitsOf } from '../hold/rows.ts';
 import { checkName } from '../runtime/options.ts';
 import { retryInTurn } from '../runtime/retry-turns.ts';
-import { HoldfastError } from '../util/errors.ts';
+import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkWait, checkWhole, warnUnknown } from '../util/option-checks.ts';
 import { type PermitHolder, permitHoldersOf } from './deprecated.ts';
+import { type Layout, PERMITS_MAX, PLACEHOLDER_ID, parseLayout } from './shards/layout.ts';
+import { LocalShards } from './shards/local-shards.ts';
+import { ShardRows } from './shards/shard-rows.ts';
+import { ShardedPermits } from './shards/sharded-permits.ts';
 
-const PERMITS_MAX = 1_000_000;
+const SHARDS_MAX = 1_000;
 const KIND = 'semaphore';
 
 /** Options of a {@link Semaphore}. */
 export interface SemaphoreOptions {
   /**
-   * Number of permits, from 1 to 1,000,000, for at most 64 holders at a time. All processes must
-   * declare the same number, unless `resize()` has changed it.
+   * Number of permits, from 1 to 1,000,000, for at most 64 holders in each shard. All processes
+   * must declare the same number, unless `resize()` has changed it.
    */
   readonly permits: number;
+  /**
+   * Splits the permits among this many rows, up to 1,000, for more holders and more grants a
+   * second. About five permits for each work best. The total stays a strict limit, but a claim must
+   * fit into one shard, waiters are in order only within theirs, and `resize()` is refused. The
+   * first use of a name fixes both numbers for good.
+   * @default 1
+   */
+  readonly shards?: number | undefined;
 }
 
 /** Number of permits to acquire. */
 export interface PermitOptions {
-  /** A whole number, up to the declared permits. @default 1 */
+  /** A whole number, up to the declared permits, or to those of the smallest shard. @default 1 */
   readonly permits?: number | undefined;
 }
 
@@ -42,7 +55,8 @@ export interface PermitOptions {
  * - No more permits are validly held than there are, as long as monotonic clocks are off by less
  *   than 500 parts per million.
  * - Waiting processes are served in order of arrival; beyond ten of them, nearly so. Those that
- *   want few permits do not overtake one that wants many.
+ *   want few permits do not overtake one that wants many. With `shards`, that is true within
+ *   each shard, and no one keeps waiting while another shard has the permits free.
  * - The permits of a dead process return after its lease.
  *
  * It does *not* fence. A holder that was paused past its lease continues next to its successor, and
@@ -53,21 +67,26 @@ export class Semaphore {
   readonly name: string;
   /** Number of permits declared here. {@link resize} may have changed the actual number. */
   readonly permits: number;
+  /** Number of shards declared here. */
+  readonly shards: number;
   readonly #holds: Holds;
 
   /** @internal */
   constructor(holds: Holds, name: string, options: SemaphoreOptions) {
     checkName(name);
-    warnUnknown('semaphore()', options, ['permits']);
+    warnUnknown('semaphore()', options, ['permits', 'shards']);
     checkWhole('permits', options?.permits, 1, PERMITS_MAX);
+    const { shards = 1 } = options;
+    checkWhole('shards', shards, 1, Math.min(options.permits, SHARDS_MAX));
     this.name = name;
+    this.shards = shards;
     this.permits = options.permits;
     this.#holds = holds;
   }
 
   /**
    * Acquires permits if enough are free and no one waits, and returns at once. Costs and errors are
-   * those of `Lock.tryAcquire`.
+   * those of `Lock.tryAcquire`. With `shards`, it tries up to four, and then reads them all.
    */
   async tryAcquire(
     options: PermitOptions & LeaseOptions = {},
@@ -79,8 +98,8 @@ export class Semaphore {
 
   /**
    * Waits until the permits are acquired. Costs and errors are those of `Lock.acquire`. At
-   * most 64 holds exist at a time; further callers wait, even if permits are free, and the process
-   * emits a warning. `slots` has no such limit.
+   * most 64 holds exist in a shard; further callers wait, even if permits are free, and the process
+   * emits a warning.
    */
   async acquire(options: PermitOptions & AcquireOptions = {}): Promise<SharedHold> {
     checkWait({ ...options }, 'permits', 'leaseMs');
@@ -99,12 +118,14 @@ export class Semaphore {
   }
 
   /**
-   * Returns the current holders and waiters. Costs one consistent read.
+   * Returns the current holders and waiters. Costs one consistent read, and one for each shard.
    *
    * @throws `store-unavailable` if the table does not respond for 5 seconds
    */
   async explain(): Promise<HoldStatus> {
-    return this.#some().explain();
+    const row = this.#row;
+    const status = await this.#whole().explain();
+    return this.#findShards(row.last)?.explain() ?? status;
   }
 
   /**
@@ -114,18 +135,23 @@ export class Semaphore {
    * @throws `store-unavailable` if the table does not respond for 5 seconds
    */
   async end(id: string, options: EndOptions = {}): Promise<void> {
-    return this.#some().end(id, options);
+    if (id === PLACEHOLDER_ID) return;
+    const row = this.#row;
+    await this.#whole().end(id, options);
+    const shard = await this.#findShards(row.last)?.findHold(id);
+    if (shard) await new Holdable(this.#holds, { ...shard, units: 1, limit: 1 }).end(id, options);
   }
 
   /**
    * Changes the number of permits permanently and for all processes. They may declare the new
    * number, the original one, or one of the last 16.
    *
-   * @throws `permits-held` if more permits are currently held, `invalid-argument`,
-   *   `store-unavailable`
+   * @throws `permits-held` if more permits are currently held, `invalid-argument` (also if it
+   *   has shards), `store-unavailable`
    */
   async resize(permits: number): Promise<void> {
     checkWhole('permits', permits, 1, PERMITS_MAX);
+    if (this.shards > 1) throw this.#notResizable();
     const { runtime } = this.#holds;
     const title = `semaphore '${this.name}'`;
     const held = await retryInTurn(runtime, title, runtime.overdue, () => this.#resize(permits));
@@ -139,7 +165,8 @@ export class Semaphore {
     let held = 0;
     let firstRevision: number | undefined;
     const resize = () =>
-      this.#holds.row({ kind: KIND, name: this.name }).amend((row) => {
+      this.#row.amend((row) => {
+        if (parseLayout(row) !== undefined) throw this.#notResizable();
         held = unitsOf(row.holders);
         const growth = permits - row.free - held;
         // Even the present size needs one write, or an earlier resize that arrives late undoes it.
@@ -163,10 +190,47 @@ export class Semaphore {
 
   /** @internal */
   queue({ permits, ...lease }: PermitOptions & LeaseOptions): LocalQueue {
-    return this.#some(permits).queue(lease);
+    return this.#whole(permits).queue(lease);
   }
 
-  #some(permits = 1): Holdable {
+  /**
+   * Returns `undefined` if it was declared without shards.
+   *
+   * @internal
+   */
+  sharded({ permits = 1 }: PermitOptions): ShardedPermits | undefined {
+    if (this.shards === 1) return undefined;
+    checkWhole('permits', permits, 1, this.permits);
+    const most = Math.floor(this.permits / this.shards);
+    if (permits > most) {
+      const expected = `at most ${most}, the size of a shard (for more, declare fewer shards)`;
+      throw new InvalidArgumentError('permits', expected, permits);
+    }
+    const layout: Layout = { permits: this.permits, shards: this.shards };
+    return new ShardedPermits(LocalShards.of(this.#holds, this.name, layout), permits);
+  }
+
+  get #row(): HeldRow {
+    return this.#holds.row({ kind: KIND, name: this.name });
+  }
+
+  /** Returns the shards that its own row shows, whatever is declared here. */
+  #findShards(row: Row | undefined): ShardRows | undefined {
+    const layout = parseLayout(row);
+    return layout && new ShardRows(this.#holds, this.name, layout);
+  }
+
+  #notResizable(): InvalidArgumentError {
+    const expected = 'one without shards (for another size, use a new name)';
+    return new InvalidArgumentError('semaphore', expected, this.name);
+  }
+
+  #some(permits?: number): Holdable | ShardedPermits {
+    return this.sharded({ permits }) ?? this.#whole(permits);
+  }
+
+  /** Returns permits of the semaphore's own row. */
+  #whole(permits = 1): Holdable {
     checkWhole('permits', permits, 1, this.permits);
     return new Holdable(this.#holds, {
       kind: KIND,

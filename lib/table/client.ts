@@ -20,7 +20,7 @@ import type {
 } from './engine.ts';
 import { Invocations, RESERVE_MS } from './invocation.ts';
 import { paginate } from './pages.ts';
-import { holdSortKey, placeInGroup } from './schema.ts';
+import { holdSortKey, placeInGroup, SHARD } from './schema.ts';
 import { instantOf, TableClock } from './table-clock.ts';
 import { TimeKeeper } from './time.ts';
 
@@ -121,7 +121,9 @@ export class TableClient {
 
   /** Returns the key of a resource's row. */
   addressOf({ kind, name, part = holdSortKey(kind) }: Resource): ItemAddress {
-    return this.#address(`${kind}#${name}`, part);
+    // DynamoDB limits the writes of a partition, so each shard has its own.
+    const shard = part.startsWith(SHARD) ? `${part}#` : '';
+    return this.#address(`${shard}${kind}#${name}`, part);
   }
 
   /** Returns the key of a session's row. Holds carry the ids of their sessions. */

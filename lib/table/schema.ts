@@ -22,6 +22,9 @@ export function holdSortKey(kind: string): string {
   return `hold#${kind}`;
 }
 
+/** Prefix of the sort key of a semaphore's shard, and the kind in its partition key. */
+export const SHARD = 'shard#';
+
 /**
  * Prefix of a group member's sort key. A member is the row of its session, in the group's
  * partition.

@@ -1,0 +1,70 @@
+/**
+ * The row that fixes how a semaphore is split. It has the key of the semaphore without shards, so
+ * whichever declaration comes first keeps all others out. It never changes, and never expires.
+ */
+import { NEVER, numberOf, type Row, sizesOf, TOKENS_PER_MS } from '../../hold/rows.ts';
+import { encodeItem } from '../../table/codec.ts';
+import type { ItemAddress, WriteStatement } from '../../table/engine.ts';
+import { HoldfastError } from '../../util/errors.ts';
+
+export const PERMITS_MAX = 1_000_000;
+
+/** A semaphore's permits, and the number of rows that they are split among. */
+export interface Layout {
+  readonly permits: number;
+  readonly shards: number;
+}
+
+/** The only holder in the row. Releases that know no shards show its label to operators. */
+export const PLACEHOLDER_ID = 'sharded: upgrade Holdfast to see its holders/shards';
+
+/**
+ * Creates the row. To a process that knows no shards it is a semaphore of no permits, which fits
+ * no declaration. The placeholder holds more than any `resize()` can ask for, so that fails too.
+ */
+export function declareLayout(
+  { table, key }: ItemAddress,
+  { permits, shards }: Layout,
+  now: number,
+): WriteStatement {
+  const units = PERMITS_MAX + 1;
+  const token = TOKENS_PER_MS * now;
+  const attributes = encodeItem({
+    permits,
+    shards,
+    [`held:${PLACEHOLDER_ID}`]: { units, until: 1_000 * NEVER, token },
+    free: -units,
+    waiting: 0,
+    revision: token,
+    changedAt: now,
+    keep: NEVER,
+    ttl: NEVER,
+    event: 'declared',
+  });
+  const item = { ...key, ...attributes };
+  return { kind: 'put', table, item, condition: 'attribute_not_exists(pk)' };
+}
+
+/** Returns the layout in a semaphore's own row, or `undefined` if it has no shards. */
+export function parseLayout(row: Row | undefined): Layout | undefined {
+  const shards = numberOf(row?.item.shards);
+  return row && shards > 0 ? { permits: numberOf(row.item.permits), shards } : undefined;
+}
+
+/** @throws `count-mismatch` unless the semaphore's row has this layout */
+export function checkLayout(title: string, row: Row, declared: Layout): void {
+  const stored = parseLayout(row) ?? { permits: sizesOf(row)[0] ?? 0, shards: 1 };
+  if (stored.permits === declared.permits && stored.shards === declared.shards) return;
+  const difference = `declared with ${describe(stored)}, not ${describe(declared)}`;
+  const advice = 'Declare the same in every process, or use another name';
+  throw new HoldfastError('count-mismatch', `${title}: ${difference}. ${advice}`);
+}
+
+/** Returns the permits of one shard. The first shards get one each of the remainder. */
+export function permitsOfShard({ permits, shards }: Layout, shard: number): number {
+  return Math.floor(permits / shards) + (shard < permits % shards ? 1 : 0);
+}
+
+function describe({ permits, shards }: Layout): string {
+  return `${permits} permits ${shards === 1 ? 'without' : `in ${shards}`} shards`;
+}

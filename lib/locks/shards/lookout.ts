@@ -1,0 +1,94 @@
+import { liveWaiters } from '../../hold/decide.ts';
+import { sleep } from '../../util/clock.ts';
+import type { QueuePlace } from './queue-place.ts';
+import type { ShardRows, ShardSight } from './shard-rows.ts';
+
+const PAUSE_MS = { first: 100, longest: 1_000 } as const;
+/** Even in a crowd, each process reads this many shards at a time, so it gets around to all. */
+const SAMPLE_MIN = 4;
+/** The first look covers this part of the shards, so that four cover them all. */
+const FIRST_PART = 1 / 8;
+/** A shard whose permits have changed hands as recently as this is in motion. */
+const RECENT_MS = 2_000;
+
+/**
+ * Watches the other shards for all callers of a process that wait for one semaphore, so that none
+ * starves in the queue of long holders. What it sees is only a hint: the take decides.
+ */
+export class Lookout {
+  readonly #rows: ShardRows;
+  /** In order of arrival. */
+  readonly #waiters = new Set<QueuePlace>();
+  #stop: AbortController | undefined;
+
+  constructor(rows: ShardRows) {
+    this.#rows = rows;
+  }
+
+  add(waiter: QueuePlace): void {
+    this.#waiters.add(waiter);
+    if (this.#stop !== undefined) return;
+    this.#stop = new AbortController();
+    const { signal } = this.#stop;
+    void this.#rows.holds.client.invocations.withoutDeadline(() => this.#run(signal));
+  }
+
+  delete(waiter: QueuePlace): void {
+    this.#waiters.delete(waiter);
+    if (this.#waiters.size > 0) return;
+    this.#stop?.abort('nobody waits');
+    this.#stop = undefined;
+  }
+
+  async #run(stop: AbortSignal): Promise<void> {
+    const { clock, random } = this.#rows.holds.client;
+    const { shards } = this.#rows.layout;
+    let next = Math.floor(shards * random.fraction());
+    let size = Math.ceil(FIRST_PART * shards);
+    let pauseMs: number = PAUSE_MS.first;
+    while (true) {
+      await sleep(clock, pauseMs * (0.75 + random.fraction() / 4), stop);
+      if (stop.aborted) return;
+      const length = Math.min(shards, Math.max(SAMPLE_MIN, size));
+      const sample = Array.from({ length }, (_, step) => (next + step) % shards);
+      next = (next + length) % shards;
+      // A damaged shard must not end the watch. Callers that try it get the error.
+      const seen = await this.#look(sample).catch(() => ({ others: 0, hasFound: false }));
+      // Other waiters look as well. Together they read each shard about once in a pause.
+      size = Math.ceil((2 * length) / (1 + seen.others));
+      pauseMs = seen.hasFound ? PAUSE_MS.first : Math.min(2 * pauseMs, PAUSE_MS.longest);
+    }
+  }
+
+  /** Reads shards, and offers them to the waiters. Counts the other processes' waiters there. */
+  async #look(sample: readonly number[]): Promise<{ others: number; hasFound: boolean }> {
+    const own = new Set([...this.#waiters].map(({ shard }) => shard));
+    const unwatched = sample.filter((shard) => !own.has(shard));
+    const { sights } = await this.#rows.read(unwatched, { consistent: false });
+    const found = await Promise.all(sights.map((sight) => this.#offerPermits(sight)));
+    for (const sight of sights) this.#offerQueue(sight);
+    const others = sights.flatMap(({ held, row }) =>
+      row === undefined ? [] : liveWaiters(row, undefined, held.known.time),
+    );
+    return { others: others.length, hasFound: found.includes(true) };
+  }
+
+  async #offerPermits(sight: ShardSight): Promise<boolean> {
+    const available = await this.#rows.countAvailable(sight);
+    const lead = { kind: 'free', shard: sight.shard } as const;
+    let left = available;
+    for (const waiter of this.#waiters) {
+      if (left === 0) break;
+      if (waiter.units <= left && waiter.offer(lead)) left -= waiter.units;
+    }
+    return left < available;
+  }
+
+  /** Under overload no shard is ever free, so a waiter behind long holders has to change queues. */
+  #offerQueue({ shard, held, row }: ShardSight): void {
+    if (row === undefined || held.known.time.earliest - row.changedAt > RECENT_MS) return;
+    for (const waiter of this.#waiters) {
+      if (waiter.isStuck() && waiter.offer({ kind: 'moving', shard })) return;
+    }
+  }
+}

@@ -1,0 +1,57 @@
+import type { HeldRow } from '../../hold/held-row.ts';
+
+/** A better place for a waiter: a shard with free permits, or one whose queue moves. */
+export interface Lead {
+  readonly kind: 'free' | 'moving';
+  readonly shard: number;
+}
+
+/** Terms of one caller's wait in one queue. */
+export interface WaitTerms {
+  /** Shards in which it would not wait for itself. */
+  readonly usable: ReadonlySet<number>;
+  /** End of the wait, on the monotonic clock. */
+  readonly deadlineMs: number;
+  /** Time that it stays in a queue that stands still. */
+  readonly patienceMs: number;
+}
+
+/** A caller in the queue of one shard, as the lookout sees it. */
+export class QueuePlace {
+  readonly shard: number;
+  readonly units: number;
+  readonly #row: HeldRow;
+  readonly #terms: WaitTerms;
+  readonly #sinceMs: number;
+  /** Set while the caller is ready for a lead. */
+  #follow: ((lead: Lead) => void) | undefined;
+
+  constructor(row: HeldRow, shard: number, units: number, terms: WaitTerms) {
+    this.shard = shard;
+    this.units = units;
+    this.#row = row;
+    this.#terms = terms;
+    this.#sinceMs = row.known.nowMs;
+  }
+
+  /** True if its shard has stood still for so long that it would rather queue elsewhere. */
+  isStuck(): boolean {
+    const { known, last } = this.#row;
+    const stillMs = known.time.earliest - (last?.changedAt ?? 0);
+    return Math.min(stillMs, known.nowMs - this.#sinceMs) > this.#terms.patienceMs;
+  }
+
+  nextLead(): Promise<Lead> {
+    return new Promise((resolve) => {
+      this.#follow = resolve;
+    });
+  }
+
+  /** Returns false if the caller can't use this shard, or is following another lead. */
+  offer(lead: Lead): boolean {
+    if (this.#follow === undefined || !this.#terms.usable.has(lead.shard)) return false;
+    this.#follow(lead);
+    this.#follow = undefined;
+    return true;
+  }
+}

@@ -1,0 +1,147 @@
+import { Callback } from '../../hold/callback.ts';
+import { decide, liveWaiters } from '../../hold/decide.ts';
+import type { HeldRow } from '../../hold/held-row.ts';
+import type { Hold } from '../../hold/hold.ts';
+import { type HoldStatus, statusOf } from '../../hold/holdable.ts';
+import type { Holds } from '../../hold/holds.ts';
+import { type Row, rowOf, unitsOf } from '../../hold/rows.ts';
+import { originalId } from '../../hold/tombstone.ts';
+import { moreWaiting } from '../../hold/waiting.ts';
+import type { Resource } from '../../table/client.ts';
+import type { Failure } from '../../table/engine.ts';
+import type { RetryingOptions } from '../../table/retrying-client.ts';
+import { SHARD } from '../../table/schema.ts';
+import { type Layout, permitsOfShard } from './layout.ts';
+
+/** A shard, as a read has shown it. */
+export interface ShardSight {
+  readonly shard: number;
+  readonly held: HeldRow;
+  /** `undefined` if it is not in use. */
+  readonly row: Row | undefined;
+}
+
+export function shardResource(name: string, shard: number): Resource {
+  return { kind: 'semaphore', name, part: SHARD + shard };
+}
+
+/** Returns the number of a shard, or `undefined` for any other resource. */
+export function findShardNumber({ part }: Resource): number | undefined {
+  return part?.startsWith(SHARD) ? Number(part.slice(SHARD.length)) : undefined;
+}
+
+/** The shards of one semaphore. Each is an ordinary hold row with a part of the permits. */
+export class ShardRows {
+  readonly holds: Holds;
+  readonly name: string;
+  readonly layout: Layout;
+  /** Name for messages. */
+  readonly title: string;
+
+  constructor(holds: Holds, name: string, layout: Layout) {
+    this.holds = holds;
+    this.name = name;
+    this.layout = layout;
+    this.title = `semaphore '${name}'`;
+  }
+
+  get numbers(): number[] {
+    return Array.from({ length: this.layout.shards }, (_, shard) => shard);
+  }
+
+  row(shard: number): HeldRow {
+    return this.holds.row(shardResource(this.name, shard));
+  }
+
+  /** Returns the holds of any shard that the running code already has through `using`. */
+  holdsAround(): readonly Hold[] {
+    const holds = new Set(Callback.around<Hold>().flatMap((callback) => callback.holds));
+    return [...holds].filter(({ grant: { row }, ended }) => {
+      const shard = findShardNumber(row.resource);
+      return shard !== undefined && row === this.row(shard) && ended === undefined;
+    });
+  }
+
+  /** Reads shards once, with one request for every 100. Leaves out those that it gets no reply for. */
+  async read(
+    shards: readonly number[],
+    { consistent }: { readonly consistent: boolean },
+  ): Promise<{ readonly sights: readonly ShardSight[]; readonly failure: Failure | undefined }> {
+    const rows = shards.map((shard) => this.row(shard));
+    const addresses = rows.map(({ address }) => address);
+    const results = await this.holds.client.readTogether(addresses, consistent);
+    const sights = results.flatMap((result, index) => {
+      if (result.kind === 'failed') return [];
+      const held = rows[index] as HeldRow;
+      const row = held.remember(result.kind === 'found' ? rowOf(result.item) : undefined, false);
+      return [{ shard: shards[index] as number, held, row }];
+    });
+    return { sights, failure: results.find((result) => result.kind === 'failed')?.failure };
+  }
+
+  /**
+   * Reads all shards consistently, though not at the same instant.
+   *
+   * @throws `store-unavailable` if the table does not respond for 5 seconds
+   */
+  async loadAll(options?: RetryingOptions): Promise<readonly ShardSight[]> {
+    const found = new Map<number, ShardSight>();
+    await this.holds.runtime.retrying(this.title, options).send(async () => {
+      const missing = this.numbers.filter((shard) => !found.has(shard));
+      const { sights, failure } = await this.read(missing, { consistent: true });
+      for (const sight of sights) found.set(sight.shard, sight);
+      return failure === undefined ? {} : { failure };
+    });
+    return this.numbers.map((shard) => found.get(shard) as ShardSight);
+  }
+
+  /** Returns the permits that a newcomer could take from a shard now, with those of the dead. */
+  async countAvailable({ shard, held, row }: ShardSight): Promise<number> {
+    const limit = permitsOfShard(this.layout, shard);
+    if (row === undefined) return limit;
+    // Waiters watch the holders of their own shard, so only the other sessions are worth a read.
+    if (liveWaiters(row, undefined, held.known.time).length === 0) await held.findDead(row);
+    const newcomer = { id: '', units: 1, limit, leaseMs: 0, isFinal: false };
+    const step = decide(row, newcomer, held.known, undefined);
+    if (step.kind === 'take') return row.free;
+    if (step.kind !== 'clear') return 0;
+    return row.free + unitsOf(row.holders.filter(({ id }) => step.gone.includes(id)));
+  }
+
+  /** Returns the holders and waiters of all shards. @throws as {@link loadAll} */
+  async explain(): Promise<HoldStatus> {
+    const sights = await this.loadAll({ signal: this.holds.runtime.overdue });
+    const explainOne = async ({ held, row }: ShardSight) => ({
+      ...statusOf(row),
+      moreWaiting: await moreWaiting(held, row),
+    });
+    return mergeStatus(this.layout, await Promise.all(sights.map(explainOne)));
+  }
+
+  /** Returns the shard that has the hold with this id. @throws as {@link loadAll} */
+  async findHold(id: string): Promise<Resource | undefined> {
+    const sights = await this.loadAll({ signal: this.holds.runtime.overdue });
+    const hasIt = ({ row }: ShardSight) =>
+      row?.holders.some((holder) => originalId(holder.id) === originalId(id));
+    return sights.find(hasIt)?.held.resource;
+  }
+}
+
+/** Shows shards as one resource: the oldest holder first, and the front of each queue first. */
+export function mergeStatus<Status extends HoldStatus>(
+  { permits }: Layout,
+  shards: readonly Status[],
+): Omit<HoldStatus, 'holders'> & { readonly holders: readonly Status['holders'][number][] } {
+  const holders = shards.flatMap((each) => each.holders).sort((a, b) => a.token - b.token);
+  const waiting = shards
+    .flatMap((each) => each.waiting.map((label, place) => ({ label, place })))
+    .sort((a, b) => a.place - b.place)
+    .map(({ label }) => label);
+  const more = shards.reduce((sum, each) => sum + (each.moreWaiting ?? 0), 0);
+  return {
+    free: permits - unitsOf(holders),
+    holders,
+    waiting,
+    ...(more > 0 && { moreWaiting: more }),
+  };
+}

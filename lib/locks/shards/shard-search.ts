@@ -1,0 +1,246 @@
+import { awaitWithdrawal } from '../../hold/cleanup.ts';
+import type { HeldRow } from '../../hold/held-row.ts';
+import type { Hold } from '../../hold/hold.ts';
+import { type LeaseOptions, statusOf, type TryAcquireResult } from '../../hold/holdable.ts';
+import type { LocalQueue } from '../../hold/local-queue.ts';
+import { labelOf, unitsOf } from '../../hold/rows.ts';
+import { errorOf } from '../../table/failure.ts';
+import { OUTAGE_MAX_MS } from '../../table/retry-loop.ts';
+import { type DerivedAbort, deriveAbort, raceAbort } from '../../util/abort.ts';
+import { AcquireTimeoutError, HoldfastError, isHoldfastError } from '../../util/errors.ts';
+import type { WaitOptions } from '../../util/option-checks.ts';
+import { permitsOfShard } from './layout.ts';
+import type { LocalShards } from './local-shards.ts';
+import { type Lead, QueuePlace, type WaitTerms } from './queue-place.ts';
+import { findShardNumber, mergeStatus, type ShardSight } from './shard-rows.ts';
+
+/** Shards that are tried without a read. At 80% load, one caller in a hundred finds all full. */
+const TRIES = 4;
+/** A caller with no more time than this can't count on the lookout, and reads all shards first. */
+const HURRY_MS = 2_000;
+/** Time in a queue that stands still until a waiter changes. It doubles, so that changes end. */
+const PATIENCE_MS = 10_000;
+
+/** What a caller wants from any one shard. */
+export interface ShardClaim {
+  readonly units: number;
+  queue(shard: number, lease: LeaseOptions): LocalQueue;
+}
+
+/** One caller's search for a shard with enough permits. Call one of its methods, once. */
+export class ShardSearch {
+  readonly #local: LocalShards;
+  readonly #units: number;
+  readonly #queue: (shard: number) => LocalQueue;
+  /** Requests that may still end with a hold. Only one of them is the caller's. */
+  readonly #pending = new Set<Promise<Hold | undefined>>();
+  /** Shards that have refused it, with the lengths of their queues. */
+  readonly #refusals = new Map<number, number>();
+  #lastAsked: HeldRow | undefined;
+  #outageMaxMs: number = OUTAGE_MAX_MS.try;
+
+  constructor(local: LocalShards, claim: ShardClaim, lease: LeaseOptions) {
+    this.#local = local;
+    this.#units = claim.units;
+    this.#queue = (shard) => claim.queue(shard, lease);
+  }
+
+  /** Takes the permits from any shard that has them and no queue. */
+  tryAcquire(): Promise<TryAcquireResult> {
+    const { holds, layout, numbers } = this.#local.rows;
+    const stop = deriveAbort(holds.runtime.closing, holds.client.invocations.current?.ended);
+    return this.#run(stop, async () => {
+      const found =
+        (await this.#tryAtRandom(numbers, TRIES, stop.signal)) ?? (await this.#tryAll(stop.signal));
+      if ('grant' in found) return { acquired: true, hold: found };
+      const shards = found.map(({ held }) => statusOf(held.last));
+      return { acquired: false, ...mergeStatus(layout, shards) };
+    });
+  }
+
+  /** Tries a few shards, and then queues at one while it watches the others. */
+  acquire({ timeoutMs: askedMs, signal }: WaitOptions): Promise<Hold> {
+    const { holds, title } = this.#local.rows;
+    const { clock, invocations, requestTimeoutMs } = holds.client;
+    const usable = this.#findUsable();
+    const timeoutMs = invocations.limitMs(askedMs);
+    const deadlineMs = clock.monotonicMs() + (timeoutMs ?? Infinity);
+    const timeOut = (last?: AcquireTimeoutError) => {
+      const { last: row, failure } = this.#lastAsked ?? {};
+      const heldBy = row?.holders[0] && labelOf(row.holders[0].id);
+      const outage = last?.cause ?? (failure && errorOf(title, failure));
+      return new AcquireTimeoutError(title, timeoutMs ?? 0, heldBy, outage);
+    };
+    // The first attempt may finish late, so that even the shortest timeout gets what is free.
+    const lateMs = timeoutMs === undefined ? undefined : timeoutMs + requestTimeoutMs;
+    const stop = invocations.deadline(lateMs, () => timeOut(), signal, holds.runtime.closing);
+    this.#outageMaxMs = OUTAGE_MAX_MS.wait;
+    return this.#run(stop, async () => {
+      const isInHurry = timeoutMs !== undefined && timeoutMs <= HURRY_MS;
+      const found =
+        (await this.#tryAtRandom(usable, TRIES, stop.signal)) ??
+        (isInHurry ? await this.#tryAll(stop.signal) : []);
+      if ('grant' in found) return found;
+      if (clock.monotonicMs() >= deadlineMs) throw timeOut();
+      return this.#wait(usable, deadlineMs, stop.signal).catch((error: unknown) => {
+        throw isHoldfastError(error, 'acquire-timeout') ? timeOut(error) : error;
+      });
+    });
+  }
+
+  /** Runs a search until it ends or `stop` aborts, and then withdraws its other requests. */
+  async #run<Result>(stop: DerivedAbort, search: () => Promise<Result>): Promise<Result> {
+    const { client } = this.#local.rows.holds;
+    let mayFreeze = false;
+    try {
+      stop.signal.throwIfAborted();
+      mayFreeze = this.#queue(0).request.isFinal;
+      const declaring = { signal: stop.signal, outageMaxMs: this.#outageMaxMs };
+      await this.#local.declare(declaring);
+      return await search();
+    } finally {
+      if (this.#pending.size > 0) stop.abort('the search is over');
+      stop.dispose();
+      const surplus = [...this.#pending].map(async (request) => (await request)?.release());
+      const withdrawal = Promise.allSettled(surplus);
+      if (mayFreeze && surplus.length > 0) await awaitWithdrawal(client, withdrawal);
+    }
+  }
+
+  /**
+   * Returns the shards in which the calling code would not wait for itself.
+   *
+   * @throws `already-held` if there is none
+   */
+  #findUsable(): readonly number[] {
+    const { rows } = this.#local;
+    const own = rows.holdsAround();
+    const usable = rows.numbers.filter((shard) => {
+      const held = unitsOf(
+        own.filter((hold) => findShardNumber(hold.grant.row.resource) === shard),
+      );
+      return held + this.#units <= permitsOfShard(rows.layout, shard);
+    });
+    if (usable.length > 0) return usable;
+    const message =
+      'the calling code already holds it, and would wait for itself: pass the hold on to it, or ' +
+      "use 'reentrant'";
+    throw new HoldfastError('already-held', `${rows.title}: ${message}`);
+  }
+
+  /** Reads all shards, and tries those with enough permits. Returns the hold, or what it has read. */
+  async #tryAll(stop: AbortSignal): Promise<Hold | readonly ShardSight[]> {
+    const { rows } = this.#local;
+    const survey = async () => {
+      const sights = await rows.loadAll({ signal: stop, outageMaxMs: this.#outageMaxMs });
+      const counts = await Promise.all(sights.map((sight) => rows.countAvailable(sight)));
+      return { sights, free: rows.numbers.filter((shard) => (counts[shard] ?? 0) >= this.#units) };
+    };
+    const { sights, free } = await raceAbort(survey(), stop, () => undefined);
+    return (await this.#tryAtRandom(free, Infinity, stop)) ?? sights;
+  }
+
+  async #tryAtRandom(
+    shards: readonly number[],
+    triesMax: number,
+    stop: AbortSignal,
+  ): Promise<Hold | undefined> {
+    let left = shards;
+    for (let tries = 0; tries < triesMax; tries += 1) {
+      const shard = this.#pick(
+        left.filter((each) => this.#local.countUnwanted(each) >= this.#units),
+      );
+      if (shard === undefined) break;
+      left = left.filter((each) => each !== shard);
+      const first = this.#first(this.#try(shard, stop));
+      const hold = await raceAbort(first, stop, (late) => late?.release());
+      if (hold !== undefined) return hold;
+    }
+    return undefined;
+  }
+
+  #pick(shards: readonly number[]): number | undefined {
+    const { random } = this.#local.rows.holds.client;
+    return shards[Math.floor(shards.length * random.fraction())];
+  }
+
+  #try(shard: number, stop: AbortSignal): Promise<Hold | undefined> {
+    return this.#ask(shard, this.#units, async (queue) => {
+      const result = await queue.tryAcquire(this.#outageMaxMs, undefined, stop);
+      if (result.acquired) return result.hold;
+      this.#refusals.set(shard, result.row?.queue.length ?? 0);
+      return undefined;
+    });
+  }
+
+  /** Starts a request. If it gets a hold that {@link #first} doesn't return, that is released. */
+  #ask(
+    shard: number,
+    wanted: number,
+    send: (queue: LocalQueue) => Promise<Hold | undefined>,
+  ): Promise<Hold | undefined> {
+    const queue = this.#queue(shard);
+    this.#lastAsked = queue.row;
+    const request = this.#local.want(shard, wanted, () => send(queue));
+    this.#pending.add(request);
+    return request;
+  }
+
+  /** Returns the result of the request that ends first, which is then no longer pending. */
+  async #first(...requests: readonly Promise<Hold | undefined>[]): Promise<Hold | undefined> {
+    const ends = requests.map(async (request) => ({ request, hold: await request }));
+    const { request, hold } = await Promise.race(ends);
+    this.#pending.delete(request);
+    return hold;
+  }
+
+  /** Waits in the shortest queue that it has seen, and follows the leads of the lookout. */
+  async #wait(usable: readonly number[], deadlineMs: number, stop: AbortSignal): Promise<Hold> {
+    const known = usable.filter((shard) => this.#refusals.has(shard));
+    const candidates = known.length > 0 ? known : usable;
+    const crowding = (shard: number) =>
+      (this.#refusals.get(shard) ?? 0) - this.#local.countUnwanted(shard) / this.#units;
+    const least = Math.min(...candidates.map(crowding));
+    let shard = this.#pick(candidates.filter((each) => crowding(each) === least)) as number;
+    for (let patienceMs = PATIENCE_MS; ; patienceMs *= 2) {
+      const result = await this.#waitAt(
+        shard,
+        { usable: new Set(usable), deadlineMs, patienceMs },
+        stop,
+      );
+      if ('grant' in result) return result;
+      shard = result.shard;
+    }
+  }
+
+  /** Returns the hold, from this shard or a free one, or the lead to a queue that moves. */
+  async #waitAt(shard: number, terms: WaitTerms, stop: AbortSignal): Promise<Hold | Lead> {
+    const { lookout, rows } = this.#local;
+    const { clock } = rows.holds.client;
+    const leftMs = Math.max(0, terms.deadlineMs - clock.monotonicMs());
+    const timeoutMs = Number.isFinite(leftMs) ? leftMs : undefined;
+    const leaving = deriveAbort(stop);
+    // A queue takes whatever its shard frees, so no other caller here needs to try that one.
+    const waiting = this.#ask(shard, permitsOfShard(rows.layout, shard), (queue) =>
+      queue.acquire({ timeoutMs, signal: leaving.signal }),
+    );
+    const place = new QueuePlace(rows.row(shard), shard, this.#units, terms);
+    lookout.add(place);
+    try {
+      while (true) {
+        const lead = await Promise.race([waiting.then(() => undefined), place.nextLead()]);
+        if (lead?.kind === 'moving') return lead;
+        // It keeps its place while it tries, because others may be faster.
+        const others = lead === undefined ? [] : [this.#try(lead.shard, stop)];
+        const hold = await this.#first(waiting, ...others);
+        if (hold !== undefined) return hold;
+      }
+    } finally {
+      lookout.delete(place);
+      if (this.#pending.has(waiting)) leaving.abort('it no longer waits here');
+      leaving.dispose();
+      // The search may go on for long, and a grant that came just too late must not wait for that.
+      if (this.#pending.has(waiting)) waiting.then((hold) => hold?.release()).catch(() => {});
+    }
+  }
+}

@@ -1,0 +1,52 @@
+import { forCallback, runAgainWith, runWith } from '../../hold/body.ts';
+import type { Hold } from '../../hold/hold.ts';
+import {
+  type AcquireOptions,
+  checkLease,
+  type LeaseOptions,
+  type TryAcquireResult,
+  type UsingOptions,
+} from '../../hold/holdable.ts';
+import type { LocalQueue } from '../../hold/local-queue.ts';
+import { permitsOfShard } from './layout.ts';
+import type { LocalShards } from './local-shards.ts';
+import { shardResource } from './shard-rows.ts';
+import { type ShardClaim, ShardSearch } from './shard-search.ts';
+
+/** A number of permits from any one shard of a semaphore. Its calls are those of a `Holdable`. */
+export class ShardedPermits implements ShardClaim {
+  readonly local: LocalShards;
+  readonly units: number;
+
+  constructor(local: LocalShards, units: number) {
+    this.local = local;
+    this.units = units;
+  }
+
+  tryAcquire(lease: LeaseOptions): Promise<TryAcquireResult> {
+    return new ShardSearch(this.local, this, lease).tryAcquire();
+  }
+
+  async acquire({ timeoutMs, signal, ...lease }: AcquireOptions): Promise<Hold> {
+    return new ShardSearch(this.local, this, lease).acquire({ timeoutMs, signal });
+  }
+
+  async using<Result>(
+    body: (hold: Hold) => Promise<Result> | Result,
+    { reentrant = false, ...options }: UsingOptions,
+  ): Promise<Result> {
+    const { rows } = this.local;
+    const { runtime, client } = rows.holds;
+    const around = reentrant && rows.holdsAround().find(({ units }) => units === this.units);
+    if (around) return runAgainWith(runtime, around, body, options);
+    const hold = await forCallback(() => this.acquire(options));
+    return runWith(client.clock, hold, body, [hold]);
+  }
+
+  queue(shard: number, lease: LeaseOptions): LocalQueue {
+    checkLease(lease);
+    const { holds, name, layout } = this.local.rows;
+    const limit = permitsOfShard(layout, shard);
+    return holds.queue({ ...shardResource(name, shard), ...lease, units: this.units, limit });
+  }
+}
