@@ -15,7 +15,10 @@ import { replaceByExport } from '../locks/portable.ts';
 import { AcquireTimeoutError, type HoldEndReason } from '../util/errors.ts';
 
 /** The entry of a block's export. */
-export type Reservation = Pick<Holder, 'id' | 'token' | 'units' | 'until'>;
+export type Reservation = Pick<Holder, 'id' | 'token' | 'units' | 'until'> & {
+  /** Shard that has the entry, if the semaphore has shards. */
+  readonly shard?: number;
+};
 
 /** Why a reservation is over. */
 export interface Loss {
@@ -38,7 +41,7 @@ export async function reserve(
 }
 
 /** Marks the holds from which a block makes its export. No work runs under them. */
-function buildSuffix(id: string): string {
+export function buildSuffix(id: string): string {
   return `@${withoutLabel(id)}`;
 }
 
@@ -46,7 +49,7 @@ function buildSuffix(id: string): string {
  * Returns the export of an attempt that crashed before it was recorded. Frees one that is over, and
  * the hold of an attempt that crashed before its export.
  */
-async function findEarlier(row: HeldRow, id: string): Promise<Holder | undefined> {
+export async function findEarlier(row: HeldRow, id: string): Promise<Holder | undefined> {
   const last = await changeEntry(row, (seen) => {
     const now = row.client.time.latest();
     const leftover = seen?.holders.find((holder) =>

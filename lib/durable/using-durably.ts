@@ -4,12 +4,14 @@ import type { LocalQueue } from '../hold/local-queue.ts';
 import type { Lock } from '../locks/lock.ts';
 import { checkExportLease, freeExport } from '../locks/portable.ts';
 import type { PermitOptions, Semaphore } from '../locks/semaphore.ts';
+import type { ShardedPermits } from '../locks/shards/sharded-permits.ts';
 import { sharedByCopies } from '../util/copies.ts';
 import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
 import { buildHold, type DurableHold, type SharedDurableHold } from './durable-hold.ts';
 import { findExpiry, findLoss, type Loss, type Reservation, reserve } from './reservation.ts';
 import { RunningSteps } from './running-steps.ts';
+import { freeAnyShard, reserveShard } from './shard-reservation.ts';
 import {
   type DurableContextLike,
   type Outcome,
@@ -113,6 +115,7 @@ interface Check {
 class Block<Result> {
   readonly row: HeldRow;
   readonly #queue: () => LocalQueue;
+  readonly #sharded: ShardedPermits | undefined;
   readonly #body: Body<Result>;
   readonly #leaseMs: number;
   readonly #timeoutMs: number;
@@ -135,14 +138,14 @@ class Block<Result> {
       throw new InvalidArgumentError('lock', 'a lock or a semaphore', resource);
     }
     this.row = row;
+    this.#sharded = 'sharded' in resource ? resource.sharded(permits) : undefined;
     this.#body = body;
     this.#leaseMs = leaseMs;
     this.#timeoutMs = timeoutMs;
   }
 
   async run(own: DurableContextLike): Promise<Outcome<Result> | Failure> {
-    const { row } = this;
-    const { client } = row;
+    const { client } = this.row;
     const steps = new RunningSteps();
     const context = steps.watch(own);
     const begin = async () => ({ id: client.newId(), at: client.clock.wallMs() });
@@ -151,7 +154,9 @@ class Block<Result> {
     const acquiring = { name: 'acquire', retriesUntil: at + this.#timeoutMs };
     const acquired = await runStep(context, client, acquiring, async () => {
       const terms = { id, leaseMs: this.#leaseMs, timeoutMs: this.#timeoutMs };
-      const reservation = await reserve(this.#queue(), terms);
+      const reservation = await (this.#sharded
+        ? reserveShard(this.#sharded, ACQUIRING_LEASE_MS, terms)
+        : reserve(this.#queue(), terms));
       this.#isJustAcquired = true;
       return reservation;
     });
@@ -160,7 +165,8 @@ class Block<Result> {
     } finally {
       // An acquisition that has failed may have left its export. If this fails too, the lease ends.
       const retriesUntil = 'error' in acquired ? 0 : acquired.value.until;
-      await runStep(context, client, { name: 'release', retriesUntil }, () => freeExport(row, id));
+      const held = 'error' in acquired ? undefined : acquired.value;
+      await runStep(context, client, { name: 'release', retriesUntil }, () => this.#free(id, held));
       stopWatchingEnd?.();
     }
   }
@@ -171,8 +177,18 @@ class Block<Result> {
     return invocation?.atExit(async () => {
       if (!invocation.endsExecution) return;
       await steps.finish();
-      await freeExport(this.row, id);
+      await this.#free(id, undefined);
     });
+  }
+
+  /** Without a record of the reservation, any shard may have it. */
+  #free(id: string, held: Reservation | undefined): Promise<void> {
+    if (held !== undefined) return freeExport(this.#rowOf(held), id);
+    return this.#sharded ? freeAnyShard(this.#sharded, id) : freeExport(this.row, id);
+  }
+
+  #rowOf({ shard }: Reservation): HeldRow {
+    return (shard === undefined ? undefined : this.#sharded?.local.rows.row(shard)) ?? this.row;
   }
 
   /** Runs the body, between a check in each invocation and a last one. */
@@ -238,7 +254,7 @@ class Block<Result> {
     const outcome = await runStep(context, this.row.client, step, async () => {
       onRun?.();
       if (known !== undefined) return { isLast, failure: known };
-      const loss = await findLoss(this.row, held);
+      const loss = await findLoss(this.#rowOf(held), held);
       return { isLast, failure: loss && { loss, token: held.token } };
     });
     return 'error' in outcome ? { isLast, failure: outcome } : outcome.value;

@@ -11,7 +11,7 @@ import {
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
 import type { LocalQueue } from '../hold/local-queue.ts';
-import { type Row, unitsOf } from '../hold/rows.ts';
+import { unitsOf } from '../hold/rows.ts';
 import { checkName } from '../runtime/options.ts';
 import { retryInTurn } from '../runtime/retry-turns.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
@@ -125,7 +125,7 @@ export class Semaphore {
   async explain(): Promise<HoldStatus> {
     const row = this.#row;
     const status = await this.#whole().explain();
-    return this.#findShards(row.last)?.explain() ?? status;
+    return ShardRows.find(this.#holds, this.name, row.last)?.explain() ?? status;
   }
 
   /**
@@ -138,7 +138,7 @@ export class Semaphore {
     if (id === PLACEHOLDER_ID) return;
     const row = this.#row;
     await this.#whole().end(id, options);
-    const shard = await this.#findShards(row.last)?.findHold(id);
+    const shard = await ShardRows.find(this.#holds, this.name, row.last)?.findHold(id);
     if (shard) await new Holdable(this.#holds, { ...shard, units: 1, limit: 1 }).end(id, options);
   }
 
@@ -212,12 +212,6 @@ export class Semaphore {
 
   get #row(): HeldRow {
     return this.#holds.row({ kind: KIND, name: this.name });
-  }
-
-  /** Returns the shards that its own row shows, whatever is declared here. */
-  #findShards(row: Row | undefined): ShardRows | undefined {
-    const layout = parseLayout(row);
-    return layout && new ShardRows(this.#holds, this.name, layout);
   }
 
   #notResizable(): InvalidArgumentError {

@@ -16,6 +16,7 @@ import { RATE_LIMIT_MUTANTS } from './mutants/rate-limit.ts';
 import { SCOPE_MUTANTS } from './mutants/scopes.ts';
 import { SENTINEL_MUTANTS } from './mutants/sentinel.ts';
 import { SEVERAL_MUTANTS } from './mutants/several.ts';
+import { SHARD_MUTANTS } from './mutants/shards.ts';
 import { SHARING_MUTANTS } from './mutants/sharing.ts';
 import { STREAM_MUTANTS } from './mutants/streams.ts';
 import { TRANSACTION_MUTANTS } from './mutants/transaction.ts';
@@ -36,6 +37,7 @@ export const MUTANTS = [
   ...LAMBDA_MUTANTS,
   ...MEETING_MUTANTS,
   ...SEVERAL_MUTANTS,
+  ...SHARD_MUTANTS,
   ...EXPORT_MUTANTS,
   ...DURABLE_MUTANTS,
   ...NAMING_MUTANTS,

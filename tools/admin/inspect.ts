@@ -1,11 +1,12 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { type EndOptions, Holdable } from '../../lib/hold/holdable.ts';
-import { holdsOf } from '../../lib/hold/holds.ts';
+import { type Holds, holdsOf } from '../../lib/hold/holds.ts';
 import type { Row } from '../../lib/hold/rows.ts';
 import { sessionRowOf } from '../../lib/hold/session-rows.ts';
 import { moreWaiting } from '../../lib/hold/waiting.ts';
 import { type ScheduleStatusOptions, scheduleControl } from '../../lib/jobs/schedule/control.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
+import { ShardRows } from '../../lib/locks/shards/shard-rows.ts';
 import { checkName } from '../../lib/runtime/options.ts';
 import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import type { Attributes } from '../../lib/table/attribute.ts';
@@ -21,6 +22,7 @@ import {
   type ScanProgress,
 } from './overview.ts';
 import { scanTable } from './scan-table.ts';
+import { mergeShards } from './shards.ts';
 import type { EndOutcome, ScheduleAction } from './wording.ts';
 
 export interface InspectOptions extends ScheduleStatusOptions {
@@ -64,9 +66,19 @@ export async function inspectResource(
   resource: Resource,
 ): Promise<HeldResource | undefined> {
   const holds = holdsOf(runtimeOf(holdfast));
-  const { client } = holds;
   const row = await readHeldRow(holdfast, resource);
   if (row === undefined) return undefined;
+  const shards = (await ShardRows.find(holds, resource.name, row)?.loadAll()) ?? [];
+  const inUse = shards.flatMap(({ held, row }) => (row ? { resource: held.resource, row } : []));
+  const views = [{ resource, row }, ...inUse].map(async ({ resource, row }) => ({
+    row,
+    view: await viewRow(holds, resource, row),
+  }));
+  return mergeShards(await Promise.all(views))[0];
+}
+
+async function viewRow(holds: Holds, resource: Resource, row: Row): Promise<HeldResource> {
+  const { client } = holds;
   const sessions = [...new Set(row.holders.flatMap(({ session }) => session ?? []))];
   const results = await client.readTogether(
     sessions.map((id) => client.sessionAddressOf(id)),
@@ -101,8 +113,11 @@ export async function endHold(
 ): Promise<EndOutcome> {
   const holds = holdsOf(runtimeOf(holdfast));
   const { client } = holds;
-  await new Holdable(holds, { ...resource, units: 1, limit: 1 }).end(id, options);
-  const after = await inspectResource(holdfast, resource);
+  const shards = ShardRows.find(holds, resource.name, await readHeldRow(holdfast, resource));
+  const place = shards === undefined ? resource : await shards.findHold(id);
+  if (place === undefined) return 'removed';
+  await new Holdable(holds, { ...place, units: 1, limit: 1 }).end(id, options);
+  const after = await inspectResource(holdfast, place);
   const holder = after?.holders.find((each) => each.id === id);
   if (holder === undefined) return 'removed';
   return holder.endsAt < client.time.now().earliest ? 'expired' : 'ending';

@@ -32,6 +32,7 @@ import {
 import type { Attributes } from '../../lib/table/attribute.ts';
 import { decodeItem, type PlainValue } from '../../lib/table/codec.ts';
 import { holdSortKey, MEMBER } from '../../lib/table/schema.ts';
+import { mergeShards, withoutShard } from './shards.ts';
 
 /** Everything in a namespace. Times are epoch milliseconds on the table's clock. */
 export interface Overview {
@@ -220,10 +221,13 @@ function readHeld(read: Reader, ends: ReadonlyMap<string, number>): HeldResource
     (place) => {
       const row = rowOf(place.item);
       const { name, part } = counterOf({ ...place, part: partOf(place) });
-      return heldResource(place, row, ends, ticketsWaiting(row, counters.get(`${name} ${part}`)));
+      const more = ticketsWaiting(row, counters.get(`${name} ${part}`));
+      return { row, view: heldResource(place, row, ends, more) };
     },
   );
-  return resources.filter(({ holders, waiting }) => holders.length + waiting.length > 0);
+  return mergeShards(resources).filter(
+    ({ holders, waiting }) => holders.length + waiting.length > 0,
+  );
 }
 
 function readSchedules(read: Reader, at: number, graceMs: number | undefined): ScheduleStatus[] {
@@ -318,7 +322,7 @@ function partOf({ kind, sortKey }: Pick<Place, 'kind' | 'sortKey'>): string | un
 function placeOf(item: Attributes): Place {
   const { pk, sk } = decodeItem(item);
   const [, kind = '', name = ''] = /^[^#]*#([^#]*)#(.*)$/s.exec(`${pk}`) ?? [];
-  return { key: `${pk} ${sk}`, kind, name, sortKey: `${sk}`, item };
+  return { key: `${pk} ${sk}`, ...withoutShard(kind, name), sortKey: `${sk}`, item };
 }
 
 function sessionOf({ name, sortKey, item }: Place): Omit<SessionView, 'holds'> {

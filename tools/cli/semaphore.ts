@@ -1,6 +1,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { type Semaphore, semaphore } from '../../lib/api/recipes.ts';
 import { unitsOf } from '../../lib/hold/rows.ts';
+import { parseLayout } from '../../lib/locks/shards/layout.ts';
 import { HoldfastError } from '../../lib/util/errors.ts';
 import { readHeldRow } from '../admin/inspect.ts';
 import { printable, shellWord } from '../admin/text.ts';
@@ -20,7 +21,10 @@ export async function openSemaphore(
   const asked = semaphore(holdfast, name, { permits });
   const size = await readSize(holdfast, name);
   if (size === undefined) return asked;
-  const { declared, current } = size;
+  const { declared, current, shards } = size;
+  // It can't be resized, so the library's own error says all there is to say.
+  if (shards !== undefined)
+    return semaphore(holdfast, name, { permits, shards: Math.min(shards, permits) });
   if (permits === current) return semaphore(holdfast, name, { permits: declared });
   const mismatch = `semaphore ${printable(name)} has ${current} permits, not ${permits}`;
   if (permits === declared) {
@@ -52,9 +56,12 @@ interface Size {
   /** Number of permits at the first use, which programs keep declaring. */
   readonly declared: number;
   readonly current: number;
+  readonly shards?: number;
 }
 
 async function readSize(holdfast: Holdfast, name: string): Promise<Size | undefined> {
   const row = await readHeldRow(holdfast, { kind: 'semaphore', name });
+  const layout = parseLayout(row);
+  if (layout) return { declared: layout.permits, current: layout.permits, shards: layout.shards };
   return row && { declared: row.declared, current: row.free + unitsOf(row.holders) };
 }

@@ -11,7 +11,7 @@ import type { Resource } from '../../table/client.ts';
 import type { Failure } from '../../table/engine.ts';
 import type { RetryingOptions } from '../../table/retrying-client.ts';
 import { SHARD } from '../../table/schema.ts';
-import { type Layout, permitsOfShard } from './layout.ts';
+import { type Layout, parseLayout, permitsOfShard } from './layout.ts';
 
 /** A shard, as a read has shown it. */
 export interface ShardSight {
@@ -37,6 +37,12 @@ export class ShardRows {
   readonly layout: Layout;
   /** Name for messages. */
   readonly title: string;
+
+  /** Returns the shards that a semaphore's own row shows, whatever this process declares. */
+  static find(holds: Holds, name: string, row: Row | undefined): ShardRows | undefined {
+    const layout = parseLayout(row);
+    return layout && new ShardRows(holds, name, layout);
+  }
 
   constructor(holds: Holds, name: string, layout: Layout) {
     this.holds = holds;
@@ -106,6 +112,12 @@ export class ShardRows {
     if (step.kind === 'take') return row.free;
     if (step.kind !== 'clear') return 0;
     return row.free + unitsOf(row.holders.filter(({ id }) => step.gone.includes(id)));
+  }
+
+  /** Returns the shards from which a newcomer could take this many permits now. */
+  async findFree(sights: readonly ShardSight[], units: number): Promise<number[]> {
+    const counts = await Promise.all(sights.map((sight) => this.countAvailable(sight)));
+    return sights.filter((_, index) => (counts[index] ?? 0) >= units).map(({ shard }) => shard);
   }
 
   /** Returns the holders and waiters of all shards. @throws as {@link loadAll} */

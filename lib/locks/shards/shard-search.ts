@@ -50,8 +50,7 @@ export class ShardSearch {
     const { holds, layout, numbers } = this.#local.rows;
     const stop = deriveAbort(holds.runtime.closing, holds.client.invocations.current?.ended);
     return this.#run(stop, async () => {
-      const found =
-        (await this.#tryAtRandom(numbers, TRIES, stop.signal)) ?? (await this.#tryAll(stop.signal));
+      const found = (await this.#tryFew(numbers, stop.signal)) ?? (await this.#tryAll(stop.signal));
       if ('grant' in found) return { acquired: true, hold: found };
       const shards = found.map(({ held }) => statusOf(held.last));
       return { acquired: false, ...mergeStatus(layout, shards) };
@@ -78,7 +77,7 @@ export class ShardSearch {
     return this.#run(stop, async () => {
       const isInHurry = timeoutMs !== undefined && timeoutMs <= HURRY_MS;
       const found =
-        (await this.#tryAtRandom(usable, TRIES, stop.signal)) ??
+        (await this.#tryFew(usable, stop.signal)) ??
         (isInHurry ? await this.#tryAll(stop.signal) : []);
       if ('grant' in found) return found;
       if (clock.monotonicMs() >= deadlineMs) throw timeOut();
@@ -133,23 +132,33 @@ export class ShardSearch {
     const { rows } = this.#local;
     const survey = async () => {
       const sights = await rows.loadAll({ signal: stop, outageMaxMs: this.#outageMaxMs });
-      const counts = await Promise.all(sights.map((sight) => rows.countAvailable(sight)));
-      return { sights, free: rows.numbers.filter((shard) => (counts[shard] ?? 0) >= this.#units) };
+      return { sights, free: await rows.findFree(sights, this.#units) };
     };
     const { sights, free } = await raceAbort(survey(), stop, () => undefined);
-    return (await this.#tryAtRandom(free, Infinity, stop)) ?? sights;
+    // Responses to other callers here may be newer than the read.
+    const isStillFree = (shard: number) => {
+      const { held, row } = sights[shard] as ShardSight;
+      const { revision = 0, free = 0 } = held.last ?? {};
+      return revision <= (row?.revision ?? 0) || free >= this.#units;
+    };
+    return (await this.#tryAtRandom(free, Infinity, isStillFree, stop)) ?? sights;
+  }
+
+  /** Tries shards without a read, except those that other callers here would fill. */
+  #tryFew(shards: readonly number[], stop: AbortSignal): Promise<Hold | undefined> {
+    const hasRoom = (shard: number) => this.#local.countUnwanted(shard) >= this.#units;
+    return this.#tryAtRandom(shards, TRIES, hasRoom, stop);
   }
 
   async #tryAtRandom(
     shards: readonly number[],
     triesMax: number,
+    isPromising: (shard: number) => boolean,
     stop: AbortSignal,
   ): Promise<Hold | undefined> {
     let left = shards;
     for (let tries = 0; tries < triesMax; tries += 1) {
-      const shard = this.#pick(
-        left.filter((each) => this.#local.countUnwanted(each) >= this.#units),
-      );
+      const shard = this.#pick(left.filter(isPromising));
       if (shard === undefined) break;
       left = left.filter((each) => each !== shard);
       const first = this.#first(this.#try(shard, stop));

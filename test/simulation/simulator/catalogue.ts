@@ -20,6 +20,7 @@ import { RateLimitWorkload } from './workloads/rate-limit.ts';
 import { ResizingWorkload } from './workloads/resizing.ts';
 import { RolloutWorkload } from './workloads/rollout.ts';
 import { ScheduleWorkload } from './workloads/schedule.ts';
+import { ShardsWorkload } from './workloads/shards.ts';
 
 /** Workloads by their names on the command line. */
 export const WORKLOADS = {
@@ -43,6 +44,7 @@ export const WORKLOADS = {
   'hand-over': (random) => new UntidyWorkload(random, quickTurns),
   'long-holds': (random) => new UntidyWorkload(random, longHolds),
   resizing: (random) => new ResizingWorkload(random),
+  shards: (random) => new ShardsWorkload(random),
   footprint: (random) => new FootprintWorkload(random),
   crowd: (random) => new CrowdWorkload(random),
   schedule: (random) => new ScheduleWorkload(random),

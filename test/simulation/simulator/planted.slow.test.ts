@@ -91,6 +91,7 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
     'size-refused',
     only({ rates: { 'stale-read': 0.3 }, staleness: { fromMs: 0, toMs: 5_000 } }, RESIZING),
   ],
+  ['layout-unchecked', 'permits', '', { workload: WORKLOADS.shards }],
   ['holders-limit-silent', 'warnings', 'silent-limit', RESIZING],
   ['sweep-for-every-key', 'footprints', 'superlinear', FOOTPRINT],
   ['idle-queues-kept', 'footprints', 'memory-grows', FOOTPRINT],

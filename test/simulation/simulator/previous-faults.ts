@@ -31,6 +31,7 @@ const FAULTS_OF_RC_1 = {
 
 const GAPS_OF_RC_2 = {
   'heartbeat-interval': 'its join() takes no heartbeatMs',
+  shards: 'its semaphores have no shards',
   'rate-limit-controls': 'its rate limits have no peek(), reset() or pause()',
 } as const;
 

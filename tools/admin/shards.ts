@@ -1,0 +1,30 @@
+/** Shows the rows of a semaphore with shards as the one resource that programs know. */
+import type { HoldStatus } from '../../lib/hold/holdable.ts';
+import type { Row } from '../../lib/hold/rows.ts';
+import { parseLayout } from '../../lib/locks/shards/layout.ts';
+import { findShardNumber, mergeStatus } from '../../lib/locks/shards/shard-rows.ts';
+import type { Resource } from '../../lib/table/client.ts';
+import { SHARD } from '../../lib/table/schema.ts';
+
+/** Turns the key `shard#<number>#<kind>#<name>` into that of the shard's semaphore. */
+export function withoutShard(kind: string, name: string): { kind: string; name: string } {
+  const inner = `${kind}#` === SHARD ? /^\d+#([^#]*)#(.*)$/s.exec(name) : null;
+  return { kind: inner?.[1] ?? kind, name: inner?.[2] ?? name };
+}
+
+/** Gives each semaphore with a layout the holders and waiters of its shards, and drops those. */
+export function mergeShards<View extends Resource & HoldStatus>(
+  all: readonly { readonly view: View; readonly row: Row }[],
+): View[] {
+  const sharded = all.filter(({ row }) => parseLayout(row) !== undefined);
+  const shards = new Map<string, View[]>(sharded.map(({ view }) => [view.name, []]));
+  const others = all.filter(({ view }) => {
+    const own = findShardNumber(view) === undefined ? undefined : shards.get(view.name);
+    own?.push(view);
+    return own === undefined;
+  });
+  return others.map(({ view, row }) => {
+    const layout = parseLayout(row);
+    return layout ? { ...view, ...mergeStatus(layout, shards.get(view.name) ?? []) } : view;
+  });
+}
