@@ -11,7 +11,6 @@ export interface Crowd {
   readonly varies?: boolean;
   /** More than 1 for a semaphore. */
   readonly permits?: number;
-  /** Splits the permits among this many semaphores. Each caller picks one at random. */
   readonly shards?: number;
   /** Time within which the processes arrive. */
   readonly spreadMs?: number;
@@ -68,11 +67,11 @@ export async function runCrowd(crowd: Crowd, seed: number): Promise<CrowdResult>
   async function contend(number: number): Promise<void> {
     await sleep(clock, (number * spreadMs) / size);
     const { holdfast } = world.process({ mode: crowd.lambda ? 'lambda' : 'service' });
-    const name = `burst/${Math.floor(shards * random.fraction())}`;
+    const name = 'burst';
     const resource =
       permits === 1
         ? holdfast.lock(name)
-        : semaphore(holdfast, name, { permits: permits / shards });
+        : semaphore(holdfast, name, { permits, shards });
     const work = async () => {
       for (let round = 0; round < rounds; round += 1)
         await takeTurn(() => resource.acquire({ leaseMs }));

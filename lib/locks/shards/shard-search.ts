@@ -16,6 +16,8 @@ import { findShardNumber, mergeStatus, type ShardSight } from './shard-rows.ts';
 
 /** Shards that are tried without a read. At 80% load, one caller in a hundred finds all full. */
 const TRIES = 4;
+/** Refusals that show this many waiters mean overload, in which further tries only cost writes. */
+const CROWD = 4;
 /** A caller with no more time than this can't count on the lookout, and reads all shards first. */
 const HURRY_MS = 2_000;
 /** Time in a queue that stands still until a waiter changes. It doubles, so that changes end. */
@@ -36,6 +38,7 @@ export class ShardSearch {
   readonly #pending = new Set<Promise<Hold | undefined>>();
   /** Shards that have refused it, with the lengths of their queues. */
   readonly #refusals = new Map<number, number>();
+  #waitersSeen = 0;
   #lastAsked: HeldRow | undefined;
   #outageMaxMs: number = OUTAGE_MAX_MS.try;
 
@@ -146,8 +149,9 @@ export class ShardSearch {
 
   /** Tries shards without a read, except those that other callers here would fill. */
   #tryFew(shards: readonly number[], stop: AbortSignal): Promise<Hold | undefined> {
-    const hasRoom = (shard: number) => this.#local.countUnwanted(shard) >= this.#units;
-    return this.#tryAtRandom(shards, TRIES, hasRoom, stop);
+    const isPromising = (shard: number) =>
+      this.#waitersSeen < CROWD && this.#local.countUnwanted(shard) >= this.#units;
+    return this.#tryAtRandom(shards, TRIES, isPromising, stop);
   }
 
   async #tryAtRandom(
@@ -177,7 +181,9 @@ export class ShardSearch {
     return this.#ask(shard, this.#units, async (queue) => {
       const result = await queue.tryAcquire(this.#outageMaxMs, undefined, stop);
       if (result.acquired) return result.hold;
-      this.#refusals.set(shard, result.row?.queue.length ?? 0);
+      const waiters = result.row?.queue.length ?? 0;
+      this.#refusals.set(shard, waiters);
+      this.#waitersSeen += waiters;
       return undefined;
     });
   }

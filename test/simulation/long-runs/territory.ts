@@ -10,6 +10,7 @@ export interface Territory {
 const TERRITORIES: readonly (readonly [RegExp, Territory])[] = [
   [/^lib\/election\//, { workloads: ['election'], worlds: ['election'] }],
   [/^lib\/locks\/(semaphore|read-write-lock)/, { workloads: ['permits', 'resizing'], worlds: [] }],
+  [/^lib\/locks\/shards\//, { workloads: ['shards'], worlds: [] }],
   [
     /^lib\/(hold\/|util\/|table\/(table-clock|time))/,
     {

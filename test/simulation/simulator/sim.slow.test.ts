@@ -23,6 +23,7 @@ const PLANS: Readonly<Record<string, Plan>> = {
   untidy: { seeds: 6, operations: 1_500, facts: 150, traffic: { grants: 20, losses: 1, ends: 2 } },
   'hand-over': { seeds: 3, operations: 600, traffic: { grants: 20 } },
   'long-holds': { seeds: 3, operations: 600, traffic: { grants: 15, deletions: 5, doomed: 5 } },
+  shards: { seeds: 3, operations: 600, traffic: { grants: 60, mismatches: 10, adoptions: 3 } },
   resizing: { seeds: 3, operations: 600, traffic: { grants: 60, resizes: 3, refusals: 10 } },
   footprint: { seeds: 3, operations: 600, traffic: { batches: 4, awaited: 1, forgotten: 1 } },
   election: { seeds: 6, operations: 1_000, facts: 70, traffic: { terms: 14 } },

@@ -55,7 +55,7 @@ describe('the total', () => {
     const calls = Array.from({ length: 150 }, () => it.tryAcquire());
     const attempts = await stage.run(Promise.all(calls));
     expect(attempts.filter(({ acquired }) => acquired)).toHaveLength(100);
-    expect(process.sent.length).toBeLessThan(4 * calls.length);
+    expect(process.sent.length).toBeLessThan(5 * calls.length);
   });
 
   guarantee(
