@@ -69,9 +69,7 @@ export async function runCrowd(crowd: Crowd, seed: number): Promise<CrowdResult>
     const { holdfast } = world.process({ mode: crowd.lambda ? 'lambda' : 'service' });
     const name = 'burst';
     const resource =
-      permits === 1
-        ? holdfast.lock(name)
-        : semaphore(holdfast, name, { permits, shards });
+      permits === 1 ? holdfast.lock(name) : semaphore(holdfast, name, { permits, shards });
     const work = async () => {
       for (let round = 0; round < rounds; round += 1)
         await takeTurn(() => resource.acquire({ leaseMs }));
