@@ -316,5 +316,8 @@ function checkSize(name: string, row: Row, { id, units, limit }: Contender): voi
   const others = row.holders.filter((holder) => holder.id !== id);
   if (others.length < HOLDERS_MAX || row.free < units) return;
   const message = `${name}: permits are free, but it admits only ${HOLDERS_MAX} holders at a time`;
-  warn('HOLDFAST_HOLDERS_LIMIT', `${message}. For more, use the option 'shards', under a new name`);
+  warn(
+    'HOLDFAST_HOLDERS_LIMIT',
+    `${message}. For more, use the option 'shards' under a new name, or slots()`,
+  );
 }

@@ -137,7 +137,7 @@ test('a semaphore warns when only the limit of 64 holders keeps a caller out', a
   for (let count = 0; count < 64; count += 1) await stage.run(permits.acquire());
   expect(warnings).toEqual([]);
   expect((await stage.run(permits.tryAcquire())).acquired).toBe(false);
-  expect(warnings).toEqual([expect.stringMatching(/only 64 holders.*slots/)]);
+  expect(warnings).toEqual([expect.stringMatching(/only 64 holders.*'shards'.*slots/)]);
 });
 
 guarantee(
