@@ -55,6 +55,7 @@ export const bursts = sectionOf('bursts', 'A crowd at one lock', [
 export const permits = sectionOf('permits', 'A crowd at one semaphore', [
   { name: '10 permits', ...SLOW_THOUSAND, permits: 10, targets: { percentOfIdeal: 90 } },
   { name: '50 permits', ...SLOW_THOUSAND, permits: 50 },
+  { name: '50 permits under 10 names, picked at random', ...SLOW_THOUSAND, permits: 50, names: 10 },
   {
     name: '50 permits in 10 shards',
     ...SLOW_THOUSAND,

@@ -11,6 +11,8 @@ export interface Crowd {
   readonly varies?: boolean;
   /** More than 1 for a semaphore. */
   readonly permits?: number;
+  /** Splits the permits among this many semaphores. Each caller picks one at random. */
+  readonly names?: number;
   readonly shards?: number;
   /** Time within which the processes arrive. */
   readonly spreadMs?: number;
@@ -36,7 +38,16 @@ export interface CrowdResult {
 const CONTEXT = { getRemainingTimeInMillis: () => 900_000 };
 
 export async function runCrowd(crowd: Crowd, seed: number): Promise<CrowdResult> {
-  const { size, holdMs, permits = 1, shards = 1, spreadMs = 100, rounds = 1, leaseMs } = crowd;
+  const {
+    size,
+    holdMs,
+    permits = 1,
+    names = 1,
+    shards,
+    spreadMs = 100,
+    rounds = 1,
+    leaseMs,
+  } = crowd;
   const world = new World(seed);
   const { clock, random, capacity } = world;
   /** In order of arrival. */
@@ -67,9 +78,11 @@ export async function runCrowd(crowd: Crowd, seed: number): Promise<CrowdResult>
   async function contend(number: number): Promise<void> {
     await sleep(clock, (number * spreadMs) / size);
     const { holdfast } = world.process({ mode: crowd.lambda ? 'lambda' : 'service' });
-    const name = 'burst';
+    const name = `burst/${Math.floor(names * random.fraction())}`;
     const resource =
-      permits === 1 ? holdfast.lock(name) : semaphore(holdfast, name, { permits, shards });
+      permits === 1
+        ? holdfast.lock(name)
+        : semaphore(holdfast, name, { permits: permits / names, shards });
     const work = async () => {
       for (let round = 0; round < rounds; round += 1)
         await takeTurn(() => resource.acquire({ leaseMs }));

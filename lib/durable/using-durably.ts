@@ -220,7 +220,7 @@ class Block<Result> {
   }
 
   async #runBody(context: DurableContextLike, held: Reservation): Promise<Result> {
-    const { row } = this;
+    const row = this.#rowOf(held);
     // The lease can also end while an invocation runs.
     const steps = new RunningSteps(() => {
       const loss = findExpiry(row, held);

@@ -1,5 +1,6 @@
 import type { DurableContext } from '@aws/durable-execution-sdk-js';
 import { expect, test } from 'vitest';
+import type { SharedDurableHold } from '../../../lib/durable/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { clock, type Execution, execute, useRunner } from './rig.ts';
@@ -13,7 +14,8 @@ function open(library: Library) {
   const observer = new library.Holdfast({ engine, clock, label: 'observer', mode: 'service' });
   const scans = library.semaphore(observer, 'scans', LAYOUT);
   const countFree = async () => (await scans.explain()).free;
-  const body = async (_: unknown, context: DurableContext) => {
+  const body = async (hold: SharedDurableHold, context: DurableContext) => {
+    expect(hold.guard().ConditionCheck.Key.sk).toMatch(/^shard#/);
     await context.wait({ seconds: 1 });
     return context.step(countFree);
   };

@@ -29,8 +29,8 @@ export const DURABLE_MUTANTS = [
     name: 'durable-end-unchecked',
     realBug: 'a block succeeds although its lock was lost during its last step',
     file: BLOCK,
-    find: 'const loss = await findLoss(this.row, held);',
-    replace: 'const loss = isLast ? undefined : await findLoss(this.row, held);',
+    find: 'const loss = await findLoss(this.#rowOf(held), held);',
+    replace: 'const loss = isLast ? undefined : await findLoss(this.#rowOf(held), held);',
   },
   {
     name: 'durable-releases-under-a-step',
