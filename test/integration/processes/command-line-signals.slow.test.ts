@@ -59,10 +59,10 @@ it.for([
       // Held back, because the kernel merges two signals that arrive together.
       npm.kill('SIGSTOP');
       process.kill(-pid, signal);
-      await once(output, 'line');
+      await setTimeout(100);
       npm.kill('SIGCONT');
       await setTimeout(QUIET_MS);
-      expect(lines).toEqual(['up', ...expected]);
+      await expect.poll(() => lines).toEqual(['up', ...expected]);
     }
     process.kill(-pid, 'SIGHUP');
     await once(output, 'close');
