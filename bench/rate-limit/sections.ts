@@ -146,14 +146,14 @@ const waiting: Section = {
 };
 
 /** Calls a second, on both sides of what one row can serve. */
-const CEILING_RATES = [600, 650, 750, 2_000];
+const CEILING_RATES = [650, 750, 900];
 
 /** One key whose limit allows every call, so that only DynamoDB holds them back. */
 const ceiling: Section = {
   name: 'ceiling',
   async run(scale) {
     const seconds = scale === 'quick' ? 0.2 : 10;
-    const options = { limit: 5_000, perMs: 1_000 };
+    const options = { limit: 1_000, perMs: 1_000 };
     const figures: Figure[] = [];
     for (const perSecond of scale === 'quick' ? [650] : CEILING_RATES) {
       const traffic = { options, environments: 1_000, keys: 1, perSecond, seconds };
