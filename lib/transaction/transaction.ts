@@ -31,6 +31,8 @@ export interface Changes<Item extends object = PlainItem> {
 /** Table and key of an item to read. */
 export type ItemKey<Key extends object = PlainItem> = readonly [table: string, key: Key];
 
+const ONE_HOLD = 'a single hold. Of several locks, pass each `hold.hold(name)`';
+
 interface TransactionParts {
   readonly tables: Tables;
   readonly calls: PendingCalls;
@@ -207,6 +209,7 @@ export class Transaction {
    */
   guard(hold: { guard(): Guard }): void {
     this.#parts.calls.write(() => {
+      if (typeof hold?.guard !== 'function') throw new InvalidArgumentError('hold', ONE_HOLD, hold);
       const { address, statement } = parseTransactItem(hold.guard(), this.#parts.tables);
       this.#row(address, true).joined = { statement, refused: () => new FenceLostError(address) };
     });
@@ -222,6 +225,8 @@ export class Transaction {
    */
   release(hold: SharedHold): void {
     this.#parts.calls.write(() => {
+      if (typeof hold?.ending !== 'function')
+        throw new InvalidArgumentError('hold', ONE_HOLD, hold);
       const ending = hold.ending();
       this.#endings.push(ending);
       const statement = ending.statement();

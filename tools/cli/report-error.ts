@@ -18,7 +18,7 @@ const EXIT_CODES: Partial<Record<HoldfastErrorCode, number>> = {
 
 /** Next steps for errors that `doctor` can explain. */
 const ADVICE: Partial<Record<HoldfastErrorCode, string>> = {
-  'access-denied': '`npx holdfast doctor` says which permission is missing.',
+  'access-denied': '`npx holdfast doctor` checks the credentials and their permissions.',
   'store-unavailable': '`npx holdfast doctor` helps to find the reason.',
 };
 

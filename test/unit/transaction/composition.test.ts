@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
+import { locks } from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
 import { names, sequence } from '../../../lib/naming/index.ts';
 import { guarantee } from '../../mutation/control.ts';
@@ -26,6 +27,14 @@ describe('a transaction under a guard', () => {
     expect(stage.storedValue('a')).toBe('1');
     await next.release();
   });
+});
+
+test.each(['guard', 'release'] as const)('%s() refuses several locks as one', async (method) => {
+  const stage = new TransactionStage();
+  const holdfast = stage.holdfast();
+  const hold = await stage.clock.run(locks(holdfast, ['a', 'b']).acquire());
+  const call = stage.client(undefined, holdfast).transact((tx) => tx[method](hold as never));
+  await expect(stage.clock.run(call)).rejects.toThrow('pass each `hold.hold(name)`');
 });
 
 describe('a hold that is released by a transaction', () => {
