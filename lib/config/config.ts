@@ -33,7 +33,6 @@ import {
 } from './options.ts';
 import { inSteps } from './patience.ts';
 import {
-  basisOf,
   type Draft,
   type Publication,
   publicationOf,
@@ -235,7 +234,7 @@ export class Config<Output, Input = Output> {
   /**
    * Reads the newest document, passes it to `change`, and publishes the result. If another caller
    * publishes in between, it starts over, so `change` can run several times. It leaves out a
-   * version whose rollout was aborted, or that `supersede` without `rollout` is about to end.
+   * version whose rollout was aborted.
    *
    * @param change receives the value as it was published, or `undefined` if there is no document
    * @throws the same errors as {@link publish}, except for {@link ConfigConflictError}
@@ -253,12 +252,11 @@ export class Config<Output, Input = Output> {
     return inSteps(chain, options, (patience) =>
       repeatOnConflict(chain, patience, async () => {
         const head = await chain.freshHead(patience);
-        const loading = chain.load(head, (known) => basisOf(chain, known, options));
-        const { document, ...basis } = await patience.read(loading);
+        const { version, document } = await patience.read(chain.load(head, standing));
         const value = document === undefined ? undefined : (JSON.parse(document) as Input);
         patience.signal.throwIfAborted();
         const draft = await this.#draftOf(await change(value), options);
-        return publish(chain, { ...draft, basis }, this.#keep, patience);
+        return publish(chain, { ...draft, expectedVersion: version }, this.#keep, patience);
       }),
     );
   }

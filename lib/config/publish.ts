@@ -11,7 +11,6 @@ import {
   moveHead,
   type Rollout,
   type Version,
-  type VersionRef,
   writeVersion,
 } from './rows.ts';
 
@@ -24,8 +23,6 @@ export interface Publication {
 /** The parts of the next version that its publisher chooses. */
 export interface Draft extends Pick<Version, 'document' | 'by' | 'note' | 'repeats'> {
   readonly expectedVersion?: number | undefined;
-  /** Version that the document was made from. It must still be {@link basisOf} the head. */
-  readonly basis?: VersionRef | undefined;
   readonly rollout?: Pick<Rollout, 'steps' | 'abortOnReject'> | undefined;
   readonly supersede: boolean;
 }
@@ -134,7 +131,7 @@ async function publishNow(
     }
     // Compaction would remove the row too, but until then every query of the history reads it.
     await chain.remove(next.version);
-    if (draft.expectedVersion !== undefined || draft.basis !== undefined) continue;
+    if (draft.expectedVersion !== undefined) continue;
     await patience.pauseAfterRace();
     head = await chain.freshHead(patience);
   }
@@ -172,30 +169,13 @@ async function knownHead(chain: Chain, patience: Patience): Promise<Head> {
   return runtime.client.time.known() === undefined ? chain.freshHead(patience) : state.head;
 }
 
-/**
- * The version that an update starts from. A change whose rollout it supersedes is carried over only
- * into another rollout: otherwise that change would skip its stages, and reach the whole fleet.
- */
-export function basisOf(
-  { runtime }: Chain,
-  head: Head,
-  { supersede, rollout }: { readonly supersede?: boolean | undefined; readonly rollout?: unknown },
-): VersionRef {
-  const isAtOnce = supersede === true && rollout === undefined;
-  const isDropped = isAtOnce && isUnderWay(head.rollout, runtime.client.time.known()?.latest);
-  return (isDropped && head.rollout?.from) || standing(head);
-}
-
 /** The reason why the draft can't follow this head, if there is one. */
 function objectionTo(chain: Chain, draft: Draft, head: Head): HoldfastError | undefined {
   const { name, title, runtime } = chain;
-  const { expectedVersion, basis, supersede, rollout } = draft;
+  const { expectedVersion, supersede, rollout } = draft;
   const { version } = standing(head);
   if (expectedVersion !== undefined && expectedVersion !== version) {
     return new ConfigConflictError(name, expectedVersion, version);
-  }
-  if (basis !== undefined && basis.id !== basisOf(chain, head, draft).id) {
-    return new ConfigConflictError(name, basis.version, version);
   }
   const now = runtime.client.time.known();
   if (!supersede && isUnderWay(head.rollout, now?.earliest)) {

@@ -183,20 +183,6 @@ export const CONFIG_MUTANTS = [
     replace: 'ALARM_TIME_ERROR_MS',
   },
   {
-    name: 'update-ships-a-superseded-change',
-    realBug: 'an urgent update takes the change that it supersedes to the whole fleet',
-    file: 'lib/config/publish.ts',
-    find: '(isDropped && head.rollout?.from) || standing(head)',
-    replace: 'standing(head)',
-  },
-  {
-    name: 'update-ignores-its-basis',
-    realBug: 'an update undoes a rollout that has finished while its function ran',
-    file: 'lib/config/publish.ts',
-    find: 'basis.id !== basisOf(chain, head, draft).id',
-    replace: 'false',
-  },
-  {
     name: 'rollout-step-taken-unconfirmed',
     realBug: 'a server that has not polled since a pause lets users into the next step',
     file: 'lib/config/replica.ts',

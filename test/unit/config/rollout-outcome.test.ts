@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { Configs, type Limits } from '../../support/configs.ts';
@@ -163,27 +162,12 @@ guarantee(
   },
 );
 
-/** Returns what an update with `supersede` has started from, each time that it was called. */
-async function supersede(library: Library, rollout?: typeof HOLDING, thinkMs = 0) {
-  const { stage, operator } = await rollingOut(library);
-  const bases: unknown[] = [];
-  const change = async (value: Limits | undefined) => {
-    bases.push(value?.uploads);
-    await sleep(stage.clock, thinkMs);
-    return { uploads: 3 };
-  };
-  await stage.run(operator.update(change, { supersede: true, rollout }));
-  return `${bases}`;
-}
-
-guarantee(
-  'an update lets no superseded change skip its stages, and drops no finished one',
-  { without: ['update-ships-a-superseded-change', 'update-ignores-its-basis'] },
-  async (library) =>
-    (await supersede(library)) === '1' &&
-    (await supersede(library, HOLDING)) === '2' &&
-    (await supersede(library, undefined, 30_000)) === '1,2',
-);
+test('an update with supersede keeps the change that was being rolled out', async () => {
+  const { stage, operator } = await rollingOut();
+  const change = (value: Limits | undefined) => ({ uploads: 10 * (value?.uploads ?? 0) });
+  await stage.run(operator.update(change, { supersede: true }));
+  expect((await stage.run(operator.get())).value).toEqual({ uploads: 20 });
+});
 
 test('an abort outlasts the next version, also if its publisher records no outcome', async () => {
   const { configs, stage, pipeline, operator } = await rollingOut();
