@@ -34,7 +34,7 @@ import { wrapHandler } from './handler.ts';
  * ```ts
  * import { Holdfast } from 'holdfast';
  *
- * const holdfast = new Holdfast({ table: 'coordination', namespace: 'photos' });
+ * const holdfast = new Holdfast(); // reads HOLDFAST_TABLE
  * process.once('SIGTERM', () => holdfast.close());
  *
  * await holdfast.lock('album/7').using(async (hold) => {

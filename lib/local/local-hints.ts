@@ -8,7 +8,7 @@ import type { Hint, HintSubscriber, HintTopic, HintTransport } from '../runtime/
  * @example
  * ```ts
  * const hints = new LocalHints();
- * const holdfast = new Holdfast({ table: 'coordination', hints });
+ * const holdfast = new Holdfast({ hints });
  * ```
  */
 export class LocalHints implements HintTransport {

@@ -6,7 +6,7 @@ const TABLE = 'coordination';
 
 /**
  * Starts Holdfast on a new table in the memory of this process, so a first program needs no AWS
- * account. To move to AWS, replace this call with `new Holdfast({ table })`.
+ * account. To move to AWS, replace this call with `new Holdfast()`.
  *
  * `close()` also stops the table, and its data is gone.
  *

@@ -70,7 +70,7 @@ const REQUEST_BYTES_MAX = 16 * 1_024 * 1_024;
  * @example
  * ```ts
  * await using local = await startLocalTable();
- * const holdfast = new Holdfast({ table: 'coordination', clientConfig: local.clientConfig });
+ * const holdfast = new Holdfast({ table: 'scratch', clientConfig: local.clientConfig });
  * await holdfast.createTable();
  * ```
  */

@@ -31,7 +31,7 @@ const POLICY_ADVICE = 'check that the policy allows this namespace and topic roo
  * @example
  * ```ts
  * await using hints = new MqttHints({ url: 'mqtt://broker:1883', publishes: true });
- * const holdfast = new Holdfast({ table: 'coordination', hints });
+ * const holdfast = new Holdfast({ hints });
  * ```
  */
 export class MqttHints implements HintTransport, AsyncDisposable {

@@ -21,7 +21,7 @@ import { systemClock } from '../../util/clock.ts';
  * @example
  * ```ts
  * instrument();
- * const holdfast = new Holdfast({ table: 'coordination' });
+ * const holdfast = new Holdfast();
  * ```
  */
 export function instrument(): () => void {

@@ -57,7 +57,7 @@ const ROUNDS_BETWEEN_DISCOVERIES = 40;
  * @example
  * ```ts
  * await using bridge = new StreamBridge({
- *   source: await local.changes('coordination'),
+ *   source: await local.changes('scratch'),
  *   invoke: async ({ Records }) => console.log(`${Records.length} changes`),
  * });
  * ```
