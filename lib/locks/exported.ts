@@ -5,7 +5,7 @@ import type { Terms } from '../hold/holds.ts';
 import { type Holder, labelOf } from '../hold/rows.ts';
 import { checkName } from '../runtime/options.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
-import { findShardNumber, shardResource } from './shards/shard-rows.ts';
+import { findShardNumber, shardResource } from './shards/shard-set.ts';
 import { Slot, slotResource } from './slots.ts';
 
 /** The exported hold of a lock, as plain JSON. */

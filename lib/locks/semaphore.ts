@@ -19,7 +19,7 @@ import { checkKnown, checkWait, checkWhole, warnUnknown } from '../util/option-c
 import { type PermitHolder, permitHoldersOf } from './deprecated.ts';
 import { type Layout, PERMITS_MAX, PLACEHOLDER_ID, parseLayout } from './shards/layout.ts';
 import { LocalShards } from './shards/local-shards.ts';
-import { ShardRows } from './shards/shard-rows.ts';
+import { ShardSet } from './shards/shard-set.ts';
 import { ShardedPermits } from './shards/sharded-permits.ts';
 
 const SHARDS_MAX = 1_000;
@@ -125,7 +125,7 @@ export class Semaphore {
   async explain(): Promise<HoldStatus> {
     const row = this.#row;
     const status = await this.#whole().explain();
-    return ShardRows.find(this.#holds, this.name, row.last)?.explain() ?? status;
+    return ShardSet.find(this.#holds, this.name, row.last)?.explain() ?? status;
   }
 
   /**
@@ -138,7 +138,7 @@ export class Semaphore {
     if (id === PLACEHOLDER_ID) return;
     const row = this.#row;
     await this.#whole().end(id, options);
-    const shard = await ShardRows.find(this.#holds, this.name, row.last)?.findHold(id);
+    const shard = await ShardSet.find(this.#holds, this.name, row.last)?.findHold(id);
     if (shard) await new Holdable(this.#holds, { ...shard, units: 1, limit: 1 }).end(id, options);
   }
 

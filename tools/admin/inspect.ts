@@ -6,7 +6,7 @@ import { sessionRowOf } from '../../lib/hold/session-rows.ts';
 import { moreWaiting } from '../../lib/hold/waiting.ts';
 import { type ScheduleStatusOptions, scheduleControl } from '../../lib/jobs/schedule/control.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
-import { ShardRows } from '../../lib/locks/shards/shard-rows.ts';
+import { ShardSet } from '../../lib/locks/shards/shard-set.ts';
 import { checkName } from '../../lib/runtime/options.ts';
 import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import type { Attributes } from '../../lib/table/attribute.ts';
@@ -68,7 +68,7 @@ export async function inspectResource(
   const holds = holdsOf(runtimeOf(holdfast));
   const row = await readHeldRow(holdfast, resource);
   if (row === undefined) return undefined;
-  const shards = (await ShardRows.find(holds, resource.name, row)?.loadAll()) ?? [];
+  const shards = (await ShardSet.find(holds, resource.name, row)?.loadAll()) ?? [];
   const inUse = shards.flatMap(({ held, row }) => (row ? { resource: held.resource, row } : []));
   const views = [{ resource, row }, ...inUse].map(async ({ resource, row }) => ({
     row,
@@ -113,7 +113,7 @@ export async function endHold(
 ): Promise<EndOutcome> {
   const holds = holdsOf(runtimeOf(holdfast));
   const { client } = holds;
-  const shards = ShardRows.find(holds, resource.name, await readHeldRow(holdfast, resource));
+  const shards = ShardSet.find(holds, resource.name, await readHeldRow(holdfast, resource));
   const place = shards === undefined ? resource : await shards.findHold(id);
   if (place === undefined) return 'removed';
   await new Holdable(holds, { ...place, units: 1, limit: 1 }).end(id, options);

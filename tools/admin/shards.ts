@@ -2,7 +2,7 @@
 import type { HoldStatus } from '../../lib/hold/holdable.ts';
 import type { Row } from '../../lib/hold/rows.ts';
 import { parseLayout } from '../../lib/locks/shards/layout.ts';
-import { findShardNumber, mergeStatus } from '../../lib/locks/shards/shard-rows.ts';
+import { findShardNumber, mergeStatus } from '../../lib/locks/shards/shard-set.ts';
 import type { Resource } from '../../lib/table/client.ts';
 import { SHARD } from '../../lib/table/schema.ts';
 

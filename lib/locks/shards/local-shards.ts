@@ -6,13 +6,13 @@ import type { RetryingOptions } from '../../table/retrying-client.ts';
 import { IdleCache } from '../../util/idle-cache.ts';
 import { checkLayout, declareLayout, type Layout, permitsOfShard } from './layout.ts';
 import { Lookout } from './lookout.ts';
-import { ShardRows } from './shard-rows.ts';
+import { ShardSet } from './shard-set.ts';
 
 const IDLE_MAX = 1_000;
 
 /** What the callers of one instance share about a sharded semaphore. */
 export class LocalShards {
-  readonly rows: ShardRows;
+  readonly rows: ShardSet;
   readonly lookout: Lookout;
   readonly #declarations: SharedCalls<Reply<Row>>;
   /** Permits of each shard that callers here are asking for. */
@@ -26,12 +26,12 @@ export class LocalShards {
       () => new IdleCache<LocalShards>(IDLE_MAX, ({ isIdle }) => isIdle),
     );
     const key = JSON.stringify([name, layout.permits, layout.shards]);
-    const found = all.get(key) ?? new LocalShards(new ShardRows(holds, name, layout));
+    const found = all.get(key) ?? new LocalShards(new ShardSet(holds, name, layout));
     all.set(key, found);
     return found;
   }
 
-  private constructor(rows: ShardRows) {
+  private constructor(rows: ShardSet) {
     this.rows = rows;
     this.lookout = new Lookout(rows);
     this.#declarations = new SharedCalls(rows.holds.runtime, rows.title);

@@ -1,7 +1,7 @@
 import { liveWaiters } from '../../hold/decide.ts';
 import { sleep } from '../../util/clock.ts';
 import type { QueuePlace } from './queue-place.ts';
-import type { ShardRows, ShardSight } from './shard-rows.ts';
+import type { ShardSet, ShardSight } from './shard-set.ts';
 
 const PAUSE_MS = { first: 100, longest: 1_000 } as const;
 /** Even in a crowd, each process reads this many shards at a time, so it gets around to all. */
@@ -16,12 +16,12 @@ const RECENT_MS = 2_000;
  * starves in the queue of long holders. What it sees is only a hint: the take decides.
  */
 export class Lookout {
-  readonly #rows: ShardRows;
+  readonly #rows: ShardSet;
   /** In order of arrival. */
   readonly #waiters = new Set<QueuePlace>();
   #stop: AbortController | undefined;
 
-  constructor(rows: ShardRows) {
+  constructor(rows: ShardSet) {
     this.#rows = rows;
   }
 

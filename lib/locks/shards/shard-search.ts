@@ -12,7 +12,7 @@ import type { WaitOptions } from '../../util/option-checks.ts';
 import { permitsOfShard } from './layout.ts';
 import type { LocalShards } from './local-shards.ts';
 import { type Lead, QueuePlace, type WaitTerms } from './queue-place.ts';
-import { findShardNumber, mergeStatus, type ShardSight } from './shard-rows.ts';
+import { findShardNumber, mergeStatus, type ShardSight } from './shard-set.ts';
 
 /** Shards that are tried without a read. At 80% load, one caller in a hundred finds all full. */
 const TRIES = 4;

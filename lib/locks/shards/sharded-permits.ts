@@ -10,8 +10,8 @@ import {
 import type { LocalQueue } from '../../hold/local-queue.ts';
 import { permitsOfShard } from './layout.ts';
 import type { LocalShards } from './local-shards.ts';
-import { shardResource } from './shard-rows.ts';
 import { type ShardClaim, ShardSearch } from './shard-search.ts';
+import { shardResource } from './shard-set.ts';
 
 /** A number of permits from any one shard of a semaphore. Its calls are those of a `Holdable`. */
 export class ShardedPermits implements ShardClaim {

@@ -52,7 +52,7 @@ export const SHARD_MUTANTS = [
   {
     name: 'dead-shard-unnoticed',
     realBug: 'a shard without waiters keeps the permits of dead processes',
-    file: 'lib/locks/shards/shard-rows.ts',
+    file: 'lib/locks/shards/shard-set.ts',
     find: 'await held.findDead(row);',
     replace: ';',
   },

@@ -31,7 +31,7 @@ export function findShardNumber({ part }: Resource): number | undefined {
 }
 
 /** The shards of one semaphore. Each is an ordinary hold row with a part of the permits. */
-export class ShardRows {
+export class ShardSet {
   readonly holds: Holds;
   readonly name: string;
   readonly layout: Layout;
@@ -39,9 +39,9 @@ export class ShardRows {
   readonly title: string;
 
   /** Returns the shards that a semaphore's own row shows, whatever this process declares. */
-  static find(holds: Holds, name: string, row: Row | undefined): ShardRows | undefined {
+  static find(holds: Holds, name: string, row: Row | undefined): ShardSet | undefined {
     const layout = parseLayout(row);
-    return layout && new ShardRows(holds, name, layout);
+    return layout && new ShardSet(holds, name, layout);
   }
 
   constructor(holds: Holds, name: string, layout: Layout) {
