@@ -1,7 +1,7 @@
 /**
  * Cron jobs that run once in a fleet, and adapters for other schedulers.
  *
- * Guides: `docs/schedules.md` and `docs/once.md`.
+ * Guide: `docs/schedules.md`.
  *
  * @module
  */

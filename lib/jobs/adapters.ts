@@ -126,7 +126,7 @@ export function onSchedule<
     holdfast.beginInvocation(context);
     if (typeof event?.time !== 'string' || typeof event.schedule !== 'string') {
       const expected =
-        "an object with 'schedule' and 'time': set the schedule's input as docs/once.md shows";
+        "an object with 'schedule' and 'time': set the schedule's input as in docs/schedules.md";
       throw new InvalidArgumentError('event', expected, event);
     }
     const key = `${event.schedule} ${event.time}`;
