@@ -26,7 +26,7 @@ const event = {
   schedule: 'arn:aws:scheduler:::schedule/default/report',
   time: '2026-01-01',
   headers: { 'idempotency-key': '1' },
-  requestContext: { authorizer: { jwt: { claims: { sub: 'ada' } } } },
+  requestContext: { http: { sourceIp: 'client' }, authorizer: { jwt: { claims: { sub: 'ada' } } } },
   Records: [{ messageId: '1', body: '{}' }],
 };
 const context = { getRemainingTimeInMillis: () => 10_000 };
