@@ -187,7 +187,7 @@ export class Transaction {
   check<Item extends object = PlainItem>(
     table: string,
     key: object,
-    holds: (item: Item | undefined) => boolean,
+    holds: (item: Item | undefined) => boolean | Promise<boolean>,
     statement = 'a condition of the transaction does not hold',
   ): Promise<void> {
     return this.#parts.calls.track('write', async () => {
@@ -199,7 +199,9 @@ export class Transaction {
       const isOvertaken = row.change !== before;
       await reading;
       const item = shown(imageOf(isOvertaken ? { ...row, change: before } : row));
-      if (!holds(item as Item | undefined)) throw new CheckFailedError(row.address, statement);
+      // The promise of an async function would pass for true.
+      const isTrue = await holds(item as Item | undefined);
+      if (!isTrue) throw new CheckFailedError(row.address, statement);
     });
   }
 

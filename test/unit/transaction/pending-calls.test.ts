@@ -296,3 +296,13 @@ guarantee(
     return stage.storedValue('b') === '1';
   },
 );
+
+test.each([
+  [true, 'committed'],
+  [false, 'check-failed'],
+])('a check waits for an async condition that is %s', async (isTrue, ending) => {
+  const { run, pause } = await open();
+  const condition = () => pause().then(() => isTrue);
+  expect(await run((tx) => tx.check('items', { id: 'a' }, condition))).toBe(ending);
+  expect(await run((tx) => void tx.check('items', { id: 'a' }, condition))).toBe(ending);
+});
