@@ -20,7 +20,7 @@ import { wasInterrupted } from './job-hold.ts';
 import { JobRunner } from './job-runner.ts';
 import { outcomeOf } from './outcome.ts';
 import { recordClient } from './records.ts';
-import { putResult, type Result, resultOf, type Success, supersedes } from './rows.ts';
+import { isForgotten, putResult, type Result, resultOf, type Success, supersedes } from './rows.ts';
 import { restoreError } from './stored-error.ts';
 
 export const KIND = 'once';
@@ -304,6 +304,8 @@ class OnceCall {
   #applies(result: Result | undefined): result is Result {
     if (result === undefined) return false;
     if (result.outcome.kind === 'threw' && this.#isForOtherPayload(result)) return false;
+    // It has only erased the record that this call found at its start, and had no use for.
+    if (result.token === this.#since + 1 && isForgotten(result, this.#call.key)) return false;
     // A run with a larger token ended after this call began, so its result is fresh enough.
     return result.token > this.#since || this.#call.runtime.client.time.latest() < result.until;
   }

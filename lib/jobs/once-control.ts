@@ -9,7 +9,7 @@ import type { ItemAddress } from '../table/engine.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 import { type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import { KIND } from './once-call.ts';
-import { type Outcome, putResult, type Result, resultOf } from './rows.ts';
+import { buildForgotten, isForgotten, putResult, type Result, resultOf } from './rows.ts';
 
 /** What has happened under a key of `once`. Times are epoch milliseconds on the table's clock. */
 export interface OnceStatus {
@@ -62,16 +62,12 @@ export class OnceControl {
   readonly #runtime: Runtime;
   readonly #key: string;
   readonly #address: ItemAddress;
-  /** An error to callers of every release, so that none takes it for an empty result. */
-  readonly #forgotten: Outcome & { readonly kind: 'threw' };
 
   /** @internal */
   constructor(runtime: Runtime, key: string) {
     this.#runtime = runtime;
     this.#key = key;
     this.#address = runtime.client.addressOf({ kind: KIND, name: key, part: 'result' });
-    const message = `once '${key}': its result was forgotten while this call waited. Call again`;
-    this.#forgotten = { kind: 'threw', name: 'ResultForgottenError', message };
   }
 
   /**
@@ -105,12 +101,12 @@ export class OnceControl {
     const { time, label } = this.#runtime.client;
     return this.#withTable(options, async (table) => {
       const seen = await table.read(this.#address, resultOf);
-      if (seen === undefined || this.#isForgotten(seen)) return false;
+      if (seen === undefined || isForgotten(seen, this.#key)) return false;
       // Deleting the row would let a late copy of the result's write bring it back.
       const record = {
         token: seen.token + 1,
         until: 0,
-        outcome: this.#forgotten,
+        outcome: buildForgotten(this.#key),
         fingerprint: undefined,
         by: label,
       };
@@ -153,7 +149,7 @@ export class OnceControl {
       until: until > 0 && until < 1_000 * NEVER ? until : undefined,
       runsAgain: until <= this.#runtime.client.time.latest(),
     };
-    if (this.#isForgotten(result)) return { ...common, state: 'forgotten' };
+    if (isForgotten(result, this.#key)) return { ...common, state: 'forgotten' };
     if (outcome.kind === 'returned') {
       const stored = content && { result: outcome.json && JSON.parse(outcome.json) };
       return { ...common, state: 'succeeded', ...stored };
@@ -164,9 +160,5 @@ export class OnceControl {
       errorName: outcome.kind === 'threw' ? outcome.name : 'ResultNotStoredError',
       ...(content && { errorMessage: outcome.message }),
     };
-  }
-
-  #isForgotten({ outcome }: Result): boolean {
-    return outcome.kind === 'threw' && outcome.message === this.#forgotten.message;
   }
 }

@@ -54,6 +54,16 @@ export function resultOf(item: Attributes): Result {
   };
 }
 
+/** Replaces an erased result. An error to callers of every release, so none takes it for a value. */
+export function buildForgotten(key: string): Thrown {
+  const message = `once '${key}': its result was forgotten while this call waited. Call again`;
+  return { kind: 'threw', name: 'ResultForgottenError', message };
+}
+
+export function isForgotten({ outcome }: Result, key: string): boolean {
+  return outcome.kind === 'threw' && outcome.message === buildForgotten(key).message;
+}
+
 /** True if the result of a run may replace one that another run has recorded since it began. */
 export function supersedes(own: Result, recorded: Result, now: number): boolean {
   if (now < recorded.until) return false;

@@ -78,10 +78,13 @@ export const RESET_EFFECT =
   'The key gets its whole burst again, and a pause ends. Processes notice within five seconds.';
 
 /** Says what a call with the key would do now. */
-export function describeNextCall({ state, runsAgain }: OnceStatus): string {
+export function describeNextCall({ state, runsAgain, errorName }: OnceStatus): string {
   if (state === 'running') return 'Other calls wait for this run.';
   if (state === 'died') return 'It may have done its work. The next call runs it again.';
-  return runsAgain ? FORGET_EFFECT : "Calls get the stored result, and don't run the work.";
+  if (runsAgain) return FORGET_EFFECT;
+  return errorName === undefined
+    ? "Calls get the stored result, and don't run the work."
+    : "Its result could not be stored. Calls that need it throw, and don't run the work.";
 }
 
 /** Number of other namespaces to name. */

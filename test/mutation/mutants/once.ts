@@ -10,6 +10,13 @@ export const ONCE_MUTANTS = [
     replace: "{ kind: 'delete', ...this.#address }",
   },
   {
+    name: 'once-fails-for-an-old-erasure',
+    realBug: 'the erasure of an old error passes for the end of the run that a caller waits for',
+    file: 'lib/jobs/once-call.ts',
+    find: 'result.token === this.#since + 1 &&',
+    replace: 'false &&',
+  },
+  {
     name: 'once-no-second-read',
     realBug: 'check for a result, then lock and run: another run may have ended in between',
     file: 'lib/jobs/once-call.ts',

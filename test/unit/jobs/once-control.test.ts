@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
-import { once, onceControl } from '../../../lib/api/once.ts';
+import { type OnceStatus, once, onceControl } from '../../../lib/api/once.ts';
 import type { WriteStatement } from '../../../lib/table/engine.ts';
 import type { Interceptor } from '../../../lib/testing/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
+import { describeNextCall } from '../../../tools/admin/wording.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { Stage } from '../../support/stage.ts';
 
@@ -72,4 +73,30 @@ test('a forgotten key runs again, also in a process that keeps calling', async (
   expect(await stage.run(control.forget())).toBe(true);
   expect(await stage.run(control.forget())).toBe(false);
   expect(await status()).toMatchObject({ state: 'forgotten', by: 'ada', runsAgain: true });
+});
+
+guarantee(
+  'a waiter takes over from a dead retry, although the earlier error was forgotten meanwhile',
+  { without: 'once-fails-for-an-old-erasure' },
+  async (library) => {
+    const stage = new Stage(library);
+    const [worker, waiter, ada] = await stage.processes('worker', 'waiter', 'ada');
+    const failing = library.once(worker.holdfast, 'it', () =>
+      Promise.reject(new Error('declined')),
+    );
+    await expect(stage.run(failing)).rejects.toThrow('declined');
+    void library.once(worker.holdfast, 'it', () => sleep(worker.clock, 600_000));
+    await stage.advance(100);
+    const waiting = library.once(waiter.holdfast, 'it', () => 'paid').catch(String);
+    await stage.advance(100);
+    worker.die();
+    expect(await stage.run(onceControl(ada.holdfast, 'it').forget())).toBe(true);
+    return (await stage.run(waiting)) === 'paid';
+  },
+);
+
+test('operators are not promised a result that could not be stored', async () => {
+  const { stage, worker, status } = open();
+  await stage.run(once(worker.holdfast, 'it', () => 1n, { ignoreResult: true }));
+  expect(describeNextCall((await status()) as OnceStatus)).toMatch(/could not be stored/);
 });
