@@ -2,7 +2,8 @@ import type { EvictionRecord } from '../../lib/hold/eviction-rows.ts';
 import type { OnceStatus } from '../../lib/jobs/once-control.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
 import type { Whereabouts } from './namespaces.ts';
-import { printable } from './text.ts';
+import type { BucketView } from './rate-limits.ts';
+import { duration, exactDuration, printable } from './text.ts';
 
 /** Explanations that the command line and the console share. */
 
@@ -76,6 +77,21 @@ export const FORGET_EFFECT = 'The next call with this key runs the work again.';
 
 export const RESET_EFFECT =
   'The key gets its whole burst again, and a pause ends. Processes notice within five seconds.';
+
+export const SEVERAL_BUCKETS = 'Programs with different options use different buckets.';
+
+/** Facts about a bucket, by their titles. Those that don't apply are `undefined`. */
+export function describeBucket<Time>(bucket: BucketView, formatTime: (at: number) => Time) {
+  const { limit, perMs, burst, remaining, retryAfterMs, fraction, fullAfterMs } = bucket;
+  const wait = (ms: number) => `in ${duration(Math.max(1_000, ms))}`;
+  return {
+    Left: burst === undefined ? `${Math.floor(100 * fraction)}%` : `${remaining} of ${burst}`,
+    Limit: perMs === undefined ? 'not stored' : `${limit} per ${exactDuration(perMs)}`,
+    'Paused until': bucket.pausedUntil === undefined ? undefined : formatTime(bucket.pausedUntil),
+    'Next unit': retryAfterMs ? wait(retryAfterMs) : undefined,
+    Full: fullAfterMs === 0 ? 'now' : wait(fullAfterMs),
+  };
+}
 
 /** Says what a call with the key would do now. */
 export function describeNextCall({ state, runsAgain, errorName }: OnceStatus): string {

@@ -1,12 +1,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import {
-  type BucketView,
-  inspectRateLimit,
-  type RateLimitKey,
-  resetRateLimit,
-} from '../admin/rate-limits.ts';
-import { duration, exactDuration, formatFacts, isoTime, printable } from '../admin/text.ts';
-import { RESET_EFFECT } from '../admin/wording.ts';
+import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../admin/rate-limits.ts';
+import { formatFacts, isoTime, printable } from '../admin/text.ts';
+import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../admin/wording.ts';
 import { type CommandResult, confirm, EXIT, UNCHANGED } from './result.ts';
 import { describePlace } from './scan.ts';
 
@@ -17,8 +12,8 @@ export async function showRateLimit(
 ): Promise<CommandResult> {
   const buckets = await inspectRateLimit(holdfast, target);
   if (buckets.length === 0) return { ...unused(holdfast, target), data: buckets };
-  const parts = buckets.map(describeBucket);
-  if (parts.length > 1) parts.push('Programs with different options use different buckets.');
+  const parts = buckets.map((bucket) => formatFacts(describeBucket(bucket, isoTime)));
+  if (parts.length > 1) parts.push(SEVERAL_BUCKETS);
   return { data: buckets, text: parts.join('\n\n') };
 }
 
@@ -45,16 +40,4 @@ function unused(holdfast: Holdfast, target: RateLimitKey): Omit<CommandResult, '
 function buildTitle({ name, key = '' }: RateLimitKey): string {
   const which = key === '' ? 'without a key' : `with the key ${printable(key)}`;
   return `rate limit ${printable(name)} ${which}`;
-}
-
-function describeBucket(bucket: BucketView): string {
-  const { limit, perMs, burst, remaining, retryAfterMs, fraction, fullAfterMs } = bucket;
-  const wait = (ms: number) => `in ${duration(Math.max(1_000, ms))}`;
-  return formatFacts({
-    Left: burst === undefined ? `${Math.floor(100 * fraction)}%` : `${remaining} of ${burst}`,
-    Limit: perMs === undefined ? 'not stored' : `${limit} per ${exactDuration(perMs)}`,
-    'Paused until': bucket.pausedUntil && isoTime(bucket.pausedUntil),
-    'Next unit': retryAfterMs && wait(retryAfterMs),
-    Full: fullAfterMs === 0 ? 'now' : wait(fullAfterMs),
-  });
 }

@@ -3,6 +3,7 @@ import { chainOf } from '../../lib/config/chain.ts';
 import { config, type PublishOptions, type RolloutControlOptions } from '../../lib/config/index.ts';
 import type { RolloutOrder } from '../../lib/config/rollout-machine.ts';
 import type { EndOptions } from '../../lib/hold/holdable.ts';
+import { onceControl } from '../../lib/jobs/once-control.ts';
 import { scheduleControl } from '../../lib/jobs/schedule/control.ts';
 import { type EndingsOptions, endings } from '../../lib/locks/endings.ts';
 import { runtimeOf } from '../../lib/runtime/runtime.ts';
@@ -15,6 +16,8 @@ import {
   inspectResource,
   type ScheduleRequest,
 } from '../admin/inspect.ts';
+import { inspectName } from '../admin/names.ts';
+import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../admin/rate-limits.ts';
 import { usageOf } from '../admin/usage.ts';
 import { Scanner } from './scanner.ts';
 
@@ -44,10 +47,16 @@ export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
     },
     look: ({ isFresh = false }: { readonly isFresh?: boolean }) => scanner.latest(isFresh),
     progress: async () => scanner.progress ?? null,
+    whereabouts: () => scanner.whereabouts(),
     thing: async (resource: Resource) => (await inspectResource(holdfast, resource)) ?? null,
     endings: ({ kind, name, part }: Resource & EndingsOptions) =>
       endings(holdfast, name, { kind, part }),
     schedule: ({ name }: { readonly name: string }) => scheduleControl(holdfast, name).status(),
+    once: async ({ key, content }: { readonly key: string; readonly content?: boolean }) =>
+      (await onceControl(holdfast, key).status({ content: content === true })) ?? null,
+    buckets: (target: RateLimitKey) => inspectRateLimit(holdfast, target),
+    owner: async (target: { readonly scope: string; readonly name: string }) =>
+      (await inspectName(holdfast, target)) ?? null,
     /** The newest version with its rollout, and the version that each process runs. */
     document: async ({ name }: { readonly name: string }) => ({
       head: await chainOf(runtime, name).freshHead(),
@@ -79,6 +88,12 @@ export function mutationsOf(holdfast: Holdfast) {
     end: ({ id, immediate, ...resource }: Resource & EndOptions & { readonly id: string }) =>
       endHold(holdfast, resource, id, { immediate }),
     control: (request: ScheduleRequest) => controlSchedule(holdfast, request),
+    forget: async ({ key }: { readonly key: string }) => {
+      const control = onceControl(holdfast, key);
+      // A run that has begun since the page asked will store a result, so nothing would run again.
+      return (await control.status())?.state !== 'running' && control.forget();
+    },
+    reset: (target: RateLimitKey) => resetRateLimit(holdfast, target),
     publish: ({ name, value, ...options }: Publishing) => {
       checkPresent(value, 'the value');
       return config(holdfast, name).publish(value, options);

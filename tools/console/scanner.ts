@@ -4,6 +4,7 @@ import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import type { RequestMessage } from '../../lib/table/dynamo/request.ts';
 import { priceOfUnits } from '../../lib/table/prices.ts';
 import { inspect } from '../admin/inspect.ts';
+import { findNamespaces, type Whereabouts } from '../admin/namespaces.ts';
 import type { Overview, ScanProgress } from '../admin/overview.ts';
 import { type Change, changesBetween } from './changes.ts';
 
@@ -33,6 +34,8 @@ const INTERVAL_MS_MIN = 2_000;
 /** Maximum fraction of the time spent reading the table. */
 const BUSY_PART = 0.1;
 const CHANGES_MAX = 500;
+/** Limits the search for other namespaces to a cent an hour. */
+const NAMESPACES_AGE_MS_MAX = 60_000;
 
 /** Time from one scan to the next, based on the cost and duration of the last one. */
 export function intervalFor(cost: number, tookMs: number): number {
@@ -55,6 +58,7 @@ export class Scanner {
   #last: Scan | undefined;
   #next: Promise<Scan> | undefined;
   #changeSets: readonly ChangeSet[] = [];
+  #namespaces: { readonly found: Whereabouts; readonly atMs: number } | undefined;
 
   constructor(holdfast: Holdfast) {
     this.#holdfast = holdfast;
@@ -86,6 +90,17 @@ export class Scanner {
       ageMs,
       nextInMs: Math.max(0, intervalMs - ageMs),
     };
+  }
+
+  /** Finds the namespaces of the table. A busy list can become empty after every scan. */
+  async whereabouts(): Promise<Whereabouts> {
+    const atMs = runtimeOf(this.#holdfast).client.clock.monotonicMs();
+    const last = this.#namespaces;
+    if (last !== undefined && atMs < last.atMs + NAMESPACES_AGE_MS_MAX) return last.found;
+    const found = await findNamespaces(this.#holdfast);
+    // "The table has no rows" must not outlast a new user's first lock.
+    if (found.namespaces.length > 0 || !found.isComplete) this.#namespaces = { found, atMs };
+    return found;
   }
 
   async #scan(): Promise<Scan> {

@@ -2,10 +2,11 @@ import { EventEmitter, once } from 'node:events';
 import { DynamoDBClient, type ScanInput } from '@aws-sdk/client-dynamodb';
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { schedule } from '../../../lib/api/once.ts';
+import { onSchedule, rateLimit, once as runOnce, schedule } from '../../../lib/api/once.ts';
 import { config } from '../../../lib/config/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
+import { names } from '../../../lib/naming/index.ts';
 import { startConsole } from '../../../tools/console/console.ts';
 import { abandonSchedule } from '../../support/abandoned-schedule.ts';
 import { barriersOf, openConsole, startBrowser } from './support/browser.ts';
@@ -170,6 +171,129 @@ describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
   });
 });
 
+describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, () => {
+  const MARKUP = `<img src=x onerror=alert(1)>'/#%${'W'.repeat(60)}`;
+  const HOSTILE = `${MARKUP}\u202e\n`;
+  const SHOWN = `"${MARKUP}\\u202e\\n"`;
+
+  async function openPhone(view: string, address = url): Promise<Page> {
+    const page = await openConsole(browser, address);
+    await page.setViewportSize(PHONE);
+    await follow(page, view);
+    return page;
+  }
+
+  async function lookUp(page: Page, fields: Readonly<Record<string, string>>): Promise<void> {
+    for (const [label, text] of Object.entries(fields)) {
+      await page.getByLabel(label, { exact: true }).fill(text);
+    }
+    await page.keyboard.press('Enter');
+  }
+
+  /** Waits for a text, and checks that all text on the page is whole, and is only text. */
+  async function see(page: Page, text: string | RegExp): Promise<void> {
+    await page.getByRole('main').getByText(text).first().waitFor();
+    const cut = `[...document.querySelectorAll('html, dialog[open], td, dd, .name')]
+      .filter((each) => each.clientWidth > 0 && each.scrollWidth > each.clientWidth)
+      .map((each) => each.tagName)`;
+    expect(await page.evaluate(cut)).toEqual([]);
+    expect(await page.locator('main img').count()).toBe(0);
+    expect(await page.getByRole('main').textContent()).not.toContain('\u202e');
+  }
+
+  it('shows the failed run of a scheduled function, without controls', async () => {
+    const process = join(MARKUP);
+    const handler = onSchedule(process, () => Promise.reject(new Error(HOSTILE)));
+    const event = { schedule: `arn:aws:scheduler:::schedule/mail/${HOSTILE}`, time: '2026-01-05' };
+    await expect(handler(event, { getRemainingTimeInMillis: () => 60_000 })).rejects.toThrow();
+    const page = await openPhone('Schedules');
+    await see(page, 'EventBridge Scheduler');
+    await follow(page, 'mail/');
+    await page.getByRole('row', { name: /failed.*onerror/ }).waitFor();
+    await see(page, 'Invoked by');
+    expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
+  });
+
+  it('shows what happened to a payment, its content on request, and forgets it', async () => {
+    const process = join(MARKUP);
+    const pay = (card: string) => runOnce(process, HOSTILE, () => ({ card, [HOSTILE]: HOSTILE }));
+    await pay('card 4242');
+    const page = await openPhone('Idempotency keys');
+    const response = page.waitForResponse('**/once?*');
+    await lookUp(page, { Key: SHOWN });
+    expect(await (await response).text()).not.toContain('card 4242');
+    await see(page, 'Calls get the stored result');
+    await page.getByRole('button', { name: 'Show content' }).click();
+    await see(page, 'card 4242');
+    expect(await barriersOf(page)).toEqual([]);
+    await confirm(page, 'Forget');
+    await see(page, /^forgotten$/);
+    expect(await pay('card 1111')).toMatchObject({ card: 'card 1111' });
+    await see(page, /^succeeded$/);
+    expect(await page.getByRole('main').textContent()).not.toContain('card ');
+    // Quotes that hide nothing are part of the key, as in an Idempotency-Key header.
+    await runOnce(process, '"7"', () => Promise.reject(new RangeError(HOSTILE))).catch(String);
+    await lookUp(page, { Key: '"7"' });
+    await see(page, 'RangeError');
+  });
+
+  it('warns that a stuck payment may run again', async () => {
+    await runOnce(join('payments/1'), `stuck ${HOSTILE}`, async () => {
+      const page = await openPhone('onerror');
+      await see(page, 'Other calls wait for this run');
+      await page.getByRole('button', { name: 'Release' }).click();
+      await see(page, 'The work may run again');
+    });
+  });
+
+  it('shows what a key has left, and resets it only with write access', async () => {
+    const limit = rateLimit(join('api/1'), HOSTILE, { limit: 5, perMs: 86_400_000 });
+    await limit.tryTake(HOSTILE, { units: 3 });
+    await using server = await startConsole(operator);
+    const reader = await openPhone('Rate limits', server.url);
+    await lookUp(reader, { 'Rate limit': SHOWN, Key: SHOWN });
+    await see(reader, '2 of 5');
+    expect(await reader.getByRole('button', { name: 'Reset' }).count()).toBe(0);
+
+    const page = await openPhone('Rate limits');
+    await see(page, SHOWN);
+    await follow(page, 'onerror');
+    await page.locator('input:focus').fill(SHOWN);
+    await page.keyboard.press('Enter');
+    await see(page, '2 of 5');
+    expect(await barriersOf(page)).toEqual([]);
+    await confirm(page, 'Reset');
+    await see(page, '5 of 5');
+    expect(await limit.peek(HOSTILE)).toMatchObject({ remaining: 5 });
+  });
+
+  it('shows who owns a name', async () => {
+    await names(join('api/2'), HOSTILE).claim(MARKUP, { owner: HOSTILE, meta: [HOSTILE] });
+    const page = await openPhone('Names');
+    await lookUp(page, { Directory: SHOWN, Name: MARKUP.toLowerCase() });
+    await page.getByRole('definition').getByText(SHOWN).waitFor();
+    await see(page, 'claimed');
+    await lookUp(page, { Name: 'bob' });
+    await see(page, 'Nobody owns it');
+    await lookUp(page, { Name: SHOWN });
+    await see(page, 'expected no control');
+  });
+
+  it('explains an empty list, and counts a waiting candidate', async () => {
+    await config(operator, 'elsewhere').publish(1);
+    const settings = { ...PLACE, namespace: 'wrong', clientConfig: local.clientConfig };
+    await using leader = new Holdfast({ ...settings, closeTimeoutMs: 0 });
+    await using candidate = new Holdfast(settings);
+    await using server = await startConsole(leader);
+    const page = await openPhone('Held', server.url);
+    await see(page, `wrong of table ${PLACE.table}. Other namespaces: ${PLACE.namespace}.`);
+    await leader.election(MARKUP).campaign('a');
+    candidate.election(MARKUP).campaign('b').catch(String);
+    await see(page, '1 candidate is waiting to lead');
+    expect(await page.getByRole('heading').textContent()).toBe('No processes are blocked');
+  });
+});
+
 describe('orientation in the console', { timeout: TIME_LIMIT_MS }, () => {
   it('names table, namespace and region on a phone', async () => {
     const page = await openConsole(browser, url);
@@ -189,6 +313,16 @@ describe('orientation in the console', { timeout: TIME_LIMIT_MS }, () => {
     expect(await page.locator('.command code').textContent()).toContain(
       `end --table ${PLACE.table} --namespace ${PLACE.namespace} --region local lock 'by hand'`,
     );
+    await runOnce(operator, 'by hand', () => 1);
+    await rateLimit(operator, 'by hand', { limit: 1, perMs: 600_000 }).tryTake();
+    const commands = {
+      'once/by hand': /forget --table .* once 'by hand'$/,
+      'rate-limits/by hand/': /reset --table .* rate-limit 'by hand'$/,
+    };
+    for (const [view, command] of Object.entries(commands)) {
+      await page.evaluate(`location.hash = '#/${view}'`);
+      await page.getByText(command).waitFor({ state: 'attached' });
+    }
   });
 
   it('shows the progress of a long scan', async () => {

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { schedule } from '../../../lib/api/once.ts';
+import { once as runOnce, schedule } from '../../../lib/api/once.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
@@ -112,6 +112,27 @@ describe('the console server', { timeout: TIME_LIMIT_MS }, () => {
     expect(allowed.body).toContain('rollout-missing');
   });
 
+  it.each(['/forget', '/reset'])('protects %s like the other changes', async (path) => {
+    const change = { method: 'POST', path, body: '{"name":"none","key":"none"}' };
+    const refusals: [Sent, number][] = [
+      [{ console: 'reader' }, 403],
+      [{ headers: { authorization: '' } }, 401],
+      [{ headers: { origin: 'http://127.0.0.1:1' } }, 403],
+      [{ method: 'GET', body: '' }, 404],
+    ];
+    for (const [wrong, status] of refusals) {
+      expect(await send({ ...change, ...wrong })).toMatchObject({ status });
+    }
+    expect(await send(change)).toMatchObject({ status: 200 });
+  });
+
+  it('forgets nothing while the key is running again', async () => {
+    const forget = () => send({ method: 'POST', path: '/forget', body: '{"key":"retried"}' });
+    await runOnce(operator, 'retried', () => Promise.reject(new Error('no'))).catch(String);
+    expect((await runOnce(operator, 'retried', forget)).body).toContain('"answer":false');
+    expect((await forget()).body).toContain('"answer":true');
+  });
+
   it('refuses a document that is too large, or that it would have to alter', async () => {
     const publish = (value: string, headers = {}) =>
       send({
@@ -211,7 +232,7 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     await limits.publish({ uploads: 10 });
     const page = await open();
     await page.getByRole('link', { name: 'Documents' }).click();
-    await page.getByRole('link', { name: 'limits' }).click();
+    await page.getByRole('link', { name: 'limits', exact: true }).click();
 
     await page.getByRole('button', { name: 'Edit' }).click();
     const editor = page.getByLabel('The document as JSON');
@@ -366,6 +387,10 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     await page.getByLabel('You can still open a single lock').fill('known');
     await page.keyboard.press('Enter');
     await page.getByText('restricted has held it for').waitFor();
+    await page.getByRole('link', { name: 'Rate limits' }).click();
+    await page.getByLabel('Rate limit').fill('unused');
+    await page.keyboard.press('Enter');
+    await page.getByText('its bucket is full').waitFor();
     guard.closeAllConnections();
     guard.close();
   });

@@ -1,9 +1,10 @@
 import type { DocumentView, Overview } from '../../admin/overview.ts';
 import { hasDraft } from './drafts.ts';
-import { Empty, Name, Since, Table } from './parts.tsx';
+import { Name, Since, Table } from './parts.tsx';
 import { stateOf } from './rollout.tsx';
 import { linkTo } from './route.ts';
 import { useTime } from './time.ts';
+import { EmptyList } from './whereabouts.tsx';
 
 export function DocumentsView({ overview: { documents } }: { readonly overview: Overview }) {
   return (
@@ -12,9 +13,9 @@ export function DocumentsView({ overview: { documents } }: { readonly overview: 
         <h1>Documents</h1>
       </header>
       {documents.length === 0 ? (
-        <Empty code={'echo \'{ "uploads": 10 }\' | npx holdfast config set limits'}>
+        <EmptyList code={'echo \'{ "uploads": 10 }\' | npx holdfast config set limits'}>
           No documents yet. To publish one:
-        </Empty>
+        </EmptyList>
       ) : (
         <Table
           title="Documents"

@@ -1,7 +1,8 @@
 import type { Overview } from '../../admin/overview.ts';
 import { count } from './held.tsx';
 import { Value } from './leaders.tsx';
-import { Empty, Name, Table } from './parts.tsx';
+import { Name, Table } from './parts.tsx';
+import { EmptyList } from './whereabouts.tsx';
 
 export function GroupsView({ overview: { groups } }: { readonly overview: Overview }) {
   return (
@@ -10,9 +11,9 @@ export function GroupsView({ overview: { groups } }: { readonly overview: Overvi
         <h1>Groups</h1>
       </header>
       {groups.length === 0 && (
-        <Empty code="await group(holdfast, 'resizers').join({ address: '10.0.0.7:8080' });">
+        <EmptyList code="await group(holdfast, 'resizers').join({ address: '10.0.0.7:8080' });">
           No active groups. To join one:
-        </Empty>
+        </EmptyList>
       )}
       {groups.map(({ name, members }) => (
         <section key={name}>

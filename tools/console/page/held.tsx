@@ -1,8 +1,9 @@
 import type { Resource } from '../../../lib/table/client.ts';
 import type { HeldResource, HolderView, Overview } from '../../admin/overview.ts';
 import { printable } from '../../admin/text.ts';
-import { Empty, Name, Since, Table } from './parts.tsx';
+import { Name, Since, Table } from './parts.tsx';
 import { linkTo, replaceRoute } from './route.ts';
+import { EmptyList } from './whereabouts.tsx';
 
 const COLUMNS = {
   Name: '',
@@ -46,15 +47,15 @@ export function HeldView({
           ))}
         </Table>
       )}
-      {found.length === 0 && overview.held.length > 0 && (
-        <p>
-          No matches for <Name text={search} />. <OpenAnyway name={search} />
+      {found.length === 0 && search !== '' && (
+        <p class="wrapping">
+          Nothing that is held matches <Name text={search} />. <OpenAnyway name={search} />
         </p>
       )}
       {overview.held.length === 0 && (
-        <Empty code="npx holdfast lock deploy -- ./deploy.sh">
+        <EmptyList code="npx holdfast lock deploy -- ./deploy.sh">
           Run a command while holding a lock, and it shows up here:
-        </Empty>
+        </EmptyList>
       )}
       {search !== '' && <OthersFound overview={overview} text={search} />}
       {overview.unreadable.length > 0 && <Unreadable keys={overview.unreadable} />}
@@ -69,13 +70,18 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
   const waiting = awaited.reduce((sum, resource) => sum + waiterCount(resource), 0);
   const processes = new Set(held.flatMap(({ holders }) => holders.map(({ label }) => label))).size;
   if (first === undefined) {
+    // Only elections can have waiters here.
+    const candidates = held.reduce((sum, resource) => sum + waiterCount(resource), 0);
+    const calm = candidates === 0 ? 'No processes are waiting' : 'No processes are blocked';
     return (
       <header class="headline">
-        <h1>{held.length === 0 ? 'Nothing is held' : 'No processes are waiting'}</h1>
+        <h1>{held.length === 0 ? 'Nothing is held' : calm}</h1>
         {held.length > 0 && (
           <p>
             {count(processes, 'process holds', 'processes hold')}{' '}
             {count(held.length, 'resource', 'resources')}.
+            {candidates > 0 &&
+              ` ${count(candidates, 'candidate is', 'candidates are')} waiting to lead.`}
           </p>
         )}
       </header>
@@ -113,7 +119,7 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
 }
 
 function HeldRow({ resource, at }: { readonly resource: HeldResource; readonly at: number }) {
-  const { kind, name, part, holders, waiting } = resource;
+  const { kind, name, part, holders } = resource;
   const [holder] = holders;
   return (
     <tr>
@@ -141,7 +147,7 @@ function HeldRow({ resource, at }: { readonly resource: HeldResource; readonly a
         )}
       </td>
       <td class="wide">{holder !== undefined && <Since at={holder.since} />}</td>
-      <td>{waiting.length > 0 && <Waiting resource={resource} />}</td>
+      <td>{waiterCount(resource) > 0 && <Waiting resource={resource} />}</td>
     </tr>
   );
 }
@@ -168,38 +174,41 @@ function Waiting({ resource }: { readonly resource: HeldResource }) {
   );
 }
 
-function waiterCount({ waiting, moreWaiting = 0 }: HeldResource): number {
+export function waiterCount({ waiting, moreWaiting = 0 }: HeldResource): number {
   return waiting.length + moreWaiting;
 }
 
-/** Links to a lock that isn't listed because it's free or was taken after the last scan. */
+/** Links to what isn't listed because it's free or finished, or was taken after the last scan. */
 function OpenAnyway({ name }: { readonly name: string }) {
-  return <a href={linkTo('held', 'lock', name)}>Open the lock with this exact name</a>;
+  return (
+    <>
+      Open <a href={linkTo('held', 'lock', name)}>the lock</a> or{' '}
+      <a href={linkTo('once', name)}>the idempotency key</a> with this exact name.
+    </>
+  );
 }
 
-/** Documents, groups, schedules and sequences whose names contain the text. */
+/** Everything else whose name contains the text. */
 function OthersFound({ overview, text }: { readonly overview: Overview; readonly text: string }) {
   const lists = {
-    document: overview.documents,
-    group: overview.groups,
-    schedule: overview.schedules,
-    sequence: overview.sequences,
+    document: { view: 'document', list: overview.documents },
+    group: { view: 'groups', list: overview.groups },
+    schedule: { view: 'schedule', list: overview.schedules },
+    'rate limit': { view: 'rate-limits', list: overview.rateLimits },
+    directory: { view: 'names', list: overview.directories },
+    sequence: { view: 'sequences', list: overview.sequences },
   };
-  const found = Object.entries(lists).flatMap(([kind, list]) =>
-    list.filter(({ name }) => includes(name, text)).map(({ name }) => ({ kind, name })),
+  const found = Object.entries(lists).flatMap(([kind, { view, list }]) =>
+    list.filter(({ name }) => includes(name, text)).map(({ name }) => ({ kind, view, name })),
   );
   if (found.length === 0) return null;
   return (
     <section>
       <h2>Other matches</h2>
       <ul class="plain">
-        {found.slice(0, FOUND_MAX).map(({ kind, name }) => (
+        {found.slice(0, FOUND_MAX).map(({ kind, view, name }) => (
           <li key={`${kind}/${name}`}>
-            <a
-              href={
-                kind === 'document' || kind === 'schedule' ? linkTo(kind, name) : linkTo(`${kind}s`)
-              }
-            >
+            <a href={linkTo(view, name)}>
               <Name text={name} />
             </a>{' '}
             <span class="soft">{kind}</span>
@@ -249,8 +258,8 @@ function includes(word: string, text: string): boolean {
 }
 
 /** True if processes are blocked. Candidates in an election are not: they are on standby. */
-function isBlocking({ kind, waiting }: HeldResource): boolean {
-  return kind !== 'election' && waiting.length > 0;
+function isBlocking(resource: HeldResource): boolean {
+  return resource.kind !== 'election' && waiterCount(resource) > 0;
 }
 
 /** Ignores the number of waiters, because rows would move while the user is about to click. */

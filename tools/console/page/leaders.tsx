@@ -1,6 +1,7 @@
 import type { Overview } from '../../admin/overview.ts';
 import { isDead, linkOf } from './held.tsx';
-import { Empty, Name, Since, Table } from './parts.tsx';
+import { Name, Since, Table } from './parts.tsx';
+import { EmptyList } from './whereabouts.tsx';
 
 export function LeadersView({ overview: { held, at } }: { readonly overview: Overview }) {
   const elections = held.filter(({ kind }) => kind === 'election');
@@ -10,9 +11,9 @@ export function LeadersView({ overview: { held, at } }: { readonly overview: Ove
         <h1>Leaders</h1>
       </header>
       {elections.length === 0 ? (
-        <Empty code="await holdfast.election('indexer').lead('10.0.0.7:8080', work);">
+        <EmptyList code="await holdfast.election('indexer').lead('10.0.0.7:8080', work);">
           No active elections. To run in one:
-        </Empty>
+        </EmptyList>
       ) : (
         <Table
           title="Leaders"

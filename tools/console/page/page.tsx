@@ -1,6 +1,7 @@
 import { render, type TargetedKeyboardEvent } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Overview } from '../../admin/overview.ts';
+import { escaped } from '../../admin/text.ts';
 import { needsAttention } from '../../admin/wording.ts';
 import type { Snapshot } from '../scanner.ts';
 import { ChangesView } from './changes.tsx';
@@ -12,8 +13,11 @@ import { GroupsView } from './groups.tsx';
 import { HeldView } from './held.tsx';
 import { LeadersView } from './leaders.tsx';
 import { type Live, useLive } from './live.ts';
+import { NamesView } from './names.tsx';
+import { OnceView } from './once.tsx';
 import { OperatorContext } from './operator.ts';
 import { Failure } from './parts.tsx';
+import { RateLimitsView } from './rate-limits.tsx';
 import { ResourceView } from './resource.tsx';
 import { linkTo, pushRoute, useRoute } from './route.ts';
 import { ScheduleDetails } from './schedule.tsx';
@@ -56,6 +60,13 @@ const VIEWS = [
     details: ['schedule'],
     count: ({ schedules }: Overview) => schedules.length,
   },
+  { path: 'once', title: 'Idempotency keys' },
+  {
+    path: 'rate-limits',
+    title: 'Rate limits',
+    count: ({ rateLimits }: Overview) => rateLimits.length,
+  },
+  { path: 'names', title: 'Names' },
   { path: 'sequences', title: 'Sequences', count: ({ sequences }: Overview) => sequences.length },
   { path: 'endings', title: 'Lost holds', count: ({ endings }: Overview) => endings.length },
   { path: 'changes', title: 'Changes' },
@@ -71,14 +82,14 @@ function Page() {
   const live = useLive('look', {}, ({ nextInMs }) => nextInMs);
   const [notice, notify] = useState('');
   const main = useRef<HTMLElement>(null);
-  const address = route[0] === 'find' ? '' : route.join('/');
+  const address = route[0] === 'find' ? linkTo() : linkTo(...route);
   useLayoutEffect(() => {
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
     const position = { block: 'nearest', inline: 'center' } as const;
     document.querySelector('nav [aria-current]')?.scrollIntoView(position);
     notify('');
-    document.title = [...route.slice(-1), 'Holdfast'].filter(Boolean).join(' · ');
+    document.title = [...route.slice(-1).map(escaped), 'Holdfast'].filter(Boolean).join(' · ');
   }, [address]);
   // After the effect above, so that the search keeps the focus when the view changes too.
   useSearchKey();
@@ -140,17 +151,18 @@ function SafeView(props: ViewProps) {
 function View({ route, live }: ViewProps) {
   const { data: snapshot, failure } = live;
   const [view = '', kind = '', name = '', part] = route;
+  const { rateLimits, directories } = snapshot?.overview ?? {};
+  const changeSets = snapshot?.news ?? [];
   if (view === 'held') {
-    return (
-      <ResourceView
-        key={route.join('/')}
-        kind={kind}
-        name={name}
-        part={part}
-        changeSets={snapshot?.news ?? []}
-      />
-    );
+    return <ResourceView kind={kind} name={name} part={part} changeSets={changeSets} />;
   }
+  if (view === 'once') {
+    if (kind === '') return <OnceView />;
+    return <ResourceView kind="once" name={kind} part={undefined} changeSets={changeSets} />;
+  }
+  if (view === 'rate-limits')
+    return <RateLimitsView limits={rateLimits} name={kind} bucketKey={route[2]} />;
+  if (view === 'names') return <NamesView directories={directories} scope={kind} name={route[2]} />;
   if (view === 'document') return <DocumentDetails key={kind} name={kind} />;
   if (view === 'schedule') return <ScheduleDetails key={kind} name={kind} />;
   if (view === 'costs') return <UsageView snapshot={snapshot} />;

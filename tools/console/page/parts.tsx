@@ -1,6 +1,6 @@
 import { type ComponentChildren, toChildArray } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { duration, printable, relativeTime, shellWord } from '../../admin/text.ts';
+import { duration, escaped, printable, relativeTime, shellWord } from '../../admin/text.ts';
 import type { ApiError } from './client.ts';
 import { useOperator } from './operator.ts';
 import { useTime } from './time.ts';
@@ -39,6 +39,17 @@ export function Moment({ at }: { readonly at: number }) {
         (<Relative at={at} />)
       </span>
     </span>
+  );
+}
+
+/** Titled facts. Leaves out those without a value. */
+export function Facts({ facts }: { readonly facts: Readonly<Record<string, ComponentChildren>> }) {
+  return (
+    <dl class="wrapping">
+      {Object.entries(facts).flatMap(([title, fact]) =>
+        fact ? [<dt key={title}>{title}</dt>, <dd key={`${title}:`}>{fact}</dd>] : [],
+      )}
+    </dl>
   );
 }
 
@@ -157,7 +168,8 @@ export function Failure({ failure }: { readonly failure: ApiError | undefined })
       : `Your credentials lack ${action}. The stack's grantOperator(role) grants it.`;
   return (
     <div class="failure" role="alert">
-      <strong>{message}</strong>
+      {/* It can quote a name. */}
+      <strong>{message.split('\n').map(escaped).join(' ')}</strong>
       {step !== undefined && <p>{step}</p>}
     </div>
   );

@@ -1,14 +1,15 @@
 import { useState } from 'preact/hooks';
 import type { HeldResource, HolderView } from '../../admin/overview.ts';
 import { jsonLines, kindOf, printable } from '../../admin/text.ts';
-import { END_OUTCOMES } from '../../admin/wording.ts';
+import { describeEndRisk, END_OUTCOMES } from '../../admin/wording.ts';
 import type { ChangeSet } from '../scanner.ts';
 import { ChangeList } from './changes.tsx';
 import { mutate } from './client.ts';
 import { ResourceEndings } from './endings.tsx';
-import { isDead } from './held.tsx';
+import { isDead, waiterCount } from './held.tsx';
 import { Value } from './leaders.tsx';
 import { useLive } from './live.ts';
+import { OnceLookup, OnceOutcome } from './once.tsx';
 import { useOperator } from './operator.ts';
 import { Action, ByCommand, Empty, Failure, Moment, Name, Since } from './parts.tsx';
 import { linkTo } from './route.ts';
@@ -29,6 +30,7 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
   const address = { kind, name, ...(part !== undefined && { part }) };
   const { data: resource, failure, refresh } = useLive('thing', address, () => POLL_MS);
   const { holders = [], waiting = [], free = 0 } = resource ?? {};
+  const isOnce = kind === 'once';
   const own = changeSets.flatMap((each) => {
     const changes = each.changes.filter(
       (change) => change.kind === kind && change.name === name && change.part === part,
@@ -42,9 +44,9 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
         <h1>
           <Name text={name} />
         </h1>
-        {resource !== undefined && <Sentence holders={holders} waiting={waiting} />}
+        {resource !== undefined && !isOnce && <Sentence resource={resource} />}
       </header>
-      <Failure failure={failure} />
+      {isOnce ? <OnceOutcome name={name} /> : <Failure failure={failure} />}
       <div class="sides">
         {holders.length > 0 && (
           <section>
@@ -70,6 +72,7 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
           <ChangeList changeSets={own} />
         </section>
       )}
+      {isOnce && <OnceLookup name={name} />}
     </>
   );
 }
@@ -91,13 +94,19 @@ function WaitQueue({ resource: { waiting, moreWaiting } }: { readonly resource: 
   );
 }
 
-function Sentence({ holders, waiting }: Pick<HeldResource, 'holders' | 'waiting'>) {
-  const [holder] = holders;
-  if (holder === undefined) return <p>No process holds it.</p>;
+function Sentence({ resource }: { readonly resource: HeldResource | null }) {
+  const holder = resource?.holders[0];
+  if (resource === null || holder === undefined) return <p>No process holds it.</p>;
   return (
     <p>
-      <Name text={holder.label} /> has held it for <Since at={holder.since} />
-      {waiting.length === 0 ? ', and no process is waiting.' : '.'}
+      {resource.holders.length > 1 ? (
+        `It has ${resource.holders.length} holders`
+      ) : (
+        <>
+          <Name text={holder.label} /> has held it for <Since at={holder.since} />
+        </>
+      )}
+      {waiterCount(resource) === 0 ? ', and no process is waiting.' : '.'}
     </p>
   );
 }
@@ -175,6 +184,7 @@ function Holder({ resource, holder, refresh }: HolderProps) {
 function EndHold({ resource, holder: { id, label }, refresh }: HolderProps) {
   const { rescan, notify } = useOperator();
   const [immediate, choose] = useState(false);
+  const risk = describeEndRisk(resource.kind);
   const end = async () => {
     const outcome = await mutate('end', { ...resource, id, immediate });
     notify(`Told ${printable(label)} to release it. ${END_OUTCOMES[outcome]}`);
@@ -188,6 +198,7 @@ function EndHold({ resource, holder: { id, label }, refresh }: HolderProps) {
   );
   return (
     <Action label="Release" question={question} isHarmful run={end}>
+      {risk !== undefined && <p class="warning">{risk}</p>}
       <p>
         The process notices within a third of its lease, and others get it only then. A hold that
         nothing renews ends at once.

@@ -12,7 +12,7 @@ import {
 import { mutate } from './client.ts';
 import { useLive } from './live.ts';
 import { useOperator } from './operator.ts';
-import { Action, ByCommand, Failure, Moment, Name, Table } from './parts.tsx';
+import { Action, ByCommand, Facts, Failure, Moment, Name, Table } from './parts.tsx';
 import { HealthBadge, STYLES } from './schedules.tsx';
 
 /** Short, because each poll takes only two reads. */
@@ -23,11 +23,12 @@ const LABELS = { pause: 'Pause', resume: 'Resume', run: 'Run now' } as const;
 /** A schedule with its state, its controls and its latest runs. */
 export function ScheduleDetails({ name }: { readonly name: string }) {
   const { data: status, failure, refresh } = useLive('schedule', { name }, () => POLL_MS);
+  const isFunction = status?.scheduleArn !== undefined;
   const actions = ['run', status?.paused === undefined ? 'pause' : 'resume'] as const;
   return (
     <>
       <header class="headline">
-        <p class="kind">schedule</p>
+        <p class="kind">{isFunction ? 'scheduled function' : 'schedule'}</p>
         <h1>
           <Name text={name} />
         </h1>
@@ -36,13 +37,17 @@ export function ScheduleDetails({ name }: { readonly name: string }) {
       {status !== undefined && (
         <>
           <section class="panel">
-            <Facts status={status} />
-            <div class="actions">
-              {/* The key closes an open dialog when another operator has done the same. */}
-              {actions.map((action) => (
-                <Control key={action} name={name} action={action} refresh={refresh} />
-              ))}
-            </div>
+            <ScheduleFacts status={status} />
+            {isFunction ? (
+              <p class="soft">To pause it, disable its schedule in EventBridge Scheduler.</p>
+            ) : (
+              <div class="actions">
+                {/* The key closes an open dialog when another operator has done the same. */}
+                {actions.map((action) => (
+                  <Control key={action} name={name} action={action} refresh={refresh} />
+                ))}
+              </div>
+            )}
           </section>
           {status.runs.length > 0 && <Runs runs={status.runs} />}
         </>
@@ -51,14 +56,15 @@ export function ScheduleDetails({ name }: { readonly name: string }) {
   );
 }
 
-function Facts({ status }: { readonly status: ScheduleStatus }) {
-  const { cron, timeZone, nextDueAt, paused, resumed, requested, lastError } = status;
+function ScheduleFacts({ status }: { readonly status: ScheduleStatus }) {
+  const { cron, timeZone, nextDueAt, paused, resumed, requested, lastError, scheduleArn } = status;
   const facts = {
     State: (
       <>
         <HealthBadge status={status} /> {obstacleOf(status)}
       </>
     ),
+    'Invoked by': scheduleArn && <Name text={scheduleArn} />,
     Expression: cron && (
       <code>
         <Name text={cron} />
@@ -71,13 +77,7 @@ function Facts({ status }: { readonly status: ScheduleStatus }) {
     Requested: requested && <Event {...requested} />,
     'Last error': lastError && <Event {...lastError} reason={lastError.message} />,
   };
-  return (
-    <dl class="wrapping">
-      {Object.entries(facts).map(
-        ([title, fact]) => fact && [<dt key="title">{title}</dt>, <dd key="fact">{fact}</dd>],
-      )}
-    </dl>
-  );
+  return <Facts facts={facts} />;
 }
 
 function Event({ at, by, reason }: ScheduleCommand) {

@@ -2,8 +2,9 @@ import type { Run } from '../../../lib/jobs/schedule/rows.ts';
 import type { ScheduleStatus } from '../../../lib/jobs/schedule/status.ts';
 import type { Overview } from '../../admin/overview.ts';
 import { type Health, healthOf, needsAttention } from '../../admin/wording.ts';
-import { Empty, Name, Relative, Table } from './parts.tsx';
+import { Name, Relative, Table } from './parts.tsx';
 import { linkTo } from './route.ts';
+import { EmptyList } from './whereabouts.tsx';
 
 export const STYLES: Readonly<Record<Run['outcome'] | Health, string>> = {
   ok: 'good',
@@ -24,16 +25,16 @@ export function SchedulesView({ overview: { schedules } }: { readonly overview: 
         <h1>Schedules</h1>
       </header>
       {schedules.length === 0 ? (
-        <Empty code="schedule(holdfast, 'report', '0 3 * * *', sendReport);">
+        <EmptyList code="schedule(holdfast, 'report', '0 3 * * *', sendReport);">
           No schedules yet. To run a job once a day, on a single instance:
-        </Empty>
+        </EmptyList>
       ) : (
         <Table
           title="Schedules"
           columns={{ Schedule: '', State: '', Due: 'wide medium', 'Recent runs': 'wide' }}
         >
           {schedules.toSorted(byUrgency).map((status) => (
-            <ScheduleRow key={status.name} status={status} />
+            <ScheduleRow key={`${status.name} ${status.scheduleArn}`} status={status} />
           ))}
         </Table>
       )}
@@ -56,6 +57,7 @@ function ScheduleRow({ status }: { readonly status: ScheduleStatus }) {
           <Name text={name} />
         </a>
         <small>
+          {status.scheduleArn !== undefined && 'EventBridge Scheduler'}
           {cron && <Name text={cron} />} {timeZone && <Name text={timeZone} />}
         </small>
       </td>
@@ -64,6 +66,11 @@ function ScheduleRow({ status }: { readonly status: ScheduleStatus }) {
         {failing && lastError && (
           <small>
             <Name text={lastError.message} />
+          </small>
+        )}
+        {run && (
+          <small class="narrow">
+            last run <Relative at={run.startedAt} />
           </small>
         )}
         {due && <small class="narrow">due {due}</small>}

@@ -1,5 +1,6 @@
 import type { Overview } from '../../admin/overview.ts';
-import { Empty, Name, Table } from './parts.tsx';
+import { Name, Table } from './parts.tsx';
+import { EmptyList } from './whereabouts.tsx';
 
 export function SequencesView({ overview: { sequences } }: { readonly overview: Overview }) {
   return (
@@ -8,9 +9,9 @@ export function SequencesView({ overview: { sequences } }: { readonly overview: 
         <h1>Sequences</h1>
       </header>
       {sequences.length === 0 ? (
-        <Empty code="npx holdfast sequence next invoices">
+        <EmptyList code="npx holdfast sequence next invoices">
           No sequences yet. To get a unique number from one:
-        </Empty>
+        </EmptyList>
       ) : (
         <Table title="Sequences" columns={{ Sequence: '', 'Next number': '' }}>
           {sequences.map(({ name, next }) => (

@@ -1,9 +1,10 @@
 import type { Overview, SessionView } from '../../admin/overview.ts';
 import { duration } from '../../admin/text.ts';
 import { count, linkOf } from './held.tsx';
-import { Empty, Name, Table } from './parts.tsx';
+import { Name, Table } from './parts.tsx';
 import { linkTo } from './route.ts';
 import { useTime } from './time.ts';
+import { EmptyList } from './whereabouts.tsx';
 
 /** Holds shown in each row. The session's own view lists all of them. */
 const HOLDS_NAMED = 6;
@@ -22,9 +23,9 @@ export function SessionsView({ overview: { sessions, at } }: { readonly overview
         </p>
       </header>
       {living.length === 0 ? (
-        <Empty code="await using hold = await holdfast.lock('album/7').acquire();">
+        <EmptyList code="await using hold = await holdfast.lock('album/7').acquire();">
           No active sessions. One starts when a process holds something for a few seconds:
-        </Empty>
+        </EmptyList>
       ) : (
         <Table
           title="Sessions"

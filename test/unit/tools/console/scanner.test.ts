@@ -39,6 +39,28 @@ it('shares one scan between all pages until its interval is over', async () => {
   expect(scans).toBe(3);
 });
 
+it('searches for namespaces once a minute, unless the table was empty', async () => {
+  await using local = await startLocalTable();
+  let aheadMs = 0;
+  const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + aheadMs };
+  const settings = { table: 'coordination', clientConfig: local.clientConfig };
+  await using holdfast = new Holdfast({ ...settings, clock });
+  await holdfast.createTable();
+  const scanner = new Scanner(holdfast);
+  const find = async () => (await scanner.whereabouts()).namespaces;
+  const use = async (namespace: string) => {
+    await using other = new Holdfast({ ...settings, namespace });
+    await other.lock('album').using(() => {});
+  };
+  expect(await find()).toEqual([]);
+  await use('blog');
+  expect(await find()).toEqual(['blog']);
+  await use('shop');
+  expect(await find()).toEqual(['blog']);
+  aheadMs = 60_000;
+  expect(await find()).toEqual(['blog', 'shop']);
+});
+
 it('spends at most ten cents an hour on a large table', () => {
   const cost = (30e6 / 4_096) * 0.125e-6;
   const intervalMs = intervalFor(cost, 1_500);

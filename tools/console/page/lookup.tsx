@@ -1,0 +1,97 @@
+import type { TargetedSubmitEvent } from 'preact';
+import { useEffect } from 'preact/hooks';
+import type { RowCount } from '../../admin/overview.ts';
+import { printable } from '../../admin/text.ts';
+import { Name, Table } from './parts.tsx';
+import { linkTo } from './route.ts';
+
+interface Field {
+  readonly label: string;
+  readonly value?: string | undefined;
+  readonly suggestions?: readonly RowCount[] | undefined;
+  /** Says what an empty field means. Without it, the field is required. */
+  readonly placeholder?: string;
+}
+
+interface LookupProps {
+  /** First part of the address to open. Each field adds a part. */
+  readonly view: string;
+  readonly fields: readonly Field[];
+}
+
+/** Opens something that is in no list, because there are too many or they may be secret. */
+export function Lookup({ view, fields }: LookupProps) {
+  const open = (event: TargetedSubmitEvent<HTMLFormElement>) => {
+    event.preventDefault();
+    const inputs = [...event.currentTarget.querySelectorAll('input')];
+    location.hash = linkTo(view, ...inputs.map(({ value }) => parseTyped(value)));
+  };
+  useEffect(() => {
+    // A click in the list has filled in the first field, so the user goes on with the next.
+    const next = fields.findIndex(({ value }) => value === undefined);
+    if (next > 0 && fields[0]?.value) document.getElementById(`field-${next}`)?.focus();
+  }, []);
+  return (
+    <form class="lookup" onSubmit={open}>
+      {fields.map(({ label, value, suggestions = [], placeholder }, index) => (
+        <div key={label}>
+          <label for={`field-${index}`}>{label}</label>
+          <input
+            id={`field-${index}`}
+            defaultValue={value && printable(value)}
+            list={suggestions.length > 0 ? `suggestions-${index}` : undefined}
+            placeholder={placeholder}
+            required={placeholder === undefined}
+            autocomplete="off"
+            autocapitalize="off"
+            spellcheck={false}
+          />
+          <datalist id={`suggestions-${index}`}>
+            {suggestions.map(({ name }) => (
+              <option key={name} value={printable(name)} />
+            ))}
+          </datalist>
+        </div>
+      ))}
+      <button type="submit" class="primary">
+        Look up
+      </button>
+    </form>
+  );
+}
+
+/** Undoes `printable`, so that a key with a line break can be typed. Other quotes are kept. */
+function parseTyped(text: string): string {
+  try {
+    const parsed: unknown = JSON.parse(text);
+    // Half of a surrogate pair fits in no address, and in no key.
+    const isText = typeof parsed === 'string' && !/\p{Cs}/u.test(parsed);
+    return isText && printable(parsed) === text ? parsed : text;
+  } catch {
+    return text;
+  }
+}
+
+interface RowCountsProps {
+  readonly view: string;
+  readonly title: string;
+  readonly counts: readonly RowCount[];
+}
+
+/** Names for the first field of a {@link Lookup}. A click fills it in. */
+export function RowCounts({ view, title, counts }: RowCountsProps) {
+  return (
+    <Table title={title} columns={{ [title]: '', Rows: 'short' }}>
+      {counts.map(({ name, rows }) => (
+        <tr key={name}>
+          <td>
+            <a class="row-link" href={linkTo(view, name)}>
+              <Name text={name} />
+            </a>
+          </td>
+          <td>{rows.toLocaleString()}</td>
+        </tr>
+      ))}
+    </Table>
+  );
+}

@@ -1,0 +1,132 @@
+import { useState } from 'preact/hooks';
+import type { OnceStatus } from '../../../lib/jobs/once-control.ts';
+import { describeNextCall, FORGET_EFFECT } from '../../admin/wording.ts';
+import { mutate } from './client.ts';
+import { Json } from './json.tsx';
+import { useLive } from './live.ts';
+import { Lookup } from './lookup.tsx';
+import { useOperator } from './operator.ts';
+import { Action, ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
+import { Whereabouts } from './whereabouts.tsx';
+
+/** Short, because each poll takes at most three reads. */
+const POLL_MS = 2_000;
+
+const STYLES: Readonly<Record<OnceStatus['state'], string>> = {
+  running: 'waits',
+  died: 'bad',
+  succeeded: 'good',
+  failed: 'bad',
+  forgotten: '',
+};
+
+export function OnceView() {
+  return (
+    <>
+      <header class="headline">
+        <h1>Idempotency keys</h1>
+        <p>
+          Find out what has happened under a key of <code>once</code>: if its work is running, has
+          succeeded, or has failed.
+        </p>
+      </header>
+      <OnceLookup />
+    </>
+  );
+}
+
+export function OnceLookup({ name }: { readonly name?: string }) {
+  return <Lookup view="once" fields={[{ label: 'Key', value: name }]} />;
+}
+
+/** What has happened under a key. */
+export function OnceOutcome({ name: key }: { readonly name: string }) {
+  const { data: status, failure, refresh } = useLive('once', { key }, () => POLL_MS);
+  const isStored = status?.state === 'succeeded' || status?.state === 'failed';
+  return (
+    <>
+      <Failure failure={failure} />
+      {status === null && (
+        <section>
+          <p>No run is recorded. The key was never used, or its record has expired.</p>
+          <Whereabouts />
+        </section>
+      )}
+      {status && (
+        <section class="panel">
+          <OnceFacts status={status} />
+          {/* The key hides the content and closes the dialog when another run has ended. */}
+          {isStored && <Stored key={status.since} status={status} refresh={refresh} />}
+        </section>
+      )}
+    </>
+  );
+}
+
+function OnceFacts({ status }: { readonly status: OnceStatus }) {
+  const { state, since, by, until, runsAgain, errorName } = status;
+  const end = until && <Moment at={until} />;
+  const kept = runsAgain ? { Expired: end } : { 'Kept until': end ?? 'forever' };
+  return (
+    <Facts
+      facts={{
+        State: (
+          <>
+            <span class={`badge ${STYLES[state]}`}>{state}</span> {describeNextCall(status)}
+          </>
+        ),
+        Since: <Moment at={since} />,
+        By: by === undefined ? <span class="soft">unknown</span> : <Name text={by} />,
+        ...(state === 'running' || state === 'died' ? { 'Lease until': end } : kept),
+        Error: errorName && <Name text={errorName} />,
+      }}
+    />
+  );
+}
+
+interface StoredProps {
+  readonly status: OnceStatus;
+  readonly refresh: () => Promise<void>;
+}
+
+function Stored({ status: { key }, refresh }: StoredProps) {
+  const { canWrite, notify } = useOperator();
+  const [isShown, setShown] = useState(false);
+  const forget = async () => {
+    const isForgotten = await mutate('forget', { key });
+    notify(isForgotten ? `Forgotten. ${FORGET_EFFECT}` : 'Nothing changed: no result is stored.');
+    await refresh();
+  };
+  const question = (
+    <>
+      Forget the result of <Name text={key} />?
+    </>
+  );
+  return (
+    <>
+      <div class="actions">
+        <button type="button" onClick={() => setShown(!isShown)}>
+          {isShown ? 'Hide content' : 'Show content'}
+        </button>
+        {canWrite ? (
+          <Action label="Forget" question={question} isHarmful run={forget}>
+            <p>{FORGET_EFFECT} Check what the last run has done.</p>
+          </Action>
+        ) : (
+          <ByCommand label="Forget" command="forget" operands={['once', key]} />
+        )}
+      </div>
+      {isShown && <Content name={key} />}
+    </>
+  );
+}
+
+/** May be personal data, so it reaches the browser only when the user asks for it. */
+function Content({ name: key }: { readonly name: string }) {
+  const { data, failure } = useLive('once', { key, content: true }, () => Number.POSITIVE_INFINITY);
+  if (!data) return <Failure failure={failure} />;
+  const { result, errorMessage } = data;
+  if (errorMessage !== undefined)
+    return <Facts facts={{ Message: <Name text={errorMessage} /> }} />;
+  return result === undefined ? <p class="soft">It returned nothing.</p> : <Json value={result} />;
+}
