@@ -272,7 +272,9 @@ describe('unusual data of version 0.1.0', { timeout: 120_000 }, () => {
     await migrate(after);
     const today = config(after, 'it');
     expect(history).toHaveLength(4);
-    expect(await today.history()).toEqual(history);
+    const [newest, aborted, ...older] = history;
+    const outcome = { rollout: { state: 'aborted' } };
+    expect(await today.history()).toEqual([newest, { ...aborted, ...outcome }, ...older]);
     expect((await today.watch({ from: cursor, mode: 'every' }).next()).value).toMatchObject({
       type: 'changed',
       version: 5,
