@@ -56,6 +56,17 @@ describe('the manual', () => {
     expect(brokenLinks('llms.txt', index, readIfAny)).toEqual([]);
   });
 
+  it('speaks of earlier releases only on the pages about them', () => {
+    const naming = pages.filter((path) => /\brc\.[12]\b|\b0\.1\.0\b/.test(readText(path)));
+    expect(naming).toEqual(['docs/row-formats.md', 'docs/testing.md', 'docs/upgrade.md']);
+  });
+
+  it('has examples that take their table from the environment', () => {
+    const texts = pages.flatMap((path) => programs(readText(path)).map(({ text }) => text));
+    expect(texts.length).toBeGreaterThan(50);
+    expect(texts.filter((text) => text.includes("table: 'coordination'"))).toEqual([]);
+  });
+
   it('is listed in its own table of contents', () => {
     const contents = readText('docs/README.md');
     const linked = pages.filter((path) => contents.includes(`](${path.slice('docs/'.length)})`));
