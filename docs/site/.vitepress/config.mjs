@@ -34,6 +34,13 @@ export default defineConfig({
       {},
       ':root { --vp-code-font-size: 0.8em } .vp-doc td:first-child code { white-space: nowrap }',
     ],
+    // A link without an address is text, and says where the file is.
+    [
+      'style',
+      {},
+      '.vp-doc a[title]:not([href]) { color: inherit; font-weight: inherit; text-decoration: none } ' +
+        '.vp-doc a[title]:not([href])::after { content: " (" attr(title) ")" }',
+    ],
   ],
   srcDir: '..',
   srcExclude: ['site/**'],

@@ -73,6 +73,14 @@ describe('the manual', () => {
     const others = ['docs/README.md'];
     expect(pages.filter((path) => !linked.includes(path))).toEqual(others);
   });
+
+  it('has diagrams that fit the 74 columns of the site', () => {
+    const lines = pages
+      .flatMap((path) => readText(path).match(/^```text\n.*?^```/gms) ?? [])
+      .flatMap((diagram) => diagram.split('\n'));
+    expect(lines.length).toBeGreaterThan(20);
+    expect(lines.filter((line) => line.length > 74)).toEqual([]);
+  });
 });
 
 describe('a program in a document', () => {
