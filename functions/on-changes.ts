@@ -12,12 +12,12 @@ export interface BusEvent {
   readonly detail: unknown;
 }
 
-/** Functions to call, by the type of the event. They get the handler's `context`, and may be async. */
+/** Asynchronous functions to call, by the type of the event. They get the handler's `context`. */
 export type Reactions<Context = InvocationContext> = {
-  readonly [Type in DetailType]?: (detail: DetailByType[Type], context: Context) => unknown;
+  readonly [Type in DetailType]?: (detail: DetailByType[Type], context: Context) => Promise<void>;
 };
 
-/** Like {@link Reactions}, for functions that rely on `sequence` or `changedAt`. */
+/** Like {@link Reactions}, for functions that are synchronous, or use `sequence` or `changedAt`. */
 export type SequencedReactions<Context = InvocationContext> = {
   readonly [Type in DetailType]?: (
     detail: Sequenced<DetailByType[Type]>,

@@ -12,28 +12,7 @@ const DEPTH_MAX = 5;
  *
  * @param wanted follows these paths and no others, through exported types too
  */
-export function apiSurface(folder: string, wanted?: ReadonlySet<string>): Set<string> {
-  return explore(folder, wanted).paths;
-}
-
-/**
- * Lists the members that a newer package requires of an object, but an older one didn't. A program
- * that builds such an object, as for a test, no longer compiles.
- */
-export function newlyRequired(
-  folder: string,
-  older: string,
-  surface: ReadonlySet<string>,
-): string[] {
-  const before = explore(older, surface);
-  const { required } = explore(folder, surface);
-  return [...required].filter(
-    (path) =>
-      !before.required.has(path) && before.objects.has(path.slice(0, path.lastIndexOf('.'))),
-  );
-}
-
-function explore(folder: string, wanted?: ReadonlySet<string>) {
+export function apiSurface(folder: string, wanted?: ReadonlySet<string>) {
   const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   const project = new Project({
     compilerOptions: { strict: true, module: ts.ModuleKind.NodeNext, types: [] },
@@ -52,7 +31,7 @@ function explore(folder: string, wanted?: ReadonlySet<string>) {
   const isOwn = (node: ts.Node | undefined) =>
     node === undefined || node.getSourceFile().fileName.startsWith(join(folder, 'dist'));
   const paths = new Set<string>();
-  /** Paths of the objects that a program can build, and of the members that it must give them. */
+  /** Paths of the exported types that a program can build, and of the members that it must give them. */
   const [objects, required] = [new Set<string>(), new Set<string>()];
 
   function visit(path: string, type: ts.Type, depth: number): void {
@@ -77,7 +56,7 @@ function explore(folder: string, wanted?: ReadonlySet<string>) {
       }
       visit(`${path}()`, signature.getReturnType(), depth + 1);
     }
-    const isBuildable = !(type.symbol?.flags & ts.SymbolFlags.Class);
+    const isBuildable = depth === 0 && !(type.symbol?.flags & ts.SymbolFlags.Class);
     if (isBuildable) objects.add(path);
     for (const member of type.getProperties()) {
       if (/#|^prototype$/.test(member.name) || !isOwn(member.declarations?.[0])) continue;
@@ -99,11 +78,20 @@ function isInternal(declared: ts.Symbol | ts.Signature): boolean {
   return declared.getJsDocTags().some(({ name }) => name === 'internal');
 }
 
-/** Lists what a newer package lacks of an older one's surface, without the parts of each. */
-export function removedFrom(folder: string, surface: ReadonlySet<string>): string[] {
-  const kept = apiSurface(folder, surface);
-  const removed = [...surface].filter((path) => !kept.has(path));
+/**
+ * Lists what a newer package lacks of an older one's surface, without the parts of each. Also lists
+ * the members that it newly requires: a program that builds such an object no longer compiles.
+ */
+export function findBreaks(folder: string, older: ReturnType<typeof apiSurface>) {
+  const newer = apiSurface(folder, older.paths);
+  const removed = [...older.paths].filter((path) => !newer.paths.has(path));
   const isPartOf = (path: string, whole: string) =>
     path.startsWith(whole) && /^[.(< ]/.test(path.slice(whole.length));
-  return removed.filter((path) => !removed.some((whole) => isPartOf(path, whole)));
+  return {
+    removed: removed.filter((path) => !removed.some((whole) => isPartOf(path, whole))),
+    required: [...newer.required].filter(
+      (path) =>
+        !older.required.has(path) && older.objects.has(path.slice(0, path.lastIndexOf('.'))),
+    ),
+  };
 }

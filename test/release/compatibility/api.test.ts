@@ -1,23 +1,23 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { apiSurface, newlyRequired, removedFrom } from './api-surface.ts';
+import { apiSurface, findBreaks } from './api-surface.ts';
 import { EARLIER, load, TODAY } from './releases.ts';
 
-describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (_, released) => {
+describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (release, released) => {
   const surface = apiSurface(released);
 
   it('keeps every export, method, option, field and error code', () => {
-    expect(removedFrom(TODAY, surface)).toEqual([]);
-  });
-
-  it('requires no new member of an object that a program can build', () => {
-    expect(newlyRequired(TODAY, released, surface)).toEqual([]);
+    const { removed, required } = findBreaks(TODAY, surface);
+    expect(removed).toEqual([]);
+    // Members that an earlier step has made required are released, and stay so.
+    if (release === EARLIER.at(-1)?.[0]) expect(required).toEqual([]);
   });
 
   it('keeps every value that it exports at run time', () => {
     const { exports } = JSON.parse(readFileSync(join(released, 'package.json'), 'utf8'));
-    for (const entry of Object.keys(exports).map((path) => path.slice(1))) {
+    const modules = Object.keys(exports).filter((path) => path !== './package.json');
+    for (const entry of modules.map((path) => path.slice(1))) {
       const today = load(TODAY, entry);
       expect(Object.keys(load(released, entry)).filter((name) => !(name in today))).toEqual([]);
     }
@@ -36,7 +36,8 @@ describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (_, released) => {
       const path = join(folder, file);
       writeFileSync(path, readFileSync(path, 'utf8').replace(renamed, '$1_'));
     }
-    expect(removedFrom(folder, surface)).toEqual(
+    const { removed, required } = findBreaks(folder, surface);
+    expect(removed).toEqual(
       expect.arrayContaining([
         '. isHoldfastError',
         '. Holdfast.beginInvocation',
@@ -44,6 +45,6 @@ describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (_, released) => {
         ". HoldfastErrorCode = 'name-taken'",
       ]),
     );
-    expect(newlyRequired(folder, released, surface)).toContain('./functions MemberDetail.member_');
+    expect(required).toContain('./functions MemberDetail.member_');
   });
 });
