@@ -12,5 +12,7 @@ export function warn(code: `HOLDFAST_${string}`, message: string): void {
   if (emitted.has(message)) return;
   if (emitted.size >= REMEMBERED_MAX) emitted.clear();
   emitted.add(message);
-  process.emitWarning(message, 'HoldfastWarning', code);
+  // Node prints it to a terminal, which would obey the control characters of a name.
+  const text = message.replace(/\p{C}/gu, (found) => `\\u{${found.codePointAt(0)?.toString(16)}}`);
+  process.emitWarning(text, 'HoldfastWarning', code);
 }
