@@ -118,7 +118,8 @@ export async function throwFailure(
   signal.throwIfAborted();
   const { reason, message, cause } = failure;
   if (reason === 'invalid-request') {
-    const text = `DynamoDB refused the transaction: ${message}`;
+    const tables = [...new Set(items.map(({ table }) => table))].join(', ');
+    const text = `DynamoDB refused the transaction: ${message} (tables: ${tables})`;
     throw Object.assign(new HoldfastError('invalid-argument', text, { cause }), {
       argument: 'transaction',
     });
