@@ -156,3 +156,23 @@ test('a member in a wrapped handler outlives its first lease, and leaves at the 
   await table.clock.run(invocation);
   expect((await table.clock.run(workers.view())).members).toEqual([]);
 });
+
+guarantee(
+  'a process that was replaced stays hidden when the join of its successor lapses',
+  { without: 'group-replaced-member-revealed' },
+  async (library) => {
+    const stage = new GroupStage(library);
+    const first = stage.process('first');
+    await stage.enters(first, { id: 'a', leaseMs: 600_000 });
+    first.die();
+    const second = stage.process('second');
+    void stage
+      .group(second)
+      .join({ id: 'a', leaseMs: LEASE_MS })
+      .catch(() => undefined);
+    while (stage.memberRows().length < 2) await stage.advance(1);
+    second.die();
+    await stage.advance(3 * LEASE_MS);
+    return (await stage.sees(readerOn(stage, 'reader'))).length === 0;
+  },
+);
