@@ -62,6 +62,6 @@ export async function buildNextApp(route: string, variables: NodeJS.ProcessEnv) 
   const config = { turbopack: { root: resolve('.') } };
   writeFileSync(join(app, 'next.config.mjs'), `export default ${JSON.stringify(config)};`);
   const next = join(MODULES, 'next/dist/bin/next');
-  await run(NODE, [next, 'build', app], { env: variables });
+  await run(NODE, [next, 'build', app], { env: { ...variables, HOLDFAST_TABLE: undefined } });
   return [next, 'start', app, '--hostname', '127.0.0.1'];
 }

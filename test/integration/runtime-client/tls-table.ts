@@ -43,8 +43,9 @@ export async function startTlsTable(endpoint: string, { key, cert }: Certificate
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
     seen,
-    /** What Lambda sets, and what leads a process here. */
+    /** What Lambda and the stack set, and what leads a process here. */
     variables: {
+      HOLDFAST_TABLE: 'coordination',
       AWS_REGION: REGION,
       AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
       AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
