@@ -4,7 +4,7 @@
  * Also exports all of `holdfast/rate-limit`, `holdfast/schedule` and `holdfast/sharing`, because
  * released programs import it from here.
  *
- * Guide: `docs/once.md`.
+ * Guide: `docs/idempotency.md`.
  *
  * @module
  */
