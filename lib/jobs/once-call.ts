@@ -186,7 +186,9 @@ class OnceCall {
     const duplicates = this.#duplicates;
     const lock = { kind: KIND, name: key, notesPrior: true };
     const runner = new JobRunner(holdsOf(runtime), lock, signal);
+    const unrenewed: Hold[] = [];
     const run = (hold: Hold) => {
+      if (hold.grant.entry.isFinal) unrenewed.push(hold);
       // A function that goes on after its lock is lost must not keep the others from taking over.
       onAbort([hold.signal], endTurn);
       return this.#run(hold);
@@ -206,6 +208,8 @@ class OnceCall {
       const last = attempt.kind === 'ran' ? attempt.value : await this.#readTogether();
       if (this.#applies(last)) return last;
       signal.throwIfAborted();
+      // A lease that nothing renews, and that was too short twice, would be so forever.
+      if (unrenewed[1]?.ended?.reason === 'expired') throw unrenewed[1].ended;
     }
   }
 

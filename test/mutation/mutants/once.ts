@@ -66,6 +66,13 @@ export const ONCE_MUTANTS = [
     replace: '',
   },
   {
+    name: 'once-outlasts-its-lease-forever',
+    realBug: 'work that is longer than a lease that nothing renews starts over without end',
+    file: 'lib/jobs/once-call.ts',
+    find: "unrenewed[1]?.ended?.reason === 'expired'",
+    replace: "unrenewed[1]?.ended?.reason === 'converted'",
+  },
+  {
     name: 'once-success-replaced',
     realBug: 'the run with the larger token wins, although callers were given the other result',
     file: 'lib/jobs/rows.ts',

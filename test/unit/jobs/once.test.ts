@@ -344,3 +344,23 @@ guarantee(
     return (await stage.run(Promise.all(calls))).join() === 'a,fingerprint-mismatch';
   },
 );
+
+guarantee(
+  'a function that outlasts a lease that nothing renews fails, and does not start over forever',
+  { without: 'once-outlasts-its-lease-forever' },
+  async (library) => {
+    const stage = new Stage(library);
+    const { holdfast, clock } = stage.process('function', { mode: 'lambda' });
+    let [runs, code] = [0, ''];
+    const work = async ({ signal }: { readonly signal: AbortSignal }) => {
+      runs += 1;
+      await sleep(clock, 4_000);
+      signal.throwIfAborted();
+    };
+    library.once(holdfast, 'it', work, { leaseMs: 3_000 }).catch((error) => {
+      code = error.code;
+    });
+    await stage.advance(MINUTE_MS);
+    return runs === 2 && code === 'hold-ended';
+  },
+);
