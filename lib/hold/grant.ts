@@ -140,9 +140,10 @@ export class Grant implements SessionListener {
     return isWhole({ units: this.entry.units, limit: this.#granted.claim.limit });
   }
 
-  /** True from its release until the table confirms that. */
+  /** True from its release, or a loss that only this process has seen, until its entry is gone. */
   get isReleaseUnconfirmed(): boolean {
-    return this.#state.kind === 'released' && !this.#isRemoved;
+    const isLapsed = ['expired', 'not-renewed', 'paused'].includes(this.loss?.reason ?? '');
+    return (this.#state.kind === 'released' || isLapsed) && !this.#isRemoved;
   }
 
   /** True while its release is unconfirmed, and the entry has not expired by itself. */
@@ -263,10 +264,7 @@ export class Grant implements SessionListener {
   async release(): Promise<ReleaseResult> {
     this.#dispatch({ kind: 'released' });
     this.#timers.watch?.cancel();
-    this.#removal ??= this.#remove(true).then((result) => {
-      this.#isRemoved = result.outcome !== 'unknown' || result.failure === undefined;
-      return result;
-    });
+    this.#removal ??= this.#remove(true);
     const result = await awaitBriefly(this.row.client, this.#removal, true);
     return result ?? { outcome: 'unknown', failure: this.row.failure };
   }
@@ -414,11 +412,12 @@ export class Grant implements SessionListener {
     if (this.#state.kind === 'released' && this.#granted.releasing === undefined) {
       const heldMs = this.row.client.clock.monotonicMs() - this.#sinceMs;
       this.row.grantRate.held(heldMs);
-      const isPassedOn = (await this.#handOver(heldMs)) || (await this.#yieldToSuccessor());
-      if (isPassedOn) return { outcome: 'released' };
+      this.#isRemoved = (await this.#handOver(heldMs)) || (await this.#yieldToSuccessor());
+      if (this.#isRemoved) return { outcome: 'released' };
     }
     const releasing = () => this.releasing();
     const removal = await new Cleanup(this.row).release(this.id, () => this.#mayBlock(), releasing);
+    this.#isRemoved = !('failure' in removal);
     const isOusted = this.loss === LOSSES.revoked || this.loss === LOSSES.gone;
     return isWorkOver && !isOusted ? this.#resultOf(removal) : { outcome: 'lost' };
   }

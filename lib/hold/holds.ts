@@ -102,7 +102,9 @@ export class Holds {
   /** The holds that are open, and those whose release the table has not confirmed. */
   get unreleased(): CloseReport['unreleased'] {
     const inDoubt = [...this.#releasing].filter(({ grant }) => grant.isReleaseUnconfirmed);
-    return [...this.#holds, ...inDoubt].map(({ name, token }) => ({ name, token }));
+    // Holds that shared a grant, one after another, count once.
+    const byGrant = new Map([...inDoubt, ...this.#holds].map((hold) => [hold.grant, hold]));
+    return Array.from(byGrant.values(), ({ name, token }) => ({ name, token }));
   }
 
   /** Returns the row of a resource, to read it or to change it by force. */
@@ -140,8 +142,10 @@ export class Holds {
       delete: (hold) => {
         leave(hold);
         if (!this.#holds.delete(hold)) return;
+        // The report of `close()` also lists holds whose lease runs out while it waits.
+        if (this.runtime.closing.aborted) return void this.#releasing.add(hold);
         for (const each of this.#releasing) {
-          if (each.grant.isReleaseInDoubt || this.runtime.closing.aborted) break;
+          if (each.grant.isReleaseInDoubt) break;
           this.#releasing.delete(each);
         }
         // By then, it is known whether the grant was passed on in this process.

@@ -42,4 +42,11 @@ export const CLOSING_MUTANTS = [
     find: 'grant.isReleaseUnconfirmed',
     replace: 'grant.isReleaseInDoubt',
   },
+  {
+    name: 'lapsed-hold-unreported',
+    realBug: 'a shutdown reports success for a hold that has run out in an outage',
+    file: 'lib/hold/grant.ts',
+    find: "(this.#state.kind === 'released' || isLapsed)",
+    replace: "this.#state.kind === 'released'",
+  },
 ] as const satisfies readonly Mutant[];

@@ -83,7 +83,7 @@ export const SCOPE_MUTANTS = [
     name: 'lost-release-unreported',
     realBug: 'a shutdown reports success although its lock stays held',
     file: 'lib/hold/holds.ts',
-    find: '[...this.#holds, ...inDoubt]',
+    find: '[...inDoubt, ...this.#holds]',
     replace: '[...this.#holds]',
   },
   {

@@ -112,8 +112,12 @@ export class Span {
     const certain = this.beganAtMs < endedAtMs ? [deadlineMs] : [];
     for (const each of this.instance.invocations) {
       const endMs = Math.min(each.endedAtMs, each.deadlineMs);
-      // Events of one instant may have come in any order.
-      if (each.beganAtMs <= atMs && atMs <= endMs) possible.push(each.deadlineMs);
+      // Events of one instant may have come in any order, and the wrapper outlasts a throw.
+      const returnMs = Math.min(
+        endMs + (each.hasThrown ? GRACE_MS + WIND_UP_MS : 0),
+        each.deadlineMs,
+      );
+      if (each.beganAtMs <= atMs && atMs <= returnMs) possible.push(each.deadlineMs);
       if (each.beganAtMs < atMs && atMs < endMs) certain.push(each.deadlineMs);
     }
     const lastMs = certain.length > 0 ? Math.max(...certain) : Math.min(...possible);

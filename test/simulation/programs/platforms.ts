@@ -70,7 +70,14 @@ function deployService(world: World, actor: Actor, label: string) {
   const scope = startInstance(world, { host, holdfast, clock, kill: () => clock.stop(), pause });
   world.verdict.count('service');
   return (body: Body) =>
-    new Promise((resolve) => clock.deliver(() => resolve(interpret(body, scope))));
+    new Promise((resolve) => {
+      // A task that is due during a pause begins after it, and the program isn't over before that.
+      scope.instance.running += 1;
+      clock.deliver(() => {
+        scope.instance.running -= 1;
+        resolve(interpret(body, scope));
+      });
+    });
 }
 
 /** The event of an invocation, in which the handler notes where and when it ran. */

@@ -138,7 +138,10 @@ export class Tenures {
     for (const { hold, claim, span, isExported, label, promisedUntilMs } of this.#all) {
       if (span.instance !== instance || hold === undefined || claim.resource === undefined)
         continue;
-      const hasEnded = hold.ended !== undefined && hold.ended.reason !== 'released';
+      // After the other ends, the entry is another hold's, or the table knows that it is dead.
+      const hasEnded = ['converted', 'taken', 'ended-by-force', 'session-ended'].includes(
+        hold.ended?.reason ?? '',
+      );
       const hasLapsed = promisedUntilMs <= instance.closedAtMs;
       if (isExported || hasEnded || hasLapsed || unreleased.some(({ name }) => name === hold.name))
         continue;

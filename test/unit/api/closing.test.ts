@@ -189,3 +189,16 @@ guarantee(
     return runs === 1;
   },
 );
+
+guarantee(
+  'close() reports a hold whose lease runs out while it waits in an outage',
+  { without: 'lapsed-hold-unreported' },
+  async (library) => {
+    const stage = new Stage(library);
+    const { holdfast, network } = stage.process('a');
+    await stage.run(holdfast.lock('it').acquire({ leaseMs: 3_000 }));
+    network.isolate();
+    const { unreleased } = await stage.run(holdfast.close());
+    return unreleased.map(({ name }) => name).join() === "lock 'it'";
+  },
+);
