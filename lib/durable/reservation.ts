@@ -2,9 +2,11 @@
  * What a block does in the table. It keeps its units as an export whose id is recorded before the
  * first write, so a step that runs again finds what its earlier attempt has done.
  */
+
 import { Cleanup } from '../hold/cleanup.ts';
 import type { Grant, ReleaseResult } from '../hold/grant.ts';
 import type { HeldRow } from '../hold/held-row.ts';
+import { LOSSES } from '../hold/lifecycle.ts';
 import type { LocalQueue } from '../hold/local-queue.ts';
 import { type Holder, labelOf } from '../hold/rows.ts';
 import { isRevoked } from '../hold/tombstone.ts';
@@ -88,8 +90,7 @@ export async function findLoss(row: HeldRow, reservation: Reservation): Promise<
     return { reason: 'ended-by-force', detail: 'an operator ended it' };
   }
   const isThere = seen?.holders.some((holder) => holder.id === reservation.id);
-  const gone = { reason: 'taken', detail: 'its entry is gone from the row' } as const;
-  return findExpiry(row, reservation) ?? (isThere ? undefined : gone);
+  return findExpiry(row, reservation) ?? (isThere ? undefined : LOSSES.gone);
 }
 
 /** Returns a loss if the lease may be over. Sends no request. */

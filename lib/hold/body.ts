@@ -14,10 +14,15 @@ import type { HeldRow } from './held-row.ts';
 import type { Hold } from './hold.ts';
 import { keepProcessAlive } from './keep-alive.ts';
 
-/** Returns the holds of a row that the running code already has through `using`. */
-export function holdsAround(row: HeldRow): readonly Hold[] {
+/** Returns the holds that the running code already has through `using`. */
+export function holdsInUse(): readonly Hold[] {
   const holds = new Set(Callback.around<Hold>().flatMap((callback) => callback.holds));
-  return [...holds].filter((hold) => hold.grant.row === row && hold.ended === undefined);
+  return [...holds].filter((hold) => hold.ended === undefined);
+}
+
+/** Returns those of {@link holdsInUse} that belong to a row. */
+export function holdsAround(row: HeldRow): readonly Hold[] {
+  return holdsInUse().filter((hold) => hold.grant.row === row);
 }
 
 /** A single hold, or several that are held together. */

@@ -1,4 +1,4 @@
-import { Callback } from '../../hold/callback.ts';
+import { holdsInUse } from '../../hold/body.ts';
 import { decide, liveWaiters } from '../../hold/decide.ts';
 import type { HeldRow } from '../../hold/held-row.ts';
 import type { Hold } from '../../hold/hold.ts';
@@ -61,10 +61,9 @@ export class ShardSet {
 
   /** Returns the holds of any shard that the running code already has through `using`. */
   holdsAround(): readonly Hold[] {
-    const holds = new Set(Callback.around<Hold>().flatMap((callback) => callback.holds));
-    return [...holds].filter(({ grant: { row }, ended }) => {
+    return holdsInUse().filter(({ grant: { row } }) => {
       const shard = findShardNumber(row.resource);
-      return shard !== undefined && row === this.row(shard) && ended === undefined;
+      return shard !== undefined && row === this.row(shard);
     });
   }
 
