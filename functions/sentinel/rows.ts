@@ -1,4 +1,4 @@
-import { garbageAt } from '../../lib/hold/rows.ts';
+import { garbageAt } from '../../lib/hold/statements.ts';
 import type { Attributes } from '../../lib/table/attribute.ts';
 import { decodeItem, encodeItem } from '../../lib/table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../../lib/table/engine.ts';

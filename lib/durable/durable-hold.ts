@@ -1,7 +1,7 @@
 import { DEFAULT_FENCE_ATTRIBUTE, type FenceableInput, fenceInput } from '../hold/fence.ts';
 import type { HeldRow } from '../hold/held-row.ts';
 import { buildGuard, type Hold } from '../hold/hold.ts';
-import { isHeld } from '../hold/rows.ts';
+import { isHeld } from '../hold/statements.ts';
 import { warnUnknown } from '../util/option-checks.ts';
 import type { Reservation } from './reservation.ts';
 

@@ -1,5 +1,5 @@
-import { garbageAt } from '../hold/rows.ts';
 import { type Beat, type SessionRow, sessionRowOf } from '../hold/session-rows.ts';
+import { garbageAt } from '../hold/statements.ts';
 import type { Attributes } from '../table/attribute.ts';
 import { decodeItem, defined, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';

@@ -17,18 +17,9 @@ import {
 import type { Granted } from './grant.ts';
 import { handOverTerms } from './hand-over.ts';
 import type { HeldRow } from './held-row.ts';
-import {
-  accepts,
-  amend,
-  checkIn,
-  type Entry,
-  join,
-  type Row,
-  sizesOf,
-  TOKENS_PER_MS,
-  take,
-  takeFromQueue,
-} from './rows.ts';
+import { accepts, type Entry, type Row, sizesOf } from './rows.ts';
+import { amend, checkIn, join, take, takeFromQueue } from './statements.ts';
+import { TOKENS_PER_MS } from './tokens.ts';
 import { Waiting } from './waiting.ts';
 
 type Acquired =

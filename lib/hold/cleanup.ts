@@ -3,8 +3,9 @@ import type { WriteStatement } from '../table/engine.ts';
 import { RESERVE_MS } from '../table/invocation.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import type { HeldRow } from './held-row.ts';
-import { type Claim, leave, type Row, release } from './rows.ts';
+import type { Claim, Row } from './rows.ts';
 import { holderBackoff } from './session.ts';
+import { leave, release } from './statements.ts';
 import { originalId } from './tombstone.ts';
 
 /** Longest time that a caller, `close()` or the end of an invocation waits for a removal. */

@@ -2,7 +2,7 @@ import type { Attributes } from '../table/attribute.ts';
 import type { Resource } from '../table/client.ts';
 import { decodeItem, encodeItem } from '../table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';
-import { garbageAt } from './rows.ts';
+import { garbageAt } from './statements.ts';
 
 /** A hold that was taken from its holder. */
 export interface EvictionRecord {

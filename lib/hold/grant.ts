@@ -10,19 +10,10 @@ import { awaitBriefly, Cleanup, type Removal } from './cleanup.ts';
 import { planHandOver } from './hand-over.ts';
 import type { HeldRow } from './held-row.ts';
 import { type GrantEvent, type GrantState, LOSSES, type Loss, transition } from './lifecycle.ts';
-import {
-  bind,
-  type Claim,
-  type Entry,
-  type Holder,
-  isHeld,
-  isWhole,
-  proposeToken,
-  type Row,
-  release,
-  timeOfToken,
-} from './rows.ts';
+import { type Claim, type Entry, type Holder, isWhole, type Row } from './rows.ts';
 import { holderBackoff, type Session, type SessionListener } from './session.ts';
+import { bind, isHeld, release } from './statements.ts';
+import { proposeToken, timeOfToken } from './tokens.ts';
 import { isRevoked } from './tombstone.ts';
 
 /** Keeps DynamoDB from deleting the row of a lock that is held for weeks. */

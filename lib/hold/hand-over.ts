@@ -6,7 +6,9 @@ import type { WriteStatement } from '../table/engine.ts';
 import type { HoldRequest } from './decide.ts';
 import type { HeldRow } from './held-row.ts';
 import { type HandOverTerms, NO_HAND_OVER } from './presence.ts';
-import { type Holder, handOver, proposeToken, timeOfToken } from './rows.ts';
+import type { Holder } from './rows.ts';
+import { handOver } from './statements.ts';
+import { proposeToken, timeOfToken } from './tokens.ts';
 
 /** A waiter that dies just before a hand-over blocks the others for its whole lease. */
 const LEASE_MAX_MS = 60_000;

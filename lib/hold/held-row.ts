@@ -7,18 +7,9 @@ import { type FirstWaiterSeen, findDead, type HoldRequest, type Knowledge } from
 import { type EvictionRecord, placeOfEviction, writeEviction } from './eviction-rows.ts';
 import type { OtherSessions } from './other-sessions.ts';
 import { GrantRate } from './poll-schedule.ts';
-import {
-  type Amendment,
-  amend,
-  correct,
-  type Entry,
-  type Holder,
-  labelOf,
-  proposeToken,
-  type Row,
-  rowOf,
-  without,
-} from './rows.ts';
+import { type Entry, type Holder, labelOf, type Row, rowOf, without } from './rows.ts';
+import { type Amendment, amend, correct } from './statements.ts';
+import { proposeToken } from './tokens.ts';
 import { originalId } from './tombstone.ts';
 
 /** A guessed end that is off by less than this is not worth a write. */

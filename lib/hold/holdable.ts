@@ -10,8 +10,9 @@ import { forCallback, holdsAround, runAgainWith, runWith } from './body.ts';
 import type { Hold } from './hold.ts';
 import type { Holds, Terms } from './holds.ts';
 import type { LocalQueue } from './local-queue.ts';
-import { type Holder, labelOf, type Row, timeOfToken } from './rows.ts';
+import { type Holder, labelOf, type Row } from './rows.ts';
 import { revoke, sessionRowOf } from './session-rows.ts';
+import { timeOfToken } from './tokens.ts';
 import { originalId, revocation } from './tombstone.ts';
 import { moreWaiting } from './waiting.ts';
 

@@ -12,8 +12,9 @@ import { Grant, type Granted, type ReleaseResult } from './grant.ts';
 import type { HeldRow } from './held-row.ts';
 import type { Hold, HoldOrigin, HoldParts } from './hold.ts';
 import { HOLD_MESSAGES, type HoldEvent } from './messages.ts';
-import { isWhole, labelOf, type Row, TOKENS_PER_GRANT, unitsOf } from './rows.ts';
+import { isWhole, labelOf, type Row, unitsOf } from './rows.ts';
 import type { Session } from './session.ts';
+import { TOKENS_PER_GRANT } from './tokens.ts';
 
 /** Even a new hold has about this much less than its lease, as a safety margin. */
 const MARGIN_MS = 250;

@@ -9,7 +9,8 @@ import type { Attributes } from '../table/attribute.ts';
 import type { Resource } from '../table/client.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';
 import { updateOf, updateText } from '../table/statement.ts';
-import { garbageAt, numberOf, type Row, type Waiter } from './rows.ts';
+import { numberOf, type Row, type Waiter } from './rows.ts';
+import { garbageAt } from './statements.ts';
 
 /** Keeps the row of a lock below 1 KB, which is one write unit. */
 const PLACES = 10;

@@ -1,4 +1,5 @@
-import type { Amendment, Holder, Row } from './rows.ts';
+import type { Holder, Row } from './rows.ts';
+import type { Amendment } from './statements.ts';
 
 /**
  * An operator ends an unbound hold by renaming its entry. The tombstone keeps the units taken until

@@ -1,7 +1,7 @@
 import { Callback } from '../hold/callback.ts';
 import type { Hold } from '../hold/hold.ts';
 import { holdsOf } from '../hold/holds.ts';
-import { NEVER } from '../hold/rows.ts';
+import { NEVER } from '../hold/statements.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { SharedCalls } from '../runtime/shared-calls.ts';
 import type { Reply } from '../table/client.ts';

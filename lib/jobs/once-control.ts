@@ -1,7 +1,8 @@
 import { statusOf } from '../hold/holdable.ts';
 import { holdsOf } from '../hold/holds.ts';
-import { NEVER, timeOfToken } from '../hold/rows.ts';
 import { sessionRowOf } from '../hold/session-rows.ts';
+import { NEVER } from '../hold/statements.ts';
+import { timeOfToken } from '../hold/tokens.ts';
 import { checkName } from '../runtime/options.ts';
 import { withPatience } from '../runtime/patience.ts';
 import { type HoldfastInstance, type Runtime, runtimeOf } from '../runtime/runtime.ts';

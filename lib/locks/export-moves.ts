@@ -1,7 +1,8 @@
 /** Sends the changes of one entry, and undoes those whose caller has given up. */
 import { Cleanup } from '../hold/cleanup.ts';
 import type { HeldRow } from '../hold/held-row.ts';
-import { type Holder, type Row, release } from '../hold/rows.ts';
+import type { Holder, Row } from '../hold/rows.ts';
+import { release } from '../hold/statements.ts';
 import { originalId } from '../hold/tombstone.ts';
 import type { WriteStatement } from '../table/engine.ts';
 import { NO_TIME, RetryLoop, type Round } from '../table/retry-loop.ts';

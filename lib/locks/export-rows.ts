@@ -2,7 +2,9 @@
  * The statements that change an export's entry. Each depends on that entry alone, so the other
  * holders of a semaphore can't starve it. `export-state.ts` has the states between them.
  */
-import { type Entry, garbageAt, type Holder, TOKENS_PER_GRANT, timeOfToken } from '../hold/rows.ts';
+import type { Entry, Holder } from '../hold/rows.ts';
+import { garbageAt } from '../hold/statements.ts';
+import { TOKENS_PER_GRANT, timeOfToken } from '../hold/tokens.ts';
 import { defined, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { type UpdateStatement, updateOf, updateText } from '../table/statement.ts';

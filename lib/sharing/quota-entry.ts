@@ -1,7 +1,9 @@
 import type { HeldRow } from '../hold/held-row.ts';
 import type { Holds } from '../hold/holds.ts';
-import { garbageAt, type Holder, proposeToken, type Row, without } from '../hold/rows.ts';
+import { type Holder, type Row, without } from '../hold/rows.ts';
 import type { Session } from '../hold/session.ts';
+import { garbageAt } from '../hold/statements.ts';
+import { proposeToken } from '../hold/tokens.ts';
 import type { WriteStatement } from '../table/engine.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { RetryingClient } from '../table/retrying-client.ts';

@@ -2,7 +2,10 @@
  * The row that fixes how a semaphore is split. It has the key of the semaphore without shards, so
  * whichever declaration comes first keeps all others out. It never changes, and never expires.
  */
-import { NEVER, numberOf, type Row, sizesOf, TOKENS_PER_MS } from '../../hold/rows.ts';
+
+import { numberOf, type Row, sizesOf } from '../../hold/rows.ts';
+import { NEVER } from '../../hold/statements.ts';
+import { TOKENS_PER_MS } from '../../hold/tokens.ts';
 import { encodeItem } from '../../table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../../table/engine.ts';
 import { HoldfastError } from '../../util/errors.ts';

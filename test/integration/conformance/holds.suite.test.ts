@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Election } from '../../../lib/election/election.ts';
 import { Holds } from '../../../lib/hold/holds.ts';
-import { checkIn } from '../../../lib/hold/rows.ts';
+import { checkIn } from '../../../lib/hold/statements.ts';
 import { counterOf, draw, ticketOf } from '../../../lib/hold/tickets.ts';
 import {
   cancelMove,

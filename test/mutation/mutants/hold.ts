@@ -1,7 +1,7 @@
 import type { Mutant } from '../mutant.ts';
 import { HOLDER_MUTANTS } from './holder.ts';
 
-const ROWS = 'lib/hold/rows.ts';
+const STATEMENTS = 'lib/hold/statements.ts';
 const SESSION_ROWS = 'lib/hold/session-rows.ts';
 const DECIDE = 'lib/hold/decide.ts';
 const GRANT = 'lib/hold/grant.ts';
@@ -12,35 +12,35 @@ const CLAUSES = [
   {
     name: 'take-again',
     realBug: 'a late copy of a take takes the lock again after its release',
-    file: ROWS,
+    file: STATEMENTS,
     find: '(revision < :token AND #free >= :units ',
     replace: '(:token > :none AND #free >= :units ',
   },
   {
     name: 'take-more-than-free',
     realBug: 'clients count permits themselves, and two of them do so at once',
-    file: ROWS,
+    file: STATEMENTS,
     find: "(revision < :token AND #free >= :units ' +",
     replace: "(revision < :token ' +",
   },
   {
     name: 'take-before-the-queue',
     realBug: 'a newcomer takes a lock that is free for a moment, and waiters starve',
-    file: ROWS,
+    file: STATEMENTS,
     find: 'AND waiting = :none AND attribute_not_exists(#held)',
     replace: 'AND attribute_not_exists(#held)',
   },
   {
     name: 'take-twice',
     realBug: 'a repeated request with a larger token subtracts the units twice',
-    file: ROWS,
+    file: STATEMENTS,
     find: 'AND waiting = :none AND attribute_not_exists(#held)',
     replace: 'AND waiting = :none',
   },
   {
     name: 'turn-without-a-place',
     realBug: 'a late request takes the lock for a waiter that has left',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'attribute_exists(#wait) AND #free >= :need AND revision < :token'",
     replace: "'#free >= :need AND revision < :token'",
   },
@@ -48,70 +48,70 @@ const CLAUSES = [
     name: 'turn-with-an-old-token',
     realBug:
       'a lock is granted with a token below an earlier one, and its fence refuses the holder',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'attribute_exists(#wait) AND #free >= :need AND revision < :token'",
     replace: "'attribute_exists(#wait) AND #free >= :need AND :token > :one'",
   },
   {
     name: 'share-without-a-place',
     realBug: 'a late request takes the lock for a waiter that has left',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'#wait < :behind AND #free >= :need',",
     replace: "'#free >= :need',",
   },
   {
     name: 'share-more-than-free',
     realBug: 'several waiters see the same free permit, and all take it',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'#wait < :behind AND #free >= :need',",
     replace: "'attribute_exists(#wait) AND :need >= :one',",
   },
   {
     name: 'hand-over-what-is-gone',
     realBug: 'a former holder hands the lock over although somebody else has it',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'attribute_exists(#held) AND attribute_exists(#wait) AND revision < :token'",
     replace: "'attribute_exists(#wait) AND revision < :token'",
   },
   {
     name: 'hand-over-to-one-who-left',
     realBug: 'the lock is handed over to a waiter that has left, and is never released',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'attribute_exists(#held) AND attribute_exists(#wait) AND revision < :token'",
     replace: "'attribute_exists(#held) AND revision < :token'",
   },
   {
     name: 'bind-unnoticed',
     realBug: 'a holder is cleared as dead, based on a read from before its renewal',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'SET #held.#session = :session, revision = revision + :one, '",
     replace: "'SET #held.#session = :session, revision = revision, '",
   },
   {
     name: 'join-twice',
     realBug: 'a request that arrives twice takes two places in the queue',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'waiting < :most AND attribute_not_exists(#wait) AND attribute_not_exists(#held)'",
     replace: "'waiting < :most AND attribute_not_exists(#held)'",
   },
   {
     name: 'join-as-the-holder',
     realBug: 'a late request joins the queue although its sender has the lock',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'waiting < :most AND attribute_not_exists(#wait) AND attribute_not_exists(#held)'",
     replace: "'waiting < :most AND attribute_not_exists(#wait)'",
   },
   {
     name: 'join-renews-the-turn',
     realBug: 'a dead waiter blocks the queue as long as others come and go',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'SET #wait = revision + :presence",
     replace: "'SET changedAt = :now, #wait = revision + :presence",
   },
   {
     name: 'leave-twice',
     realBug: 'a request that arrives twice removes another waiter from the count',
-    file: ROWS,
+    file: STATEMENTS,
     find: `  'attribute_exists(#wait)',
 );
 
@@ -124,14 +124,14 @@ const CLAUSES = [
   {
     name: 'leave-without-a-turn',
     realBug: 'the first waiter leaves, and the next one is skipped before it could notice',
-    file: ROWS,
+    file: STATEMENTS,
     find: "'SET waiting = waiting - :one, revision = revision + :one, changedAt = :now, ' +",
     replace: "'SET waiting = waiting - :one, revision = revision + :one, ' +",
   },
   {
     name: 'amend-what-has-changed',
     realBug: 'a row is read, changed and written back, which overwrites concurrent changes',
-    file: ROWS,
+    file: STATEMENTS,
     find: "UNCHANGED = 'revision = :seen'",
     replace: "UNCHANGED = 'revision >= :seen'",
   },
@@ -177,7 +177,7 @@ const RULES = [
   {
     name: 'token-counted',
     realBug: 'tokens restart at 1 after TTL has removed the row, and old fences refuse new holders',
-    file: ROWS,
+    file: 'lib/hold/tokens.ts',
     find: 'Math.max(TOKENS_PER_MS * now, ',
     replace: 'Math.max(0 * now, ',
   },

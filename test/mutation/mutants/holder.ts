@@ -50,7 +50,7 @@ export const HOLDER_MUTANTS = [
   {
     name: 'row-deleted-before-its-token',
     realBug: 'TTL deletes a row whose token is still ahead, and tokens shrink',
-    file: 'lib/hold/rows.ts',
+    file: 'lib/hold/statements.ts',
     find: 'Math.max(now, timeOfToken(token))',
     replace: 'now',
   },

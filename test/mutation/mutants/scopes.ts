@@ -117,14 +117,14 @@ export const SCOPE_MUTANTS = [
   {
     name: 'share-from-a-later-place',
     realBug: 'late copies of a join and a take make an entry that a late bind keeps alive',
-    file: 'lib/hold/rows.ts',
+    file: 'lib/hold/statements.ts',
     find: "'#wait < :behind AND #free >= :need',",
     replace: "'attribute_exists(#wait) AND #free >= :need',",
   },
   {
     name: 'bind-any-token',
     realBug: 'a late bind keeps alive what a late copy of a refused take has made',
-    file: 'lib/hold/rows.ts',
+    file: 'lib/hold/statements.ts',
     find: "event = :event',\n  '#held.#token = :token',",
     replace: "event = :event',\n  'attribute_exists(#held)',",
   },

@@ -75,7 +75,7 @@ export const WAITING_MUTANTS = [
   {
     name: 'check-in-unconditional',
     realBug: 'a late update creates the attribute that it was meant to change',
-    file: 'lib/hold/rows.ts',
+    file: 'lib/hold/statements.ts',
     find: "'#wait BETWEEN :order AND :entry',",
     replace: '',
   },

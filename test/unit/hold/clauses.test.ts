@@ -12,7 +12,7 @@ import { ROW, RowTable, SESSION_ROW } from './row-table.ts';
 const LIMIT = 3;
 
 /** Builds statements for a semaphore with 3 permits. */
-function statementsOf({ holdRows: rows }: Library) {
+function statementsOf({ holdStatements: rows }: Library) {
   const claim = (id: string, units: number): Claim => ({ id, units, limit: LIMIT });
   const entry = (units: number, token: number): Entry => ({ units, until: 9_000, token });
   return {
@@ -122,7 +122,7 @@ clause(
 clause(
   'a hold is not cleared based on a read from before it was bound',
   'bind-unnoticed',
-  (table, client, { holdRows: { amend } }) => {
+  (table, client, { holdStatements: { amend } }) => {
     table.send(client.take('a', 3, 100));
     const seen = table.row();
     table.send(client.bind('a'));
@@ -171,7 +171,7 @@ clause(
 clause(
   'a row is not amended if it has changed since it was read',
   'amend-what-has-changed',
-  (table, client, { holdRows: { amend } }) => {
+  (table, client, { holdStatements: { amend } }) => {
     table.send(client.take('a', 1, 100));
     const seen = table.row();
     table.send(client.take('b', 1, 200));
@@ -235,7 +235,7 @@ clause('a live session cannot be ended by others', 'end-what-lives', (table, _, 
 clause(
   'late copies of a join and of its take grant nothing',
   'share-from-a-later-place',
-  (table, client, { holdRows: { takeFromQueue } }) => {
+  (table, client, { holdStatements: { takeFromQueue } }) => {
     table.send(client.take('a', 1, 100), client.join('b', 1));
     const place = { need: 1, order: table.row().queue[0]?.order ?? 0 };
     const entry = { units: 1, until: 9_000, token: 200 };

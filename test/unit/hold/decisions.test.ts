@@ -196,7 +196,7 @@ guarantee(
 guarantee(
   'tokens keep growing, even if the row was deleted meanwhile',
   { without: 'token-counted' },
-  ({ holdRows: { proposeToken } }) => {
+  ({ proposeToken }) => {
     const first = proposeToken(NOW, undefined);
     return proposeToken(NOW + 1, undefined) > first + 7;
   },

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { handOver, proposeToken } from '../../../lib/hold/rows.ts';
+import { handOver } from '../../../lib/hold/statements.ts';
+import { proposeToken } from '../../../lib/hold/tokens.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type HoldProcess, HoldStage } from '../../support/holds.ts';

@@ -1,4 +1,4 @@
-import { NEVER } from '../../../lib/hold/rows.ts';
+import { NEVER } from '../../../lib/hold/statements.ts';
 import type { IdLayout } from '../../../lib/naming/deprecated.ts';
 import { EPOCH_MS, textOfLayout } from '../../../lib/naming/id-layout.ts';
 import { formOf } from '../../../lib/naming/names.ts';

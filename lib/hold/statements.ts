@@ -1,0 +1,359 @@
+/**
+ * Every statement that changes the row of a holdable resource. Each response shows the row, applied
+ * or refused, and `decide.ts` finds the next step in it.
+ *
+ * Any request may arrive again up to 15 minutes later, even after others have held the row or TTL
+ * has deleted it. Most of the conditions below exist because of that.
+ */
+import { defined, encodeItem, type PlainItem, type PlainValue } from '../table/codec.ts';
+import type { CheckStatement, ItemAddress, WriteStatement } from '../table/engine.ts';
+import { type UpdateStatement, updateOf, updateText } from '../table/statement.ts';
+import { encodePresence, type HandOverTerms, NO_HAND_OVER } from './presence.ts';
+import {
+  type Claim,
+  type Entry,
+  HELD,
+  type Holder,
+  isWhole,
+  type Row,
+  sizesOf,
+  unitsOf,
+  WAIT,
+  type Waiter,
+} from './rows.ts';
+import { SPARE_TOKENS, timeOfToken } from './tokens.ts';
+
+/** DynamoDB may delete a row this long after its last hold was granted or bound. */
+const GARBAGE_AFTER_MS = 7 * 24 * 60 * 60 * 1_000;
+/** The year 9999, in seconds. */
+export const NEVER = 253_402_300_799;
+
+/** A semaphore remembers this many of its earlier sizes. */
+const SIZES_MAX = 16;
+
+/**
+ * Takes free units while no one waits. Creates the row if there is none.
+ *
+ * - `revision < :token`: a late copy of this request must not take again, and tokens only grow.
+ * - `free >= :units`: no more is held than exists.
+ * - `waiting = :none`: a newcomer does not overtake the queue.
+ * - no `#held`: a second copy would subtract the units twice.
+ */
+const MAY_TAKE =
+  'attribute_not_exists(revision) OR (revision < :token AND #free >= :units ' +
+  'AND waiting = :none AND attribute_not_exists(#held))';
+const TAKING =
+  'SET #held = :entry, #free = if_not_exists(#free, :limit) - :units, ' +
+  'waiting = :none, revision = :token + :spare, changedAt = :now, ' +
+  '#epoch = if_not_exists(#epoch, :token), #ttl = if_not_exists(keep, :ttl), event = :event';
+const TAKE = updateText(TAKING, MAY_TAKE);
+const TAKE_AND_NOTE = updateText(`${TAKING}, #prior = if_not_exists(revision, :token)`, MAY_TAKE);
+
+export function take(row: ItemAddress, claim: Claim, entry: Entry, now: number): WriteStatement {
+  return updateOf(row, claim.notesPrior ? TAKE_AND_NOTE : TAKE, namesOf(claim), {
+    ...granting(entry, now),
+    ':limit': claim.limit,
+    ':none': 0,
+  });
+}
+
+/**
+ * Takes all units from a place in the queue, for holds that exclude all others.
+ *
+ * - `#wait`: a late copy must not take for a waiter that has left.
+ * - `free >= :need`: enough for us and everyone ahead of us.
+ * - `revision < :token`: tokens of exclusive holds only grow.
+ */
+const TAKE_TURN = updateText(
+  'SET #held = :entry, #free = #free - :units, waiting = waiting - :one, ' +
+    'revision = :token + :spare, changedAt = :now, #ttl = if_not_exists(keep, :ttl), ' +
+    '#epoch = if_not_exists(#epoch, :token), event = :event REMOVE #wait',
+  'attribute_exists(#wait) AND #free >= :need AND revision < :token',
+);
+
+/**
+ * The same for a part of the units. Without the last condition, so that many can take at once.
+ *
+ * - `#wait < :behind`: a late copy must not take from a place that a late copy of the join has made.
+ */
+const TAKE_SHARE = updateText(
+  'SET #held = :entry, #free = #free - :units, waiting = waiting - :one, ' +
+    'revision = revision + :one, changedAt = :now, #ttl = if_not_exists(keep, :ttl), ' +
+    'event = :event REMOVE #wait',
+  '#wait < :behind AND #free >= :need',
+);
+
+/** Takes from the queue if `need` units are free, enough for us and everyone ahead of us. */
+export function takeFromQueue(
+  row: ItemAddress,
+  claim: Claim,
+  entry: Entry,
+  { need, order }: { readonly need: number; readonly order: number },
+  now: number,
+): WriteStatement {
+  const text = isWhole(claim) ? TAKE_TURN : TAKE_SHARE;
+  return updateOf(row, text, namesOf(claim), {
+    ...granting(entry, now),
+    ':need': need,
+    ':behind': Math.floor(order) + 1,
+  });
+}
+
+/** Releases units. A second copy finds no `#held`, and so can't free what others hold. */
+const RELEASE = updateText(
+  'SET #free = #free + #held.units, revision = revision + :one, changedAt = :now, ' +
+    'event = :event REMOVE #held',
+  'attribute_exists(#held)',
+);
+
+export function release(row: ItemAddress, id: string, now: number): UpdateStatement {
+  return updateOf(row, RELEASE, { '#held': HELD + id }, { ...common(now), ':event': 'released' });
+}
+
+/**
+ * Releases all units and grants them to the first waiter, in one write.
+ *
+ * - `#held`: we still have them.
+ * - `#wait`: the waiter has not left.
+ * - `revision < :token`: as for any other grant of all units.
+ */
+const HAND_OVER = updateText(
+  'SET #next = :entry, waiting = waiting - :one, revision = :token + :spare, ' +
+    'changedAt = :now, #ttl = if_not_exists(keep, :ttl), event = :event REMOVE #held, #wait',
+  'attribute_exists(#held) AND attribute_exists(#wait) AND revision < :token',
+);
+
+export function handOver(
+  row: ItemAddress,
+  id: string,
+  to: Waiter,
+  entry: Entry,
+  now: number,
+): WriteStatement {
+  const names = { '#held': HELD + id, '#next': HELD + to.id, '#wait': placeName(to) };
+  return updateOf(row, HAND_OVER, names, granting(entry, now));
+}
+
+/**
+ * Binds the hold to a session. Raises `revision`, so that a process which saw the hold unbound and
+ * expired can no longer remove it.
+ *
+ * - `token = :token`: a late copy must not keep alive an entry that a late copy of a take has made.
+ */
+const BIND = updateText(
+  'SET #held.#session = :session, revision = revision + :one, ' +
+    '#ttl = if_not_exists(keep, :ttl), event = :event',
+  '#held.#token = :token',
+);
+
+export function bind(
+  row: ItemAddress,
+  { id, token }: Pick<Holder, 'id' | 'token'>,
+  session: string,
+  now: number,
+): WriteStatement {
+  const values = { ...common(now), ':token': token, ':session': session, ':event': 'bound' };
+  return updateOf(row, BIND, { '#held': HELD + id }, values);
+}
+
+/**
+ * Corrects an end that its owner guessed with a wrong clock, for the processes that come later.
+ * The condition keeps a late copy from shortening an entry that was extended since.
+ */
+const CORRECT = updateText(
+  'SET #held.#until = :until, revision = revision + :one, changedAt = :now, event = :event',
+  '#held.#until = :guessed',
+);
+
+export function correct(
+  row: ItemAddress,
+  { id, until, guess }: Holder,
+  now: number,
+): WriteStatement {
+  const values = { ':until': until, ':guessed': guess?.until ?? until, ':event': 'corrected' };
+  return updateOf(row, CORRECT, { '#held': HELD + id }, { ...common(now), ...values });
+}
+
+/**
+ * Joins the queue. Does not touch `changedAt`: as others come and go, a dead first waiter would
+ * never count as gone.
+ *
+ * - no `#wait`: a second copy would count twice.
+ * - no `#held`: we may have been granted the units in the meantime.
+ */
+const MAY_JOIN = 'waiting < :most AND attribute_not_exists(#wait) AND attribute_not_exists(#held)';
+const JOINING =
+  'SET #wait = revision + :presence, waiting = waiting + :one, revision = revision + :one, ' +
+  'event = :event';
+const JOIN = updateText(JOINING, MAY_JOIN);
+const JOIN_WITH_TICKET = updateText(`${JOINING}, #called = :called, calledAt = revision`, MAY_JOIN);
+
+/** Joins the queue if it has fewer than `most` waiters. */
+export function join(
+  row: ItemAddress,
+  claim: Claim,
+  most: number,
+  now: number,
+  terms: HandOverTerms = NO_HAND_OVER,
+  called?: number,
+): WriteStatement {
+  return updateOf(row, called === undefined ? JOIN : JOIN_WITH_TICKET, namesOf(claim), {
+    ...common(now),
+    ':most': most,
+    ':presence': encodePresence(0, { ...terms, seenAt: now }),
+    ':called': called ?? 0,
+    ':event': 'joined',
+  });
+}
+
+/** Shows that a waiter is alive. A late copy must not bring back a place or an earlier time. */
+const CHECK_IN = updateText(
+  'SET #wait = :entry, revision = revision + :one, event = :event',
+  '#wait BETWEEN :order AND :entry',
+);
+
+export function checkIn(row: ItemAddress, waiter: Waiter, now: number): WriteStatement {
+  const order = Math.floor(waiter.order);
+  const entry = encodePresence(order, { ...NO_HAND_OVER, ...waiter.presence, seenAt: now });
+  const values = { ...common(now), ':order': order, ':entry': entry, ':event': 'checked-in' };
+  return updateOf(row, CHECK_IN, { '#wait': placeName(waiter) }, values);
+}
+
+/** Leaves the queue. A late copy finds no `#wait`, and so can't count another waiter out. */
+const LEAVE = updateText(
+  'SET waiting = waiting - :one, revision = revision + :one, event = :event REMOVE #wait',
+  'attribute_exists(#wait)',
+);
+
+/** The same for the first waiter. Sets `changedAt`, so that the next one has its full time. */
+const LEAVE_FRONT = updateText(
+  'SET waiting = waiting - :one, revision = revision + :one, changedAt = :now, ' +
+    'event = :event REMOVE #wait',
+  'attribute_exists(#wait)',
+);
+
+export function leave(
+  row: ItemAddress,
+  claim: Claim,
+  isFirst: boolean,
+  now: number,
+): WriteStatement {
+  const values = { ...common(now), ':event': 'left' };
+  return updateOf(row, isFirst ? LEAVE_FRONT : LEAVE, namesOf(claim), values);
+}
+
+/** All rarer changes replace the row, on condition that it has not changed since it was read. */
+const UNCHANGED = 'revision = :seen';
+
+/** A change to a row. */
+export interface Amendment {
+  readonly event: string;
+  /** Ids of holders and waiters to remove. */
+  readonly gone?: readonly string[];
+  /** Hold to add or replace. */
+  readonly hold?: Holder;
+  /** Waiter to move to the front. */
+  readonly first?: Waiter;
+  /** Number of units to add, or to remove if negative. */
+  readonly growth?: number;
+  /** New value of {@link Row.revoked}. */
+  readonly revoked?: readonly string[];
+}
+
+/** Replaces the row with a changed one. Keeps unknown attributes. */
+export function amend(
+  address: ItemAddress,
+  row: Row,
+  { event, gone = [], hold, first, growth = 0, revoked }: Amendment,
+  now: number,
+): WriteStatement {
+  const holders = row.holders.filter(({ id }) => !gone.includes(id) && id !== hold?.id);
+  if (hold !== undefined) holders.push(hold);
+  const isOut = (id: string) => gone.includes(id) || id === first?.id || id === hold?.id;
+  const queue = row.queue.filter(({ id }) => !isOut(id));
+  if (first !== undefined) queue.unshift({ ...first, order: (row.queue[0]?.order ?? 0) - 1 });
+  const free = row.free + growth + unitsOf(row.holders) - unitsOf(holders);
+  const isTurn = free !== row.free || gone.length > 0 || first !== undefined;
+  const isGrant = hold !== undefined && hold.token > row.revision;
+  // A resized number of units must not be forgotten with the row.
+  const isKept = growth !== 0 || row.item.keep !== undefined;
+  const others = Object.entries(row.item).filter(([name]) => !/^(held|wait):/.test(name));
+  const revision = isGrant ? hold.token + SPARE_TOKENS : row.revision + 1;
+  const changed = encodeItem({
+    ...Object.fromEntries(holders.map((each) => [HELD + each.id, plainEntry(each)])),
+    ...Object.fromEntries(queue.map((each) => [placeName(each), placeValue(each)])),
+    free,
+    waiting: queue.length,
+    revision,
+    epoch: row.epoch ?? row.revision,
+    ...(revoked && { revoked }),
+    changedAt: isTurn ? now : row.changedAt,
+    ttl: isKept ? NEVER : garbageAfter(revision, now),
+    ...(growth !== 0 && { sizes: [...new Set(sizesOf(row))].slice(0, SIZES_MAX) }),
+    ...(isKept && { keep: NEVER, declared: row.declared }),
+    event,
+  });
+  return {
+    kind: 'put',
+    table: address.table,
+    item: { ...Object.fromEntries(others), ...changed },
+    condition: UNCHANGED,
+    values: encodeItem({ ':seen': row.revision }),
+  };
+}
+
+/** A condition that is true while the entry with this token is in the row. */
+export function isHeld({ table, key }: ItemAddress, { id, token }: Holder): CheckStatement {
+  return {
+    kind: 'check',
+    table,
+    key,
+    condition: '#held.#token = :token',
+    names: { '#held': HELD + id, '#token': 'token' },
+    values: encodeItem({ ':token': token }),
+  };
+}
+
+function placeName({ id, units }: Pick<Waiter, 'id' | 'units'>): string {
+  return `${WAIT}${units}:${id}`;
+}
+
+function placeValue({ order, presence }: Waiter): PlainValue {
+  return presence === undefined ? order : encodePresence(Math.floor(order), presence);
+}
+
+function namesOf(claim: Claim): Record<string, string> {
+  return { '#held': HELD + claim.id, '#wait': placeName(claim) };
+}
+
+function common(now: number): PlainItem {
+  return { ':one': 1, ':now': now, ':ttl': garbageAt(now) };
+}
+
+function granting(entry: Entry, now: number): PlainItem {
+  return {
+    ...common(now),
+    ':ttl': garbageAfter(entry.token, now),
+    ':entry': plainEntry(entry),
+    ':units': entry.units,
+    ':token': entry.token,
+    ':spare': SPARE_TOKENS,
+    ':event': 'taken',
+  };
+}
+
+function plainEntry(entry: Entry): PlainItem {
+  const { units, until, token, session, value, isFinal, isEnding } = entry;
+  const guess = entry.guess?.until === until ? entry.guess : undefined;
+  return defined({ units, until, token, session, value, isFinal, isEnding, guess });
+}
+
+/** A row that was deleted before the time of its token would restart with smaller tokens. */
+function garbageAfter(token: number, now: number): number {
+  return garbageAt(Math.max(now, timeOfToken(token)));
+}
+
+/** Returns the TTL of a row written now, in epoch seconds. */
+export function garbageAt(now: number): number {
+  return Math.ceil((now + GARBAGE_AFTER_MS) / 1_000);
+}

@@ -1,0 +1,24 @@
+import type { Row } from './rows.ts';
+
+/** Callers in the same process can pass a grant on this often, each with a token of its own. */
+export const TOKENS_PER_GRANT = 8;
+export const SPARE_TOKENS = TOKENS_PER_GRANT - 1;
+
+export const TOKENS_PER_MS = 1_000;
+/** Margin for writes that raise the revision while a take is under way. */
+const ROOM = 100;
+
+/**
+ * Returns a token above all that the row has had, and not behind the table's time. A plain counter
+ * would restart at 1 after TTL has deleted the row, and old fences would refuse the new holder.
+ *
+ * @param asked largest token that the same acquisition has requested before
+ */
+export function proposeToken(now: number, row: Row | undefined, asked = 0): number {
+  return Math.max(TOKENS_PER_MS * now, (row?.revision ?? 0) + ROOM, asked + 1);
+}
+
+/** Returns the table's time of a grant, which its token contains. */
+export function timeOfToken(token: number): number {
+  return Math.floor(token / TOKENS_PER_MS);
+}
