@@ -3,7 +3,7 @@ import { build } from 'esbuild';
 import { runOrThrow } from '../../test/support/processes.ts';
 import { buildRelease, LATEST_RELEASE } from '../../test/support/releases.ts';
 import { WIRE_ENGINES, withEngine } from '../common/engines.ts';
-import { atMost, type Section } from '../common/report.ts';
+import { atMost, type Figure, type Section } from '../common/report.ts';
 import { median, middleHalf } from '../common/statistics.ts';
 
 export const start: Section = {
@@ -35,17 +35,21 @@ export const start: Section = {
   },
 };
 
+/** The ways to begin an invocation, and the environment that makes the program choose each. */
+const WAYS = { beginInvocation: {}, handler: { WRAPPED: '1' } };
+
 export const previous: Section = {
   name: 'previous',
   async run(scale) {
     const release = join(buildRelease(LATEST_RELEASE), 'dist/lib/index.mjs');
-    const current = await bundle('first-lock', './lib/index.ts');
-    const base = variant(LATEST_RELEASE, await bundle('first-lock-previous', release));
-    const ours = [
-      variant('beginInvocation', current),
-      variant('handler', current, { WRAPPED: '1' }),
-    ];
-    const order = [base, ...ours];
+    const currentFile = await bundle('first-lock', './lib/index.ts');
+    const baseFile = await bundle('first-lock-previous', release);
+    const pairs = Object.entries(WAYS).map(([name, settings]) => ({
+      name,
+      base: variant(baseFile, settings),
+      current: variant(currentFile, settings),
+    }));
+    const order = pairs.flatMap(({ base, current }) => [base, current]);
     for (const engine of WIRE_ENGINES.slice(0, 1)) {
       await withEngine(engine, async ({ port }) => {
         for (let round = 0; round < (scale === 'quick' ? 1 : 60); round += 1) {
@@ -56,29 +60,27 @@ export const previous: Section = {
         }
       });
     }
-    const figures = ours.map(({ name, timesMs }) => {
-      const ratios = timesMs.map((ms, round) => ms / (base.timesMs[round] ?? 0));
+    const figures = pairs.flatMap(({ name, base, current }): Figure[] => {
+      const ratios = current.timesMs.map((ms, round) => ms / (base.timesMs[round] ?? 0));
       const value = median(ratios);
-      return {
-        name,
-        value,
-        unit: 'times',
-        spread: middleHalf(ratios, 2),
-        target: atMost(value, 1.05),
-      };
+      const spread = middleHalf(ratios, 2);
+      return [
+        { name: `${name}: ${LATEST_RELEASE}`, value: median(base.timesMs), unit: 'ms' },
+        { name: `${name}: this release`, value, unit: 'times', spread, target: atMost(value, 1.05) },
+      ];
     });
     return {
       title: `The first lock of a cold function, beside ${LATEST_RELEASE}`,
       method:
         'processor time from the start of the process, of the same program bundled with each ' +
         'release, without TLS; median of the ratios within each round, in rotating order',
-      figures: [{ name: base.name, value: median(base.timesMs), unit: 'ms' }, ...figures],
+      figures,
     };
   },
 };
 
-function variant(name: string, file: string, settings: Readonly<Record<string, string>> = {}) {
-  return { name, file, settings, timesMs: [] as number[] };
+function variant(file: string, settings: Readonly<Record<string, string>>) {
+  return { file, settings, timesMs: [] as number[] };
 }
 
 /** Bundles the program with the given library, and without the SDK, which Lambda's runtime has. */

@@ -132,3 +132,13 @@ test('a job that ends while its instance closes is recorded', async () => {
   await pass(fleet, MINUTE_MS);
   expect(await fleet.stage.run(running.history())).toMatchObject([{ outcome: 'succeeded' }]);
 });
+
+test('TTL leaves the record of a schedule alone, however long no process runs it', async () => {
+  const { stage, deploy } = rollout();
+  const { running } = deploy('only', { overlap: false });
+  await stage.advance(4 * MINUTE_MS);
+  await stage.run(running.stop());
+  const records = stage.table.snapshot().filter((row) => 'upTo' in row);
+  expect(records).toHaveLength(1);
+  expect(records[0]).not.toHaveProperty('ttl');
+});

@@ -1,0 +1,44 @@
+import { describe, expect, test } from 'vitest';
+import { loadLibrary } from '../../mutation/load.ts';
+import { Stage } from '../../support/stage.ts';
+import { EARLIER, load } from './releases.ts';
+
+const today = await loadLibrary();
+const rollout = { steps: [{ percent: 0, forMs: 3_600_000 }] };
+
+describe.each(EARLIER)('a rollout beside %s', (_, folder) => {
+  const earlier = load(folder, '', '/config');
+
+  /** Starts a rollout from 'old' to 'new' that has reached nobody yet. */
+  async function start() {
+    const stage = new Stage();
+    const theirs = earlier.config(stage.process('earlier', { library: earlier }).holdfast, 'it');
+    const ours = today.config(stage.process('today').holdfast, 'it');
+    await stage.run(ours.publish('old'));
+    await stage.run(ours.publish('new', { rollout }));
+    const values = async () => {
+      await stage.advance(60_000);
+      const versions = await stage.run(Promise.all([theirs.get(), ours.get()]));
+      return versions.map(({ value }) => value);
+    };
+    return { stage, theirs, ours, values };
+  }
+
+  test('stays aborted for our finish(), if the earlier release has aborted it', async () => {
+    const { stage, theirs, ours, values } = await start();
+    await stage.run(theirs.rollout.abort());
+    await expect(stage.run(ours.rollout.finish())).rejects.toMatchObject({
+      code: 'rollout-aborted',
+    });
+    expect(await values()).toEqual(['old', 'old']);
+  });
+
+  test('is finished for both releases, if the earlier one revives it after our abort', async () => {
+    const { stage, theirs, ours, values } = await start();
+    await stage.run(ours.rollout.abort({ note: 'errors' }));
+    expect(await values()).toEqual(['old', 'old']);
+    await stage.run(theirs.rollout.finish());
+    expect(await values()).toEqual(['new', 'new']);
+    expect(await stage.run(ours.rollout.status())).toMatchObject({ state: 'finished' });
+  });
+});
