@@ -215,9 +215,19 @@ export class Hold implements AsyncDisposable {
     if (this.#ending !== undefined) return this.#ending;
     // Marks the grant: a late copy of the transaction must not end another caller's hold of it.
     this.check();
+    let transactions = 0;
     this.#ending = {
       statement: () => this.grant.releasing(),
-      stop: () => this.#endAs('released', 'a transaction released it'),
+      stop: () => {
+        transactions += 1;
+        this.#endAs('released', 'a transaction released it');
+      },
+      resume: () => {
+        transactions -= 1;
+        if (transactions > 0 || this.#released !== undefined) return;
+        this.#end = undefined;
+        this.#error = undefined;
+      },
       settle: async (isReleased) => {
         if (!isReleased) return this.release();
         this.grant.handedOn();

@@ -47,8 +47,10 @@ interface Plan<Value> extends JoiningStatement {
 export interface TransactionalRelease {
   /** Returns the statement that releases the hold. It is refused only if the hold was lost. */
   statement(): KeyedStatement;
-  /** Ends the hold in this process. Called before each request. */
+  /** Ends the hold in this process. Called before a transaction's first request with it. */
   stop(): void;
+  /** Undoes {@link stop}, except for the signal, once none of those requests can be applied. */
+  resume(): void;
   /** Called at the end. Releases the hold normally, unless the transaction did. Never throws. */
   settle(isReleased: boolean): Promise<unknown>;
 }

@@ -73,6 +73,8 @@ export class Call<Value> {
   readonly #marker: Marker;
   /** True if requests with the marker may be under way. From then on, every request needs it. */
   #isOpen: boolean;
+  /** True once the marker is known to refuse those that are still to come. */
+  #isClosed = false;
   /** Attempts by number. Any of them may turn out to be the one that was applied. */
   readonly #returned = new Map<number, Returned<Value>>();
   /** The attempt that was applied. */
@@ -100,7 +102,10 @@ export class Call<Value> {
     try {
       committed = await withTimeToSettle(runtime, signal, inDoubt, (late) => this.#decide(late));
     } finally {
-      const settle = () => this.#parts.releases.settle(this.#applied?.endings);
+      const settle = () => {
+        const isInDoubt = this.#isOpen && !this.#isClosed && this.#applied === undefined;
+        return this.#parts.releases.settle(this.#applied?.endings, { isInDoubt });
+      };
       // A function that is still running relies on its holds.
       if (this.#running === undefined) await settle();
       else Callback.extendUntil(this.#running.then(settle), this.#parts.runtime.closeTimeoutMs);
@@ -159,7 +164,7 @@ export class Call<Value> {
     const tx = new Transaction({ tables, calls, read, assumesAbsence });
     const running = calls.run(() => body(tx));
     this.#running = Promise.allSettled([running]).then(() => {
-      this.#parts.releases.add(tx.end().endings);
+      this.#parts.releases.replace(tx.end().endings);
       this.#running = undefined;
     });
     let value: Value;
@@ -185,7 +190,7 @@ export class Call<Value> {
 
   #end(tx: Transaction): Draft {
     const draft = tx.end();
-    this.#parts.releases.add(draft.endings);
+    this.#parts.releases.replace(draft.endings);
     checkCount(draft.rows);
     return draft;
   }
@@ -356,6 +361,7 @@ export class Call<Value> {
   async #close(cause?: unknown, late?: AbortSignal): Promise<Committed<Value> | undefined> {
     if (!this.#isOpen) return undefined;
     const faster = await this.#marker.close(this.#id, cause, late);
+    this.#isClosed = true;
     return faster && this.#found(faster);
   }
 }

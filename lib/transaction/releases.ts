@@ -1,13 +1,16 @@
 import type { TransactionalRelease } from '../table/joining.ts';
 import { type DerivedAbort, deriveAbort, onAbort } from '../util/abort.ts';
 
-/** The holds that any attempt of one transaction wanted to release. */
+/** The holds that the attempts of one transaction want to release. */
 export class Releases {
-  readonly #all = new Set<TransactionalRelease>();
+  #ofLastAttempt: readonly TransactionalRelease[] = [];
+  /** Those that were part of a request. */
+  readonly #stopped = new Set<TransactionalRelease>();
   #isStopping = false;
 
-  add(releases: readonly TransactionalRelease[]): void {
-    for (const release of releases) this.#all.add(release);
+  /** Notes the releases of an attempt whose function has ended, in place of the one before. */
+  replace(releases: readonly TransactionalRelease[]): void {
+    this.#ofLastAttempt = releases;
   }
 
   /** Follows the caller's signal, except when {@link stop} aborts it because it is a hold's. */
@@ -22,12 +25,26 @@ export class Releases {
   /** Ends the holds in this process, before a commit can hand them to others. */
   stop(): void {
     this.#isStopping = true;
-    for (const release of this.#all) release.stop();
+    for (const release of this.#ofLastAttempt) {
+      if (!this.#stopped.has(release)) release.stop();
+      this.#stopped.add(release);
+    }
     this.#isStopping = false;
   }
 
-  /** Releases the holds that the commit has not. */
-  async settle(committed: readonly TransactionalRelease[] = []): Promise<void> {
-    await Promise.all([...this.#all].map((each) => each.settle(committed.includes(each))));
+  /**
+   * Releases the holds that the attempt which counts has asked for. The caller still relies on
+   * those that only discarded attempts have named, so they stay, unless one may yet be applied.
+   *
+   * @param applied the releases of the attempt that was committed
+   */
+  async settle(
+    applied: readonly TransactionalRelease[] | undefined,
+    { isInDoubt }: { readonly isInDoubt: boolean },
+  ): Promise<void> {
+    const counting = applied ?? this.#ofLastAttempt;
+    const ending = new Set(isInDoubt ? [...counting, ...this.#stopped] : counting);
+    for (const release of this.#stopped) if (!ending.has(release)) release.resume();
+    await Promise.all([...ending].map((each) => each.settle(applied?.includes(each) === true)));
   }
 }

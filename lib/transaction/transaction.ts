@@ -220,7 +220,7 @@ export class Transaction {
   /**
    * Releases a hold in the same commit as the writes that it protects. If the hold has ended
    * already, `transact` throws a {@link FenceLostError}. If the transaction fails, the hold is
-   * released anyway.
+   * released anyway. Only the last attempt counts: if that doesn't call this, the hold stays.
    *
    * The hold's signal aborts before the commit is sent, which doesn't end a transaction that has it
    * as its `signal`. Costs two write units, one more than a plain release.

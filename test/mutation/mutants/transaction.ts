@@ -139,6 +139,20 @@ export const TRANSACTION_MUTANTS = [
     replace: 'derived',
   },
   {
+    name: 'discarded-attempt-releases',
+    realBug: 'a hold is released because an attempt asked for that which was never committed',
+    file: 'lib/transaction/releases.ts',
+    find: 'new Set(isInDoubt ?',
+    replace: 'new Set(true ?',
+  },
+  {
+    name: 'hold-resumed-in-doubt',
+    realBug: 'a hold counts as held again, although a late commit may still release it',
+    file: 'lib/transaction/releases.ts',
+    find: 'new Set(isInDoubt ?',
+    replace: 'new Set(false ?',
+  },
+  {
     name: 'transaction-releases-under-its-function',
     realBug: 'a timeout releases the hold while the function still works under it',
     file: 'lib/transaction/call.ts',

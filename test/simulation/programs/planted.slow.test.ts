@@ -16,6 +16,7 @@ const BUGS: readonly (readonly [MutantName, ThemeName, Check])[] = [
   ['deadline-releases-under-work', 'scopes', 'exclusion'],
   ['return-ends-shared-work', 'queues', 'interruption'],
   ['transaction-overlooks-failed-call', 'transactions', 'atomicity'],
+  ['discarded-attempt-releases', 'transactions', 'exclusion'],
   ['repair-reaches-the-next-caller', 'upgrades', 'exclusion'],
   ['schedule-watches-its-own-lock', 'schedules', 'exclusion'],
   ['outer-call-releases-under-work', 'scopes', 'exclusion'],

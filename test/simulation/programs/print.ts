@@ -45,6 +45,8 @@ const OPERATIONS: Record<Operation['call'], string> = {
   next: "tx.next(orders).then((number) => tx.put('items', newItem(number)))",
   guard: 'tx.guard(hold)',
   release: 'tx.release(hold)',
+  'release-if-empty':
+    "tx.get('items', queue).then((job) => job ?? meanwhileFilled(queue).then(() => tx.release(hold)))",
   sleep: 'sleep(50)',
   throw: 'fail()',
 };

@@ -138,6 +138,7 @@ export const OPERATIONS = [
   'next',
   'guard',
   'release',
+  'release-if-empty',
   'sleep',
   'throw',
 ] as const;

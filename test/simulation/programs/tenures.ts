@@ -23,6 +23,8 @@ export class Tenure {
   /** True once another has had its units. */
   isDisplaced = false;
   isExported = false;
+  /** Transactions that may release it, because one of their attempts has asked for that. */
+  readonly releasers = new Set<object>();
 
   constructor(hold: Hold | undefined, claim: Claim, span: Span, nowMs: number) {
     this.beganAtMs = nowMs;
@@ -156,6 +158,7 @@ export class Tenures {
 
   #isProtected(tenure: Tenure): boolean {
     const { nowMs } = this.#verdict;
+    if (tenure.releasers.size > 0) return false;
     return nowMs < Math.min(tenure.lapsesAtMs, tenure.forgottenAtMs) && !this.isForced(tenure);
   }
 

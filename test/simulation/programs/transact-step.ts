@@ -52,6 +52,7 @@ export async function runTransact(
       }),
     );
     commit.outcome = 'committed';
+    for (const tenure of held?.tenures ?? []) tenure.releasers.delete(commit);
   } catch (error) {
     if (!world.library.isHoldfastError(error, 'outcome-unknown')) commit.outcome = 'failed';
     throw error;
@@ -110,6 +111,8 @@ function operate(call: Operation['call'], attempt: Attempt): unknown {
     case 'guard':
     case 'release':
       return useHold(call, attempt);
+    case 'release-if-empty':
+      return releaseIfEmpty(attempt);
     case 'sleep':
       return sleep(scope.instance.clock, 50);
     case 'throw':
@@ -123,11 +126,37 @@ async function getAndPut(tx: Transaction, item: object): Promise<void> {
   tx.put('items', item);
 }
 
-/** A transaction may use the row of a hold only once. */
-function useHold(call: 'guard' | 'release', attempt: Attempt): void {
-  const { held, world } = attempt.scope;
-  if (held?.resource === undefined || held.resource === 'a+b' || attempt.usesHold) return;
+/** Releases in the first attempt alone, which a producer makes fail by filling the queue. */
+function releaseIfEmpty(attempt: Attempt): Promise<void> | undefined {
+  const { tx, commit } = attempt;
+  const { library, auditor } = attempt.scope.world;
+  const held = reserveHold(attempt);
+  if (held === undefined) return undefined;
+  const queue = { id: `${commit.id}/queue` };
+  return tx.get('items', queue).then(async (job) => {
+    if (job !== undefined) return;
+    await openShop(library, auditor).shop.transact((other) => other.put('items', queue));
+    commit.releases = held.hold;
+    for (const tenure of held.tenures) {
+      tenure.releasers.add(commit);
+      tenure.stopSignal = held.hold.signal;
+    }
+    tx.release(held.hold as Hold);
+  });
+}
+
+/** Returns the innermost hold, unless the attempt has used it: its row may appear only once. */
+function reserveHold(attempt: Attempt): Scope['held'] {
+  const { held } = attempt.scope;
+  if (held?.resource === undefined || held.resource === 'a+b' || attempt.usesHold) return undefined;
   attempt.usesHold = true;
+  return held;
+}
+
+function useHold(call: 'guard' | 'release', attempt: Attempt): void {
+  const { world } = attempt.scope;
+  const held = reserveHold(attempt);
+  if (held === undefined) return;
   if (call === 'release') {
     attempt.commit.releases = held.hold;
     for (const tenure of held.tenures) world.tenures.end(tenure);
