@@ -1,5 +1,6 @@
 import { Hold } from '../hold/hold.ts';
 import type { TransactionalRelease } from '../table/joining.ts';
+import { warn } from '../util/warn.ts';
 
 /** The hold of a run of `once` or of a schedule. */
 export class JobHold extends Hold {
@@ -8,11 +9,23 @@ export class JobHold extends Hold {
    * like that of a run which has died, so another process would start it again.
    */
   override ending(): TransactionalRelease {
-    return { statement: () => this.check(), stop: () => {}, settle: async () => {} };
+    return { statement: () => this.check(), stop() {}, resume() {}, async settle() {} };
   }
 }
 
 /** True if a run was asked to stop, or has lost its lock. Its own release is neither. */
 export function wasInterrupted({ signal, ended }: Hold): boolean {
   return signal.aborted && ended?.reason !== 'released';
+}
+
+/**
+ * A function that returns has finished, or else one that ignores its signal would run twice at
+ * every shutdown. Nothing shows if it has only left a loop because of the signal, so this says so.
+ */
+export function warnIfInterrupted(hold: Hold): void {
+  if (!wasInterrupted(hold)) return;
+  const message =
+    `${hold.name}: the function returned after its signal had aborted, so the run counts as ` +
+    'finished. To stop early and be run again, throw: call signal.throwIfAborted()';
+  warn('HOLDFAST_RETURNED_AFTER_ABORT', message);
 }

@@ -4,7 +4,7 @@ import { holdsOf } from '../hold/holds.ts';
 import { NEVER } from '../hold/statements.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { SharedCalls } from '../runtime/shared-calls.ts';
-import type { Reply } from '../table/client.ts';
+import type { Reply, Resource } from '../table/client.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { failureOf } from '../table/failure.ts';
 import type { Invocation } from '../table/invocation.ts';
@@ -16,7 +16,7 @@ import { deriveDeadline } from '../util/clock.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import { warn } from '../util/warn.ts';
 import { type Absence, isStillAbsent, noteAbsence } from './absence.ts';
-import { wasInterrupted } from './job-hold.ts';
+import { warnIfInterrupted, wasInterrupted } from './job-hold.ts';
 import { JobRunner } from './job-runner.ts';
 import { outcomeOf } from './outcome.ts';
 import { recordClient } from './records.ts';
@@ -93,8 +93,7 @@ class OnceCall {
   readonly #call: Call;
   readonly #name: string;
   readonly #duplicates: Duplicates;
-  /** For the run, which must be recorded also if the caller has left. */
-  readonly #table: RetryingClient;
+  readonly #resource: Resource;
   readonly #address: ItemAddress;
   readonly #beganMs: number;
   readonly #limitMs: number;
@@ -114,7 +113,7 @@ class OnceCall {
     this.#call = call;
     this.#name = name;
     this.#duplicates = duplicates;
-    this.#table = recordClient(runtime, resource);
+    this.#resource = resource;
     this.#address = runtime.client.addressOf(resource);
     this.#beganMs = clock.monotonicMs();
     this.#giveUpAtMs = this.#beganMs + (timeoutMs ?? Infinity) + requestTimeoutMs;
@@ -235,30 +234,40 @@ class OnceCall {
       // The run was interrupted, not completed, so another caller's function has to run.
       if (wasInterrupted(hold)) throw hold.signal.reason;
       this.#duplicates.failed = { token, error: outcome.error };
+    } else {
+      warnIfInterrupted(hold);
     }
+    // Giving up frees the lock, and the work is done again, so only the end of the lease forces that.
+    const table = recordClient(runtime, this.#resource, { patienceMs: hold.remainingMs() });
     // The table's time is forgotten during a long run without requests. A read brings it back.
-    if (!time.isKnown) await this.#read();
+    if (!time.isKnown) await this.#read(table);
     const isKept = outcome.kind !== 'threw' && keepMs > 0;
     const until = isKept ? Math.min(time.latest() + Math.ceil(keepMs), 1_000 * NEVER) : 0;
-    return this.#store({ token, until, outcome, fingerprint: digest, by: label }, before);
+    return this.#store({ token, until, outcome, fingerprint: digest, by: label }, before, table);
   }
 
-  async #store(own: Result, before: Result | undefined): Promise<Result | undefined> {
+  async #store(
+    own: Result,
+    before: Result | undefined,
+    table: RetryingClient,
+  ): Promise<Result | undefined> {
     const { time } = this.#call.runtime.client;
-    const retry = this.#table.loop();
+    const retry = table.loop();
     let seen = before;
     while (true) {
       const put = putResult(this.#address, own, seen, time.latest());
-      const { kind, row } = await this.#table.write(put, resultOf);
-      seen = this.#learn(row) ?? (await this.#read());
+      const { kind, row } = await table.write(put, resultOf);
+      seen = this.#learn(row) ?? (await this.#read(table));
       const isReplaceable = seen === undefined || supersedes(own, seen, time.now().earliest);
       if (kind === 'applied' || !isReplaceable) return seen;
       await retry.refused();
     }
   }
 
-  async #read(): Promise<Result | undefined> {
-    return this.#learn(await this.#table.read(this.#address, resultOf));
+  async #read(
+    table = recordClient(this.#call.runtime, this.#resource),
+  ): Promise<Result | undefined> {
+    return this.#learn(await table.read(this.#address, resultOf));
   }
 
   /** Reads the result with one request for all callers, and retries on this caller's own terms. */

@@ -3,18 +3,25 @@ import type { Resource } from '../table/client.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 
+interface RecordOptions {
+  /**
+   * Ends the retries. By default they go on while the instance closes, and also if the caller has
+   * left, because work that is not recorded would be repeated.
+   */
+  readonly signal?: AbortSignal | undefined;
+  /** Length of an outage to sit out, if that is more than the usual 30 seconds. */
+  readonly patienceMs?: number;
+}
+
 /**
- * Returns the client for rows that record work. It retries for 30 seconds, until a request has a
- * response and the table's time is known.
- *
- * @param signal ends the retries. By default they go on while the instance closes, because work
- *   that is not recorded would be repeated.
+ * Returns the client for rows that record work. It retries until a request has a response and the
+ * table's time is known.
  */
 export function recordClient(
   runtime: Runtime,
   { kind, name }: Resource,
-  signal = runtime.overdue,
+  { signal = runtime.overdue, patienceMs = 0 }: RecordOptions = {},
 ): RetryingClient {
-  const options = { outageMaxMs: OUTAGE_MAX_MS.wait, needsTime: true, signal };
-  return runtime.retrying(`${kind} '${name}'`, options);
+  const outageMaxMs = Math.max(OUTAGE_MAX_MS.wait, patienceMs);
+  return runtime.retrying(`${kind} '${name}'`, { outageMaxMs, needsTime: true, signal });
 }

@@ -5,7 +5,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { deriveAbort, onAbort } from '../../util/abort.ts';
 import { sleep } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
-import { wasInterrupted } from '../job-hold.ts';
+import { warnIfInterrupted, wasInterrupted } from '../job-hold.ts';
 import { JobRunner } from '../job-runner.ts';
 import { outcomeOf } from '../outcome.ts';
 import type { Timing } from './cron.ts';
@@ -222,6 +222,7 @@ export class Scheduler {
       return;
     }
     if (outcome.kind === 'threw') onError(outcome.error);
+    else warnIfInterrupted(hold);
     // Even if the lock was lost: the result counts unless another process has taken over.
     const record = () => schedule.amend((row, now) => end(row, id, outcome, now));
     while (!this.#stop.signal.aborted) if (await this.#attempt(record)) return;

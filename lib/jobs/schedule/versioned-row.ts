@@ -53,7 +53,7 @@ export class VersionedRow<Row extends { readonly revision: number }> {
     signal?: AbortSignal,
   ) {
     this.#runtime = runtime;
-    this.#table = recordClient(runtime, resource, signal);
+    this.#table = recordClient(runtime, resource, { signal });
     this.#address = runtime.client.addressOf(resource);
     this.#parse = rowOf;
     this.#missing = rowOf({});

@@ -17,6 +17,13 @@ export const ONCE_MUTANTS = [
     replace: 'false &&',
   },
   {
+    name: 'once-gives-up-within-its-lease',
+    realBug: 'a finished run frees its lock unrecorded in an outage that its lease would outlast',
+    file: 'lib/jobs/once-call.ts',
+    find: 'patienceMs: hold.remainingMs()',
+    replace: 'patienceMs: 0',
+  },
+  {
     name: 'once-no-second-read',
     realBug: 'check for a result, then lock and run: another run may have ended in between',
     file: 'lib/jobs/once-call.ts',
