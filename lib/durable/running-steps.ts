@@ -14,6 +14,8 @@ const PARENTS: readonly PropertyKey[] = ['runInChildContext', 'map', 'parallel']
  */
 export class RunningSteps {
   readonly #running = new Set<Promise<unknown>>();
+  /** Calls of other functions. Only an execution that goes on hears of their end. */
+  readonly #invoked = new Set<Promise<unknown>>();
   readonly #beforeStep: (() => void) | undefined;
   #isOver = false;
 
@@ -27,10 +29,11 @@ export class RunningSteps {
     const get = (_: Context, name: PropertyKey) => {
       const member = Reflect.get(context, name);
       if (typeof member !== 'function') return member;
-      if (!STEPS.includes(name) && !PARENTS.includes(name)) return member.bind(context);
+      if (![...STEPS, ...PARENTS, 'invoke'].includes(name)) return member.bind(context);
       return (...args: unknown[]) => {
         // The SDK would run a step that it can't record, and then never suspend again.
         if (this.#isOver) return new Promise(() => undefined);
+        if (name === 'invoke') return this.#invoke(() => Reflect.apply(member, context, args));
         const watched = args.map((argument) => this.#watchArgument(name, argument));
         return Reflect.apply(member, context, watched);
       };
@@ -38,12 +41,18 @@ export class RunningSteps {
     return new Proxy(context, { get });
   }
 
+  /** True while a function that was started by `invoke` may be running. */
+  get isInvoking(): boolean {
+    return this.#invoked.size > 0;
+  }
+
   /** Waits until no step runs, and lets none begin after that. */
-  async finish(): Promise<void> {
+  async finish({ awaitsInvoked }: { readonly awaitsInvoked: boolean }): Promise<void> {
+    const pending = () => [...this.#running, ...(awaitsInvoked ? this.#invoked : [])];
     // A step that was only just called has not begun yet.
     await yieldToEventLoop();
-    while (this.#running.size > 0) {
-      await Promise.allSettled(this.#running);
+    while (pending().length > 0) {
+      await Promise.allSettled(pending());
       await yieldToEventLoop();
     }
     this.#isOver = true;
@@ -61,6 +70,20 @@ export class RunningSteps {
     const work = argument as Work;
     if (STEPS.includes(method)) return (...args: unknown[]) => this.#run(() => work(...args));
     return (child: DurableContextLike, ...rest: unknown[]) => work(this.watch(child), ...rest);
+  }
+
+  #invoke(start: () => PromiseLike<unknown>): PromiseLike<unknown> {
+    try {
+      this.#beforeStep?.();
+    } catch (error) {
+      return Promise.reject(error);
+    }
+    const invoked = start();
+    const ended: Promise<unknown> = Promise.allSettled([invoked]).then(() =>
+      this.#invoked.delete(ended),
+    );
+    this.#invoked.add(ended);
+    return invoked;
   }
 
   async #run(step: () => unknown): Promise<unknown> {

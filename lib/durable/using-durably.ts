@@ -176,8 +176,8 @@ class Block<Result> {
     const invocation = this.row.client.invocations.current;
     return invocation?.atExit(async () => {
       if (!invocation.endsExecution) return;
-      await steps.finish();
-      await this.#free(id, undefined);
+      await steps.finish({ awaitsInvoked: false });
+      if (!steps.isInvoking) await this.#free(id, undefined);
     });
   }
 
@@ -205,11 +205,14 @@ class Block<Result> {
       // release follow.
       return this.#check(child, held, { isLast: true, known: first?.failure });
     });
-    const early = await Promise.race([checked.promise, checks.then(() => undefined)]);
+    const early = await Promise.race([checked.promise, checks.then(() => 'ended' as const)]);
     const [outcome] = await Promise.allSettled([
       context.runInChildContext('body', async (child) => {
+        // The SDK runs a finished body again if its result was too large to record.
+        if (early === 'ended') return this.#runBody(child, held, new RunningSteps());
         if (early !== undefined) throw new Error(`${this.row.name} may no longer be held`);
-        return this.#runBody(child, held);
+        // The lease can also end while an invocation runs.
+        return this.#runBody(child, held, new RunningSteps(() => this.#throwIfExpired(held)));
       }),
     ]);
     bodyEnded.resolve();
@@ -219,17 +222,21 @@ class Block<Result> {
     return { value: outcome.value };
   }
 
-  async #runBody(context: DurableContextLike, held: Reservation): Promise<Result> {
+  #throwIfExpired(held: Reservation): void {
     const row = this.#rowOf(held);
-    // The lease can also end while an invocation runs.
-    const steps = new RunningSteps(() => {
-      const loss = findExpiry(row, held);
-      if (loss) throw new HoldEndedError(row.name, held.token, loss.reason, loss.detail);
-    });
+    const loss = findExpiry(row, held);
+    if (loss) throw new HoldEndedError(row.name, held.token, loss.reason, loss.detail);
+  }
+
+  async #runBody(
+    context: DurableContextLike,
+    held: Reservation,
+    steps: RunningSteps,
+  ): Promise<Result> {
     try {
-      return await this.#body(buildHold(row, held), steps.watch(context));
+      return await this.#body(buildHold(this.#rowOf(held), held), steps.watch(context));
     } finally {
-      await steps.finish();
+      await steps.finish({ awaitsInvoked: true });
     }
   }
 

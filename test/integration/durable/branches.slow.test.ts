@@ -1,8 +1,8 @@
 import type { DurableContext } from '@aws/durable-execution-sdk-js';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { open } from './blocks.ts';
+import { type Body, open } from './blocks.ts';
 import { type Execution, skip, useRunner } from './rig.ts';
 
 useRunner();
@@ -92,6 +92,58 @@ guarantee(
     return !hasWritten;
   },
 );
+
+describe('a function that a block invokes', async () => {
+  const library = await loadLibrary();
+
+  guarantee('keeps the lock', { without: 'durable-releases-under-an-invoke' }, async (library) => {
+    const { block, lock } = open(library);
+    const { work: worker, wasHeld } = createSlowStep(lock);
+    const body: Body = (_, context) => Promise.all([context.invoke('worker', {}), fail(context)]);
+    await block(body, {}, { worker });
+    expect((await lock.explain()).holders).toEqual([]);
+    return wasHeld;
+  });
+
+  test('is not called after the lease', async () => {
+    const worker = vi.fn(async () => 'written');
+    const body: Body = async (_, context) => {
+      await context.step(async () => skip(3_600_000));
+      await context.invoke('worker', {});
+    };
+    const { result } = await open(library).block(body, {}, { worker });
+    expect(result).toMatchObject({ code: 'hold-ended', reason: 'expired' });
+    expect(worker).not.toHaveBeenCalled();
+  });
+
+  test('is replayed after the lease if its block has finished', async () => {
+    const work: Execution['work'] = async (holdfast, context) => {
+      const value = await library.usingDurably(context, holdfast.lock('it'), (_, context) =>
+        context.invoke('worker', {}),
+      );
+      await context.wait({ hours: 2 });
+      return value;
+    };
+    const config = { pluginsConfig: { childOperationsDepth: Infinity } };
+    const { result } = await open(library).run(work, { config, worker: async () => 'done' });
+    expect(result).toBe('done');
+  });
+
+  test('leaves the lock to its lease if the execution ends first', async () => {
+    const { run, lock } = open(library);
+    const work: Execution['work'] = (holdfast, context) =>
+      new Promise((_, reject) => {
+        void library.usingDurably(context, holdfast.lock('it'), (_, context) =>
+          Promise.all([
+            context.invoke('worker', {}),
+            context.step(async () => reject(new Error('no'))),
+          ]),
+        );
+      });
+    const { error } = await run(work, { worker: () => new Promise(() => {}) });
+    expect([error, (await lock.explain()).holders.length]).toEqual(['no', 1]);
+  });
+});
 
 describe('an execution that ends before its block', async () => {
   const library = await loadLibrary();

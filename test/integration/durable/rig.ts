@@ -47,6 +47,8 @@ export interface Execution {
   /** Where `holdfast.handler` stands. @default 'outside' */
   readonly wrapper?: 'outside' | 'inside' | 'none';
   readonly config?: DurableExecutionConfig;
+  /** The function that `context.invoke('worker')` calls. */
+  readonly worker?: () => Promise<unknown>;
   /** Runs before each invocation. */
   readonly beforeInvocation?: (number: number) => unknown;
   /** Asked before and after each request, to the table or for a checkpoint. */
@@ -79,7 +81,9 @@ export async function execute(execution: Execution): Promise<Ending> {
     }
   };
   try {
-    const ended = await new LocalDurableTestRunner({ handlerFunction }).run({ payload: {} });
+    const runner = new LocalDurableTestRunner({ handlerFunction });
+    if (execution.worker !== undefined) runner.registerFunction('worker', execution.worker);
+    const ended = await runner.run({ payload: {} });
     if (ended.getStatus() === 'SUCCEEDED') return { result: ended.getResult(), invocations };
     return { error: ended.getError().errorMessage, invocations };
   } catch (error) {
