@@ -88,10 +88,12 @@ export class Meeting {
     const wait = this.#startWait({ timeoutMs, signal });
     const inDoubt = () =>
       this.#error('store-unavailable', `no response in time, so '${id}' may still count`);
-    const attend = (late: AbortSignal) => {
+    const attend = (late: AbortSignal, prolong: () => void) => {
       // A timeout doesn't end the arrival, so that even the shortest one completes a meeting.
       const arrival = deriveAbort(signal, runtime.closing, late);
-      const work = this.#attend(id, rules, arrival.signal, wait).finally(arrival.dispose);
+      const work = this.#attend(id, rules, arrival.signal, { ...wait, prolong }).finally(
+        arrival.dispose,
+      );
       // Closing the instance waits until the party is counted out.
       runtime.track(work);
       return work;
@@ -144,7 +146,12 @@ export class Meeting {
     }
   }
 
-  async #attend(id: string, rules: Admission, arrival: AbortSignal, wait: Wait): Promise<number> {
+  async #attend(
+    id: string,
+    rules: Admission,
+    arrival: AbortSignal,
+    wait: Wait & { readonly prolong: () => void },
+  ): Promise<number> {
     const retry = this.#runtime.retrying(this.#name, { signal: arrival }).loop();
     const row = await this.read(retry);
     if (rules.hasPassed?.(row)) return row.generation - 1;
@@ -158,7 +165,7 @@ export class Meeting {
     } catch (error) {
       // Only the table knows if the meeting took place before we left. If it does not respond,
       // throw that error: after a mere timeout, the party would believe that it no longer counts.
-      if (!(await this.#withdraw(id, party))) throw error;
+      if (!(await this.#withdraw(id, party, wait.prolong))) throw error;
     }
     return party.generation;
   }
@@ -189,11 +196,16 @@ export class Meeting {
   }
 
   /** Counts a party out. Returns true if all had already met. */
-  async #withdraw(id: string, { generation, change: known }: Party): Promise<boolean> {
+  async #withdraw(
+    id: string,
+    { generation, change: known }: Party,
+    onRead?: () => void,
+  ): Promise<boolean> {
     // Not stopped by closing the instance: a party that stayed behind would count.
     const retry = new RetryLoop(this.#runtime.client, this.#name);
     const party = this.#newParty(GONE);
     let row = await this.read(retry);
+    onRead?.();
     while (row.generation <= generation) {
       const own = row.parties.get(id);
       const before = own?.change;

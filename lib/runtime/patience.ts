@@ -92,6 +92,7 @@ export async function withPatience<Result>(
 /**
  * Runs work that must find out how it ended when `stop` aborts, because a write may have been
  * applied. That gets the time of one request. Then the signal of `work` aborts, and the call ends.
+ * Work that needs a further request calls `prolong` when it has the response to the one before.
  *
  * @param inDoubt makes the error for an outcome that is still not known
  */
@@ -99,15 +100,20 @@ export async function withTimeToSettle<Result>(
   { client: { clock, requestTimeoutMs } }: Runtime,
   stop: AbortSignal,
   inDoubt: () => unknown,
-  work: (late: AbortSignal) => Promise<Result>,
+  work: (late: AbortSignal, prolong: () => void) => Promise<Result>,
 ): Promise<Result> {
   const late = new AbortController();
   let timer: Timer | undefined;
-  const stopListening = onAbort([stop], () => {
+  const startTimer = () => {
+    timer?.cancel();
     timer = clock.startTimer(requestTimeoutMs, () => late.abort(inDoubt()));
-  });
+  };
+  const prolong = () => {
+    if (stop.aborted && !late.signal.aborted) startTimer();
+  };
+  const stopListening = onAbort([stop], startTimer);
   try {
-    return await raceAbort(work(late.signal), late.signal, () => undefined);
+    return await raceAbort(work(late.signal, prolong), late.signal, () => undefined);
   } finally {
     stopListening();
     timer?.cancel();

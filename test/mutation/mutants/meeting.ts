@@ -30,14 +30,14 @@ export const MEETING_MUTANTS = [
     name: 'barrier-timeout-by-clock',
     realBug: 'one party times out although the barrier has opened for all others',
     file: MEETING,
-    find: 'if (!(await this.#withdraw(id, party))) throw error;',
-    replace: 'await this.#withdraw(id, party); throw error;',
+    find: 'if (!(await this.#withdraw(id, party, wait.prolong))) throw error;',
+    replace: 'await this.#withdraw(id, party, wait.prolong); throw error;',
   },
   {
     name: 'barrier-gives-up-without-a-word',
     realBug: 'a party that gives up is still counted, and the barrier opens without it',
     file: MEETING,
-    find: 'if (!(await this.#withdraw(id, party))) throw error;',
+    find: 'if (!(await this.#withdraw(id, party, wait.prolong))) throw error;',
     replace: 'throw error;',
   },
   {
@@ -51,8 +51,9 @@ export const MEETING_MUTANTS = [
     name: 'barrier-gone-despite-errors',
     realBug: 'a party is told that it was counted out, although the table did not respond',
     file: MEETING,
-    find: 'if (!(await this.#withdraw(id, party))) throw error;',
-    replace: 'if (!(await this.#withdraw(id, party).catch(() => false))) throw error;',
+    find: 'if (!(await this.#withdraw(id, party, wait.prolong))) throw error;',
+    replace:
+      'if (!(await this.#withdraw(id, party, wait.prolong).catch(() => false))) throw error;',
   },
   {
     name: 'barrier-gone-before-it-came',
@@ -66,6 +67,14 @@ export const MEETING_MUTANTS = [
     realBug: 'a replaced process gives up, and counts out its replacement',
     file: MEETING,
     find: 'if (own?.generation === generation && before !== known) return false;',
+    replace: '',
+  },
+  {
+    name: 'withdrawal-gets-time-for-one-request',
+    realBug:
+      'leaving takes a read and a write, so a timeout on a slow network looks like an outage',
+    file: MEETING,
+    find: 'onRead?.();',
     replace: '',
   },
 ] as const satisfies readonly Mutant[];

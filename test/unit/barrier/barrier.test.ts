@@ -275,3 +275,17 @@ describe('a double barrier', () => {
     expect((await stage.does(a, 'leave')).result).toBe('leave');
   });
 });
+
+guarantee(
+  'a party that times out has the time to leave, if each request takes most of its timeout',
+  { without: 'withdrawal-gets-time-for-one-request' },
+  async (library) => {
+    const stage = new Meetings(library);
+    stage.travelMs = 100;
+    const { holdfast } = stage.process('a', { requestTimeoutMs: 300 });
+    const arrival = library
+      .barrier(holdfast, 'it', { parties: 2 })
+      .arrive({ id: 'a', timeoutMs: 2_000 });
+    return (await stage.run(arrival.catch(({ code }) => code))) === 'acquire-timeout';
+  },
+);

@@ -165,7 +165,8 @@ export class GroupWorkload implements Workload {
     const { client, random, label } = thread;
     const settings = { clock: client.clock, random, label, namespace: NAMESPACE };
     const holdfast = createHoldfast(client, { ...settings, engine: readOnly(client.engine) });
-    return { holdfast, observer: this.#observe(thread, this.#open({ ...thread, holdfast })) };
+    const reader = { ...thread, holdfast };
+    return { holdfast, observer: this.#observe(reader, this.#open(reader)) };
   }
 
   /** Writes their rows directly, with leases that need no heartbeat. */
