@@ -7,7 +7,7 @@ const CURRENT = sharedByCopies('callback', () => new AsyncLocalStorage<Callback<
 /**
  * A function that runs under holds, such as that of `using`: work that the library can see. It is
  * under way until it has settled, and so have the reentrant calls that it has made, and the
- * functions that its aborted calls have left running.
+ * transactions and the functions of `once` that it has started.
  */
 export class Callback<Held> {
   readonly holds: readonly Held[];
@@ -21,6 +21,7 @@ export class Callback<Held> {
   readonly #newest = new Map<Held, Callback<Held>>();
   /** Counts the function itself, and the work that keeps it under way. */
   #pending = 1;
+  #hasSettled = false;
   #onEnd: (() => void)[] = [];
 
   constructor(holds: readonly Held[]) {
@@ -38,8 +39,8 @@ export class Callback<Held> {
   }
 
   /**
-   * Keeps the callbacks around the running code under way until `work` has settled. For a call that
-   * ends before the function that it was given: its caller has no way to wait for that.
+   * Keeps the callbacks around the running code under way until `work` has settled. A race, a
+   * throwing sibling or a signal can end a callback's function before the calls that it has made.
    */
   static extendUntil(work: Promise<unknown>, patienceMs: number): void {
     for (const callback of Callback.around()) callback.extend(work, patienceMs);
@@ -54,6 +55,7 @@ export class Callback<Held> {
     try {
       return await CURRENT.run(this, body);
     } finally {
+      this.#hasSettled = true;
       this.skip();
     }
   }
@@ -64,6 +66,8 @@ export class Callback<Held> {
   }
 
   extend(work: Promise<unknown>, patienceMs: number): void {
+    // Otherwise a worker that was started here would keep it under way with call after call.
+    if (this.#hasSettled) return;
     this.patienceMs = patienceMs;
     this.#pending += 1;
     const end = () => this.skip();

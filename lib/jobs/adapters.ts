@@ -100,9 +100,13 @@ export interface ScheduledEvent {
   readonly time: string;
 }
 
+/** The longest time for which a dead-letter queue can keep an event. */
+const REDRIVE_MS = 14 * 24 * 3_600_000;
+
 /**
  * Creates the handler of a Lambda function that EventBridge Scheduler invokes. The scheduler may
- * invoke it several times for the same time, but `fn` runs only until it has succeeded once.
+ * invoke it several times for the same time, but `fn` runs only until it has succeeded once,
+ * which is remembered for 14 days.
  *
  * Wrap it in `holdfast.handler`, so that a retry can take over soon after a crash. Its runs are
  * listed with the schedules for a week, which costs two reads and two writes for each.
@@ -132,7 +136,9 @@ export function onSchedule<
     const key = `${event.schedule} ${event.time}`;
     const recorder = new FunctionRecorder(runtimeOf(holdfast), event.schedule, event.time, context);
     const run = (hold: Hold) => recorder.run(hold, () => fn(event, hold, context));
-    const success = await runOnce(holdfast, key, run, {}).finally(() => recorder.recorded);
+    const success = await runOnce(holdfast, key, run, { keepMs: REDRIVE_MS }).finally(
+      () => recorder.recorded,
+    );
     // The scheduler ignores the result, and an error would report finished work as failed.
     return (success.kind === 'returned' ? parseResult(key, success) : undefined) as Result;
   };

@@ -1,21 +1,25 @@
+import type { ReleaseResult } from '../hold/grant.ts';
 import { Hold } from '../hold/hold.ts';
 import type { TransactionalRelease } from '../table/joining.ts';
 import { warn } from '../util/warn.ts';
 
-/** The hold of a run of `once` or of a schedule. */
+/**
+ * The hold of a run of `once` or of a schedule. Its function can't release it: a lock that is free
+ * before the end of its run is recorded looks like that of a run which has died, so another process
+ * would start it again.
+ */
 export class JobHold extends Hold {
-  /**
-   * Only guards the transaction. A lock that is free before the end of its run is recorded looks
-   * like that of a run which has died, so another process would start it again.
-   */
+  /** Only guards the transaction. */
   override ending(): TransactionalRelease {
     return { statement: () => this.check(), stop() {}, resume() {}, async settle() {} };
   }
-}
 
-/** True if a run was asked to stop, or has lost its lock. Its own release is neither. */
-export function wasInterrupted({ signal, ended }: Hold): boolean {
-  return signal.aborted && ended?.reason !== 'released';
+  /** While the run is under way, leaves the release to its end. */
+  override release(): Promise<ReleaseResult> {
+    if (this.callback?.isUnderWay)
+      return Promise.resolve({ outcome: this.ended ? 'lost' : 'released' });
+    return super.release();
+  }
 }
 
 /**
@@ -23,7 +27,7 @@ export function wasInterrupted({ signal, ended }: Hold): boolean {
  * every shutdown. Nothing shows if it has only left a loop because of the signal, so this says so.
  */
 export function warnIfInterrupted(hold: Hold): void {
-  if (!wasInterrupted(hold)) return;
+  if (!hold.signal.aborted) return;
   const message =
     `${hold.name}: the function returned after its signal had aborted, so the run counts as ` +
     'finished. To stop early and be run again, throw: call signal.throwIfAborted()';

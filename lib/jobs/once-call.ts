@@ -1,3 +1,4 @@
+import { isInterruption } from '../hold/body.ts';
 import { Callback } from '../hold/callback.ts';
 import type { Hold } from '../hold/hold.ts';
 import { holdsOf } from '../hold/holds.ts';
@@ -16,7 +17,7 @@ import { deriveDeadline } from '../util/clock.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import { warn } from '../util/warn.ts';
 import { type Absence, isStillAbsent, noteAbsence } from './absence.ts';
-import { warnIfInterrupted, wasInterrupted } from './job-hold.ts';
+import { warnIfInterrupted } from './job-hold.ts';
 import { JobRunner } from './job-runner.ts';
 import { outcomeOf } from './outcome.ts';
 import { recordClient } from './records.ts';
@@ -26,6 +27,8 @@ import { restoreError } from './stored-error.ts';
 export const KIND = 'once';
 const FIRST_POLL_MS = 20;
 const DAY_MS = 24 * 60 * 60 * 1_000;
+/** Ends of a hold that the function itself can cause. */
+const OUTLASTED: readonly unknown[] = ['expired', 'paused'];
 /** Reason of a call's deadline, which callers never see. */
 const TIME_IS_UP = new Error('the time is up');
 
@@ -103,8 +106,8 @@ class OnceCall {
   #giveUpAtMs: number;
   /** Token of the result that was recorded when this call began. */
   #since = 0;
-  /** Set while the function runs, which may be longer than the call if its signal aborts. */
-  #running: Promise<unknown> | undefined;
+  /** Error of the function after its lock was lost, unless it has only passed the signal's on. */
+  #ownError: { readonly error: unknown } | undefined;
 
   constructor(call: Call, name: string, duplicates: Duplicates) {
     const { runtime, key, timeoutMs, signal } = call;
@@ -122,10 +125,7 @@ class OnceCall {
   }
 
   async finish(): Promise<Success> {
-    const result = await this.#findResult().finally(() => {
-      this.#deadline.dispose();
-      if (this.#running) Callback.extendUntil(this.#running, this.#call.runtime.closeTimeoutMs);
-    });
+    const result = await this.#findResult().finally(this.#deadline.dispose);
     const { outcome, token } = result;
     const { failed } = this.#duplicates;
     if (outcome.kind === 'threw') {
@@ -185,9 +185,9 @@ class OnceCall {
     const duplicates = this.#duplicates;
     const lock = { kind: KIND, name: key, notesPrior: true };
     const runner = new JobRunner(holdsOf(runtime), lock, signal);
-    const unrenewed: Hold[] = [];
+    const holds: Hold[] = [];
     const run = (hold: Hold) => {
-      if (hold.grant.entry.isFinal) unrenewed.push(hold);
+      holds.push(hold);
       // A function that goes on after its lock is lost must not keep the others from taking over.
       onAbort([hold.signal], endTurn);
       return this.#run(hold);
@@ -207,8 +207,10 @@ class OnceCall {
       const last = attempt.kind === 'ran' ? attempt.value : await this.#readTogether();
       if (this.#applies(last)) return last;
       signal.throwIfAborted();
-      // A lease that nothing renews, and that was too short twice, would be so forever.
-      if (unrenewed[1]?.ended?.reason === 'expired') throw unrenewed[1].ended;
+      if (this.#ownError !== undefined) throw this.#ownError.error;
+      // Work that has outlasted its lease twice, unrenewed or blocking, would do so forever.
+      const [, second] = holds.filter(({ ended }) => OUTLASTED.includes(ended?.reason));
+      if (second !== undefined) throw second.ended;
     }
   }
 
@@ -227,12 +229,14 @@ class OnceCall {
     // If reading the record took long, the lock may be lost and another process may run by now.
     hold.signal.throwIfAborted();
     const running = outcomeOf(() => fn(hold), ignoreResult ? undefined : warnOfLoss);
-    this.#running = running;
+    Callback.extendUntil(running, runtime.closeTimeoutMs);
     const outcome = await running;
-    this.#running = undefined;
     if (outcome.kind === 'threw') {
-      // The run was interrupted, not completed, so another caller's function has to run.
-      if (wasInterrupted(hold)) throw hold.signal.reason;
+      if (hold.signal.aborted) {
+        if (!isInterruption(outcome.error, hold.signal)) this.#ownError = outcome;
+        // The run was interrupted, not completed, so another caller's function has to run.
+        throw hold.signal.reason;
+      }
       this.#duplicates.failed = { token, error: outcome.error };
     } else {
       warnIfInterrupted(hold);

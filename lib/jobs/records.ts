@@ -3,14 +3,17 @@ import type { Resource } from '../table/client.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 
-interface RecordOptions {
+export interface Patience {
+  /** Length of an outage to sit out, if that is more than the usual 30 seconds. */
+  readonly patienceMs?: number;
+}
+
+interface RecordOptions extends Patience {
   /**
    * Ends the retries. By default they go on while the instance closes, and also if the caller has
    * left, because work that is not recorded would be repeated.
    */
   readonly signal?: AbortSignal | undefined;
-  /** Length of an outage to sit out, if that is more than the usual 30 seconds. */
-  readonly patienceMs?: number;
 }
 
 /**

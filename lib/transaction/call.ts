@@ -98,19 +98,26 @@ export class Call<Value> {
     const { runtime, signal, key = this.#id } = this.#parts;
     const inDoubt = () =>
       this.#isOpen ? new OutcomeUnknownError(key, signal.reason) : signal.reason;
-    let committed: Committed<Value>;
+    let end = (): void => {};
+    Callback.extendUntil(
+      new Promise<void>((resolve) => {
+        end = resolve;
+      }),
+      runtime.closeTimeoutMs,
+    );
     try {
-      committed = await withTimeToSettle(runtime, signal, inDoubt, (late) => this.#decide(late));
+      return await withTimeToSettle(runtime, signal, inDoubt, (late) => this.#decide(late));
     } finally {
-      const settle = () => {
-        const isInDoubt = this.#isOpen && !this.#isClosed && this.#applied === undefined;
-        return this.#parts.releases.settle(this.#applied?.endings, { isInDoubt });
-      };
+      const settle = () => this.#settleReleases().finally(end);
       // A function that is still running relies on its holds.
       if (this.#running === undefined) await settle();
-      else Callback.extendUntil(this.#running.then(settle), this.#parts.runtime.closeTimeoutMs);
+      else void this.#running.then(settle);
     }
-    return committed;
+  }
+
+  #settleReleases(): Promise<void> {
+    const isInDoubt = this.#isOpen && !this.#isClosed && this.#applied === undefined;
+    return this.#parts.releases.settle(this.#applied?.endings, { isInDoubt });
   }
 
   /** Runs the callbacks of the commit that {@link run} has returned. */

@@ -3,6 +3,7 @@ import type { Clock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { yieldToEventLoop } from '../util/event-loop.ts';
 import { type RejectionWatch, watchUnhandledRejections } from '../util/rejections.ts';
+import { warn } from '../util/warn.ts';
 
 /** The run that a callback belongs to. Node restores it when it reports the callback's rejection. */
 const RUNS = new AsyncLocalStorage<PendingCalls>();
@@ -19,6 +20,7 @@ export class PendingCalls {
   #started = 0;
   #hasReturned = false;
   #isOver = false;
+  #hasSucceeded = false;
   /** The first failure that rules out a commit. */
   #fatal: { readonly error: unknown } | undefined;
 
@@ -26,6 +28,12 @@ export class PendingCalls {
   constructor(clock: Clock, signal: AbortSignal) {
     this.#clock = clock;
     this.#signal = signal;
+  }
+
+  /** True if the running code was called from a transaction's function that has not returned. */
+  static get isInside(): boolean {
+    const calls = RUNS.getStore();
+    return calls !== undefined && !calls.#hasReturned;
   }
 
   /** Runs the function, and waits for its calls and for those that they start. */
@@ -37,6 +45,7 @@ export class PendingCalls {
       const [ofCallback] = watch.reasons().map((error) => ({ error }));
       const failure = this.#fatal ?? ofCallback ?? unhandled;
       if (failure !== undefined) throw failure.error;
+      this.#hasSucceeded = true;
       return value;
     } finally {
       this.#isOver = true;
@@ -46,7 +55,7 @@ export class PendingCalls {
 
   /** Tracks an asynchronous call. Checks count as writes, because the commit depends on them. */
   track<Result>(kind: 'read' | 'write', start: () => Promise<Result>): Promise<Result> {
-    if (this.#isOver) return Promise.reject(tooLate());
+    if (this.#isOver) return Promise.reject(this.#tooLate());
     const work = (async () => {
       this.#signal.throwIfAborted();
       return start();
@@ -64,7 +73,7 @@ export class PendingCalls {
 
   /** Runs a synchronous write. */
   write(work: () => void): void {
-    if (this.#isOver) throw tooLate();
+    if (this.#isOver) throw this.#tooLate();
     this.#started += 1;
     try {
       this.#signal.throwIfAborted();
@@ -82,6 +91,13 @@ export class PendingCalls {
   /** Rules out a commit, even if the function handles the error. */
   fail(error: unknown): void {
     this.#fatal ??= { error };
+  }
+
+  #tooLate(): HoldfastError {
+    const message = 'the function of this transaction has returned already: await everything in it';
+    // A race that the work has lost swallows the error.
+    if (this.#hasSucceeded) warn('HOLDFAST_LATE_CALL', `a commit lacks a call, because ${message}`);
+    return Object.assign(new HoldfastError('invalid-argument', message), { argument: 'tx' });
   }
 
   #observe<Result>(work: Promise<Result>): Promise<Result> {
@@ -173,9 +189,4 @@ class CallPromise<Result> extends Promise<Result> {
 
 function isThenable<Value>(value: Promise<Value> | Value): value is Promise<Value> {
   return typeof (value as Partial<Promise<Value>> | undefined)?.then === 'function';
-}
-
-function tooLate(): HoldfastError {
-  const message = 'the function of this transaction has returned already: await everything in it';
-  return Object.assign(new HoldfastError('invalid-argument', message), { argument: 'tx' });
 }

@@ -10,12 +10,14 @@ import { deriveDeadline, type Timer } from '../util/clock.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkNumber, checkWait, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
+import { warn } from '../util/warn.ts';
 import { Call } from './call.ts';
 import { DEPRECATED_OPTIONS, type DeprecatedTransactOptions, fenced } from './deprecated.ts';
 import { nameOf, OutcomeUnknownError } from './errors.ts';
 import type { Fences } from './fences.ts';
 import { Marker } from './marker.ts';
 import { readTogether } from './native.ts';
+import { PendingCalls } from './pending-calls.ts';
 import { Releases } from './releases.ts';
 import { newId } from './requests.ts';
 import { type Committed, shown } from './rows.ts';
@@ -60,6 +62,10 @@ export interface TransactOptions extends DeprecatedTransactOptions {
   /** Ends the call with the signal's reason, unless the transaction is committed already. */
   readonly signal?: AbortSignal | undefined;
 }
+
+const NESTED =
+  "transact() inside a transaction's function commits by itself, and again in each attempt of the " +
+  'outer one: pass `tx` on instead';
 
 const DEFAULT_MAX_ATTEMPTS = 500;
 
@@ -122,6 +128,7 @@ export class Transactions {
     if (fingerprint !== undefined && key === undefined) {
       throw new InvalidArgumentError('key', 'the key that the fingerprint belongs to', key);
     }
+    if (key === undefined && PendingCalls.isInside) warn('HOLDFAST_NESTED_TRANSACTION', NESTED);
     const { closers, overdue } = this.#runtime;
     const { invocations } = this.#runtime.client;
     overdue.throwIfAborted();

@@ -1,3 +1,4 @@
+import { isInterruption } from '../../hold/body.ts';
 import { Callback } from '../../hold/callback.ts';
 import type { Hold } from '../../hold/hold.ts';
 import { holdsOf } from '../../hold/holds.ts';
@@ -5,7 +6,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import { deriveAbort, onAbort } from '../../util/abort.ts';
 import { sleep } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
-import { warnIfInterrupted, wasInterrupted } from '../job-hold.ts';
+import { warnIfInterrupted } from '../job-hold.ts';
 import { JobRunner } from '../job-runner.ts';
 import { outcomeOf } from '../outcome.ts';
 import type { Timing } from './cron.ts';
@@ -216,15 +217,18 @@ export class Scheduler {
     const outcome = runtime.closing.aborted ? undefined : await outcomeOf(() => job(hold, dueAt));
     jobsIn(runtime).delete(hold);
     stopListening();
-    // The job was interrupted, not completed, so another process has to start it again.
-    if (outcome === undefined || (outcome.kind === 'threw' && wasInterrupted(hold))) {
+    const hasThrown = outcome?.kind === 'threw';
+    const isInterrupted = outcome === undefined || (hasThrown && hold.signal.aborted);
+    if (hasThrown && !isInterruption(outcome.error, hold.signal)) onError(outcome.error);
+    // The job was not completed, so another process has to start it again.
+    if (isInterrupted) {
       await interruption;
       return;
     }
-    if (outcome.kind === 'threw') onError(outcome.error);
-    else warnIfInterrupted(hold);
+    if (!hasThrown) warnIfInterrupted(hold);
     // Even if the lock was lost: the result counts unless another process has taken over.
-    const record = () => schedule.amend((row, now) => end(row, id, outcome, now));
+    const record = () =>
+      schedule.amend((row, now) => end(row, id, outcome, now), { patienceMs: hold.remainingMs() });
     while (!this.#stop.signal.aborted) if (await this.#attempt(record)) return;
     // Stopping waits for a last attempt, because a run whose end is not recorded starts again.
     await record().catch(onError);

@@ -4,7 +4,7 @@ import type { Resource } from '../../table/client.ts';
 import type { ItemAddress } from '../../table/engine.ts';
 import type { RetryingClient } from '../../table/retrying-client.ts';
 import { Queue } from '../../util/queue.ts';
-import { recordClient } from '../records.ts';
+import { type Patience, recordClient } from '../records.ts';
 import { type FunctionRow, functionResource, parseFunctionRow } from './function-rows.ts';
 import { type Control, controlOf, KIND, putRevision, type Schedule, scheduleOf } from './rows.ts';
 
@@ -40,7 +40,7 @@ export function functionRow(
 export class VersionedRow<Row extends { readonly revision: number }> {
   last: Row;
   readonly #runtime: Runtime;
-  readonly #table: RetryingClient;
+  readonly #connect: (patience?: Patience) => RetryingClient;
   readonly #address: ItemAddress;
   readonly #parse: (item: Attributes) => Row;
   readonly #missing: Row;
@@ -53,7 +53,7 @@ export class VersionedRow<Row extends { readonly revision: number }> {
     signal?: AbortSignal,
   ) {
     this.#runtime = runtime;
-    this.#table = recordClient(runtime, resource, { signal });
+    this.#connect = (patience) => recordClient(runtime, resource, { ...patience, signal });
     this.#address = runtime.client.addressOf(resource);
     this.#parse = rowOf;
     this.#missing = rowOf({});
@@ -61,7 +61,7 @@ export class VersionedRow<Row extends { readonly revision: number }> {
   }
 
   read(consistent = true): Promise<Row> {
-    return this.#queue.run(() => this.#read(consistent));
+    return this.#queue.run(() => this.#read(this.#connect(), { consistent }));
   }
 
   /**
@@ -70,17 +70,19 @@ export class VersionedRow<Row extends { readonly revision: number }> {
    */
   amend(
     plan: (row: Row, now: number) => Promise<Row | undefined> | Row | undefined,
+    patience?: Patience,
   ): Promise<Row | undefined> {
     return this.#queue.run(async () => {
-      const retry = this.#table.loop();
+      const table = this.#connect(patience);
+      const retry = table.loop();
       let written: Row | undefined;
       while (true) {
         // The table's time is forgotten during a long run without requests. A read brings it back.
-        if (!this.#runtime.client.time.isKnown) await this.#read(true);
+        if (!this.#runtime.client.time.isKnown) await this.#read(table);
         const next = await plan(this.last, tableNow(this.#runtime));
         if (next === undefined) return written;
-        const reply = await this.#table.write(putRevision(this.#address, next), this.#parse);
-        this.last = reply.row ?? (await this.#read(true));
+        const reply = await table.write(putRevision(this.#address, next), this.#parse);
+        this.last = reply.row ?? (await this.#read(table));
         if (reply.kind === 'applied') return next;
         if (reply.isInDoubt) written = next;
         await retry.refused();
@@ -88,11 +90,10 @@ export class VersionedRow<Row extends { readonly revision: number }> {
     });
   }
 
-  async #read(consistent: boolean): Promise<Row> {
-    const row =
-      (await this.#table.read(this.#address, this.#parse, { consistent })) ?? this.#missing;
+  async #read(table: RetryingClient, { consistent = true } = {}): Promise<Row> {
+    const row = (await table.read(this.#address, this.#parse, { consistent })) ?? this.#missing;
     // Either the replica lags, or the row was deleted.
-    if (!consistent && row.revision < this.last.revision) return this.#read(true);
+    if (!consistent && row.revision < this.last.revision) return this.#read(table);
     this.last = row;
     return row;
   }

@@ -114,8 +114,8 @@ export const TRANSACTION_MUTANTS = [
     name: 'transaction-outlives-the-lock-around-it',
     realBug: 'a signal ends the call, and the lock around it is freed while its function runs',
     file: 'lib/transaction/call.ts',
-    find: 'else Callback.extendUntil(',
-    replace: 'else void (',
+    find: 'Callback.extendUntil(',
+    replace: '(() => {})(',
   },
   {
     name: 'transaction-overlooks-failed-callback',

@@ -1,48 +1,87 @@
+import { expect, test } from 'vitest';
 import type { Holdfast } from '../../../lib/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage.ts';
 
 type Call = (
+  library: Library,
   holdfast: Holdfast,
   work: () => Promise<void>,
-  signal: AbortSignal,
+  signal?: AbortSignal,
 ) => Promise<unknown>;
 
-/** Closes a process during a deposit that `call` runs under a lock, and deposits in another. */
-async function keepsBothDeposits(library: Library, call: Call): Promise<boolean> {
-  const stage = new Stage(library);
-  const [a, b] = [stage.process('a').holdfast, stage.process('b').holdfast];
-  let balance = 0;
-  const deposit = async () => {
-    const before = balance;
-    await sleep(stage.clock, 2_000);
-    balance = before + 1;
-  };
-  const first = a.lock('account').using(({ signal }) => call(a, deposit, signal));
-  const ended = first.catch(String);
-  await stage.advance(200);
-  const [report] = await stage.run(
-    Promise.all([a.close(), b.lock('account').using(deposit), ended]),
-  );
-  return balance === 2 && report.unreleased.length === 0 && stage.clock.monotonicMs() < 6_000;
+const callOnce: Call = (library, holdfast, work, signal) =>
+  library.once(holdfast, 'deposit', work, { signal });
+const transact: Call = (library, holdfast, work, signal) =>
+  library.transactions(holdfast, { tables: { items: ['id'] } }).transact(work, { signal });
+
+interface Scene {
+  readonly start: (signal?: AbortSignal) => Promise<unknown>;
+  readonly signal: AbortSignal;
+  readonly close: () => unknown;
+  readonly timer: Promise<void>;
 }
 
-guarantee(
-  'a lock stays while the function of an aborted once() runs under it',
-  { without: 'once-outlives-the-lock-around-it' },
-  (library) =>
-    keepsBothDeposits(library, (holdfast, work, signal) =>
-      library.once(holdfast, 'deposit', work, { signal }),
-    ),
-);
+/** Ways in which the function of `using` ends before a call that it has made. */
+const WAYS: Record<string, (scene: Scene) => Promise<unknown>> = {
+  'close() aborts it': ({ start, signal, close, timer }) => {
+    void timer.then(close);
+    return start(signal);
+  },
+  'a timer wins a race': ({ start, timer }) => Promise.race([start(), timer]),
+  'a finally block aborts it': ({ start, timer }) => {
+    const controller = new AbortController();
+    return Promise.race([start(controller.signal), timer]).finally(() => controller.abort());
+  },
+  'a sibling throws': ({ start, signal, timer }) =>
+    Promise.all([start(signal), timer.then(() => Promise.reject(new Error('no')))]),
+};
 
-guarantee(
-  'a lock stays while the function of an aborted transaction runs under it',
-  { without: 'transaction-outlives-the-lock-around-it' },
-  (library) =>
-    keepsBothDeposits(library, (holdfast, work, signal) =>
-      library.transactions(holdfast, { tables: { items: ['id'] } }).transact(work, { signal }),
-    ),
-);
+for (const [name, call, without] of [
+  ['once()', callOnce, 'once-outlives-the-lock-around-it'],
+  ['a transaction', transact, 'transaction-outlives-the-lock-around-it'],
+] as const) {
+  for (const [title, way] of Object.entries(WAYS)) {
+    guarantee(
+      `a lock stays under the function of ${name}, if ${title}`,
+      { without },
+      async (library) => {
+        const stage = new Stage(library);
+        const [a, b] = [stage.process('a').holdfast, stage.process('b').holdfast];
+        let balance = 0;
+        const deposit = async () => {
+          const before = balance;
+          await sleep(stage.clock, 2_000);
+          balance = before + 1;
+        };
+        const start = (signal?: AbortSignal) => call(library, a, deposit, signal);
+        const first = a
+          .lock('account')
+          .using(({ signal }) =>
+            way({ start, signal, close: () => a.close(), timer: sleep(stage.clock, 300) }),
+          );
+        const ended = first.catch(String);
+        await stage.advance(200);
+        await stage.run(Promise.all([b.lock('account').using(deposit), ended]));
+        const { unreleased } = await stage.run(a.close());
+        return balance === 2 && unreleased.length === 0 && stage.clock.monotonicMs() < 6_000;
+      },
+    );
+  }
+}
+
+test('a worker that was started under a lock does not keep it with later transactions', async () => {
+  const library = await loadLibrary();
+  const stage = new Stage();
+  const { holdfast } = stage.process('a');
+  const work = async () => {
+    for (let job = 0; job < 50; job += 1) {
+      void transact(library, holdfast, () => sleep(stage.clock, 300));
+      await sleep(stage.clock, 100);
+    }
+  };
+  await stage.run(holdfast.lock('setup').using(() => void work()));
+  expect(stage.clock.monotonicMs()).toBeLessThan(1_000);
+});

@@ -3,8 +3,9 @@ import { once, schedule } from '../../../lib/api/once.ts';
 import type { Hold } from '../../../lib/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
+import type { Process } from '../../support/simulated-process.ts';
 import { Stage } from '../../support/stage.ts';
-import { TransactionStage } from '../../support/transactions.ts';
+import { endingOf, TransactionStage } from '../../support/transactions.ts';
 import { captureWarnings } from '../../support/warnings.ts';
 
 guarantee(
@@ -30,19 +31,109 @@ guarantee(
   },
 );
 
+test('a function of once() that releases its hold and then throws has failed', async () => {
+  const stage = new Stage();
+  let runs = 0;
+  const work = async (hold: Hold) => {
+    runs += 1;
+    await hold.release();
+    if (runs === 1) throw new Error('no mail');
+  };
+  await expect(stage.run(once(stage.process('a').holdfast, 'it', work))).rejects.toThrow('no mail');
+  expect(runs).toBe(1);
+});
+
+for (const feature of ['once', 'schedule']) {
+  guarantee(
+    `a run of ${feature} that releases its hold and goes on runs once`,
+    { without: 'job-released-by-its-function' },
+    async (library) => {
+      const stage = new Stage(library);
+      let runs = 0;
+      const work = async (hold: Hold) => {
+        runs += 1;
+        await hold.release();
+        await sleep(stage.clock, 5_000);
+      };
+      for (const { holdfast } of await stage.processes('a', 'b')) {
+        if (feature === 'once') void library.once(holdfast, 'it', work);
+        else library.schedule(holdfast, 'it', '47 * * * *', work, { onError() {} });
+      }
+      await stage.advance(120_000);
+      return runs === 1;
+    },
+  );
+}
+
+/** Blocks the event loop for longer than a lease, as `execSync` can. */
+async function block(stage: Stage, { clock }: Process): Promise<void> {
+  clock.pause();
+  await sleep(stage.clock, 20_000);
+  clock.resume();
+}
+
 guarantee(
-  'a function of once() that releases its hold and then throws has failed',
-  { without: 'job-interrupted-by-its-own-release' },
+  'a function of once() that blocks past its lease and fails is reported, and not started again',
+  { without: 'once-swallows-an-error-after-a-loss' },
   async (library) => {
-    const stage = new TransactionStage(library);
+    const stage = new Stage(library);
+    const a = stage.process('a');
+    let runs = 0;
+    const work = async () => {
+      runs += 1;
+      await block(stage, a);
+      throw new Error('bad SQL');
+    };
+    const ending = await stage.run(library.once(a.holdfast, 'it', work).catch(String));
+    return ending === 'Error: bad SQL' && runs === 1;
+  },
+);
+
+guarantee(
+  'a function of once() that always blocks past its lease does not start over forever',
+  { without: 'once-outlasts-its-lease-forever' },
+  async (library) => {
+    const stage = new Stage(library);
+    const a = stage.process('a');
     let runs = 0;
     const work = async (hold: Hold) => {
-      runs += 1;
-      await hold.release();
-      if (runs === 1) throw new Error('no mail');
+      if (++runs < 5) await block(stage, a);
+      hold.throwIfEnded();
     };
-    const call = library.once(stage.process('a').holdfast, 'order', work);
-    return (await stage.run(call.catch(String))) === 'Error: no mail' && runs === 1;
+    const ending = await stage.run(endingOf(library.once(a.holdfast, 'it', work)));
+    return ending === 'hold-ended' && runs === 2;
+  },
+);
+
+test('the error of a job that blocks past its lease is reported', async () => {
+  const stage = new Stage();
+  const a = stage.process('a');
+  const errors: unknown[] = [];
+  const work = () => block(stage, a).then(() => Promise.reject(new Error('disk full')));
+  schedule(a.holdfast, 'it', '47 * * * *', work, { onError: (error) => errors.push(error) });
+  await stage.advance(60_000);
+  expect(errors[0]).toEqual(new Error('disk full'));
+});
+
+guarantee(
+  'stop() records a run through an outage that its lease outlasts',
+  { without: 'schedule-stop-gives-up-within-its-lease' },
+  async (library) => {
+    const stage = new Stage(library);
+    const [a, b] = await stage.processes('a', 'b');
+    let runs = 0;
+    const work = () => sleep(stage.clock, 1_000 * ++runs);
+    const start = ({ holdfast }: Process) =>
+      library.schedule(holdfast, 'it', '47 * * * *', work, { leaseMs: 120_000, onError() {} });
+    const running = start(a);
+    await stage.until(() => runs === 1);
+    start(b);
+    a.network.isolate();
+    void running.stop();
+    await stage.advance(50_000);
+    a.network.heal();
+    await stage.advance(300_000);
+    return runs === 1;
   },
 );
 
@@ -54,7 +145,7 @@ guarantee(
     const [a, b] = await stage.processes('a', 'b');
     let runs = 0;
     const work = () => sleep(stage.clock, 1_000).then(() => ++runs);
-    const pay = ({ holdfast }: typeof a) =>
+    const pay = ({ holdfast }: Process) =>
       library.once(holdfast, 'pay', work, { leaseMs: 120_000 }).catch(String);
     const first = pay(a);
     await stage.advance(500);
@@ -89,7 +180,7 @@ for (const feature of ['once', 'schedule']) {
         runs += 1;
         for (let row = 0; row < 60 && loop.goesOn(hold); row += 1) await sleep(stage.clock, 1_000);
       };
-      const start = ({ holdfast }: typeof old) =>
+      const start = ({ holdfast }: Process) =>
         feature === 'once'
           ? once(holdfast, 'migrate', work).catch(String)
           : schedule(holdfast, 'migrate', '47 * * * *', work);

@@ -41,6 +41,15 @@ test.each([
   }
 });
 
+test('onSchedule remembers a success for as long as a dead-letter queue keeps its event', async () => {
+  const stage = new Stage();
+  let runs = 0;
+  const handler = onSchedule(stage.process('a', { mode: 'lambda' }).holdfast, () => ++runs);
+  await stage.run(handler(EVENT, contextWith(30_000)));
+  await stage.advance(13 * 24 * 3_600_000);
+  expect(await stage.run(handler(EVENT, contextWith(30_000)))).toBe(1);
+});
+
 test('a wrapped onSchedule passes the context on, and is taken over after a crash', async () => {
   const stage = new Stage();
   const invoke = (label: string) => {

@@ -1,9 +1,10 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { Transaction } from '../../../lib/transaction/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { endingOf, TransactionStage } from '../../support/transactions.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 
 /** A shop whose requests take 10 ms, with the item `a` and the name `taken`. */
 async function open(library?: Library) {
@@ -305,4 +306,36 @@ test.each([
   const condition = () => pause().then(() => isTrue);
   expect(await run((tx) => tx.check('items', { id: 'a' }, condition))).toBe(ending);
   expect(await run((tx) => void tx.check('items', { id: 'a' }, condition))).toBe(ending);
+});
+
+describe('a warning', () => {
+  // Each message is emitted once in a process, and other files may have caused these.
+  async function openAnew() {
+    vi.resetModules();
+    return {
+      ...(await open(await import('../../mutation/surface.ts'))),
+      warnings: captureWarnings(),
+    };
+  }
+
+  test('tells of a call that a lost race has kept out of the commit', async () => {
+    const { stage, run, pause, warnings } = await openAnew();
+    const late = (tx: Transaction) => pause().then(() => tx.delete('items', { id: 'a' }));
+    await run((tx) => Promise.all([late(tx), Promise.reject(new Error('nothing is committed'))]));
+    await stage.advance(200);
+    expect(warnings).toEqual([]);
+    await run((tx) => Promise.race([late(tx), sleep(stage.clock, 10)]));
+    await stage.advance(200);
+    expect(warnings).toEqual([expect.stringContaining('a commit lacks a call')]);
+  });
+
+  test('tells of a transaction inside another, unless its key makes it repeatable', async () => {
+    const { shop, run, warnings } = await openAnew();
+    const write = (tx: Transaction) => tx.put('items', { id: 'c' });
+    await run(() => shop.transact(write, { key: 'bonus' }));
+    await run((tx) => tx.onCommit(() => shop.transact(write)));
+    expect(warnings).toEqual([]);
+    await run(() => shop.transact(write));
+    expect(warnings).toEqual([expect.stringContaining('pass `tx` on')]);
+  });
 });
