@@ -16,8 +16,9 @@ export class JobHold extends Hold {
 
   /** While the run is under way, leaves the release to its end. */
   override release(): Promise<ReleaseResult> {
-    if (this.callback?.isUnderWay)
-      return Promise.resolve({ outcome: this.ended ? 'lost' : 'released' });
+    // Until its run begins, its callback is that of the caller.
+    const isRunning = this.callback?.isUnderWay === true && this.callback.holds.includes(this);
+    if (isRunning) return Promise.resolve({ outcome: this.ended ? 'lost' : 'released' });
     return super.release();
   }
 }

@@ -146,8 +146,15 @@ export const ONCE_MUTANTS = [
     name: 'job-released-by-its-function',
     realBug: 'a function releases its hold and goes on, so that others take its run for dead',
     file: 'lib/jobs/job-hold.ts',
-    find: 'if (this.callback?.isUnderWay)',
+    find: 'if (isRunning)',
     replace: 'if (false)',
+  },
+  {
+    name: 'job-kept-by-its-caller',
+    realBug: 'a lock that arrives after its once was aborted is never released inside using()',
+    file: 'lib/jobs/job-hold.ts',
+    find: ' && this.callback.holds.includes(this)',
+    replace: '',
   },
   {
     name: 'schedule-stop-gives-up-within-its-lease',

@@ -65,6 +65,24 @@ for (const feature of ['once', 'schedule']) {
   );
 }
 
+guarantee(
+  'a once() that is aborted under a lock, while it takes its own, leaves its key free',
+  { without: 'job-kept-by-its-caller' },
+  async (library) => {
+    const stage = new Stage(library);
+    const [a, b] = await stage.processes('a', 'b');
+    const work = async () => {
+      const controller = new AbortController();
+      stage.clock.startTimer(15, () => controller.abort());
+      await endingOf(library.once(a.holdfast, 'it', () => 'a', { signal: controller.signal }));
+      await sleep(stage.clock, 100);
+    };
+    await stage.run(a.holdfast.lock('outer').using(work));
+    const next = library.once(b.holdfast, 'it', () => 'b', { timeoutMs: 0 });
+    return (await stage.run(endingOf(next))) === 'b';
+  },
+);
+
 /** Blocks the event loop for longer than a lease, as `execSync` can. */
 async function block(stage: Stage, { clock }: Process): Promise<void> {
   clock.pause();
