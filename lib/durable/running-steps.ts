@@ -2,6 +2,8 @@ import { yieldToEventLoop } from '../util/event-loop.ts';
 import type { DurableContextLike } from './steps.ts';
 
 type Work = (...args: unknown[]) => unknown;
+/** Hears of an `invoke`. The promise resolves when that has ended, or can't be waited for. */
+type OnInvoke = (ended: Promise<unknown>) => void;
 
 /** Methods of a context that run a function as a step. */
 const STEPS: readonly PropertyKey[] = ['step', 'waitForCondition', 'waitForCallback'];
@@ -14,9 +16,8 @@ const PARENTS: readonly PropertyKey[] = ['runInChildContext', 'map', 'parallel']
  */
 export class RunningSteps {
   readonly #running = new Set<Promise<unknown>>();
-  /** Calls of other functions. Only an execution that goes on hears of their end. */
-  readonly #invoked = new Set<Promise<unknown>>();
   readonly #beforeStep: (() => void) | undefined;
+  #invokes = 0;
   #isOver = false;
 
   /** @param beforeStep may throw, to fail an attempt of a step before it begins */
@@ -24,8 +25,13 @@ export class RunningSteps {
     this.#beforeStep = beforeStep;
   }
 
+  /** True while a function that was started by `invoke` may be running. */
+  get isInvoking(): boolean {
+    return this.#invokes > 0;
+  }
+
   /** Returns a context that behaves like the given one, and whose steps are counted. */
-  watch<Context extends DurableContextLike>(context: Context): Context {
+  watch<Context extends DurableContextLike>(context: Context, onInvoke?: OnInvoke): Context {
     const get = (_: Context, name: PropertyKey) => {
       const member = Reflect.get(context, name);
       if (typeof member !== 'function') return member;
@@ -33,56 +39,71 @@ export class RunningSteps {
       return (...args: unknown[]) => {
         // The SDK would run a step that it can't record, and then never suspend again.
         if (this.#isOver) return new Promise(() => undefined);
-        if (name === 'invoke') return this.#invoke(() => Reflect.apply(member, context, args));
-        const watched = args.map((argument) => this.#watchArgument(name, argument));
-        return Reflect.apply(member, context, watched);
+        if (name === 'invoke')
+          return this.#invoke(() => Reflect.apply(member, context, args), onInvoke);
+        // Once a `map` has ended early, the SDK never reports the invokes of its other branches.
+        const callEnded = () => Promise.resolve().then(() => Promise.allSettled([call]));
+        const passOn: OnInvoke = (ended) => onInvoke?.(Promise.race([ended, callEnded()]));
+        const watched = args.map((argument) => this.#watchArgument(name, argument, passOn));
+        const call: unknown = Reflect.apply(member, context, watched);
+        return call;
       };
     };
     return new Proxy(context, { get });
   }
 
-  /** True while a function that was started by `invoke` may be running. */
-  get isInvoking(): boolean {
-    return this.#invoked.size > 0;
-  }
-
   /** Waits until no step runs, and lets none begin after that. */
-  async finish({ awaitsInvoked }: { readonly awaitsInvoked: boolean }): Promise<void> {
-    const pending = () => [...this.#running, ...(awaitsInvoked ? this.#invoked : [])];
+  async finish(): Promise<void> {
     // A step that was only just called has not begun yet.
     await yieldToEventLoop();
-    while (pending().length > 0) {
-      await Promise.allSettled(pending());
+    while (this.#running.size > 0) {
+      await Promise.allSettled(this.#running);
       await yieldToEventLoop();
     }
     this.#isOver = true;
   }
 
-  #watchArgument(method: PropertyKey, argument: unknown): unknown {
+  #watchArgument(method: PropertyKey, argument: unknown, onInvoke: OnInvoke): unknown {
     if (method === 'parallel' && Array.isArray(argument)) {
       return argument.map((branch) =>
         typeof branch?.func === 'function'
-          ? { ...branch, func: this.#watchArgument(method, branch.func) }
-          : this.#watchArgument(method, branch),
+          ? { ...branch, func: this.#watchArgument(method, branch.func, onInvoke) }
+          : this.#watchArgument(method, branch, onInvoke),
       );
     }
     if (typeof argument !== 'function') return argument;
     const work = argument as Work;
     if (STEPS.includes(method)) return (...args: unknown[]) => this.#run(() => work(...args));
-    return (child: DurableContextLike, ...rest: unknown[]) => work(this.watch(child), ...rest);
+    return (child: DurableContextLike, ...rest: unknown[]) =>
+      this.#runChild(child, (watched) => work(watched, ...rest), onInvoke);
   }
 
-  #invoke(start: () => PromiseLike<unknown>): PromiseLike<unknown> {
+  /** Keeps a child context open until the functions that it has invoked have ended. */
+  async #runChild(child: DurableContextLike, work: Work, onInvoke: OnInvoke): Promise<unknown> {
+    const invoked: Promise<unknown>[] = [];
+    const note: OnInvoke = (ended) => {
+      invoked.push(ended);
+      onInvoke(ended);
+    };
+    try {
+      return await work(this.watch(child, note));
+    } finally {
+      while (invoked.length > 0) await Promise.all(invoked.splice(0));
+    }
+  }
+
+  #invoke(start: () => PromiseLike<unknown>, onInvoke?: OnInvoke): PromiseLike<unknown> {
     try {
       this.#beforeStep?.();
     } catch (error) {
       return Promise.reject(error);
     }
     const invoked = start();
-    const ended: Promise<unknown> = Promise.allSettled([invoked]).then(() =>
-      this.#invoked.delete(ended),
-    );
-    this.#invoked.add(ended);
+    this.#invokes += 1;
+    const ended = Promise.allSettled([invoked]).then(() => {
+      this.#invokes -= 1;
+    });
+    onInvoke?.(ended);
     return invoked;
   }
 

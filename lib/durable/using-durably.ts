@@ -176,7 +176,7 @@ class Block<Result> {
     const invocation = this.row.client.invocations.current;
     return invocation?.atExit(async () => {
       if (!invocation.endsExecution) return;
-      await steps.finish({ awaitsInvoked: false });
+      await steps.finish();
       if (!steps.isInvoking) await this.#free(id, undefined);
     });
   }
@@ -236,7 +236,8 @@ class Block<Result> {
     try {
       return await this.#body(buildHold(this.#rowOf(held), held), steps.watch(context));
     } finally {
-      await steps.finish({ awaitsInvoked: true });
+      // Its invokes are awaited by its context, which is a child of the block's own.
+      await steps.finish();
     }
   }
 

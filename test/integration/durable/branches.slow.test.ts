@@ -105,6 +105,26 @@ describe('a function that a block invokes', async () => {
     return wasHeld;
   });
 
+  const invoke: Branch = (context) => context.invoke('worker', {});
+  const NESTED: Record<string, Branch> = {
+    'a child context that fails': (context) =>
+      context.runInChildContext((child) => Promise.all([invoke(child), fail(child)])),
+    'a map beside a failure': (context) => Promise.all([context.map([0], invoke), fail(context)]),
+  };
+
+  test.each(Object.entries(NESTED))('keeps it from %s', async (_, branch) => {
+    const { block, lock } = open(library);
+    const { work: worker, wasHeld } = createSlowStep(lock);
+    await block((_, context) => branch(context), {}, { worker });
+    expect([await wasHeld, (await lock.explain()).holders]).toEqual([true, []]);
+  });
+
+  test('is not waited for once the SDK has dropped it with its map', async () => {
+    const body: Body = async (_, context) => (await context.parallel([invoke, fail])).status;
+    const { result } = await open(library).block(body, {}, { worker: () => new Promise(() => {}) });
+    expect(result).toBe('FAILED');
+  });
+
   test('is not called after the lease', async () => {
     const worker = vi.fn(async () => 'written');
     const body: Body = async (_, context) => {

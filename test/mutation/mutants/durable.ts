@@ -36,14 +36,14 @@ export const DURABLE_MUTANTS = [
     name: 'durable-releases-under-a-step',
     realBug: 'one branch of a block throws, and the lock is freed while another still writes',
     file: 'lib/durable/running-steps.ts',
-    find: 'while (pending().length > 0) {',
+    find: 'while (this.#running.size > 0) {',
     replace: 'while (false) {',
   },
   {
     name: 'durable-releases-under-an-invoke',
     realBug: 'one branch of a block throws, and the lock is freed while an invoked function writes',
     file: 'lib/durable/running-steps.ts',
-    find: 'this.#invoked.add(ended);',
+    find: 'invoked.push(ended);',
     replace: '',
   },
   {
