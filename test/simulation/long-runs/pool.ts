@@ -17,6 +17,9 @@ export interface PoolOptions<Some extends Job> {
 /** Garbage collection for many short-lived objects, which saves a tenth of the time. */
 export const NODE_FLAGS = ['--max-semi-space-size=64', '--single-threaded-gc'];
 
+/** Simulated processes that are killed never clean up, so a real one grows with every job. */
+const RESTART_MEGABYTES = 700;
+
 /** Runs jobs in several processes. Returns the jobs that were not run. */
 export async function runJobs<Some extends Job>(
   jobs: readonly Some[],
@@ -31,10 +34,14 @@ export async function runJobs<Some extends Job>(
     return job;
   };
   const runAll = async () => {
-    const process = new JobProcess(options.program);
+    let process = new JobProcess(options.program);
     try {
       for (let job = next(); job !== undefined; job = next()) {
-        options.onDelivery(await process.run(job));
+        const delivery = await process.run(job);
+        options.onDelivery(delivery);
+        if (delivery.peakMegabytes < RESTART_MEGABYTES) continue;
+        process.end();
+        process = new JobProcess(options.program);
       }
     } finally {
       process.end();
