@@ -14,6 +14,7 @@ import type { Value, ValueInput } from '../table/value.ts';
 import { deriveAbort, onAbort } from '../util/abort.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { checkWait } from '../util/option-checks.ts';
+import { warn } from '../util/warn.ts';
 import { Leadership } from './leadership.ts';
 import { type Leader, leaderOf, observeLeaders } from './observe.ts';
 
@@ -109,6 +110,10 @@ export class Election {
           return await runWith(client.clock, leadership, start, [leadership]);
         } catch (error) {
           if (leadership.grant.loss === undefined) throw error;
+          if (!isInterruption(error, leadership.signal)) {
+            const message = `${leadership.name}: the function failed after losing it, and runs again`;
+            warn('HOLDFAST_FAILED_AFTER_LOSS', `${message}: ${(error as Error)?.message}`);
+          }
         } finally {
           stopListening();
         }

@@ -129,17 +129,21 @@ export async function runAgainWith<Made extends Hold, Result>(
   return result;
 }
 
-/** @throws `hold-ended`, unless the program itself has released or converted the hold */
+/** @throws `hold-ended` if a hold was lost, or the one that the program has converted it into */
 function throwIfLost(holds: readonly Hold[]): void {
-  for (const { ended } of holds) {
-    if (ended !== undefined && !['released', 'converted'].includes(ended.reason)) throw ended;
+  for (const hold of holds) {
+    const { ended } = hold;
+    if (ended?.reason === 'converted') throwIfGrantLost(hold);
+    else if (ended !== undefined && ended.reason !== 'released') throw ended;
   }
+}
+
+function throwIfGrantLost({ name, token, grant: { loss } }: Hold): void {
+  if (loss !== undefined) throw new HoldEndedError(name, token, loss.reason, loss.detail);
 }
 
 /** @throws `hold-ended` if the response to the release shows that the hold had ended before */
 async function releaseOrThrow(hold: Hold): Promise<void> {
   const { outcome } = await hold.release();
-  const { loss } = hold.grant;
-  if (outcome !== 'lost' || loss === undefined) return;
-  throw new HoldEndedError(hold.name, hold.token, loss.reason, loss.detail);
+  if (outcome === 'lost') throwIfGrantLost(hold);
 }

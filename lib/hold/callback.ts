@@ -15,8 +15,11 @@ export class Callback<Held> {
   readonly ended: Promise<void>;
   /** Longest time for which such work is awaited after it has settled. */
   patienceMs = 0;
-  /** Not private, because it may be that of another copy of the package. */
-  readonly outer = CURRENT.getStore() as Callback<Held> | undefined;
+  /**
+   * Not private, because it may be that of another copy of the package. Skips those that have ended,
+   * or a loop whose rounds start each other would keep all of them in memory.
+   */
+  readonly outer: Callback<Held> | undefined = Callback.around<Held>()[0];
   /** The newest reentrant call of each hold, while it is under way. */
   readonly #newest = new Map<Held, Callback<Held>>();
   /** Counts the function itself, and the work that keeps it under way. */

@@ -11,7 +11,7 @@ import type {
 import { isSetupMistake } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { raceAbort } from '../util/abort.ts';
-import { describeValue, HoldfastError } from '../util/errors.ts';
+import { describeValue, HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { invariant } from '../util/invariant.ts';
 import { warn } from '../util/warn.ts';
 import type { DeprecatedTransactOptions } from './deprecated.ts';
@@ -105,19 +105,26 @@ export class Call<Value> {
       }),
       runtime.closeTimeoutMs,
     );
+    let failure: unknown;
     try {
       return await withTimeToSettle(runtime, signal, inDoubt, (late) => this.#decide(late));
+    } catch (error) {
+      failure = error;
+      throw error;
     } finally {
-      const settle = () => this.#settleReleases().finally(end);
+      const settle = () => this.#settleReleases(failure).finally(end);
       // A function that is still running relies on its holds.
       if (this.#running === undefined) await settle();
       else void this.#running.then(settle);
     }
   }
 
-  #settleReleases(): Promise<void> {
+  #settleReleases(failure: unknown): Promise<void> {
     const isInDoubt = this.#isOpen && !this.#isClosed && this.#applied === undefined;
-    return this.#parts.releases.settle(this.#applied?.endings, { isInDoubt });
+    // A later attempt has found the hold stopped, so its caller takes it for released.
+    const isTold =
+      isHoldfastError(failure, 'hold-ended') || (failure as Error)?.name === 'AbortError';
+    return this.#parts.releases.settle(this.#applied?.endings, { endsAll: isInDoubt || isTold });
   }
 
   /** Runs the callbacks of the commit that {@link run} has returned. */

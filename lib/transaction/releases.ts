@@ -34,16 +34,16 @@ export class Releases {
 
   /**
    * Releases the holds that the attempt which counts has asked for. The caller still relies on
-   * those that only discarded attempts have named, so they stay, unless one may yet be applied.
+   * those that only discarded attempts have named, so they stay, unless `endsAll`.
    *
    * @param applied the releases of the attempt that was committed
    */
   async settle(
     applied: readonly TransactionalRelease[] | undefined,
-    { isInDoubt }: { readonly isInDoubt: boolean },
+    { endsAll }: { readonly endsAll: boolean },
   ): Promise<void> {
     const counting = applied ?? this.#ofLastAttempt;
-    const ending = new Set(isInDoubt ? [...counting, ...this.#stopped] : counting);
+    const ending = new Set(endsAll ? [...counting, ...this.#stopped] : counting);
     for (const release of this.#stopped) if (!ending.has(release)) release.resume();
     await Promise.all([...ending].map((each) => each.settle(applied?.includes(each) === true)));
   }

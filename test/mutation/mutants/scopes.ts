@@ -128,4 +128,18 @@ export const SCOPE_MUTANTS = [
     find: "event = :event',\n  '#held.#token = :token',",
     replace: "event = :event',\n  'attribute_exists(#held)',",
   },
+  {
+    name: 'converted-loss-overlooked',
+    realBug: 'using() succeeds although the hold that its function converted it into was lost',
+    file: 'lib/hold/body.ts',
+    find: "=== 'converted') throwIfGrantLost(hold);",
+    replace: "=== 'converted') continue;",
+  },
+  {
+    name: 'ended-callbacks-kept',
+    realBug: 'a loop whose rounds start each other under a lock keeps every round in memory',
+    file: 'lib/hold/callback.ts',
+    find: 'Callback.around<Held>()[0]',
+    replace: 'CURRENT.getStore()',
+  },
 ] as const satisfies readonly Mutant[];

@@ -95,7 +95,7 @@ export const SEVERAL_MUTANTS = [
   },
   {
     name: 'failed-conversion-counts-as-release',
-    realBug: 'using() succeeds although a downgrade has found the lock lost',
+    realBug: 'release() reports success although a downgrade has found the lock lost',
     file: 'lib/locks/read-write-lock.ts',
     find: 'this.conversionFailed(reading.release());',
     replace: '',

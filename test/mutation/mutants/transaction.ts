@@ -142,14 +142,14 @@ export const TRANSACTION_MUTANTS = [
     name: 'discarded-attempt-releases',
     realBug: 'a hold is released because an attempt asked for that which was never committed',
     file: 'lib/transaction/releases.ts',
-    find: 'new Set(isInDoubt ?',
+    find: 'new Set(endsAll ?',
     replace: 'new Set(true ?',
   },
   {
     name: 'hold-resumed-in-doubt',
     realBug: 'a hold counts as held again, although a late commit may still release it',
     file: 'lib/transaction/releases.ts',
-    find: 'new Set(isInDoubt ?',
+    find: 'new Set(endsAll ?',
     replace: 'new Set(false ?',
   },
   {

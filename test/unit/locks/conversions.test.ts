@@ -218,17 +218,19 @@ describe('after a failed conversion', () => {
   });
 
   guarantee(
-    'using() reports the loss that a downgrade has found',
+    'release() and using() report the loss that a downgrade has found',
     { without: 'failed-conversion-counts-as-release' },
     async (library) => {
       const stage = new HoldStage(library);
       const { write } = library.readWriteLock(stage.process('a').holdfast, 'it');
+      let outcome = '';
       const work = write.using(async (hold) => {
         await write.end((await write.explain()).holders[0]?.id ?? '', { immediate: true });
         await expect(hold.downgrade()).rejects.toMatchObject({ code: 'hold-ended' });
-        return (await hold.release()).outcome;
+        ({ outcome } = await hold.release());
       });
-      return (await stage.run(work).catch(({ reason }) => reason)) === 'ended-by-force';
+      await expect(stage.run(work)).rejects.toMatchObject({ reason: 'ended-by-force' });
+      return outcome === 'lost';
     },
   );
 

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { Hold } from '../../../lib/index.ts';
 import type { Interceptor } from '../../../lib/testing/index.ts';
 import type { Transaction } from '../../../lib/transaction/index.ts';
 import { guarantee } from '../../mutation/control.ts';
@@ -7,14 +8,14 @@ import { endingOf, keyOf, lost, TransactionStage } from '../../support/transacti
 
 /** A worker releases its lock if the queue is empty, but a job arrives before its commit. */
 async function drain(
-  withJob: (tx: Transaction) => void,
+  withJob: (tx: Transaction, hold: Hold) => void,
   { library, atTable }: { library?: Library; atTable?: Interceptor } = {},
 ) {
   const stage = new TransactionStage(library);
   const holdfast = stage.holdfast();
   const hold = await stage.run(holdfast.lock('drain').acquire());
   const call = stage.client(atTable, holdfast).transact(async (tx) => {
-    if (await tx.get('items', { id: 'job' })) return withJob(tx);
+    if (await tx.get('items', { id: 'job' })) return withJob(tx, hold);
     stage.write(keyOf('job'));
     tx.release(hold);
   });
@@ -65,3 +66,8 @@ guarantee(
     return hold.ended !== undefined;
   },
 );
+
+test('a hold ends if the last attempt fails because it has found it released', async () => {
+  const { ending, isFree } = await drain((tx, hold) => tx.guard(hold));
+  expect([ending, await isFree()]).toEqual(['hold-ended', true]);
+});

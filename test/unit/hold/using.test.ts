@@ -1,0 +1,68 @@
+import { expect, test } from 'vitest';
+import type { Hold } from '../../../lib/index.ts';
+import { sleep } from '../../../lib/util/clock.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Process } from '../../support/simulated-process.ts';
+import { Stage } from '../../support/stage.ts';
+import { endingOf } from '../../support/transactions.ts';
+import { captureWarnings } from '../../support/warnings.ts';
+
+async function outlastLease({ network, clock }: Process): Promise<void> {
+  network.isolate();
+  await sleep(clock, 25_000);
+  network.heal();
+}
+
+for (const conversion of ['downgrade', 'tryUpgrade']) {
+  guarantee(
+    `using() throws if the hold from ${conversion}() was lost`,
+    { without: 'converted-loss-overlooked' },
+    async (library) => {
+      const stage = new Stage(library);
+      const a = stage.process('a');
+      const { read, write } = library.readWriteLock(a.holdfast, 'album');
+      const work = async (converting: Promise<Hold | undefined>) => {
+        const converted = await converting;
+        await outlastLease(a);
+        await converted?.release();
+      };
+      const call =
+        conversion === 'downgrade'
+          ? write.using((hold) => work(hold.downgrade()))
+          : read.using((hold) => work(hold.tryUpgrade()));
+      return (await stage.run(endingOf(call))) === 'hold-ended';
+    },
+  );
+}
+
+guarantee(
+  'a loop whose rounds start each other under a lock forgets the earlier ones',
+  { without: 'ended-callbacks-kept' },
+  async (library) => {
+    const stage = new Stage(library);
+    const lock = stage.process('a').holdfast.lock('tick');
+    const holds: Hold[] = [];
+    const tick = (): Promise<void> =>
+      lock.using((hold) => {
+        if (holds.push(hold) < 5) void sleep(stage.clock, 100).then(tick);
+      });
+    void tick();
+    await stage.until(() => holds.length === 5);
+    return holds[4]?.callback?.outer === undefined;
+  },
+);
+
+test('lead() tells of an error that its function throws after a loss', async () => {
+  const warnings = captureWarnings();
+  const stage = new Stage();
+  const a = stage.process('a');
+  let terms = 0;
+  const work = async (leadership: Hold) => {
+    if (++terms === 3) return;
+    await outlastLease(a);
+    if (terms === 1) leadership.signal.throwIfAborted();
+    throw new Error('index is corrupt');
+  };
+  await stage.run(a.holdfast.election('indexer').lead('a', work));
+  expect(warnings).toEqual([expect.stringContaining('index is corrupt')]);
+});
