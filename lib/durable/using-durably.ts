@@ -8,6 +8,7 @@ import type { ShardedPermits } from '../locks/shards/sharded-permits.ts';
 import { sharedByCopies } from '../util/copies.ts';
 import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
+import { warn } from '../util/warn.ts';
 import { buildHold, type DurableHold, type SharedDurableHold } from './durable-hold.ts';
 import { findExpiry, findLoss, type Loss, type Reservation, reserve } from './reservation.ts';
 import { RunningSteps } from './running-steps.ts';
@@ -34,6 +35,10 @@ export interface DurableOptions {
 
 /** Of the hold between its acquisition and its export. Without the wrapper, there is no default. */
 const ACQUIRING_LEASE_MS = 15_000;
+
+const UNDER_AN_INVOKE =
+  'is released while a function may still run that a branch of map() or parallel() has invoked: ' +
+  'let all branches finish, or fence its writes';
 
 /** Locks whose blocks the running code was called from. */
 const AROUND = sharedByCopies('durable', () => new AsyncLocalStorage<readonly string[]>());
@@ -166,6 +171,7 @@ class Block<Result> {
       // An acquisition that has failed may have left its export. If this fails too, the lease ends.
       const retriesUntil = 'error' in acquired ? 0 : acquired.value.until;
       const held = 'error' in acquired ? undefined : acquired.value;
+      if (steps.isInvoking) warn('HOLDFAST_INVOKE_DROPPED', `${this.row.name} ${UNDER_AN_INVOKE}`);
       await runStep(context, client, { name: 'release', retriesUntil }, () => this.#free(id, held));
       stopWatchingEnd?.();
     }

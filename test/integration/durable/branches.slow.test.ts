@@ -2,6 +2,7 @@ import type { DurableContext } from '@aws/durable-execution-sdk-js';
 import { describe, expect, test, vi } from 'vitest';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { captureWarnings } from '../../support/warnings.ts';
 import { type Body, open } from './blocks.ts';
 import { type Execution, skip, useRunner } from './rig.ts';
 
@@ -120,9 +121,10 @@ describe('a function that a block invokes', async () => {
   });
 
   test('is not waited for once the SDK has dropped it with its map', async () => {
+    const warnings = captureWarnings();
     const body: Body = async (_, context) => (await context.parallel([invoke, fail])).status;
     const { result } = await open(library).block(body, {}, { worker: () => new Promise(() => {}) });
-    expect(result).toBe('FAILED');
+    expect([result, warnings]).toEqual(['FAILED', [expect.stringContaining('fence its writes')]]);
   });
 
   test('is not called after the lease', async () => {
