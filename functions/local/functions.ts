@@ -22,6 +22,8 @@ export interface LocalFunctionsOptions {
   readonly sendHint: Outlets['sendHint'];
   readonly bus: LocalBus;
   readonly memberMetadata: boolean;
+  /** True if the table was only just created. */
+  readonly isNew: boolean;
 }
 
 /** Short, because watchers wait for it. */
@@ -98,7 +100,9 @@ export class LocalFunctions {
 
   async #keepUp(): Promise<void> {
     const { signal } = this.#stopping;
-    const { local, table } = this.#options;
+    const { local, table, isNew } = this.#options;
+    // Tests often fake the timers next. A scan would stand still, and block the table for good.
+    if (isNew) await sleep(systemClock, UPKEEP_MS, signal);
     const runtime = this.#runtimeIn(DEFAULT_NAMESPACE);
     const connection = new DynamoConnection({ client: local.clientConfig });
     const scan = scanOf(table, connection);

@@ -117,7 +117,14 @@ export class LocalStack implements AsyncDisposable {
       }
       const errors: unknown[] = [];
       const bus = new LocalBus((error) => errors.push(error));
-      const functions = await LocalFunctions.start({ local, table, bus, sendHint, memberMetadata });
+      const functions = await LocalFunctions.start({
+        local,
+        table,
+        bus,
+        sendHint,
+        memberMetadata,
+        isNew: directory === undefined,
+      });
       return new LocalStack({ local, table, holdfast, functions, bus, errors });
     } catch (error) {
       await holdfast?.close();

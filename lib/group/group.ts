@@ -248,8 +248,8 @@ export class Group<Meta extends object = ValueMap> {
   #needBackground(): void {
     if (this.#runtime.renews) return;
     const expected =
-      "'service', because this needs the background; in Lambda mode, the default where " +
-      'AWS_LAMBDA_FUNCTION_NAME is set, call view()';
+      "'service', because this needs the background; in Lambda mode call view(). That is the " +
+      'default where AWS_LAMBDA_FUNCTION_NAME is set';
     throw new InvalidArgumentError('mode', expected, 'lambda');
   }
 }

@@ -1,3 +1,4 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import type { EventBridgeHandler, SQSHandler } from 'aws-lambda';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -7,6 +8,7 @@ import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalStack, startLocalStack } from '../../../lib/local/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
+import { sleep, systemClock } from '../../../lib/util/clock.ts';
 
 const tables = { photos: ['pk', 'sk'] } as const;
 let stack: LocalStack;
@@ -149,6 +151,16 @@ describe('the tables of the local stack', () => {
       });
     },
   );
+});
+
+it('a new local stack has no request under way that fake timers could stall', async () => {
+  const onRequest = vi.fn();
+  await using _ = await startLocalStack();
+  subscribe('http.server.request.start', onRequest);
+  await sleep(systemClock, 300);
+  await stack.holdfast.lock('a').explain();
+  unsubscribe('http.server.request.start', onRequest);
+  expect(onRequest).toHaveBeenCalledTimes(1);
 });
 
 it('the local stack starts, serves, waits and stops under fake timers', async () => {
