@@ -69,7 +69,7 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
       delays: tableOf(delays, SIZES),
     }),
     fill('docs/limits.md', {
-      ceilings: markdownOf([['', 'fill one key'], ...ceilings]),
+      ceilings: markdownOf([['', 'that use up the capacity of one key'], ...ceilings]),
       churn: tableOf(churn, [...SIZES, 3_000]),
       jobs: jobsTableOf(results),
     }),
