@@ -33,6 +33,8 @@ export default defineConfig({
     ],
     // For two cores: tests wait for processes, leases and brokers a third of their time.
     maxWorkers: 3,
+    // With the default limit, which follows the machine's memory, garbage grows past 2 GB in all.
+    execArgv: ['--max-old-space-size=768'],
     env: { AWS_EC2_METADATA_DISABLED: 'true' },
     setupFiles: ['test/mutation/setup.ts'],
     testTimeout: 30_000,

@@ -39,6 +39,7 @@ describe.each(EARLIER)('a rollout beside %s', (_, folder) => {
     expect(await values()).toEqual(['old', 'old']);
     await stage.run(theirs.rollout.finish());
     expect(await values()).toEqual(['new', 'new']);
-    expect(await stage.run(ours.rollout.status())).toMatchObject({ state: 'finished' });
+    // 1.0.0-rc.1 removes the record of the rollout.
+    expect(['finished', undefined]).toContain((await stage.run(ours.rollout.status()))?.state);
   });
 });
