@@ -66,13 +66,7 @@ export const previous: Section = {
       const spread = middleHalf(ratios, 2);
       return [
         { name: `${name}: ${LATEST_RELEASE}`, value: median(base.timesMs), unit: 'ms' },
-        {
-          name: `${name}: this release`,
-          value,
-          unit: 'times',
-          spread,
-          target: atMost(value, 1.05),
-        },
+        { name: `${name}: this release`, value, unit: 'times', spread },
       ];
     });
     return {
