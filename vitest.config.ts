@@ -2,9 +2,9 @@ import { configDefaults, defineConfig } from 'vitest/config';
 
 const skipReporter = './test/support/skip-reporter.mjs';
 
-/** Files that leave nothing behind, in memory or outside. */
+/** Files that leave nothing behind. `pending-calls` needs the process's listeners to itself. */
 const SHARING =
-  'test/{unit,simulation,mutation,integration/conformance,release/source-rules}/**/*.test.ts';
+  'test/{unit,simulation,mutation,integration/conformance,release/source-rules}/**/!(pending-calls).test.ts';
 /** Files that take long, or need more than Node: `npm run test:slow`. */
 const SLOW = 'test/**/*.slow.test.ts';
 /** Compare the built package with earlier releases: `.ci/checks/compatibility`. */

@@ -84,4 +84,5 @@ test('a worker that was started under a lock does not keep it with later transac
   };
   await stage.run(holdfast.lock('setup').using(() => void work()));
   expect(stage.clock.monotonicMs()).toBeLessThan(1_000);
+  await stage.advance(6_000);
 });

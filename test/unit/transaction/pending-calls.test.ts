@@ -309,7 +309,7 @@ test.each([
 });
 
 describe('a warning', () => {
-  // Each message is emitted once in a process, and other files may have caused these.
+  // Each message is emitted once in a process, and the tests above may have caused these.
   async function openAnew() {
     vi.resetModules();
     return {
