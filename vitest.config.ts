@@ -10,6 +10,9 @@ const SLOW = 'test/**/*.slow.test.ts';
 /** Compare the built package with earlier releases: `.ci/checks/compatibility`. */
 const COMPATIBILITY = 'test/release/compatibility/*.test.ts';
 
+/** With the default limit, which follows the machine's memory, garbage grows past 2 GB in all. */
+const heapOf = (megabytes: number) => ({ execArgv: [`--max-old-space-size=${megabytes}`] });
+
 function project(name: string, include: string, exclude: readonly string[], options = {}) {
   return {
     extends: true as const,
@@ -27,14 +30,12 @@ export default defineConfig({
     projects: [
       project('alone', 'test/**/*.test.ts', [SHARING, SLOW, COMPATIBILITY]),
       // Half of a small file's time goes into loading what every other one loads as well.
-      project('sharing', SHARING, [SLOW], { isolate: false }),
+      project('sharing', SHARING, [SLOW], { isolate: false, ...heapOf(768) }),
       project('slow', SLOW, [], { testTimeout: 120_000 }),
-      project('compatibility', COMPATIBILITY, []),
+      project('compatibility', COMPATIBILITY, [], heapOf(960)),
     ],
     // For two cores: tests wait for processes, leases and brokers a third of their time.
     maxWorkers: 3,
-    // With the default limit, which follows the machine's memory, garbage grows past 2 GB in all.
-    execArgv: ['--max-old-space-size=768'],
     env: { AWS_EC2_METADATA_DISABLED: 'true' },
     setupFiles: ['test/mutation/setup.ts'],
     testTimeout: 30_000,
