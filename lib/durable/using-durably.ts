@@ -6,6 +6,7 @@ import { checkExportLease, freeExport } from '../locks/portable.ts';
 import type { PermitOptions, Semaphore } from '../locks/semaphore.ts';
 import type { ShardedPermits } from '../locks/shards/sharded-permits.ts';
 import { sharedByCopies } from '../util/copies.ts';
+import { createDeferred } from '../util/deferred.ts';
 import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
@@ -282,12 +283,4 @@ class Block<Result> {
 function unwrap(error: unknown): unknown {
   const { cause } = error as { cause?: { cause?: unknown; errorData?: string } };
   return (cause?.errorData === undefined ? cause?.cause : cause) ?? error;
-}
-
-function createDeferred<Value>() {
-  let resolve: (value: Value) => void = () => undefined;
-  const promise = new Promise<Value>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
 }

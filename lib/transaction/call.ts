@@ -11,6 +11,7 @@ import type {
 import { isSetupMistake } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { raceAbort } from '../util/abort.ts';
+import { createDeferred } from '../util/deferred.ts';
 import { describeValue, HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { invariant } from '../util/invariant.ts';
 import { warn } from '../util/warn.ts';
@@ -98,13 +99,8 @@ export class Call<Value> {
     const { runtime, signal, key = this.#id } = this.#parts;
     const inDoubt = () =>
       this.#isOpen ? new OutcomeUnknownError(key, signal.reason) : signal.reason;
-    let end = (): void => {};
-    Callback.extendUntil(
-      new Promise<void>((resolve) => {
-        end = resolve;
-      }),
-      runtime.closeTimeoutMs,
-    );
+    const ended = createDeferred<void>();
+    Callback.extendUntil(ended.promise, runtime.closeTimeoutMs);
     let failure: unknown;
     try {
       return await withTimeToSettle(runtime, signal, inDoubt, (late) => this.#decide(late));
@@ -112,7 +108,7 @@ export class Call<Value> {
       failure = error;
       throw error;
     } finally {
-      const settle = () => this.#settleReleases(failure).finally(end);
+      const settle = () => this.#settleReleases(failure).finally(ended.resolve);
       // A function that is still running relies on its holds.
       if (this.#running === undefined) await settle();
       else void this.#running.then(settle);
