@@ -16,6 +16,7 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
   const wrapped = (event: Event, context: Context, ...rest: Rest) => {
     const call = async (): Promise<Awaited<Result>> => {
       const invocation = runtime.client.invocations.current as Invocation;
+      invocation.event = event;
       const result = await handler(event, context, ...rest);
       const status = findDurableStatus(event, result);
       const failure = status === 'PENDING' ? refuseSuspension(runtime, invocation) : undefined;

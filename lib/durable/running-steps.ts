@@ -1,4 +1,8 @@
+import { Callback } from '../hold/callback.ts';
+import { awaitBriefly } from '../hold/cleanup.ts';
+import type { TableClient } from '../table/client.ts';
 import { yieldToEventLoop } from '../util/event-loop.ts';
+import type { RemoteWork } from './history.ts';
 import type { DurableContextLike } from './steps.ts';
 
 type Work = (...args: unknown[]) => unknown;
@@ -10,24 +14,42 @@ const STEPS: readonly PropertyKey[] = ['step', 'waitForCondition', 'waitForCallb
 /** Methods that give a function a child context, as its first argument. */
 const PARENTS: readonly PropertyKey[] = ['runInChildContext', 'map', 'parallel'];
 
+interface StepOptions {
+  /** May throw, to fail an attempt of a step before it begins. */
+  readonly beforeStep?: () => void;
+  /** With it, a step waits for the calls of the library that it has left running. */
+  readonly client?: TableClient;
+}
+
 /**
  * The steps that run in a context and below it. The SDK ends a context without waiting for them, as
  * when one branch of a `Promise.all` or a `map` throws, but they still rely on the lock.
  */
 export class RunningSteps {
   readonly #running = new Set<Promise<unknown>>();
-  readonly #beforeStep: (() => void) | undefined;
-  #invokes = 0;
+  readonly #options: StepOptions;
+  /** Each returns the result of a callback. The SDK may suspend as soon as that has a handler. */
+  readonly #callbacks: (() => unknown)[] = [];
+  /** Invokes and callbacks that were started or replayed. */
+  #remoteSeen = 0;
+  /** Invokes, callbacks, and calls that have outlived their step, until they end. */
+  #unfinished = 0;
+  #openChildren = 0;
   #isOver = false;
 
-  /** @param beforeStep may throw, to fail an attempt of a step before it begins */
-  constructor(beforeStep?: () => void) {
-    this.#beforeStep = beforeStep;
+  constructor(options: StepOptions = {}) {
+    this.#options = options;
   }
 
-  /** True while a function that was started by `invoke` may be running. */
-  get isInvoking(): boolean {
-    return this.#invokes > 0;
+  /**
+   * True if work may go on that nothing waits for. A replay can end before it has reached all that
+   * an earlier invocation has started.
+   */
+  async mayBeWorking({ count, isComplete }: RemoteWork): Promise<boolean> {
+    for (const findResult of this.#callbacks.splice(0)) void this.#countUntil(findResult());
+    await yieldToEventLoop();
+    if (this.#unfinished > 0 || this.#remoteSeen < count) return true;
+    return this.#openChildren > 0 && (count > 0 || !isComplete);
   }
 
   /** Returns a context that behaves like the given one, and whose steps are counted. */
@@ -35,7 +57,8 @@ export class RunningSteps {
     const get = (_: Context, name: PropertyKey) => {
       const member = Reflect.get(context, name);
       if (typeof member !== 'function') return member;
-      if (![...STEPS, ...PARENTS, 'invoke'].includes(name)) return member.bind(context);
+      if (![...STEPS, ...PARENTS, 'invoke', 'createCallback'].includes(name))
+        return member.bind(context);
       return (...args: unknown[]) => {
         // The SDK would run a step that it can't record, and then never suspend again.
         if (this.#isOver) return new Promise(() => undefined);
@@ -46,6 +69,7 @@ export class RunningSteps {
         const passOn: OnInvoke = (ended) => onInvoke?.(Promise.race([ended, callEnded()]));
         const watched = args.map((argument) => this.#watchArgument(name, argument, passOn));
         const call: unknown = Reflect.apply(member, context, watched);
+        this.#noteCallback(name, call);
         return call;
       };
     };
@@ -61,6 +85,20 @@ export class RunningSteps {
       await yieldToEventLoop();
     }
     this.#isOver = true;
+  }
+
+  /** Whoever has the id of a callback may be working. Nothing waits for it: it can take days. */
+  #noteCallback(method: PropertyKey, call: unknown): void {
+    if (method === 'waitForCallback') this.#callbacks.push(() => call);
+    else if (method !== 'createCallback') return;
+    else this.#callbacks.push(() => (call as Promise<[unknown]>).then(([result]) => result));
+    this.#remoteSeen += 1;
+  }
+
+  async #countUntil(work: unknown): Promise<void> {
+    this.#unfinished += 1;
+    await Promise.allSettled([work]);
+    this.#unfinished -= 1;
   }
 
   #watchArgument(method: PropertyKey, argument: unknown, onInvoke: OnInvoke): unknown {
@@ -85,37 +123,51 @@ export class RunningSteps {
       invoked.push(ended);
       onInvoke(ended);
     };
+    this.#openChildren += 1;
     try {
       return await work(this.watch(child, note));
     } finally {
       while (invoked.length > 0) await Promise.all(invoked.splice(0));
+      this.#openChildren -= 1;
     }
   }
 
   #invoke(start: () => PromiseLike<unknown>, onInvoke?: OnInvoke): PromiseLike<unknown> {
     try {
-      this.#beforeStep?.();
+      this.#options.beforeStep?.();
     } catch (error) {
       return Promise.reject(error);
     }
     const invoked = start();
-    this.#invokes += 1;
-    const ended = Promise.allSettled([invoked]).then(() => {
-      this.#invokes -= 1;
-    });
+    this.#remoteSeen += 1;
+    const ended = this.#countUntil(invoked);
     onInvoke?.(ended);
     return invoked;
   }
 
   async #run(step: () => unknown): Promise<unknown> {
     if (this.#isOver) throw new Error('the usingDurably block of this step is over');
-    this.#beforeStep?.();
-    const running = Promise.resolve(step());
+    this.#options.beforeStep?.();
+    const running = this.#runWithCalls(step);
     this.#running.add(running);
     try {
       return await running;
     } finally {
       this.#running.delete(running);
+    }
+  }
+
+  /** Waits inside the step, because the SDK suspends an execution in which no step runs. */
+  async #runWithCalls(step: () => unknown): Promise<unknown> {
+    const { client } = this.#options;
+    if (client === undefined) return step();
+    const callback = new Callback([]);
+    try {
+      return await callback.run(step);
+    } finally {
+      if (callback.isUnderWay) {
+        await awaitBriefly(client, this.#countUntil(callback.ended), true, callback.patienceMs);
+      }
     }
   }
 }

@@ -11,6 +11,7 @@ import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/err
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
 import { buildHold, type DurableHold, type SharedDurableHold } from './durable-hold.ts';
+import { findRemoteWork, NO_REMOTE_WORK } from './history.ts';
 import { findExpiry, findLoss, type Loss, type Reservation, reserve } from './reservation.ts';
 import { RunningSteps } from './running-steps.ts';
 import { freeAnyShard, reserveShard } from './shard-reservation.ts';
@@ -37,9 +38,9 @@ export interface DurableOptions {
 /** Of the hold between its acquisition and its export. Without the wrapper, there is no default. */
 const ACQUIRING_LEASE_MS = 15_000;
 
-const UNDER_AN_INVOKE =
-  'is released while a function may still run that a branch of map() or parallel() has invoked: ' +
-  'let all branches finish, or fence its writes';
+const STILL_WORKING =
+  'stays held until its lease ends, because its block has ended during an invoke, a callback or a ' +
+  "call of Holdfast. Await them all, let a map() tolerate failures, and use a callback's own timeout";
 
 /** Locks whose blocks the running code was called from. */
 const AROUND = sharedByCopies('durable', () => new AsyncLocalStorage<readonly string[]>());
@@ -53,7 +54,7 @@ export function usingDurably<Context extends DurableContextLike, Result>(
 ): Promise<Result>;
 /**
  * Acquires a lock, runs `body` in a child context of a durable execution, and releases the lock
- * when `body` has returned or thrown, and none of its steps runs. The lock stays held across
+ * when `body` has returned or thrown, and none of its work runs. The lock stays held across
  * suspensions, replays and crashes. While others have it, the execution suspends and retries.
  *
  * @throws
@@ -125,6 +126,7 @@ class Block<Result> {
   readonly #body: Body<Result>;
   readonly #leaseMs: number;
   readonly #timeoutMs: number;
+  readonly #event: unknown;
   /** False if the acquisition was replayed, so that any time may have passed since. */
   #isJustAcquired = false;
 
@@ -144,6 +146,7 @@ class Block<Result> {
       throw new InvalidArgumentError('lock', 'a lock or a semaphore', resource);
     }
     this.row = row;
+    this.#event = row.client.invocations.current?.event;
     this.#sharded = 'sharded' in resource ? resource.sharded(permits) : undefined;
     this.#body = body;
     this.#leaseMs = leaseMs;
@@ -152,7 +155,7 @@ class Block<Result> {
 
   async run(own: DurableContextLike): Promise<Outcome<Result> | Failure> {
     const { client } = this.row;
-    const steps = new RunningSteps();
+    const steps = new RunningSteps({ client });
     const context = steps.watch(own);
     const begin = async () => ({ id: client.newId(), at: client.clock.wallMs() });
     const { id, at } = await context.step('begin', begin);
@@ -172,8 +175,8 @@ class Block<Result> {
       // An acquisition that has failed may have left its export. If this fails too, the lease ends.
       const retriesUntil = 'error' in acquired ? 0 : acquired.value.until;
       const held = 'error' in acquired ? undefined : acquired.value;
-      if (steps.isInvoking) warn('HOLDFAST_INVOKE_DROPPED', `${this.row.name} ${UNDER_AN_INVOKE}`);
-      await runStep(context, client, { name: 'release', retriesUntil }, () => this.#free(id, held));
+      const release = () => this.#freeIfFinished(id, held, steps);
+      await runStep(context, client, { name: 'release', retriesUntil }, release);
       stopWatchingEnd?.();
     }
   }
@@ -184,12 +187,20 @@ class Block<Result> {
     return invocation?.atExit(async () => {
       if (!invocation.endsExecution) return;
       await steps.finish();
-      if (!steps.isInvoking) await this.#free(id, undefined);
+      await this.#freeIfFinished(id, undefined, steps);
     });
   }
 
   /** Without a record of the reservation, any shard may have it. */
-  #free(id: string, held: Reservation | undefined): Promise<void> {
+  async #freeIfFinished(
+    id: string,
+    held: Reservation | undefined,
+    steps: RunningSteps,
+  ): Promise<void> {
+    const earlier = this.#isJustAcquired ? NO_REMOTE_WORK : findRemoteWork(this.#event, id);
+    if (await steps.mayBeWorking(earlier)) {
+      return warn('HOLDFAST_STILL_RUNNING', `${this.row.name} ${STILL_WORKING}`);
+    }
     if (held !== undefined) return freeExport(this.#rowOf(held), id);
     return this.#sharded ? freeAnyShard(this.#sharded, id) : freeExport(this.row, id);
   }
@@ -219,7 +230,8 @@ class Block<Result> {
         if (early === 'ended') return this.#runBody(child, held, new RunningSteps());
         if (early !== undefined) throw new Error(`${this.row.name} may no longer be held`);
         // The lease can also end while an invocation runs.
-        return this.#runBody(child, held, new RunningSteps(() => this.#throwIfExpired(held)));
+        const beforeStep = () => this.#throwIfExpired(held);
+        return this.#runBody(child, held, new RunningSteps({ beforeStep }));
       }),
     ]);
     bodyEnded.resolve();

@@ -1,4 +1,5 @@
-import { forCallback, isInterruption, runWith } from '../hold/body.ts';
+import { isInterruption, runWith } from '../hold/body.ts';
+import { Callback } from '../hold/callback.ts';
 import type { HeldRow } from '../hold/held-row.ts';
 import {
   type AcquireOptions,
@@ -100,11 +101,9 @@ export class Election {
       stop.signal.throwIfAborted();
       return body(leadership);
     };
-    try {
+    const serveTerms = async () => {
       while (true) {
-        const leadership = await forCallback(() =>
-          this.#campaignThroughFaults(value, options, stop.signal),
-        );
+        const leadership = await this.#campaignThroughFaults(value, options, stop.signal);
         const stopListening = onAbort([options.signal], (reason) => leadership.close(reason));
         try {
           return await runWith(client.clock, leadership, start, [leadership]);
@@ -118,6 +117,9 @@ export class Election {
           stopListening();
         }
       }
+    };
+    try {
+      return await Callback.runCall(serveTerms);
     } catch (error) {
       if (!isInterruption(error, stop.signal)) throw error;
       return undefined;

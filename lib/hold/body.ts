@@ -8,21 +8,35 @@ import {
   isHoldfastError,
 } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
+import { warn } from '../util/warn.ts';
 import { Callback } from './callback.ts';
 import { awaitBriefly } from './cleanup.ts';
-import type { HeldRow } from './held-row.ts';
 import type { Hold } from './hold.ts';
 import { keepProcessAlive } from './keep-alive.ts';
 
-/** Returns the holds that the running code already has through `using`. */
-export function holdsInUse(): readonly Hold[] {
+/** After a function has returned, its holds stay this long for a `using` that it has left behind. */
+const GRACE_MS = 1_000;
+
+const LEFT_BEHIND =
+  'is asked for or in use by a call that nothing awaits, and the hold around that call is ' +
+  'released: await it, or make it outside';
+
+/** Returns the holds that the running code already has through `using`, among the wanted ones. */
+export function holdsAround(isWanted: (hold: Hold) => boolean): readonly Hold[] {
   const holds = new Set(Callback.around<Hold>().flatMap((callback) => callback.holds));
-  return [...holds].filter((hold) => hold.ended === undefined);
+  return [...holds].filter((hold) => hold.ended === undefined && isWanted(hold));
 }
 
-/** Returns those of {@link holdsInUse} that belong to a row. */
-export function holdsAround(row: HeldRow): readonly Hold[] {
-  return holdsInUse().filter((hold) => hold.grant.row === row);
+/**
+ * Returns the wanted holds that the running code would wait for in vain. Code that asks for a
+ * resource doesn't rely on an outer hold of it, so from now on it doesn't keep that.
+ */
+export function holdsInTheWay(isWanted: (hold: Hold) => boolean): readonly Hold[] {
+  const around = Callback.around<Hold>();
+  for (const outer of around) {
+    if (outer.holds.some(isWanted)) for (const call of around) outer.letGo(call);
+  }
+  return holdsAround(isWanted);
 }
 
 /** A single hold, or several that are held together. */
@@ -37,11 +51,26 @@ export function isInterruption(error: unknown, { aborted, reason }: AbortSignal)
   return aborted && (isAbort || isOver);
 }
 
-/** Marks a wait as that of a callback, so that no handler's return takes it for forgotten. */
-export function forCallback<Made>(acquire: () => Promise<Made>): Promise<Made> {
-  return new Promise((resolve, reject) => {
-    // Resolves from inside, so that the mark lasts until the caller has started its callback.
-    void new Callback([]).run(() => acquire().then(resolve, reject));
+/**
+ * Runs a call of `using`, from its wait to its release. A function that returns before such a call
+ * may have meant it for the background, where it can last for hours, or wait for a process that
+ * waits for the outer lock. So only a function that throws waits for it with full patience.
+ */
+export function asNestedCall<Result>(
+  { client, closeTimeoutMs }: Runtime,
+  name: string,
+  use: () => Promise<Result>,
+): Promise<Result> {
+  return Callback.nest<Hold, Result>(closeTimeoutMs, (call) => {
+    call.onLeftBehind = (outer) => {
+      const graceMs = Math.min(GRACE_MS, closeTimeoutMs / 2);
+      const timer = client.clock.startTimer(graceMs, () => {
+        if (outer.letGo(call)) warn('HOLDFAST_CALL_NOT_AWAITED', `${name} ${LEFT_BEHIND}`);
+      });
+      call.onEnd(() => timer.cancel());
+      if (outer.holds.length > 0 && outer.holds.every(({ ended }) => ended)) outer.letGo(call);
+    };
+    return use();
   });
 }
 

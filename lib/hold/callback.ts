@@ -6,47 +6,69 @@ const CURRENT = sharedByCopies('callback', () => new AsyncLocalStorage<Callback<
 
 /**
  * A function that runs under holds, such as that of `using`: work that the library can see. It is
- * under way until it has settled, and so have the reentrant calls that it has made, and the
- * transactions and the functions of `once` that it has started.
+ * under way until it has settled, and so have the calls of `using`, `once` and `transact` that it has
+ * made: a race, a throwing sibling or a signal can end it before them.
+ *
+ * Members that others use aren't private, because they may be of another copy of the package.
  */
 export class Callback<Held> {
   readonly holds: readonly Held[];
   /** Resolves when it is no longer under way. */
   readonly ended: Promise<void>;
-  /** Longest time for which such work is awaited after it has settled. */
+  /** Longest time for which its calls are awaited after it has settled. */
   patienceMs = 0;
-  /**
-   * Not private, because it may be that of another copy of the package. Skips those that have ended,
-   * or a loop whose rounds start each other would keep all of them in memory.
-   */
-  readonly outer: Callback<Held> | undefined = Callback.around<Held>()[0];
+  /** True if the program's function has thrown, even if the library has caught that. */
+  hasThrown = false;
+  /** Set for a call that may be meant to go on after a callback around it has returned. */
+  onLeftBehind?(outer: Callback<Held>): void;
+  outer: Callback<Held> | undefined = Callback.around<Held>()[0];
   /** The newest reentrant call of each hold, while it is under way. */
   readonly #newest = new Map<Held, Callback<Held>>();
+  /** The other calls that keep it under way. */
+  readonly #calls = new Set<Callback<Held>>();
   /** Counts the function itself, and the work that keeps it under way. */
   #pending = 1;
-  #hasSettled = false;
-  #onEnd: (() => void)[] = [];
+  #takesCalls = true;
+  readonly #onEnd = new Set<() => void>();
 
   constructor(holds: readonly Held[]) {
     this.holds = holds;
-    this.ended = new Promise((resolve) => this.#onEnd.push(resolve));
+    this.ended = new Promise((resolve) => this.#onEnd.add(resolve));
   }
 
   /** Returns the callbacks under way that the running code was called from, innermost first. */
   static around<Held>(): readonly Callback<Held>[] {
     const around: Callback<Held>[] = [];
     for (let each = CURRENT.getStore() as Callback<Held> | undefined; each; each = each.outer) {
+      // Otherwise a loop whose rounds start each other would keep all of them in memory.
+      while (each.outer?.isUnderWay === false) each.outer = each.outer.outer;
       if (each.isUnderWay) around.push(each);
     }
     return around;
   }
 
-  /**
-   * Keeps the callbacks around the running code under way until `work` has settled. A race, a
-   * throwing sibling or a signal can end a callback's function before the calls that it has made.
-   */
-  static extendUntil(work: Promise<unknown>, patienceMs: number): void {
-    for (const callback of Callback.around()) callback.extend(work, patienceMs);
+  /** Runs a call that has a function, so that no handler's return takes its wait for forgotten. */
+  static runCall<Held, Result>(run: (call: Callback<Held>) => Promise<Result>): Promise<Result> {
+    const call = new Callback<Held>([]);
+    call.#takesCalls = false;
+    return call.run(() => run(call));
+  }
+
+  /** Like {@link runCall}, and keeps the callbacks around the call under way until its end. */
+  static nest<Held, Result>(
+    patienceMs: number,
+    run: (call: Callback<Held>) => Promise<Result>,
+  ): Promise<Result> {
+    return Callback.runCall<Held, Result>((call) => {
+      for (const outer of Callback.around<Held>()) outer.waitFor(call, patienceMs);
+      return run(call);
+    });
+  }
+
+  /** Call it where the library catches the error of a program's function. */
+  static noteThrow(): void {
+    const [innermost] = Callback.around();
+    if (innermost !== undefined) innermost.hasThrown = true;
   }
 
   get isUnderWay(): boolean {
@@ -56,25 +78,47 @@ export class Callback<Held> {
   /** Calls the function. Call either this or {@link skip}, once. */
   async run<Result>(body: () => Promise<Result> | Result): Promise<Result> {
     try {
-      return await CURRENT.run(this, body);
+      const result = await CURRENT.run(this, body);
+      if (!this.hasThrown) for (const call of this.#calls) call.onLeftBehind?.(this);
+      return result;
     } finally {
-      this.#hasSettled = true;
+      // Otherwise a worker that was started here would keep it under way with call after call.
+      this.#takesCalls = false;
       this.skip();
     }
   }
 
   skip(): void {
     this.#pending -= 1;
-    if (this.#pending === 0) for (const tell of this.#onEnd.splice(0)) tell();
+    if (this.#pending > 0) return;
+    for (const tell of this.#onEnd) tell();
+    this.#onEnd.clear();
   }
 
-  extend(work: Promise<unknown>, patienceMs: number): void {
-    // Otherwise a worker that was started here would keep it under way with call after call.
-    if (this.#hasSettled) return;
-    this.patienceMs = patienceMs;
+  onEnd(tell: () => void): void {
+    this.#onEnd.add(tell);
+  }
+
+  /** Keeps a call under way for work that can outlive it. */
+  extendUntil(work: Promise<unknown>): void {
     this.#pending += 1;
     const end = () => this.skip();
     work.then(end, end);
+  }
+
+  waitFor(call: Callback<Held>, patienceMs: number): void {
+    if (!this.#takesCalls) return;
+    this.patienceMs = patienceMs;
+    this.#pending += 1;
+    this.#calls.add(call);
+    call.onEnd(() => this.letGo(call));
+  }
+
+  /** Stops waiting for a call. Returns false if it didn't wait for it. */
+  letGo(call: Callback<Held>): boolean {
+    const isAwaited = this.#calls.delete(call);
+    if (isAwaited) this.skip();
+    return isAwaited;
   }
 
   /** Registers a reentrant call. `earlier` is the one before it, if that is still under way. */
@@ -83,7 +127,7 @@ export class Callback<Held> {
     const earlier = this.#newest.get(hold);
     this.#newest.set(hold, inner);
     this.#pending += 1;
-    inner.#onEnd.push(() => {
+    inner.onEnd(() => {
       if (this.#newest.get(hold) === inner) this.#newest.delete(hold);
       this.skip();
     });

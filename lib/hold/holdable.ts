@@ -6,7 +6,7 @@ import {
   type WaitOptions,
   warnUnknown,
 } from '../util/option-checks.ts';
-import { forCallback, holdsAround, runAgainWith, runWith } from './body.ts';
+import { asNestedCall, holdsAround, runAgainWith, runWith } from './body.ts';
 import type { Hold } from './hold.ts';
 import type { Holds, Terms } from './holds.ts';
 import type { LocalQueue } from './local-queue.ts';
@@ -178,9 +178,12 @@ export class Holdable<Made extends Hold = Hold> {
     const { reentrant = false, ...options } = usingOptions;
     const around = reentrant ? this.#around() : undefined;
     checkWait(usingOptions, 'leaseMs', 'reentrant');
-    if (around !== undefined) return runAgainWith(this.#holds.runtime, around, body, options);
-    const hold = await forCallback(() => this.acquire(options));
-    return runWith(this.#holds.client.clock, hold, body, [hold]);
+    const { runtime } = this.#holds;
+    if (around !== undefined) return runAgainWith(runtime, around, body, options);
+    return asNestedCall(runtime, this.#holds.row(this.#terms).name, async () => {
+      const hold = await this.acquire(options);
+      return runWith(runtime.client.clock, hold, body, [hold]);
+    });
   }
 
   /**
@@ -240,9 +243,11 @@ export class Holdable<Made extends Hold = Hold> {
 
   /** Returns a matching hold that the running code already has through `using`. */
   #around(): Made | undefined {
-    const { units } = this.#terms;
-    const holds = holdsAround(this.#holds.row(this.#terms));
-    return holds.find((hold) => hold.units === units) as Made | undefined;
+    const row = this.#holds.row(this.#terms);
+    const [hold] = holdsAround(
+      ({ grant, units }) => grant.row === row && units === this.#terms.units,
+    );
+    return hold as Made | undefined;
   }
 }
 

@@ -1,5 +1,5 @@
 import { isInterruption } from '../hold/body.ts';
-import { Callback } from '../hold/callback.ts';
+import type { Callback } from '../hold/callback.ts';
 import type { Hold } from '../hold/hold.ts';
 import { holdsOf } from '../hold/holds.ts';
 import { NEVER } from '../hold/statements.ts';
@@ -38,6 +38,8 @@ interface Call {
   readonly key: string;
   readonly fn: (hold: Hold) => unknown;
   readonly digest: string | undefined;
+  /** Stands for the call in the callbacks around it. */
+  readonly callback: Callback<Hold>;
   readonly keepMs?: number | undefined;
   readonly leaseMs?: number | undefined;
   readonly timeoutMs?: number | undefined;
@@ -229,7 +231,7 @@ class OnceCall {
     // If reading the record took long, the lock may be lost and another process may run by now.
     hold.signal.throwIfAborted();
     const running = outcomeOf(() => fn(hold), ignoreResult ? undefined : warnOfLoss);
-    Callback.extendUntil(running, runtime.closeTimeoutMs);
+    this.#call.callback.extendUntil(running);
     const outcome = await running;
     if (outcome.kind === 'threw') {
       if (hold.signal.aborted) {

@@ -1,4 +1,5 @@
-import { holdsAround } from '../hold/body.ts';
+import { holdsInTheWay } from '../hold/body.ts';
+import { Callback } from '../hold/callback.ts';
 import type { Hold } from '../hold/hold.ts';
 import { checkLease, type LeaseOptions } from '../hold/holdable.ts';
 import { holdsOf } from '../hold/holds.ts';
@@ -110,9 +111,12 @@ export async function runOnce(
   const digest = options.fingerprint === undefined ? undefined : digestOf(options.fingerprint);
   options.signal?.throwIfAborted();
   const runtime = runtimeOf(holdfast);
-  if (holdsAround(holdsOf(runtime).row({ kind: KIND, name: key })).length > 0) {
-    const why = 'the function that runs under this key asks for its own result';
-    throw new HoldfastError('already-held', `once '${key}': ${why}`);
-  }
-  return callOnce({ ...options, runtime, key, fn, digest });
+  const row = holdsOf(runtime).row({ kind: KIND, name: key });
+  return Callback.nest<Hold, Success>(runtime.closeTimeoutMs, (callback) => {
+    if (holdsInTheWay(({ grant }) => grant.row === row).length > 0) {
+      const why = 'the function that runs under this key asks for its own result';
+      throw new HoldfastError('already-held', `once '${key}': ${why}`);
+    }
+    return callOnce({ ...options, runtime, key, fn, digest, callback });
+  });
 }

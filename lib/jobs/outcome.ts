@@ -1,3 +1,4 @@
+import { Callback } from '../hold/callback.ts';
 import { convertToJson } from '../table/value.ts';
 import { HoldfastError } from '../util/errors.ts';
 import type { Success, Thrown } from './rows.ts';
@@ -20,6 +21,7 @@ export async function outcomeOf(
   try {
     value = await work();
   } catch (error) {
+    Callback.noteThrow();
     return { kind: 'threw', ...describeError(error), error };
   }
   try {

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { forCallback, runWith } from '../hold/body.ts';
+import { asNestedCall, runWith } from '../hold/body.ts';
 import { awaitBriefly, awaitWithdrawal } from '../hold/cleanup.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
 import type { Guard, Hold, MarshalledGuard } from '../hold/hold.ts';
@@ -178,9 +178,11 @@ export class Locks {
     body: (hold: LocksHold) => Promise<Result> | Result,
     options: AcquireOptions = {},
   ): Promise<Result> {
-    const hold = await forCallback(() => this.acquire(options));
-    const parts = this.names.map((name) => hold.hold(name));
-    return runWith(this.#holds.client.clock, hold, body, parts);
+    return asNestedCall(this.#holds.runtime, this.#title, async () => {
+      const hold = await this.acquire(options);
+      const parts = this.names.map((name) => hold.hold(name));
+      return runWith(this.#holds.client.clock, hold, body, parts);
+    });
   }
 
   async #together(options: LeaseOptions, signal: AbortSignal, retry: RetryLoop): Promise<Together> {

@@ -1,4 +1,5 @@
 import { isInterruption, runWith } from '../hold/body.ts';
+import { Callback } from '../hold/callback.ts';
 import { HOLDERS_MAX } from '../hold/decide.ts';
 import type { Hold } from '../hold/hold.ts';
 import { checkLease, type LeaseOptions } from '../hold/holdable.ts';
@@ -190,6 +191,7 @@ async function own(set: PartitionSet, number: number, signal: AbortSignal): Prom
       hold.signal.throwIfAborted();
       await work(hold, number);
     } catch (error) {
+      Callback.noteThrow();
       if (isInterruption(error, hold.signal)) return undefined;
       if (clock.monotonicMs() - startMs > RESTART.longestMs) retry.responded();
       // A callback that throws must not end the other partitions.

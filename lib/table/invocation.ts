@@ -62,6 +62,8 @@ export class Invocation {
   exit: 'returned' | 'threw' | undefined;
   /** True once the wrapper has returned. */
   hasReturned = false;
+  /** The event of a wrapped handler. In a durable execution, it has the record so far. */
+  event: unknown;
   /** True if a durable execution has succeeded or failed in it, so that no replay follows. */
   endsExecution = false;
   /** Number of calls of `transact` that are under way. */

@@ -1,4 +1,4 @@
-import { Callback } from '../hold/callback.ts';
+import type { Callback } from '../hold/callback.ts';
 import { withTimeToSettle } from '../runtime/patience.ts';
 import { retryInTurn } from '../runtime/retry-turns.ts';
 import { sameAttribute, sameAttributes } from '../table/attribute.ts';
@@ -11,8 +11,7 @@ import type {
 import { isSetupMistake } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { raceAbort } from '../util/abort.ts';
-import { createDeferred } from '../util/deferred.ts';
-import { describeValue, HoldfastError, isHoldfastError } from '../util/errors.ts';
+import { describeValue, HoldfastError } from '../util/errors.ts';
 import { invariant } from '../util/invariant.ts';
 import { warn } from '../util/warn.ts';
 import type { DeprecatedTransactOptions } from './deprecated.ts';
@@ -95,12 +94,11 @@ export class Call<Value> {
     this.#isOpen = key !== undefined;
   }
 
-  async run(): Promise<Committed<Value>> {
-    const { runtime, signal, key = this.#id } = this.#parts;
+  /** @param callback stands for the call in the callbacks around it */
+  async run(callback: Callback<unknown>): Promise<Committed<Value>> {
+    const { runtime, releases, signal, key = this.#id } = this.#parts;
     const inDoubt = () =>
       this.#isOpen ? new OutcomeUnknownError(key, signal.reason) : signal.reason;
-    const ended = createDeferred<void>();
-    Callback.extendUntil(ended.promise, runtime.closeTimeoutMs);
     let failure: unknown;
     try {
       return await withTimeToSettle(runtime, signal, inDoubt, (late) => this.#decide(late));
@@ -108,19 +106,14 @@ export class Call<Value> {
       failure = error;
       throw error;
     } finally {
-      const settle = () => this.#settleReleases(failure).finally(ended.resolve);
+      const settle = () => {
+        const isInDoubt = this.#isOpen && !this.#isClosed && this.#applied === undefined;
+        return releases.settle(this.#applied?.endings, { isInDoubt, failure });
+      };
       // A function that is still running relies on its holds.
       if (this.#running === undefined) await settle();
-      else void this.#running.then(settle);
+      else callback.extendUntil(this.#running.then(settle));
     }
-  }
-
-  #settleReleases(failure: unknown): Promise<void> {
-    const isInDoubt = this.#isOpen && !this.#isClosed && this.#applied === undefined;
-    // A later attempt has found the hold stopped, so its caller takes it for released.
-    const isTold =
-      isHoldfastError(failure, 'hold-ended') || (failure as Error)?.name === 'AbortError';
-    return this.#parts.releases.settle(this.#applied?.endings, { endsAll: isInDoubt || isTold });
   }
 
   /** Runs the callbacks of the commit that {@link run} has returned. */

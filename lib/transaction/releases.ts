@@ -1,5 +1,6 @@
 import type { TransactionalRelease } from '../table/joining.ts';
 import { type DerivedAbort, deriveAbort, onAbort } from '../util/abort.ts';
+import { isHoldfastError } from '../util/errors.ts';
 
 /** The holds that the attempts of one transaction want to release. */
 export class Releases {
@@ -34,14 +35,18 @@ export class Releases {
 
   /**
    * Releases the holds that the attempt which counts has asked for. The caller still relies on
-   * those that only discarded attempts have named, so they stay, unless `endsAll`.
+   * those that only discarded attempts have named, so they stay, unless a commit is in doubt.
    *
    * @param applied the releases of the attempt that was committed
    */
   async settle(
     applied: readonly TransactionalRelease[] | undefined,
-    { endsAll }: { readonly endsAll: boolean },
+    { isInDoubt, failure }: { readonly isInDoubt: boolean; readonly failure: unknown },
   ): Promise<void> {
+    // A later attempt has found the hold stopped, so its caller takes it for released.
+    const isTold =
+      isHoldfastError(failure, 'hold-ended') || (failure as Error)?.name === 'AbortError';
+    const endsAll = isInDoubt || isTold;
     const counting = applied ?? this.#ofLastAttempt;
     const ending = new Set(endsAll ? [...counting, ...this.#stopped] : counting);
     for (const release of this.#stopped) if (!ending.has(release)) release.resume();

@@ -7,6 +7,7 @@ import { isOutage } from '../table/failure.ts';
 import { digestOf } from '../table/fingerprint.ts';
 import { raceAbort } from '../util/abort.ts';
 import { deriveDeadline, type Timer } from '../util/clock.ts';
+import { createDeferred } from '../util/deferred.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { checkNumber, checkWait, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
@@ -152,13 +153,15 @@ export class Transactions {
       maxAttempts,
       ...parts,
     });
-    const decided = call.run();
-    const work = decided.then((committed) => call.announce(committed));
+    const decided = createDeferred<void>();
+    const work = Callback.nest(this.#runtime.closeTimeoutMs, async (callback) =>
+      call.announce(await call.run(callback).finally(decided.resolve)),
+    );
     // Closing waits for the transaction. Closing the connection now would leave its outcome
     // unknown.
     const closer = async () => {
       // A callback of the commit may be slow, or may itself be waiting for closing.
-      await Promise.allSettled([decided, raceAbort(work, overdue, () => undefined)]);
+      await Promise.allSettled([decided.promise, raceAbort(work, overdue, () => undefined)]);
       return { unreleased: [] };
     };
     closers.add(closer);

@@ -1,3 +1,4 @@
+import { holdsInTheWay } from '../../hold/body.ts';
 import { awaitWithdrawal } from '../../hold/cleanup.ts';
 import type { HeldRow } from '../../hold/held-row.ts';
 import type { Hold } from '../../hold/hold.ts';
@@ -116,7 +117,7 @@ export class ShardSearch {
    */
   #findUsable(): readonly number[] {
     const { rows } = this.#local;
-    const own = rows.holdsAround();
+    const own = holdsInTheWay(rows.includes);
     const usable = rows.numbers.filter((shard) => {
       const held = unitsOf(
         own.filter((hold) => findShardNumber(hold.grant.row.resource) === shard),

@@ -1,4 +1,3 @@
-import { holdsInUse } from '../../hold/body.ts';
 import { decide, liveWaiters } from '../../hold/decide.ts';
 import type { HeldRow } from '../../hold/held-row.ts';
 import type { Hold } from '../../hold/hold.ts';
@@ -59,13 +58,11 @@ export class ShardSet {
     return this.holds.row(shardResource(this.name, shard));
   }
 
-  /** Returns the holds of any shard that the running code already has through `using`. */
-  holdsAround(): readonly Hold[] {
-    return holdsInUse().filter(({ grant: { row } }) => {
-      const shard = findShardNumber(row.resource);
-      return shard !== undefined && row === this.row(shard);
-    });
-  }
+  /** True for a hold of any of the shards. */
+  readonly includes = ({ grant: { row } }: Hold): boolean => {
+    const shard = findShardNumber(row.resource);
+    return shard !== undefined && row === this.row(shard);
+  };
 
   /** Reads shards once, with one request for every 100. Leaves out those that it gets no reply for. */
   async read(

@@ -1,4 +1,4 @@
-import { forCallback, runAgainWith, runWith } from '../../hold/body.ts';
+import { asNestedCall, holdsAround, runAgainWith, runWith } from '../../hold/body.ts';
 import type { Hold } from '../../hold/hold.ts';
 import {
   type AcquireOptions,
@@ -37,10 +37,13 @@ export class ShardedPermits implements ShardClaim {
   ): Promise<Result> {
     const { rows } = this.local;
     const { runtime, client } = rows.holds;
-    const around = reentrant && rows.holdsAround().find(({ units }) => units === this.units);
+    const around =
+      reentrant && holdsAround(rows.includes).find(({ units }) => units === this.units);
     if (around) return runAgainWith(runtime, around, body, options);
-    const hold = await forCallback(() => this.acquire(options));
-    return runWith(client.clock, hold, body, [hold]);
+    return asNestedCall(runtime, rows.title, async () => {
+      const hold = await this.acquire(options);
+      return runWith(client.clock, hold, body, [hold]);
+    });
   }
 
   queue(shard: number, lease: LeaseOptions): LocalQueue {

@@ -1,5 +1,6 @@
 import type { DurableContext } from '@aws/durable-execution-sdk-js';
 import { describe, expect, test, vi } from 'vitest';
+import type { Holdfast } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { captureWarnings } from '../../support/warnings.ts';
@@ -13,6 +14,23 @@ const NO_RETRY = { retryStrategy: () => ({ shouldRetry: false }) };
 type Branch = (context: DurableContext) => Promise<unknown>;
 
 const fail: Branch = (context) => context.step(() => Promise.reject(new Error('no')), NO_RETRY);
+
+const failLater: Branch = async (context) => {
+  await context.wait({ minutes: 1 });
+  throw new Error('no');
+};
+const forever = () => new Promise<never>(() => undefined);
+const POLL = {
+  initialState: 0,
+  waitStrategy: () => ({ shouldContinue: true, delay: { minutes: 5 } }),
+};
+
+type Use = (context: DurableContext, branch: Branch, name?: string) => Promise<unknown>;
+
+function bindUse(library: Library, holdfast: Holdfast): Use {
+  return (context, branch, name = 'it') =>
+    library.usingDurably(context, holdfast.lock(name), (_, context) => branch(context));
+}
 
 /** A step that takes longer than a release would, and reports whether the lock was held to its end. */
 function createSlowStep(lock: ReturnType<typeof open>['lock']) {
@@ -97,14 +115,18 @@ guarantee(
 describe('a function that a block invokes', async () => {
   const library = await loadLibrary();
 
-  guarantee('keeps the lock', { without: 'durable-releases-under-an-invoke' }, async (library) => {
-    const { block, lock } = open(library);
-    const { work: worker, wasHeld } = createSlowStep(lock);
-    const body: Body = (_, context) => Promise.all([context.invoke('worker', {}), fail(context)]);
-    await block(body, {}, { worker });
-    expect((await lock.explain()).holders).toEqual([]);
-    return wasHeld;
-  });
+  guarantee(
+    'keeps the lock until it ends',
+    { without: 'durable-releases-under-an-invoke' },
+    async (library) => {
+      const { block, lock } = open(library);
+      const { work: worker, wasHeld } = createSlowStep(lock);
+      const body: Body = (_, context) => Promise.all([context.invoke('worker', {}), fail(context)]);
+      await block(body, {}, { worker });
+      const { holders } = await lock.explain();
+      return (await wasHeld) && holders.length === 0;
+    },
+  );
 
   const invoke: Branch = (context) => context.invoke('worker', {});
   const NESTED: Record<string, Branch> = {
@@ -120,11 +142,44 @@ describe('a function that a block invokes', async () => {
     expect([await wasHeld, (await lock.explain()).holders]).toEqual([true, []]);
   });
 
-  test('is not waited for once the SDK has dropped it with its map', async () => {
+  test('leaves the lock to its lease once the SDK has dropped it with its map', async () => {
     const warnings = captureWarnings();
+    const { block, lock } = open(library);
     const body: Body = async (_, context) => (await context.parallel([invoke, fail])).status;
-    const { result } = await open(library).block(body, {}, { worker: () => new Promise(() => {}) });
-    expect([result, warnings]).toEqual(['FAILED', [expect.stringContaining('fence its writes')]]);
+    const { result } = await block(body, {}, { worker: forever });
+    expect([result, warnings]).toEqual(['FAILED', [expect.stringContaining('until its lease')]]);
+    expect((await lock.explain()).holders).toHaveLength(1);
+  });
+
+  /** Branches that invoke, beside one that fails as soon as the execution has resumed. */
+  const RESUMED: Record<string, (use: Use, context: DurableContext) => Promise<unknown>> = {
+    'the execution': (use, context) => Promise.all([use(context, invoke), failLater(context)]),
+    'an outer block': (use, context) =>
+      use(context, (context) => Promise.all([use(context, invoke, 'inner'), failLater(context)])),
+  };
+
+  for (const [what, program] of Object.entries(RESUMED)) {
+    guarantee(
+      `keeps the lock if ${what} fails before the replay has reached it`,
+      { without: 'durable-forgets-earlier-invokes' },
+      async (library) => {
+        captureWarnings();
+        const { run, lock } = open(library);
+        const work: Execution['work'] = (holdfast, context) =>
+          program(bindUse(library, holdfast), context);
+        expect((await run(work, { worker: forever })).error).toBe('no');
+        return (await lock.explain()).holders.length === 1;
+      },
+    );
+  }
+
+  test('does not keep the lock of a block beside it', async () => {
+    const { run, lock } = open(library);
+    const wait: Branch = (context) => context.waitForCondition(async () => 0, POLL);
+    const work: Execution['work'] = (holdfast, context) =>
+      Promise.all([bindUse(library, holdfast)(context, wait), invoke(context), failLater(context)]);
+    expect((await run(work, { worker: forever })).error).toBe('no');
+    expect((await lock.explain()).holders).toEqual([]);
   });
 
   test('is not called after the lease', async () => {
@@ -166,6 +221,41 @@ describe('a function that a block invokes', async () => {
     expect([error, (await lock.explain()).holders.length]).toEqual(['no', 1]);
   });
 });
+
+const CALLBACKS: Record<string, Branch> = {
+  waitForCallback: (context) => context.waitForCallback(async () => undefined),
+  createCallback: async (context) => (await context.createCallback())[0],
+};
+
+for (const [method, wait] of Object.entries(CALLBACKS)) {
+  guarantee(
+    `a block that ends during ${method}() leaves its lock to the lease`,
+    { without: 'durable-releases-under-a-callback' },
+    async (library) => {
+      captureWarnings();
+      const { block, lock } = open(library);
+      const { work } = createSlowStep(lock);
+      await block((_, context) => Promise.race([wait(context), context.step(work)]));
+      return (await lock.explain()).holders.length === 1;
+    },
+  );
+}
+
+guarantee(
+  'a block keeps its lock under a transaction that has lost a race in its step',
+  { without: 'durable-releases-under-a-transaction' },
+  async (library) => {
+    const { run, lock } = open(library);
+    const { work, wasHeld } = createSlowStep(lock);
+    await run((holdfast, context) => {
+      const bank = library.transactions(holdfast, { tables: { accounts: ['id'] } });
+      const race = () => Promise.race([bank.transact(work), 'too late']);
+      return bindUse(library, holdfast)(context, (context) => context.step(race));
+    });
+    expect((await lock.explain()).holders).toEqual([]);
+    return wasHeld;
+  },
+);
 
 describe('an execution that ends before its block', async () => {
   const library = await loadLibrary();

@@ -41,7 +41,7 @@ export const DURABLE_MUTANTS = [
   },
   {
     name: 'durable-releases-under-an-invoke',
-    realBug: 'one branch of a block throws, and the lock is freed while an invoked function writes',
+    realBug: 'one branch of a block throws, and the block ends while an invoked function writes',
     file: 'lib/durable/running-steps.ts',
     find: 'invoked.push(ended);',
     replace: '',
@@ -50,7 +50,7 @@ export const DURABLE_MUTANTS = [
     name: 'durable-step-begins-after-the-lease',
     realBug: 'a long step uses up the lease, and the next one writes beside another holder',
     file: 'lib/durable/running-steps.ts',
-    find: 'this.#beforeStep?.();\n    const running',
+    find: 'this.#options.beforeStep?.();\n    const running',
     replace: 'const running',
   },
   {
@@ -59,5 +59,26 @@ export const DURABLE_MUTANTS = [
     file: BLOCK,
     find: 'if (!invocation.endsExecution) return;',
     replace: '',
+  },
+  {
+    name: 'durable-forgets-earlier-invokes',
+    realBug: 'an execution fails just after it has resumed, and frees the lock of a running invoke',
+    file: BLOCK,
+    find: 'findRemoteWork(this.#event, id)',
+    replace: 'NO_REMOTE_WORK',
+  },
+  {
+    name: 'durable-releases-under-a-callback',
+    realBug: 'one branch of a block throws, and the lock is freed while a worker has its callback',
+    file: 'lib/durable/running-steps.ts',
+    find: 'this.#noteCallback(name, call);',
+    replace: '',
+  },
+  {
+    name: 'durable-releases-under-a-transaction',
+    realBug: "a timer wins a step's race, and its transaction commits after the block's release",
+    file: BLOCK,
+    find: 'new RunningSteps({ client })',
+    replace: 'new RunningSteps()',
   },
 ] as const satisfies readonly Mutant[];

@@ -57,8 +57,8 @@ export const LAMBDA_MUTANTS = [
     name: 'grant-taken-for-forgotten',
     realBug:
       'a handler ends between the grant and the start of a callback, and stops that callback',
-    file: 'lib/hold/body.ts',
-    find: 'run(() => acquire().then(resolve, reject))',
-    replace: 'run(acquire).then(resolve, reject)',
+    file: 'lib/hold/local-queue.ts',
+    find: 'hold.callback = callback;',
+    replace: '',
   },
 ] as const satisfies readonly Mutant[];

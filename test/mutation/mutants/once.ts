@@ -132,7 +132,7 @@ export const ONCE_MUTANTS = [
     name: 'once-outlives-the-lock-around-it',
     realBug: 'a signal ends the call, and the lock around it is freed while its function runs',
     file: 'lib/jobs/once-call.ts',
-    find: 'Callback.extendUntil(',
+    find: 'this.#call.callback.extendUntil(',
     replace: 'void (',
   },
   {

@@ -81,7 +81,7 @@ export const SHARD_MUTANTS = [
     name: 'own-shard-awaited',
     realBug: 'code that holds a shard queues at that one for more, and is refused',
     file: SEARCH,
-    find: 'const own = rows.holdsAround();',
+    find: 'const own = holdsInTheWay(rows.includes);',
     replace: 'const own: Hold[] = [];',
   },
   {

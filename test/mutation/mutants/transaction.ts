@@ -114,8 +114,8 @@ export const TRANSACTION_MUTANTS = [
     name: 'transaction-outlives-the-lock-around-it',
     realBug: 'a signal ends the call, and the lock around it is freed while its function runs',
     file: 'lib/transaction/call.ts',
-    find: 'Callback.extendUntil(',
-    replace: '(() => {})(',
+    find: 'callback.extendUntil(',
+    replace: 'void (',
   },
   {
     name: 'transaction-overlooks-failed-callback',

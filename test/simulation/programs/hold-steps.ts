@@ -2,6 +2,7 @@ import type { ReadHold, WriteHold } from '../../../lib/api/recipes.ts';
 import type { Hold } from '../../../lib/index.ts';
 import type { Call } from './calls.ts';
 import { NEVER, type Span } from './lifetimes.ts';
+import { NestedCall } from './nested-calls.ts';
 import {
   type Acquire,
   type Body,
@@ -10,7 +11,7 @@ import {
   type Resource,
   type Using,
 } from './program.ts';
-import { type AnyHold, type Claim, open, rowsBehind, splitHold } from './resources.ts';
+import { type AnyHold, type Claim, open, rowsAwaited, rowsBehind, splitHold } from './resources.ts';
 import type { Tenure } from './tenures.ts';
 import { withOptions } from './waits.ts';
 import type { Held, Scope } from './world.ts';
@@ -57,12 +58,14 @@ export async function runCallback(body: Body, scope: Scope, held: Held): Promise
   }
   try {
     await scope.run(body, { ...scope, held, callbacks: [...scope.callbacks, callback] });
+    for (const tenure of held.tenures)
+      for (const call of tenure.nestedCalls) call.noteReturn(tenure);
   } catch (error) {
     calls.noteThrown(error);
     throw error;
   } finally {
     for (const tenure of held.tenures) {
-      if (tenure.callbacks.size === 1) tenures.end(tenure);
+      if (tenure.callbacks.size === 1 && tenure.nestedCalls.size === 0) tenures.end(tenure);
       tenure.callbacks.delete(callback);
     }
     for (const tenure of outermost) {
@@ -88,6 +91,10 @@ async function using(step: Using, scope: Scope): Promise<void> {
   let held: Held | undefined;
   let terms = 0;
   world.usedResources.add(resource);
+  // `lead` is a long-running call, for which nothing waits.
+  const nested = name === 'using' ? new NestedCall(scope, { isUsing: true }) : undefined;
+  const inner = nested?.scope ?? scope;
+  NestedCall.noteRequest(inner, rowsAwaited(resource));
   const result = await withOptions(scope, limit, (options) => {
     const callback = async (hold: AnyHold) => {
       terms += 1;
@@ -95,12 +102,12 @@ async function using(step: Using, scope: Scope): Promise<void> {
       if (resource === 'leader' && options.signal) {
         for (const tenure of held.tenures) tenure.stopSignal = options.signal;
       }
-      await runCallback(terms > TERMS_MAX ? [] : step.body, scope, held);
+      await runCallback(terms > TERMS_MAX ? [] : step.body, inner, held).finally(nested?.end);
       return held;
     };
     const opened = open(world.library, instance.holdfast, resource);
     return world.calls.make({ name, span, expects, timeoutMs: options.timeoutMs }, () =>
-      opened.using(callback, options, { reentrant: isReentrant }),
+      opened.using(callback, options, { reentrant: isReentrant }).finally(nested?.end),
     );
   });
   const what = `${name} of ${instance.host.label}`;
@@ -121,6 +128,7 @@ async function acquire(step: Acquire, scope: Scope): Promise<void> {
   const name = isTry ? 'tryAcquire' : 'acquire';
   const call = { name, span, expects: ['already-held', 'slots-full'], isForgettable: true };
   world.usedResources.add(resource);
+  NestedCall.noteRequest(scope, rowsAwaited(resource));
   const opened = open(world.library, instance.holdfast, resource);
   const hold = await withOptions(scope, step.limit, (options) =>
     world.calls.make({ ...call, timeoutMs: options.timeoutMs }, () => opened[name](options)),

@@ -81,7 +81,7 @@ function enqueue(body: Body, scope: Scope): Promise<unknown> {
   return new Promise((resolve, reject) => {
     queue.tasks.push(() => interpret(body, { ...scope, ...queue.startedBy }).then(resolve, reject));
     if (queue.startedBy !== undefined) return;
-    queue.startedBy = { context: scope.context, callbacks: scope.callbacks };
+    queue.startedBy = { context: scope.context, callbacks: scope.callbacks, calls: scope.calls };
     next();
   });
 }

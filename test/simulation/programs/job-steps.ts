@@ -2,6 +2,7 @@ import type { Hold } from '../../../lib/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { runCallback } from './hold-steps.ts';
 import type { Span } from './lifetimes.ts';
+import { NestedCall } from './nested-calls.ts';
 import { CRON, KEEP_MS, type Once, type Schedule } from './program.ts';
 import { withOptions } from './waits.ts';
 import type { Held, Scope } from './world.ts';
@@ -18,14 +19,17 @@ export async function runOnce({ key, limit, body }: Once, scope: Scope): Promise
   const job = `once '${key}'`;
   const keepMs = KEEP_MS[key];
   const span = world.beginSpan(scope);
+  const nested = new NestedCall(scope);
+  NestedCall.noteRequest(nested.scope, [job]);
   const callback = async (hold: Hold) => {
     const held = takeJob(scope, hold, span, [job]);
     const [run, number] = world.jobRuns.begin(job, world.continueSpan(span), keepMs);
     try {
-      await runCallback(body, scope, held);
+      await runCallback(body, nested.scope, held);
       run.isFinal = true;
       return number;
     } finally {
+      nested.end();
       run.span.endedAtMs = world.verdict.nowMs;
     }
   };
@@ -33,7 +37,10 @@ export async function runOnce({ key, limit, body }: Once, scope: Scope): Promise
   const result = await withOptions(scope, limit, (options) =>
     world.calls.make(
       { name: 'once', span, expects: ['already-held'], timeoutMs: options.timeoutMs },
-      () => world.library.once(instance.holdfast, key, callback, { ...options, keepMs }),
+      () =>
+        world.library
+          .once(instance.holdfast, key, callback, { ...options, keepMs })
+          .finally(nested.end),
     ),
   );
   world.jobRuns.checkResult(job, result);

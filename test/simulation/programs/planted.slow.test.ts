@@ -20,6 +20,7 @@ const BUGS: readonly (readonly [MutantName, ThemeName, Check])[] = [
   ['repair-reaches-the-next-caller', 'upgrades', 'exclusion'],
   ['schedule-watches-its-own-lock', 'schedules', 'exclusion'],
   ['outer-call-releases-under-work', 'scopes', 'exclusion'],
+  ['nested-call-outlives-the-lock', 'locks', 'exclusion'],
   ['closing-releases-under-work', 'scopes', 'exclusion'],
   ['schedule-stop-drops-the-result', 'schedules', 'repetition'],
   ['schedule-stop-waits-for-itself', 'schedules', 'settling'],

@@ -57,7 +57,7 @@ function startInstance(
   };
   world.instances.push(instance);
   const queue = { tasks: [], startedBy: undefined };
-  return { world, instance, queue, context: undefined, callbacks: [], run: interpret };
+  return { world, instance, queue, context: undefined, callbacks: [], calls: [], run: interpret };
 }
 
 function deployService(world: World, actor: Actor, label: string) {

@@ -24,7 +24,15 @@ const FAULTS = [
   'timeout',
   'flaky network',
 ];
-const EVENTS = ['throw', 'return', 'reentrant call', 'upgraded', 'scheduled run', 'takeover'];
+const EVENTS = [
+  'throw',
+  'return',
+  'reentrant call',
+  'upgraded',
+  'scheduled run',
+  'takeover',
+  'nested call outlives its callback',
+];
 
 it('generated programs reach every call, combinator, platform and fault', async () => {
   const { finding, reached } = await search(library, { seed: 2, count: 500 });

@@ -67,6 +67,12 @@ export function rowsBehind(resource: Resource): readonly Resource[] {
   return [resource === 'slot' ? resource : CLAIMS[resource].resource];
 }
 
+/** Returns the rows for which a call of `resource` can wait. */
+export function rowsAwaited(resource: Resource): readonly string[] {
+  if (resource === 'a+b') return [CLAIMS.a.row, CLAIMS.b.row];
+  return resource === 'slot' ? [] : [CLAIMS[resource].row];
+}
+
 export function open(library: Library, holdfast: Holdfast, resource: Resource): Opened {
   switch (resource) {
     case 'a':

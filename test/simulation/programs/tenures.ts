@@ -12,6 +12,8 @@ export class Tenure {
   readonly beganAtMs: number;
   /** Callbacks that run under it: more than one after reentrant calls, none after `acquire()`. */
   readonly callbacks = new Set<symbol>();
+  /** Calls that its callbacks have started, and that still rely on it. */
+  readonly nestedCalls = new Set<{ noteReturn(tenure: Tenure): void }>();
   /** The tenure that it was converted from, whose callback may still run. */
   origin: Tenure | undefined;
   /** The latest end that `remainingMs()` has promised. */
@@ -39,7 +41,7 @@ export class Tenure {
 
   /** True if it runs in a callback, which the library can wait for. */
   get isVisible(): boolean {
-    return this.callbacks.size > 0 || this.origin?.isVisible === true;
+    return this.callbacks.size + this.nestedCalls.size > 0 || this.origin?.isVisible === true;
   }
 
   get forgottenAtMs(): number {
@@ -114,6 +116,11 @@ export class Tenures {
   /** Like {@link end}, for a hold that the library has already ended on request. */
   drop(tenure: Tenure): void {
     if (this.#open.delete(tenure)) tenure.span.endedAtMs = this.#verdict.nowMs;
+  }
+
+  /** Returns the tenures under which any of these callbacks still runs. */
+  findUnder(callbacks: readonly symbol[]): Tenure[] {
+    return [...this.#open].filter((tenure) => callbacks.some((each) => tenure.callbacks.has(each)));
   }
 
   force(label: string, resource: Resource): void {

@@ -4,6 +4,7 @@ import { sleep } from '../../../lib/util/clock.ts';
 import type { Library } from '../../mutation/load.ts';
 import { ProgramError } from './calls.ts';
 import type { Commit, Intent, Stored } from './commits.ts';
+import { NestedCall } from './nested-calls.ts';
 import type { Operation, Transact } from './program.ts';
 import type { Scope, World } from './world.ts';
 
@@ -27,7 +28,9 @@ export async function runTransact(
   const commit: Commit = { id, intent: noIntent(), outcome: 'unknown' };
   world.commits.push(commit);
   const parts = openShop(world.library, instance.holdfast);
+  const nested = new NestedCall(scope);
   const body = async (tx: Transaction) => {
+    tx.onCommit(nested.end);
     const attempt = { ...parts, tx, commit, intent: noIntent(), scope, usesHold: false };
     commit.intent = attempt.intent;
     for (const { call, isAwaited } of operations) {
@@ -41,6 +44,7 @@ export async function runTransact(
   try {
     await world.calls.make(call, () =>
       parts.shop.transact(body, { signal }).catch((error: unknown) => {
+        nested.end();
         // Its hold may have ended for any reason but its own release, and `Tenures` judges those.
         const isOver = signal?.aborted === true || held?.hold.ended !== undefined;
         const releases = world.commits.filter(({ releases }) => held && releases === held.hold);

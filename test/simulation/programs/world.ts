@@ -6,6 +6,7 @@ import { Calls } from './calls.ts';
 import type { Commit } from './commits.ts';
 import { JobRuns } from './job-runs.ts';
 import { canRun, type Host, type Instance, type Invocation, Span } from './lifetimes.ts';
+import type { NestedCall } from './nested-calls.ts';
 import type { Resource, Step } from './program.ts';
 import { type AnyHold, open } from './resources.ts';
 import { type Tenure, Tenures } from './tenures.ts';
@@ -94,7 +95,7 @@ export interface Held {
 export interface SharedQueue {
   readonly tasks: (() => Promise<unknown>)[];
   /** The code that found it idle. All tasks then run in its asynchronous context. */
-  startedBy: Pick<Scope, 'context' | 'callbacks'> | undefined;
+  startedBy: Pick<Scope, 'context' | 'callbacks' | 'calls'> | undefined;
 }
 
 /** What a step can see. */
@@ -106,6 +107,8 @@ export interface Scope {
   readonly context: Invocation | undefined;
   /** The callbacks in whose asynchronous context it runs. */
   readonly callbacks: readonly symbol[];
+  /** The calls in whose asynchronous context it runs. */
+  readonly calls: readonly NestedCall[];
   readonly held?: Held | undefined;
   readonly stopSchedule?: () => Promise<void>;
   /** Runs the steps of a function. */

@@ -46,7 +46,8 @@ for (const [name, call, without] of [
   for (const [title, way] of Object.entries(WAYS)) {
     guarantee(
       `a lock stays under the function of ${name}, if ${title}`,
-      { without },
+      // Only a signal ends a call before its function.
+      { without: title === 'a timer wins a race' ? 'nested-call-outlives-the-lock' : without },
       async (library) => {
         const stage = new Stage(library);
         const [a, b] = [stage.process('a').holdfast, stage.process('b').holdfast];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Hold } from '../../../lib/index.ts';
+import type { Hold, SharedHold } from '../../../lib/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Process } from '../../support/simulated-process.ts';
@@ -36,19 +36,21 @@ for (const conversion of ['downgrade', 'tryUpgrade']) {
 }
 
 guarantee(
-  'a loop whose rounds start each other under a lock forgets the earlier ones',
+  'a loop whose rounds start each other under a permit forgets the earlier ones',
   { without: 'ended-callbacks-kept' },
   async (library) => {
     const stage = new Stage(library);
-    const lock = stage.process('a').holdfast.lock('tick');
-    const holds: Hold[] = [];
+    const ticks = library.semaphore(stage.process('a').holdfast, 'ticks', { permits: 2 });
+    const holds: SharedHold[] = [];
     const tick = (): Promise<void> =>
-      lock.using((hold) => {
-        if (holds.push(hold) < 5) void sleep(stage.clock, 100).then(tick);
+      ticks.using((hold) => {
+        if (holds.push(hold) < 5) void tick();
       });
     void tick();
     await stage.until(() => holds.length === 5);
-    return holds[4]?.callback?.outer === undefined;
+    let depth = 0;
+    for (let each = holds[4]?.callback; each; each = each.outer) depth += 1;
+    return depth <= 4;
   },
 );
 
