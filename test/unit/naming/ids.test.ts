@@ -173,6 +173,19 @@ describe('ids', () => {
     },
   );
 
+  test('free their slot within 63 seconds after their process has died', async () => {
+    const stage = new Stage();
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
+    const open = ({ holdfast }: Process) => naming.ids(holdfast, 'it', { slotBits: 1 });
+    await stage.run(Promise.all([open(a).ready(), open(b).ready()]));
+    await expect(stage.run(open(c).ready())).rejects.toMatchObject({ code: 'slots-full' });
+    const { slot } = open(a).decode(open(a).next());
+    a.clock.stop();
+    await stage.advance(63_000);
+    await stage.run(open(c).ready());
+    expect(open(c).decode(open(c).next()).slot).toBe(slot);
+  });
+
   test('free their slot when the instance closes', async () => {
     const stage = new Stage();
     const [a, b, c] = await stage.processes('a', 'b', 'c');
