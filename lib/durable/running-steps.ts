@@ -29,7 +29,7 @@ export class RunningSteps {
   readonly #running = new Set<Promise<unknown>>();
   readonly #options: StepOptions;
   /** Each returns the result of a callback. The SDK may suspend as soon as that has a handler. */
-  readonly #callbacks: (() => unknown)[] = [];
+  readonly #callbacks: (() => PromiseLike<unknown>)[] = [];
   /** Invokes and callbacks that were started or replayed. */
   #remoteSeen = 0;
   /** Invokes, callbacks, and calls that have outlived their step, until they end. */
@@ -45,11 +45,13 @@ export class RunningSteps {
    * True if work may go on that nothing waits for. A replay can end before it has reached all that
    * an earlier invocation has started.
    */
-  async mayBeWorking({ count, isComplete }: RemoteWork): Promise<boolean> {
-    for (const findResult of this.#callbacks.splice(0)) void this.#countUntil(findResult());
+  async mayBeWorking({ toReplay, isComplete }: RemoteWork): Promise<boolean> {
+    for (const findResult of this.#callbacks.splice(0)) {
+      void this.#countUntil(findResult().then(undefined, hangUnlessAnswered));
+    }
     await yieldToEventLoop();
-    if (this.#unfinished > 0 || this.#remoteSeen < count) return true;
-    return this.#openChildren > 0 && (count > 0 || !isComplete);
+    if (this.#unfinished > 0 || this.#remoteSeen < toReplay) return true;
+    return !isComplete && this.#openChildren > 0;
   }
 
   /** Returns a context that behaves like the given one, and whose steps are counted. */
@@ -89,7 +91,7 @@ export class RunningSteps {
 
   /** Whoever has the id of a callback may be working. Nothing waits for it: it can take days. */
   #noteCallback(method: PropertyKey, call: unknown): void {
-    if (method === 'waitForCallback') this.#callbacks.push(() => call);
+    if (method === 'waitForCallback') this.#callbacks.push(() => call as PromiseLike<unknown>);
     else if (method !== 'createCallback') return;
     else this.#callbacks.push(() => (call as Promise<[unknown]>).then(([result]) => result));
     this.#remoteSeen += 1;
@@ -160,14 +162,18 @@ export class RunningSteps {
   /** Waits inside the step, because the SDK suspends an execution in which no step runs. */
   async #runWithCalls(step: () => unknown): Promise<unknown> {
     const { client } = this.#options;
-    if (client === undefined) return step();
     const callback = new Callback([]);
     try {
       return await callback.run(step);
     } finally {
-      if (callback.isUnderWay) {
-        await awaitBriefly(client, this.#countUntil(callback.ended), true, callback.patienceMs);
-      }
+      const ended = callback.isUnderWay && this.#countUntil(callback.ended);
+      if (ended && client) await awaitBriefly(client, ended, true, callback.patienceMs);
     }
   }
+}
+
+/** The SDK also rejects a callback that it has forgotten, because its context has ended. */
+function hangUnlessAnswered(error: unknown): unknown {
+  const { errorType } = (error ?? {}) as { errorType?: string };
+  return errorType?.startsWith('Callback') || new Promise(() => undefined);
 }

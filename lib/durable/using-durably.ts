@@ -155,7 +155,7 @@ class Block<Result> {
 
   async run(own: DurableContextLike): Promise<Outcome<Result> | Failure> {
     const { client } = this.row;
-    const steps = new RunningSteps({ client });
+    const steps = new RunningSteps();
     const context = steps.watch(own);
     const begin = async () => ({ id: client.newId(), at: client.clock.wallMs() });
     const { id, at } = await context.step('begin', begin);
@@ -231,7 +231,11 @@ class Block<Result> {
         if (early !== undefined) throw new Error(`${this.row.name} may no longer be held`);
         // The lease can also end while an invocation runs.
         const beforeStep = () => this.#throwIfExpired(held);
-        return this.#runBody(child, held, new RunningSteps({ beforeStep }));
+        return this.#runBody(
+          child,
+          held,
+          new RunningSteps({ beforeStep, client: this.row.client }),
+        );
       }),
     ]);
     bodyEnded.resolve();

@@ -173,6 +173,25 @@ describe('a function that a block invokes', async () => {
     );
   }
 
+  guarantee(
+    'keeps the lock if the replay has reached only one that has finished',
+    { without: 'durable-finished-invoke-hides-an-open-one' },
+    async (library) => {
+      captureWarnings();
+      const { run, lock } = open(library);
+      const worker = vi.fn<() => Promise<unknown>>(forever).mockResolvedValueOnce('done');
+      const work: Execution['work'] = (holdfast, context) => {
+        const use = bindUse(library, holdfast);
+        return use(context, async (context) => {
+          await invoke(context);
+          await Promise.all([use(context, invoke, 'inner'), failLater(context)]);
+        });
+      };
+      expect((await run(work, { worker })).error).toBe('no');
+      return (await lock.explain()).holders.length === 1;
+    },
+  );
+
   test('does not keep the lock of a block beside it', async () => {
     const { run, lock } = open(library);
     const wait: Branch = (context) => context.waitForCondition(async () => 0, POLL);
@@ -240,6 +259,33 @@ for (const [method, wait] of Object.entries(CALLBACKS)) {
     },
   );
 }
+
+guarantee(
+  'a block that fails before it awaits its callback leaves its lock to the lease',
+  { without: 'durable-forgotten-callback-counts-as-ended' },
+  async (library) => {
+    captureWarnings();
+    const { block, lock } = open(library);
+    await block(async (_, context) => {
+      const [result] = await context.createCallback();
+      await fail(context);
+      await result;
+    });
+    return (await lock.explain()).holders.length === 1;
+  },
+);
+
+test('a block frees its lock after the submitter of a callback has failed', async () => {
+  const { block, lock } = open(await loadLibrary());
+  const submit = () => Promise.reject(new Error('no'));
+  const { result } = await block(async (_, context) => {
+    await context
+      .runInChildContext((child) => child.waitForCallback(submit, NO_RETRY))
+      .catch(String);
+    return context.wait({ minutes: 1 }).then(() => 'done');
+  });
+  expect([result, (await lock.explain()).holders]).toEqual(['done', []]);
+});
 
 guarantee(
   'a block keeps its lock under a transaction that has lost a race in its step',

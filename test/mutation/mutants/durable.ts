@@ -77,8 +77,22 @@ export const DURABLE_MUTANTS = [
   {
     name: 'durable-releases-under-a-transaction',
     realBug: "a timer wins a step's race, and its transaction commits after the block's release",
-    file: BLOCK,
-    find: 'new RunningSteps({ client })',
-    replace: 'new RunningSteps()',
+    file: 'lib/durable/running-steps.ts',
+    find: 'callback.isUnderWay && ',
+    replace: 'false && ',
+  },
+  {
+    name: 'durable-forgotten-callback-counts-as-ended',
+    realBug: 'a step throws before a callback is awaited, and the lock is freed under its worker',
+    file: 'lib/durable/running-steps.ts',
+    find: '.then(undefined, hangUnlessAnswered)',
+    replace: '',
+  },
+  {
+    name: 'durable-finished-invoke-hides-an-open-one',
+    realBug: 'the replay of a finished invoke is taken for that of one that still runs',
+    file: 'lib/durable/history.ts',
+    find: '0 : replayed.length;',
+    replace: '0 : open.length;',
   },
 ] as const satisfies readonly Mutant[];
