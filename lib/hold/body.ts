@@ -8,35 +8,42 @@ import {
   isHoldfastError,
 } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
-import { warn } from '../util/warn.ts';
 import { Callback } from './callback.ts';
 import { awaitBriefly } from './cleanup.ts';
 import type { Hold } from './hold.ts';
 import { keepProcessAlive } from './keep-alive.ts';
+import { leaveBehind } from './nested-call.ts';
 
-/** After a function has returned, its holds stay this long for a `using` that it has left behind. */
-const GRACE_MS = 1_000;
-
-const LEFT_BEHIND =
-  'is asked for or in use by a call that nothing awaits, and the hold around that call is ' +
-  'released: await it, or make it outside';
+type IsWanted = (hold: Hold) => boolean;
 
 /** Returns the holds that the running code already has through `using`, among the wanted ones. */
-export function holdsAround(isWanted: (hold: Hold) => boolean): readonly Hold[] {
-  const holds = new Set(Callback.around<Hold>().flatMap((callback) => callback.holds));
+export function holdsAround(isWanted: IsWanted, around = Callback.around<Hold>()): readonly Hold[] {
+  const holds = new Set(around.flatMap((callback) => callback.holds));
   return [...holds].filter((hold) => hold.ended === undefined && isWanted(hold));
 }
 
 /**
- * Returns the wanted holds that the running code would wait for in vain. Code that asks for a
- * resource doesn't rely on an outer hold of it, so from now on it doesn't keep that.
+ * Finds room for a request beside the holds of the same resource that the running code already has.
+ * If only functions that have ended are in the way, their holds stop waiting for it: had they awaited
+ * this code, it would have been refused, so it doesn't rely on them.
+ *
+ * @returns `undefined` if it would wait for itself
  */
-export function holdsInTheWay(isWanted: (hold: Hold) => boolean): readonly Hold[] {
+export function findRoom<Room>(
+  isWanted: IsWanted,
+  findBeside: (own: readonly Hold[]) => Room | undefined,
+): Room | undefined {
   const around = Callback.around<Hold>();
+  const now = findBeside(holdsAround(isWanted, around));
+  if (now !== undefined) return now;
+  const running = around.filter(({ hasSettled }) => !hasSettled);
+  const later = findBeside(holdsAround(isWanted, running));
+  if (later === undefined) return undefined;
   for (const outer of around) {
-    if (outer.holds.some(isWanted)) for (const call of around) outer.letGo(call);
+    const hold = outer.hasSettled ? outer.holds.find(isWanted) : undefined;
+    if (hold !== undefined) for (const call of around) leaveBehind(outer, call, hold.name);
   }
-  return holdsAround(isWanted);
+  return later;
 }
 
 /** A single hold, or several that are held together. */
@@ -49,29 +56,6 @@ export function isInterruption(error: unknown, { aborted, reason }: AbortSignal)
   const isAbort = error === reason || (error instanceof Error && error.name === 'AbortError');
   const isOver = isHoldfastError(error, 'hold-ended') || isHoldfastError(error, 'closed');
   return aborted && (isAbort || isOver);
-}
-
-/**
- * Runs a call of `using`, from its wait to its release. A function that returns before such a call
- * may have meant it for the background, where it can last for hours, or wait for a process that
- * waits for the outer lock. So only a function that throws waits for it with full patience.
- */
-export function asNestedCall<Result>(
-  { client, closeTimeoutMs }: Runtime,
-  name: string,
-  use: () => Promise<Result>,
-): Promise<Result> {
-  return Callback.nest<Hold, Result>(closeTimeoutMs, (call) => {
-    call.onLeftBehind = (outer) => {
-      const graceMs = Math.min(GRACE_MS, closeTimeoutMs / 2);
-      const timer = client.clock.startTimer(graceMs, () => {
-        if (outer.letGo(call)) warn('HOLDFAST_CALL_NOT_AWAITED', `${name} ${LEFT_BEHIND}`);
-      });
-      call.onEnd(() => timer.cancel());
-      if (outer.holds.length > 0 && outer.holds.every(({ ended }) => ended)) outer.letGo(call);
-    };
-    return use();
-  });
 }
 
 /**

@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { sharedByCopies } from '../util/copies.ts';
 
 /** The innermost callback that the running code was called from. */
-const CURRENT = sharedByCopies('callback', () => new AsyncLocalStorage<Callback<unknown>>());
+const CURRENT = sharedByCopies('callback', () => new AsyncLocalStorage<object>());
 
 /**
  * A function that runs under holds, such as that of `using`: work that the library can see. It is
@@ -17,10 +17,11 @@ export class Callback<Held> {
   readonly ended: Promise<void>;
   /** Longest time for which its calls are awaited after it has settled. */
   patienceMs = 0;
+  hasSettled = false;
   /** True if the program's function has thrown, even if the library has caught that. */
   hasThrown = false;
   /** Set for a call that may be meant to go on after a callback around it has returned. */
-  onLeftBehind?(outer: Callback<Held>): void;
+  onLeftBehind: ((outer: Callback<Held>) => void) | undefined;
   outer: Callback<Held> | undefined = Callback.around<Held>()[0];
   /** The newest reentrant call of each hold, while it is under way. */
   readonly #newest = new Map<Held, Callback<Held>>();
@@ -28,7 +29,7 @@ export class Callback<Held> {
   readonly #calls = new Set<Callback<Held>>();
   /** Counts the function itself, and the work that keeps it under way. */
   #pending = 1;
-  #takesCalls = true;
+  #isCall = false;
   readonly #onEnd = new Set<() => void>();
 
   constructor(holds: readonly Held[]) {
@@ -50,17 +51,24 @@ export class Callback<Held> {
   /** Runs a call that has a function, so that no handler's return takes its wait for forgotten. */
   static runCall<Held, Result>(run: (call: Callback<Held>) => Promise<Result>): Promise<Result> {
     const call = new Callback<Held>([]);
-    call.#takesCalls = false;
+    call.#isCall = true;
     return call.run(() => run(call));
   }
 
-  /** Like {@link runCall}, and keeps the callbacks around the call under way until its end. */
+  /**
+   * Like {@link runCall}, and keeps the callbacks around the call under way until its end.
+   *
+   * @param isExempt true for a hold whose callback need not wait
+   */
   static nest<Held, Result>(
     patienceMs: number,
     run: (call: Callback<Held>) => Promise<Result>,
+    isExempt: (hold: Held) => boolean = () => false,
   ): Promise<Result> {
     return Callback.runCall<Held, Result>((call) => {
-      for (const outer of Callback.around<Held>()) outer.waitFor(call, patienceMs);
+      for (const outer of Callback.around<Held>()) {
+        if (!outer.holds.some(isExempt)) outer.waitFor(call, patienceMs);
+      }
       return run(call);
     });
   }
@@ -82,8 +90,7 @@ export class Callback<Held> {
       if (!this.hasThrown) for (const call of this.#calls) call.onLeftBehind?.(this);
       return result;
     } finally {
-      // Otherwise a worker that was started here would keep it under way with call after call.
-      this.#takesCalls = false;
+      this.hasSettled = true;
       this.skip();
     }
   }
@@ -107,7 +114,8 @@ export class Callback<Held> {
   }
 
   waitFor(call: Callback<Held>, patienceMs: number): void {
-    if (!this.#takesCalls) return;
+    // Otherwise a worker that was started here would keep it under way with call after call.
+    if (this.hasSettled || this.#isCall) return;
     this.patienceMs = patienceMs;
     this.#pending += 1;
     this.#calls.add(call);

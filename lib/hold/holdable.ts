@@ -6,10 +6,11 @@ import {
   type WaitOptions,
   warnUnknown,
 } from '../util/option-checks.ts';
-import { asNestedCall, holdsAround, runAgainWith, runWith } from './body.ts';
+import { holdsAround, runAgainWith, runWith } from './body.ts';
 import type { Hold } from './hold.ts';
 import type { Holds, Terms } from './holds.ts';
 import type { LocalQueue } from './local-queue.ts';
+import { NestedCall } from './nested-call.ts';
 import { type Holder, labelOf, type Row } from './rows.ts';
 import { revoke, sessionRowOf } from './session-rows.ts';
 import { timeOfToken } from './tokens.ts';
@@ -176,13 +177,16 @@ export class Holdable<Made extends Hold = Hold> {
     usingOptions: UsingOptions = {},
   ): Promise<Result> {
     const { reentrant = false, ...options } = usingOptions;
-    const around = reentrant ? this.#around() : undefined;
     checkWait(usingOptions, 'leaseMs', 'reentrant');
     const { runtime } = this.#holds;
-    if (around !== undefined) return runAgainWith(runtime, around, body, options);
-    return asNestedCall(runtime, this.#holds.row(this.#terms).name, async () => {
+    const row = this.#holds.row(this.#terms);
+    const isSame = (hold: Hold) => hold.grant.row === row;
+    const around =
+      reentrant && holdsAround(isSame).find(({ units }) => units === this.#terms.units);
+    if (around) return runAgainWith(runtime, around as Made, body, options);
+    return NestedCall.run(runtime, { name: row.name, isSame }, async (call) => {
       const hold = await this.acquire(options);
-      return runWith(runtime.client.clock, hold, body, [hold]);
+      return runWith(runtime.client.clock, hold, () => call.work(() => body(hold)), [hold]);
     });
   }
 
@@ -239,15 +243,6 @@ export class Holdable<Made extends Hold = Hold> {
   queue(options: LeaseOptions): LocalQueue<Made> {
     checkLease(options);
     return this.#holds.queue({ ...this.#terms, ...options });
-  }
-
-  /** Returns a matching hold that the running code already has through `using`. */
-  #around(): Made | undefined {
-    const row = this.#holds.row(this.#terms);
-    const [hold] = holdsAround(
-      ({ grant, units }) => grant.row === row && units === this.#terms.units,
-    );
-    return hold as Made | undefined;
   }
 }
 

@@ -4,7 +4,7 @@ import { onAbort } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { Acquisition, type InTurn } from './acquire.ts';
-import { holdsInTheWay } from './body.ts';
+import { findRoom } from './body.ts';
 import { Callback } from './callback.ts';
 import { awaitBriefly, awaitWithdrawal } from './cleanup.ts';
 import { FULL_LEASE, type HoldRequest } from './decide.ts';
@@ -230,12 +230,14 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
 
   #refuseToWaitForOurselves(): void {
     const { row, request } = this.#options;
-    const held = unitsOf(holdsInTheWay(({ grant }) => grant.row === row));
-    const { last } = row;
-    if (held === 0) return;
-    // The transaction that takes several locks returns no rows.
-    const limit = last === undefined ? request().limit : last.free + unitsOf(last.holders);
-    if (held + request().units <= limit) return;
+    const fitsBeside = (own: readonly Hold[]) => {
+      if (own.length === 0) return true;
+      const { last } = row;
+      // The transaction that takes several locks returns no rows.
+      const limit = last === undefined ? request().limit : last.free + unitsOf(last.holders);
+      return unitsOf(own) + request().units <= limit || undefined;
+    };
+    if (findRoom(({ grant }) => grant.row === row, fitsBeside)) return;
     const message =
       'the calling code already holds it, and would wait for itself: pass the hold on to it, or ' +
       "use 'reentrant'";

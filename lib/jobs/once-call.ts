@@ -1,7 +1,7 @@
 import { isInterruption } from '../hold/body.ts';
-import type { Callback } from '../hold/callback.ts';
 import type { Hold } from '../hold/hold.ts';
 import { holdsOf } from '../hold/holds.ts';
+import type { NestedCall } from '../hold/nested-call.ts';
 import { NEVER } from '../hold/statements.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { SharedCalls } from '../runtime/shared-calls.ts';
@@ -38,8 +38,7 @@ interface Call {
   readonly key: string;
   readonly fn: (hold: Hold) => unknown;
   readonly digest: string | undefined;
-  /** Stands for the call in the callbacks around it. */
-  readonly callback: Callback<Hold>;
+  readonly nested: NestedCall;
   readonly keepMs?: number | undefined;
   readonly leaseMs?: number | undefined;
   readonly timeoutMs?: number | undefined;
@@ -218,7 +217,7 @@ class OnceCall {
 
   /** Runs the function under the lock, and returns the result that is recorded afterwards. */
   async #run(hold: Hold): Promise<Result | undefined> {
-    const { runtime, fn, digest, signal, ignoreResult, keepMs = DAY_MS } = this.#call;
+    const { runtime, fn, nested, digest, signal, ignoreResult, keepMs = DAY_MS } = this.#call;
     const { time, label } = runtime.client;
     const { token } = hold;
     this.#duplicates.heldBy = label;
@@ -230,9 +229,9 @@ class OnceCall {
     signal?.throwIfAborted();
     // If reading the record took long, the lock may be lost and another process may run by now.
     hold.signal.throwIfAborted();
-    const running = outcomeOf(() => fn(hold), ignoreResult ? undefined : warnOfLoss);
-    this.#call.callback.extendUntil(running);
-    const outcome = await running;
+    nested.requirePatience();
+    const work = () => nested.work(() => fn(hold));
+    const outcome = await outcomeOf(work, ignoreResult ? undefined : warnOfLoss);
     if (outcome.kind === 'threw') {
       if (hold.signal.aborted) {
         if (!isInterruption(outcome.error, hold.signal)) this.#ownError = outcome;

@@ -1,8 +1,8 @@
-import { holdsInTheWay } from '../hold/body.ts';
-import { Callback } from '../hold/callback.ts';
+import { findRoom } from '../hold/body.ts';
 import type { Hold } from '../hold/hold.ts';
 import { checkLease, type LeaseOptions } from '../hold/holdable.ts';
 import { holdsOf } from '../hold/holds.ts';
+import { NestedCall } from '../hold/nested-call.ts';
 import { checkName } from '../runtime/options.ts';
 import { type HoldfastInstance, runtimeOf } from '../runtime/runtime.ts';
 import { digestOf } from '../table/fingerprint.ts';
@@ -112,11 +112,13 @@ export async function runOnce(
   options.signal?.throwIfAborted();
   const runtime = runtimeOf(holdfast);
   const row = holdsOf(runtime).row({ kind: KIND, name: key });
-  return Callback.nest<Hold, Success>(runtime.closeTimeoutMs, (callback) => {
-    if (holdsInTheWay(({ grant }) => grant.row === row).length > 0) {
-      const why = 'the function that runs under this key asks for its own result';
-      throw new HoldfastError('already-held', `once '${key}': ${why}`);
-    }
-    return callOnce({ ...options, runtime, key, fn, digest, callback });
-  });
+  const isSame = (hold: Hold) => hold.grant.row === row;
+  const name = `once '${key}'`;
+  if (!findRoom(isSame, (own) => own.length === 0 || undefined)) {
+    const why = 'the function that runs under this key asks for its own result';
+    throw new HoldfastError('already-held', `${name}: ${why}`);
+  }
+  return NestedCall.run(runtime, { name }, (nested) =>
+    callOnce({ ...options, runtime, key, fn, digest, nested }),
+  );
 }

@@ -1,4 +1,4 @@
-import { holdsInTheWay } from '../../hold/body.ts';
+import { findRoom } from '../../hold/body.ts';
 import { awaitWithdrawal } from '../../hold/cleanup.ts';
 import type { HeldRow } from '../../hold/held-row.ts';
 import type { Hold } from '../../hold/hold.ts';
@@ -117,14 +117,16 @@ export class ShardSearch {
    */
   #findUsable(): readonly number[] {
     const { rows } = this.#local;
-    const own = holdsInTheWay(rows.includes);
-    const usable = rows.numbers.filter((shard) => {
-      const held = unitsOf(
-        own.filter((hold) => findShardNumber(hold.grant.row.resource) === shard),
-      );
-      return held + this.#units <= permitsOfShard(rows.layout, shard);
+    const usable = findRoom(rows.includes, (own) => {
+      const shards = rows.numbers.filter((shard) => {
+        const held = unitsOf(
+          own.filter((hold) => findShardNumber(hold.grant.row.resource) === shard),
+        );
+        return held + this.#units <= permitsOfShard(rows.layout, shard);
+      });
+      return shards.length > 0 ? shards : undefined;
     });
-    if (usable.length > 0) return usable;
+    if (usable !== undefined) return usable;
     const message =
       'the calling code already holds it, and would wait for itself: pass the hold on to it, or ' +
       "use 'reentrant'";

@@ -1,4 +1,4 @@
-import { asNestedCall, holdsAround, runAgainWith, runWith } from '../../hold/body.ts';
+import { holdsAround, runAgainWith, runWith } from '../../hold/body.ts';
 import type { Hold } from '../../hold/hold.ts';
 import {
   type AcquireOptions,
@@ -8,6 +8,7 @@ import {
   type UsingOptions,
 } from '../../hold/holdable.ts';
 import type { LocalQueue } from '../../hold/local-queue.ts';
+import { NestedCall } from '../../hold/nested-call.ts';
 import { permitsOfShard } from './layout.ts';
 import type { LocalShards } from './local-shards.ts';
 import { type ShardClaim, ShardSearch } from './shard-search.ts';
@@ -40,9 +41,9 @@ export class ShardedPermits implements ShardClaim {
     const around =
       reentrant && holdsAround(rows.includes).find(({ units }) => units === this.units);
     if (around) return runAgainWith(runtime, around, body, options);
-    return asNestedCall(runtime, rows.title, async () => {
+    return NestedCall.run(runtime, { name: rows.title, isSame: rows.includes }, async (call) => {
       const hold = await this.acquire(options);
-      return runWith(client.clock, hold, body, [hold]);
+      return runWith(client.clock, hold, () => call.work(() => body(hold)), [hold]);
     });
   }
 

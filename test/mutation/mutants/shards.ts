@@ -81,8 +81,8 @@ export const SHARD_MUTANTS = [
     name: 'own-shard-awaited',
     realBug: 'code that holds a shard queues at that one for more, and is refused',
     file: SEARCH,
-    find: 'const own = holdsInTheWay(rows.includes);',
-    replace: 'const own: Hold[] = [];',
+    find: 'findRoom(rows.includes,',
+    replace: 'findRoom(() => false,',
   },
   {
     name: 'durable-shard-forgotten',

@@ -11,7 +11,14 @@ import {
   type Resource,
   type Using,
 } from './program.ts';
-import { type AnyHold, type Claim, open, rowsAwaited, rowsBehind, splitHold } from './resources.ts';
+import {
+  type AnyHold,
+  type Claim,
+  claimsAwaited,
+  open,
+  rowsBehind,
+  splitHold,
+} from './resources.ts';
 import type { Tenure } from './tenures.ts';
 import { withOptions } from './waits.ts';
 import type { Held, Scope } from './world.ts';
@@ -92,9 +99,10 @@ async function using(step: Using, scope: Scope): Promise<void> {
   let terms = 0;
   world.usedResources.add(resource);
   // `lead` is a long-running call, for which nothing waits.
-  const nested = name === 'using' ? new NestedCall(scope, { isUsing: true }) : undefined;
+  const nested = name === 'using' ? new NestedCall(scope) : undefined;
   const inner = nested?.scope ?? scope;
-  NestedCall.noteRequest(inner, rowsAwaited(resource));
+  nested?.noteOwn(claimsAwaited(resource).map(({ row }) => row));
+  NestedCall.noteRequest(inner, claimsAwaited(resource));
   const result = await withOptions(scope, limit, (options) => {
     const callback = async (hold: AnyHold) => {
       terms += 1;
@@ -128,7 +136,7 @@ async function acquire(step: Acquire, scope: Scope): Promise<void> {
   const name = isTry ? 'tryAcquire' : 'acquire';
   const call = { name, span, expects: ['already-held', 'slots-full'], isForgettable: true };
   world.usedResources.add(resource);
-  NestedCall.noteRequest(scope, rowsAwaited(resource));
+  NestedCall.noteRequest(scope, claimsAwaited(resource));
   const opened = open(world.library, instance.holdfast, resource);
   const hold = await withOptions(scope, step.limit, (options) =>
     world.calls.make({ ...call, timeoutMs: options.timeoutMs }, () => opened[name](options)),

@@ -20,8 +20,9 @@ export async function runOnce({ key, limit, body }: Once, scope: Scope): Promise
   const keepMs = KEEP_MS[key];
   const span = world.beginSpan(scope);
   const nested = new NestedCall(scope);
-  NestedCall.noteRequest(nested.scope, [job]);
+  NestedCall.noteRequest(nested.scope, [{ row: job, units: 1, limit: 1 }]);
   const callback = async (hold: Hold) => {
+    nested.needsPatience = true;
     const held = takeJob(scope, hold, span, [job]);
     const [run, number] = world.jobRuns.begin(job, world.continueSpan(span), keepMs);
     try {

@@ -67,10 +67,10 @@ export function rowsBehind(resource: Resource): readonly Resource[] {
   return [resource === 'slot' ? resource : CLAIMS[resource].resource];
 }
 
-/** Returns the rows for which a call of `resource` can wait. */
-export function rowsAwaited(resource: Resource): readonly string[] {
-  if (resource === 'a+b') return [CLAIMS.a.row, CLAIMS.b.row];
-  return resource === 'slot' ? [] : [CLAIMS[resource].row];
+/** Returns the claims for which a call of `resource` can wait. */
+export function claimsAwaited(resource: Resource): readonly Claim[] {
+  if (resource === 'a+b') return [CLAIMS.a, CLAIMS.b];
+  return resource === 'slot' ? [] : [CLAIMS[resource]];
 }
 
 export function open(library: Library, holdfast: Holdfast, resource: Resource): Opened {

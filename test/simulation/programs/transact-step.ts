@@ -29,6 +29,7 @@ export async function runTransact(
   world.commits.push(commit);
   const parts = openShop(world.library, instance.holdfast);
   const nested = new NestedCall(scope);
+  nested.needsPatience = true;
   const body = async (tx: Transaction) => {
     tx.onCommit(nested.end);
     const attempt = { ...parts, tx, commit, intent: noIntent(), scope, usesHold: false };

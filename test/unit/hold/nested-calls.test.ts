@@ -66,6 +66,7 @@ for (const [name, call] of Object.entries(CALLS)) {
     { without: 'nested-call-keeps-what-it-asks-for' },
     async (library) => {
       const { stage, a } = openStage(library);
+      captureWarnings();
       const lock = a.lock('account');
       let hasRun = false;
       const again = () => lock.using(() => (hasRun = true));
@@ -80,7 +81,7 @@ for (const [name, call] of Object.entries(CALLS)) {
 
 guarantee(
   'a task that starts its successors does not keep their permit',
-  { without: 'nested-call-keeps-what-it-asks-for' },
+  { without: 'successor-keeps-the-permit' },
   async (library) => {
     captureWarnings();
     const { stage, a } = openStage(library);
@@ -107,7 +108,7 @@ guarantee(
     const work = () => a.lock('worker').using(() => sleep(stage.clock, 60_000));
     await stage.run(a.lock('setup').using(() => void work()));
     await stage.run(b.lock('setup').using(() => undefined));
-    const isWarned = warnings.some((each) => each.includes("lock 'worker' is asked for or in use"));
+    const isWarned = warnings.some((each) => each.includes("lock 'worker': a function has ended"));
     return stage.clock.monotonicMs() < 1_200 && isWarned;
   },
 );
@@ -141,4 +142,67 @@ test('asking for one of several locks under them throws, instead of waiting fore
   const { stage, a } = openStage(library);
   const call = library.locks(a, ['x', 'y']).using(() => a.lock('y').using(() => undefined));
   await expect(stage.run(call)).rejects.toMatchObject({ code: 'already-held' });
+});
+
+guarantee(
+  'a read lock stays under a nested call that takes another one',
+  { without: 'nested-request-frees-the-outer-hold' },
+  async (library) => {
+    const { stage, a, b } = openStage(library);
+    const { read } = library.readWriteLock(a, 'prices');
+    let price = 1;
+    const report = async () => {
+      await sleep(stage.clock, 200);
+      const before = await read.using(() => price);
+      await sleep(stage.clock, 2_000);
+      return price === before;
+    };
+    const reporting: Promise<boolean>[] = [];
+    const start = () => reporting[reporting.push(library.once(a, 'report', report)) - 1];
+    const first = read.using(() => Promise.race([start(), sleep(stage.clock, 100)]));
+    await stage.advance(500);
+    const change = library.readWriteLock(b, 'prices').write.using(() => (price += 1));
+    const [isConsistent] = await stage.run(Promise.all([...reporting, first, change]));
+    return isConsistent === true;
+  },
+);
+
+test('two calls that were left behind can both take the lock around them', async () => {
+  captureWarnings();
+  const { stage, a } = openStage(await loadLibrary());
+  const lock = a.lock('account');
+  const later = (name: string) => a.lock(name).using(() => lock.using(() => name));
+  const { calls } = await stage.run(lock.using(() => ({ calls: ['x', 'y'].map(later) })));
+  expect(await stage.run(Promise.all(calls))).toEqual(['x', 'y']);
+});
+
+guarantee(
+  'in a chain of calls that start each other, each waits only for the next function',
+  { without: 'chain-waits-for-its-end' },
+  async (library) => {
+    captureWarnings();
+    const { stage, a } = openStage(library);
+    const fetchPage = (page: number): Promise<void> =>
+      a.lock(`page/${page}`).using(async () => {
+        await sleep(stage.clock, 10);
+        if (page < 30) void fetchPage(page + 1);
+      });
+    await stage.run(fetchPage(1));
+    const tookMs = stage.clock.monotonicMs();
+    await stage.advance(3_000);
+    return tookMs < 200;
+  },
+);
+
+test('a once() in the background does not keep the lock for which its other caller waits', async () => {
+  captureWarnings();
+  const library = await loadLibrary();
+  const { stage, a, b } = openStage(library);
+  const work = () => sleep(stage.clock, 300).then(() => b.lock('it').using(() => 'done'));
+  const running = library.once(b, 'setup', work);
+  await stage.advance(100);
+  await stage.run(a.lock('it').using(() => void library.once(a, 'setup', () => 'again')));
+  await stage.run(running);
+  expect(stage.clock.monotonicMs()).toBeLessThan(2_000);
+  await stage.advance(1_000);
 });
