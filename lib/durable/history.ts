@@ -30,7 +30,10 @@ export interface RemoteWork {
 
 export const NO_REMOTE_WORK: RemoteWork = { toReplay: 0, isComplete: true };
 
-const isOpen = ({ Status }: Operation): boolean => Status === 'STARTED';
+/** Name of the child context of a block. */
+export const BLOCK = 'usingDurably';
+
+const isStarted = ({ Status }: Operation): boolean => Status === 'STARTED';
 /** A context around a callback and its submitter. It ends if that fails, but the callback doesn't. */
 const isCallbackWait = (operation?: Operation): boolean =>
   operation?.Type === 'CONTEXT' && operation.SubType === 'WaitForCallback';
@@ -41,27 +44,34 @@ export function findRemoteWork(event: unknown, blockId: string): RemoteWork {
   if (state === undefined) return NO_REMOTE_WORK;
   const { Operations: operations = [], NextMarker } = state;
   const byId = new Map(operations.map((operation) => [operation.Id, operation]));
-  const remote = operations.filter(
-    (each) =>
-      each.Type === 'CHAINED_INVOKE' ||
-      isCallbackWait(each) ||
-      (each.Type === 'CALLBACK' && !isCallbackWait(byId.get(each.ParentId))),
-  );
-  const block = operations.find(
-    ({ Name, StepDetails }) => Name === 'begin' && StepDetails?.Result?.includes(blockId),
-  )?.ParentId;
-  // The program's own serializer can hide the id.
-  if (block === undefined) return { toReplay: 0, isComplete: !NextMarker && !remote.some(isOpen) };
+  const blocks = findBlocks(operations, blockId);
   /** Returns the contexts between an operation and the block, if it is in that. */
   const findPath = ({ ParentId }: Operation): readonly Operation[] | undefined => {
-    if (ParentId === block) return [];
+    if (blocks.includes(ParentId)) return [];
     const parent = ParentId === undefined ? undefined : byId.get(ParentId);
     return parent && findPath(parent)?.concat(parent);
   };
-  const own = remote.filter((each) => findPath(each) !== undefined);
-  const replayed = own.filter((each) => findPath(each)?.every(isOpen));
-  const open = own.filter(isOpen);
-  const isReachable = open.every((each) => replayed.includes(each));
-  const toReplay = open.length === 0 ? 0 : replayed.length;
-  return { toReplay: isReachable ? toReplay : Infinity, isComplete: !NextMarker };
+  const isRemote = (each: Operation) =>
+    each.Type === 'CHAINED_INVOKE' ||
+    isCallbackWait(each) ||
+    (each.Type === 'CALLBACK' && !isCallbackWait(byId.get(each.ParentId)));
+  const own = operations.filter((each) => isRemote(each) && findPath(each) !== undefined);
+  // The context of a callback that has been answered ends only if a replay enters it.
+  const answered = operations.filter((each) => each.Type === 'CALLBACK' && !isStarted(each));
+  const answeredWaits = new Set(answered.map(({ ParentId }) => ParentId));
+  const open = own.filter((each) => isStarted(each) && !answeredWaits.has(each.Id));
+  if (open.length === 0) return { toReplay: 0, isComplete: !NextMarker };
+  const isReplayed = (each: Operation) => findPath(each)?.every(isStarted);
+  if (!open.every(isReplayed)) return { toReplay: Infinity, isComplete: true };
+  if (blocks.length > 1) return { toReplay: 0, isComplete: false };
+  return { toReplay: own.filter(isReplayed).length, isComplete: !NextMarker };
+}
+
+/** Returns the id of the block's context. If the program's serializer hides it, any open one may be it. */
+function findBlocks(operations: readonly Operation[], blockId: string): readonly unknown[] {
+  const begin = operations.find(
+    ({ Name, StepDetails }) => Name === 'begin' && StepDetails?.Result?.includes(blockId),
+  );
+  if (begin !== undefined) return [begin.ParentId];
+  return operations.filter((each) => each.Name === BLOCK && isStarted(each)).map(({ Id }) => Id);
 }

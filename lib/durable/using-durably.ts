@@ -11,7 +11,7 @@ import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/err
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
 import { buildHold, type DurableHold, type SharedDurableHold } from './durable-hold.ts';
-import { findRemoteWork, NO_REMOTE_WORK } from './history.ts';
+import { BLOCK, findRemoteWork, NO_REMOTE_WORK } from './history.ts';
 import { findExpiry, findLoss, type Loss, type Reservation, reserve } from './reservation.ts';
 import { RunningSteps } from './running-steps.ts';
 import { freeAnyShard, reserveShard } from './shard-reservation.ts';
@@ -97,7 +97,7 @@ export async function usingDurably<Result>(
   }
   // No `await` comes before this call: blocks side by side must get the same places in each replay.
   const end = await AROUND.run([...around, key], () =>
-    context.runInChildContext('usingDurably', (child) => block.run(child)),
+    context.runInChildContext(BLOCK, (child) => block.run(child)),
   );
   if ('error' in end) throw reviveError(end.error);
   if ('loss' in end) throw new HoldEndedError(name, end.token, end.loss.reason, end.loss.detail);
@@ -129,6 +129,7 @@ class Block<Result> {
   readonly #event: unknown;
   /** False if the acquisition was replayed, so that any time may have passed since. */
   #isJustAcquired = false;
+  #isLost = false;
 
   constructor(
     resource: Lock | Semaphore,
@@ -199,7 +200,8 @@ class Block<Result> {
   ): Promise<void> {
     const earlier = this.#isJustAcquired ? NO_REMOTE_WORK : findRemoteWork(this.#event, id);
     if (await steps.mayBeWorking(earlier)) {
-      return warn('HOLDFAST_STILL_RUNNING', `${this.row.name} ${STILL_WORKING}`);
+      if (!this.#isLost) warn('HOLDFAST_STILL_RUNNING', `${this.row.name} ${STILL_WORKING}`);
+      return;
     }
     if (held !== undefined) return freeExport(this.#rowOf(held), id);
     return this.#sharded ? freeAnyShard(this.#sharded, id) : freeExport(this.row, id);
@@ -240,6 +242,7 @@ class Block<Result> {
     ]);
     bodyEnded.resolve();
     const { failure } = await checks;
+    this.#isLost = failure !== undefined && 'loss' in failure;
     if (failure !== undefined) return failure;
     if (outcome.status === 'rejected') throw unwrap(outcome.reason);
     return { value: outcome.value };

@@ -121,6 +121,8 @@ export async function runAgainWith<Made extends Hold, Result>(
   const outer = Callback.around<Hold>().find(({ holds }) => holds.includes(hold));
   const { inner, earlier } = (outer as Callback<Hold>).reenter(hold);
   (hold.callback as Callback<Hold>).patienceMs = closeTimeoutMs;
+  const others = Callback.around<Hold>().filter(({ holds }) => !holds.includes(hold));
+  for (const other of others) other.waitFor(inner, closeTimeoutMs);
   if (earlier !== undefined && hold.grant.isExclusive) {
     const timeOut = (ms: number) => new AcquireTimeoutError(hold.name, ms, client.label, undefined);
     const wait = client.invocations.deadline(timeoutMs, timeOut, signal);

@@ -275,6 +275,26 @@ guarantee(
   },
 );
 
+test('a block finds its open callback in a record whose results are encoded', async () => {
+  captureWarnings();
+  const library = await loadLibrary();
+  const { run, lock } = open(library);
+  const defaultSerdes = {
+    serialize: async (value: unknown) => btoa(JSON.stringify([value])),
+    deserialize: async (text = btoa('[]')) => JSON.parse(atob(text))[0] ?? undefined,
+  };
+  const race: Branch = (context) =>
+    Promise.race([context.waitForCallback(async () => undefined), context.wait({ minutes: 1 })]);
+  const { result } = await run((holdfast, context) => {
+    context.configureSerdes({ defaultSerdes });
+    return bindUse(library, holdfast)(context, async (context) => {
+      await context.runInChildContext(race);
+      return context.wait({ minutes: 1 }).then(() => 'done');
+    });
+  });
+  expect([result, (await lock.explain()).holders.length]).toEqual(['done', 1]);
+});
+
 test('a block frees its lock after the submitter of a callback has failed', async () => {
   const { block, lock } = open(await loadLibrary());
   const submit = () => Promise.reject(new Error('no'));

@@ -92,7 +92,7 @@ export const DURABLE_MUTANTS = [
     name: 'durable-finished-invoke-hides-an-open-one',
     realBug: 'the replay of a finished invoke is taken for that of one that still runs',
     file: 'lib/durable/history.ts',
-    find: '0 : replayed.length;',
-    replace: '0 : open.length;',
+    find: 'own.filter(isReplayed).length',
+    replace: 'open.length',
   },
 ] as const satisfies readonly Mutant[];

@@ -164,6 +164,13 @@ export const SCOPE_MUTANTS = [
     replace: '',
   },
   {
+    name: 'reentrant-call-outlives-other-locks',
+    realBug: 'a sibling throws, and a second lock is freed under a reentrant call of the first',
+    file: BODY,
+    find: 'other.waitFor(inner, closeTimeoutMs);',
+    replace: ';',
+  },
+  {
     name: 'successor-keeps-the-permit',
     realBug: 'a task that starts its successor keeps the permit for which that waits',
     file: 'lib/hold/callback.ts',

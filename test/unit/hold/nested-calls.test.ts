@@ -206,3 +206,21 @@ test('a once() in the background does not keep the lock for which its other call
   expect(stage.clock.monotonicMs()).toBeLessThan(2_000);
   await stage.advance(1_000);
 });
+
+guarantee(
+  'a lock stays under a reentrant call of another lock',
+  { without: 'reentrant-call-outlives-other-locks' },
+  async (library) => {
+    const { stage, a, b } = openStage(library);
+    let hasEnded = false;
+    const work = () => sleep(stage.clock, 5_000).then(() => (hasEnded = true));
+    const save = () => a.lock('account').using(work, { reentrant: true });
+    const first = a
+      .lock('account')
+      .using(() => a.lock('ledger').using(() => Promise.all([save(), fail()])));
+    const ended = first.catch(String);
+    await stage.advance(200);
+    const [isLater] = await stage.run(Promise.all([b.lock('ledger').using(() => hasEnded), ended]));
+    return isLater;
+  },
+);
