@@ -17,7 +17,13 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
     const call = async (): Promise<Awaited<Result>> => {
       const invocation = runtime.client.invocations.current as Invocation;
       invocation.event = event;
-      const result = await handler(event, context, ...rest);
+      let result: Awaited<Result>;
+      try {
+        result = await handler(event, context, ...rest);
+      } finally {
+        // The rows that it has used keep the invocation in memory for long.
+        invocation.event = undefined;
+      }
       const status = findDurableStatus(event, result);
       const failure = status === 'PENDING' ? refuseSuspension(runtime, invocation) : undefined;
       invocation.endsExecution =

@@ -62,7 +62,7 @@ export class Invocation {
   exit: 'returned' | 'threw' | undefined;
   /** True once the wrapper has returned. */
   hasReturned = false;
-  /** The event of a wrapped handler. In a durable execution, it has the record so far. */
+  /** The event of a wrapped handler, while that runs. In a durable execution, it has the record so far. */
   event: unknown;
   /** True if a durable execution has succeeded or failed in it, so that no replay follows. */
   endsExecution = false;

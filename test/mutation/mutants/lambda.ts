@@ -54,6 +54,13 @@ export const LAMBDA_MUTANTS = [
     replace: '',
   },
   {
+    name: 'event-kept',
+    realBug: 'a function that names its locks after its events keeps a thousand of those in memory',
+    file: 'lib/api/handler.ts',
+    find: 'invocation.event = undefined;',
+    replace: '',
+  },
+  {
     name: 'grant-taken-for-forgotten',
     realBug:
       'a handler ends between the grant and the start of a callback, and stops that callback',

@@ -105,3 +105,21 @@ guarantee(
     return [...outcomes].join() === 'false';
   },
 );
+
+guarantee(
+  'an invocation that is over does not keep its event in memory',
+  { without: 'event-kept' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const invocations: ({ readonly event: unknown } | undefined)[] = [];
+    const fn = table.function('fn', ({ holdfast }) =>
+      holdfast.handler(() =>
+        holdfast
+          .lock('it')
+          .using(({ grant }) => invocations.push(grant.row.client.invocations.current)),
+      ),
+    );
+    await table.clock.run(fn.invoke({ body: 'large' }));
+    return invocations[0] !== undefined && invocations[0].event === undefined;
+  },
+);
