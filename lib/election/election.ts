@@ -1,5 +1,4 @@
 import { isInterruption, runWith } from '../hold/body.ts';
-import { Callback } from '../hold/callback.ts';
 import type { HeldRow } from '../hold/held-row.ts';
 import {
   type AcquireOptions,
@@ -8,6 +7,7 @@ import {
   type HoldStatus,
 } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
+import { NestedCall } from '../hold/nested-call.ts';
 import { checkName, checkValue, type ObserveOptions } from '../runtime/options.ts';
 import { outlast } from '../table/outlast.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
@@ -101,12 +101,13 @@ export class Election {
       stop.signal.throwIfAborted();
       return body(leadership);
     };
-    const serveTerms = async () => {
+    const serveTerms = async (call: NestedCall) => {
       while (true) {
         const leadership = await this.#campaignThroughFaults(value, options, stop.signal);
         const stopListening = onAbort([options.signal], (reason) => leadership.close(reason));
         try {
-          return await runWith(client.clock, leadership, start, [leadership]);
+          const work = () => call.work(() => start(leadership));
+          return await runWith(client.clock, leadership, work, [leadership]);
         } catch (error) {
           if (leadership.grant.loss === undefined) throw error;
           if (!isInterruption(error, leadership.signal)) {
@@ -119,7 +120,7 @@ export class Election {
       }
     };
     try {
-      return await Callback.runCall(serveTerms);
+      return await NestedCall.run(this.#holds.runtime, { name: this.#row.name }, serveTerms);
     } catch (error) {
       if (!isInterruption(error, stop.signal)) throw error;
       return undefined;

@@ -1,3 +1,4 @@
+import { NestedCall } from '../hold/nested-call.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
@@ -155,7 +156,8 @@ export class Balancer {
   async using<Result>(work: (member: GroupMember) => Promise<Result> | Result): Promise<Result> {
     const pick = this.pick();
     try {
-      const result = await work(pick.member);
+      const run = async () => work(pick.member);
+      const result = await NestedCall.runPlain(this.#runtime, `group '${this.#group}'`, run);
       pick.done();
       return result;
     } catch (error) {

@@ -6,7 +6,7 @@ const CURRENT = sharedByCopies('callback', () => new AsyncLocalStorage<object>()
 
 /**
  * A function that runs under holds, such as that of `using`: work that the library can see. It is
- * under way until it has settled, and so have the calls of `using`, `once` and `transact` that it has
+ * under way until it has settled, and so have the calls with functions of their own that it has
  * made: a race, a throwing sibling or a signal can end it before them.
  *
  * Members that others use aren't private, because they may be of another copy of the package.
@@ -48,15 +48,9 @@ export class Callback<Held> {
     return around;
   }
 
-  /** Runs a call that has a function, so that no handler's return takes its wait for forgotten. */
-  static runCall<Held, Result>(run: (call: Callback<Held>) => Promise<Result>): Promise<Result> {
-    const call = new Callback<Held>([]);
-    call.#isCall = true;
-    return call.run(() => run(call));
-  }
-
   /**
-   * Like {@link runCall}, and keeps the callbacks around the call under way until its end.
+   * Runs a call that has a function, and keeps the callbacks around it under way until its end. No
+   * handler's return takes its wait for forgotten.
    *
    * @param isExempt true for a hold whose callback need not wait
    */
@@ -65,12 +59,12 @@ export class Callback<Held> {
     run: (call: Callback<Held>) => Promise<Result>,
     isExempt: (hold: Held) => boolean = () => false,
   ): Promise<Result> {
-    return Callback.runCall<Held, Result>((call) => {
-      for (const outer of Callback.around<Held>()) {
-        if (!outer.holds.some(isExempt)) outer.waitFor(call, patienceMs);
-      }
-      return run(call);
-    });
+    const call = new Callback<Held>([]);
+    call.#isCall = true;
+    for (const outer of Callback.around<Held>()) {
+      if (!outer.holds.some(isExempt)) outer.waitFor(call, patienceMs);
+    }
+    return call.run(() => run(call));
   }
 
   /** Call it where the library catches the error of a program's function. */

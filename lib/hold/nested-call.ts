@@ -22,7 +22,7 @@ interface Terms {
 }
 
 /**
- * A call of `using` or `once`, which keeps the callbacks around it under way. If one of them returns
+ * A call such as `using` or `once`, which keeps the callbacks around it under way. If one of them returns
  * first, the call may be meant for the background, where it can last for hours, or wait for a process
  * that waits for the outer lock. So that callback waits only for a moment.
  */
@@ -39,6 +39,15 @@ export class NestedCall {
   ): Promise<Result> {
     const start = (call: Callback<Hold>) => run(new NestedCall(runtime, name, call));
     return Callback.nest(runtime.closeTimeoutMs, start, isSame);
+  }
+
+  /** For a call whose function gets no hold. Outside of callbacks, it costs next to nothing. */
+  static runPlain<Result>(
+    runtime: Runtime,
+    name: string,
+    run: () => Promise<Result>,
+  ): Promise<Result> {
+    return Callback.around().length === 0 ? run() : NestedCall.run(runtime, { name }, run);
   }
 
   private constructor({ client, closeTimeoutMs }: Runtime, name: string, call: Callback<Hold>) {

@@ -1,3 +1,4 @@
+import { NestedCall } from '../hold/nested-call.ts';
 import { checkName } from '../runtime/options.ts';
 import type { HoldfastInstance, Runtime } from '../runtime/runtime.ts';
 import { lastingRuntimeOf } from '../runtime/runtime.ts';
@@ -95,7 +96,8 @@ export class Quota {
     const giveUpMs = timeoutMs === undefined ? undefined : timeoutMs + client.requestTimeoutMs;
     const giveUp = deriveDeadline(client.clock, giveUpMs, silent, options.signal, closing);
     const timeout = deriveDeadline(client.clock, timeoutMs, () => timedOut());
-    const using = this.#use(units, call, { signal: giveUp.signal, timeout: timeout.signal });
+    const use = () => this.#use(units, call, { signal: giveUp.signal, timeout: timeout.signal });
+    const using = NestedCall.runPlain(this.#runtime, this.#name, use);
     this.#runtime.track(using);
     return using.finally(() => {
       giveUp.dispose();

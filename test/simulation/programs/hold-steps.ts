@@ -98,11 +98,9 @@ async function using(step: Using, scope: Scope): Promise<void> {
   let held: Held | undefined;
   let terms = 0;
   world.usedResources.add(resource);
-  // `lead` is a long-running call, for which nothing waits.
-  const nested = name === 'using' ? new NestedCall(scope) : undefined;
-  const inner = nested?.scope ?? scope;
-  nested?.noteOwn(claimsAwaited(resource).map(({ row }) => row));
-  NestedCall.noteRequest(inner, claimsAwaited(resource));
+  const nested = new NestedCall(scope);
+  if (name === 'using') nested.noteOwn(claimsAwaited(resource).map(({ row }) => row));
+  NestedCall.noteRequest(nested.scope, claimsAwaited(resource));
   const result = await withOptions(scope, limit, (options) => {
     const callback = async (hold: AnyHold) => {
       terms += 1;
@@ -110,12 +108,12 @@ async function using(step: Using, scope: Scope): Promise<void> {
       if (resource === 'leader' && options.signal) {
         for (const tenure of held.tenures) tenure.stopSignal = options.signal;
       }
-      await runCallback(terms > TERMS_MAX ? [] : step.body, inner, held).finally(nested?.end);
+      await runCallback(terms > TERMS_MAX ? [] : step.body, nested.scope, held).finally(nested.end);
       return held;
     };
     const opened = open(world.library, instance.holdfast, resource);
     return world.calls.make({ name, span, expects, timeoutMs: options.timeoutMs }, () =>
-      opened.using(callback, options, { reentrant: isReentrant }).finally(nested?.end),
+      opened.using(callback, options, { reentrant: isReentrant }).finally(nested.end),
     );
   });
   const what = `${name} of ${instance.host.label}`;

@@ -17,7 +17,7 @@ interface Caller {
   readonly calls: readonly NestedCall[];
 }
 
-/** A call of `using`, `once` or `transact`. It relies on the holds of the callbacks around it. */
+/** A call of `using`, `lead`, `once` or `transact`. It relies on the holds of the callbacks around it. */
 export class NestedCall<Scope extends Caller = Caller> {
   /** The scope of its function. */
   readonly scope: Scope;

@@ -17,6 +17,9 @@ const CALLS = {
   'several locks': (library, holdfast, work) => library.locks(holdfast, ['x', 'y']).using(work),
   shards: (library, holdfast, work) =>
     library.semaphore(holdfast, 'pool', { permits: 4, shards: 2 }).using(work),
+  'lead()': (_, holdfast, work) => holdfast.election('chief').lead('me', work),
+  'a quota': (library, holdfast, work) =>
+    library.quota(holdfast, 'api', { limit: 10, perMs: 1_000 }).use(1, work),
   'once()': (library, holdfast, work) => library.once(holdfast, 'deposit', work),
   onCommit: (library, holdfast, work) =>
     library.transactions(holdfast, { tables: { items: ['id'] } }).transact((tx) => {
@@ -222,5 +225,21 @@ guarantee(
     await stage.advance(200);
     const [isLater] = await stage.run(Promise.all([b.lock('ledger').using(() => hasEnded), ended]));
     return isLater;
+  },
+);
+
+guarantee(
+  'a lock stays under the request of a balancer',
+  { without: 'nested-call-outlives-the-lock' },
+  async (library) => {
+    const { stage, a, b } = openStage(library);
+    await stage.run(library.group(b, 'servers').join({ address: 'b' }));
+    const servers = library.group(a, 'servers');
+    await stage.run(servers.follow());
+    let hasEnded = false;
+    const work = () => sleep(stage.clock, 5_000).then(() => (hasEnded = true));
+    const run = () => Promise.all([servers.balancer().using(work), fail()]);
+    await stage.run(a.lock('account').using(run).catch(String));
+    return stage.run(b.lock('account').using(() => hasEnded));
   },
 );
