@@ -1,5 +1,6 @@
 import type { Runtime } from '../runtime/runtime.ts';
-import { checkWhole, type WaitOptions } from '../util/option-checks.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
+import { checkWait, checkWhole, type WaitOptions } from '../util/option-checks.ts';
 import { Meeting } from './meeting.ts';
 import type { Row } from './rows.ts';
 
@@ -16,6 +17,17 @@ export interface ArriveOptions extends WaitOptions {
    * that died while waiting resumes its place instead of being counted twice.
    */
   readonly id: string;
+}
+
+/** Options of {@link Barrier.arrive}. */
+export interface RoundOptions extends ArriveOptions {
+  /**
+   * Number of the round, from 0. If that has opened, as for a party that has restarted since, the
+   * call returns at once.
+   *
+   * @default the round that has yet to open
+   */
+  readonly round?: number | undefined;
 }
 
 /**
@@ -48,11 +60,23 @@ export class Barrier {
    * Arrives, and waits for all other parties. Returns the number of the round, which grows. Costs
    * one read and one write to arrive, and half a read unit for each poll.
    *
-   * @throws `acquire-timeout`, the reason of `signal`, `count-mismatch`, and the errors of
-   *   `Lock.acquire`
+   * @throws `acquire-timeout`, the reason of `signal`, `count-mismatch`, `invalid-argument` for a
+   *   `round` that has not begun, and the errors of `Lock.acquire`
    */
-  async arrive(options: ArriveOptions): Promise<number> {
-    return this.#meeting.attend(options, { mayCome: () => true });
+  async arrive(options: RoundOptions): Promise<number> {
+    checkWait(options, 'id', 'round');
+    const { round, ...rest } = options;
+    if (round === undefined) return this.#meeting.attend(rest, { mayCome: () => true });
+    checkWhole('round', round, 0, Number.MAX_SAFE_INTEGER);
+    const mayCome = ({ generation }: Row) => {
+      if (generation === round) return true;
+      throw new InvalidArgumentError('round', `${generation}, which has yet to open`, round);
+    };
+    await this.#meeting.attend(rest, {
+      mayCome,
+      hasPassed: ({ generation }) => generation > round,
+    });
+    return round;
   }
 
   /**

@@ -5,7 +5,13 @@ import { Barrier, type BarrierOptions, DoubleBarrier } from './barrier.ts';
 import { Latch, type LatchOptions } from './latch.ts';
 
 export type { WaitOptions } from '../util/option-checks.ts';
-export type { ArriveOptions, Barrier, BarrierOptions, DoubleBarrier } from './barrier.ts';
+export type {
+  ArriveOptions,
+  Barrier,
+  BarrierOptions,
+  DoubleBarrier,
+  RoundOptions,
+} from './barrier.ts';
 export type { Latch, LatchOptions } from './latch.ts';
 export type { CountDownResult } from './meeting.ts';
 

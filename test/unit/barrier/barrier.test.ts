@@ -4,6 +4,22 @@ import { guarantee } from '../../mutation/control.ts';
 import { Call } from '../../support/call.ts';
 import { coming, Meetings } from '../../support/meetings.ts';
 
+test('a party that restarts after its round has opened does not count for the next', async () => {
+  const stage = new Meetings();
+  const [a, b, restarted] = await stage.processes('a', 'b', 'restarted');
+  void stage.barrier(a, 2).arrive({ id: 'a', round: 0 });
+  await stage.advance(100);
+  a.clock.stop();
+  expect(await stage.run(stage.barrier(b, 2).arrive({ id: 'b', round: 0 }))).toBe(0);
+  const barrier = stage.barrier(restarted, 2);
+  expect(await stage.run(barrier.arrive({ id: 'a', round: 0 }))).toBe(0);
+  expect(await stage.run(barrier.waiting())).toBe(0);
+  const early = stage.run(barrier.arrive({ id: 'a', round: 2 }));
+  await expect(early).rejects.toMatchObject({ code: 'invalid-argument', argument: 'round' });
+  const next = [barrier.arrive({ id: 'a', round: 1 }), stage.barrier(b, 2).arrive({ id: 'b' })];
+  expect(await stage.run(Promise.all(next))).toEqual([1, 1]);
+});
+
 guarantee(
   'a barrier: a repeated arrival does not count a party that has left',
   { without: 'meeting-counts-requests' },
