@@ -41,13 +41,15 @@ export class NestedCall {
     return Callback.nest(runtime.closeTimeoutMs, start, isSame);
   }
 
-  /** For a call whose function gets no hold. Outside of callbacks, it costs next to nothing. */
+  /** For a call whose function gets no hold. Outside of callbacks and invocations, it costs next to nothing. */
   static runPlain<Result>(
     runtime: Runtime,
     name: string,
     run: () => Promise<Result>,
   ): Promise<Result> {
-    return Callback.around().length === 0 ? run() : NestedCall.run(runtime, { name }, run);
+    const isAlone =
+      Callback.around().length === 0 && runtime.client.invocations.current === undefined;
+    return isAlone ? run() : NestedCall.run(runtime, { name }, run);
   }
 
   private constructor({ client, closeTimeoutMs }: Runtime, name: string, call: Callback<Hold>) {
@@ -74,13 +76,15 @@ export class NestedCall {
   /** Runs the program's function. Call it from the callback that has the call's hold. */
   async work<Result>(body: () => Promise<Result> | Result): Promise<Result> {
     // A signal can end the call before its function, and that before the calls that it has made.
-    this.#call.extendUntil((Callback.around()[0] as Callback<unknown>).ended);
+    const { ended, holds } = Callback.around<Hold>()[0] as Callback<Hold>;
+    this.#call.extendUntil(ended);
     try {
       return await body();
     } finally {
       // Otherwise, in a chain of calls that start each other, the first would wait for the last.
-      this.#hasWorked = true;
-      this.#endGraces();
+      // After a loss, `lead` and `once` run their function again.
+      this.#hasWorked = holds.every(({ grant }) => grant.loss === undefined);
+      if (this.#hasWorked) this.#endGraces();
     }
   }
 

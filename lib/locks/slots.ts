@@ -1,7 +1,9 @@
+import { runWith } from '../hold/body.ts';
 import { findDead } from '../hold/decide.ts';
 import { Hold, type HoldParts } from '../hold/hold.ts';
 import { checkLease, type HolderInfo, type LeaseOptions, statusOf } from '../hold/holdable.ts';
 import type { Holds } from '../hold/holds.ts';
+import { NestedCall } from '../hold/nested-call.ts';
 import { type Row, rowOf } from '../hold/rows.ts';
 import { stringOf } from '../table/attribute.ts';
 import type { Resource } from '../table/client.ts';
@@ -119,6 +121,25 @@ export class Slots {
       if (free.length > 0 && reads < READS_MAX) continue;
       throw new SlotsFullError(this.name, this.size, holdersOf(rows));
     }
+  }
+
+  /**
+   * Takes a slot, runs `body`, releases the slot and returns the result of `body`.
+   *
+   * @throws whatever `body` throws, `hold-ended` if `body` succeeded although the slot was lost, and
+   *   the errors of {@link acquire}
+   */
+  async using<Result>(
+    body: (slot: Slot) => Promise<Result> | Result,
+    options: LeaseOptions = {},
+  ): Promise<Result> {
+    const { runtime } = this.#holds;
+    const isSame = (hold: Hold) =>
+      hold instanceof Slot && hold.grant.row.resource.name === this.name;
+    return NestedCall.run(runtime, { name: this.#title, isSame }, async (call) => {
+      const slot = await this.acquire(options);
+      return runWith(runtime.client.clock, slot, () => call.work(() => body(slot)), [slot]);
+    });
   }
 
   /** Lists the holders of all slots. Some of them may have died. Costs one query. */

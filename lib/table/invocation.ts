@@ -187,6 +187,7 @@ export class Invocations {
   #fallback: Invocation | undefined;
   /** Invocations whose work goes on after their wrapper has returned, beside other handlers. */
   readonly #lingering = new Set<Invocation>();
+  readonly #begun = new WeakMap<Invocation, { context: InvocationContext; leftMs: number }>();
   #background: Invocation | undefined;
   /** The invocation whose wrapper has returned in this turn of the event loop, before a freeze. */
   #returning: Invocation | undefined;
@@ -257,11 +258,21 @@ export class Invocations {
 
   /** Starts an invocation whose end is not reported. Has no effect inside a wrapped handler. */
   begin(context: InvocationContext): void {
-    const invocation = this.#create(remainingMsOf(context), { isWrapped: false });
-    if (this.current?.isWrapped) return;
+    const leftMs = remainingMsOf(context);
+    if (this.current?.isWrapped || this.#isRepeated(context, leftMs)) return;
+    const invocation = this.#create(leftMs, { isWrapped: false });
+    this.#begun.set(invocation, { context, leftMs });
     this.#fallback = invocation;
     if (this.platform.overlaps) SCOPES.enterWith(this.#scopesWith(invocation));
     else if (!this.isRunning) this.#thaw();
+  }
+
+  /** A helper may report the running invocation again. Tests use one context for many, with full time. */
+  #isRepeated(context: InvocationContext, leftMs: number): boolean {
+    const { current } = this;
+    const first = current && this.#begun.get(current);
+    if (current === undefined || first?.context !== context) return false;
+    return leftMs < first.leftMs && Math.abs(current.remainingMs() - leftMs) < RESERVE_MS.request;
   }
 
   /** Runs a handler as an invocation, and then waits up to `cleanupMs` for its work. */

@@ -54,6 +54,13 @@ export const LAMBDA_MUTANTS = [
     replace: '',
   },
   {
+    name: 'repeated-begin-ends-the-holds',
+    realBug: 'a helper calls beginInvocation again, and the holds of its own invocation are lost',
+    file: 'lib/table/invocation.ts',
+    find: ' || this.#isRepeated(context, leftMs)',
+    replace: '',
+  },
+  {
     name: 'event-kept',
     realBug: 'a function that names its locks after its events keeps a thousand of those in memory',
     file: 'lib/api/handler.ts',

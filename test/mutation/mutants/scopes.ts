@@ -181,8 +181,15 @@ export const SCOPE_MUTANTS = [
     name: 'chain-waits-for-its-end',
     realBug: 'each page starts the next under a lock of its own, and keeps that for a second',
     file: 'lib/hold/nested-call.ts',
-    find: 'this.#hasWorked = true;\n      this.#endGraces();',
-    replace: '',
+    find: 'holds.every(({ grant }) => grant.loss === undefined)',
+    replace: 'false',
+  },
+  {
+    name: 'second-term-left-behind',
+    realBug: 'a lock is freed at once under a leader that has lost its leadership before',
+    file: 'lib/hold/nested-call.ts',
+    find: 'holds.every(({ grant }) => grant.loss === undefined)',
+    replace: 'true',
   },
   {
     name: 'background-call-keeps-the-lock',

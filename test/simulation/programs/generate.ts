@@ -242,13 +242,13 @@ function holdStep(
   if (name === 'end') {
     return record({ kind: kind(name), resource: of(resource), isImmediate: fc.boolean() });
   }
-  if (name === 'using' && resource !== 'slot') {
+  if (name === 'using') {
     const isReentrant = place.held === undefined ? rarely : of(true, true, false);
     return record({
       kind: kind(name),
       resource: of(resource),
-      isReentrant,
-      limit: limit(place),
+      isReentrant: resource === 'slot' ? of(false) : isReentrant,
+      limit: resource === 'slot' ? of(undefined) : limit(place),
       body,
     });
   }

@@ -95,11 +95,12 @@ async function using(step: Using, scope: Scope): Promise<void> {
   // A reentrant call gets another call's hold, which that may have given up.
   const expects = isReentrant && scope.callbacks.length > 0 ? ['hold-ended'] : [];
   if (scope.callbacks.length > 0) expects.push('already-held');
+  if (resource === 'slot') expects.push('slots-full');
   let held: Held | undefined;
   let terms = 0;
   world.usedResources.add(resource);
   const nested = new NestedCall(scope);
-  if (name === 'using') nested.noteOwn(claimsAwaited(resource).map(({ row }) => row));
+  if (name === 'using') nested.noteOwn(rowsBehind(resource));
   NestedCall.noteRequest(nested.scope, claimsAwaited(resource));
   const result = await withOptions(scope, limit, (options) => {
     const callback = async (hold: AnyHold) => {

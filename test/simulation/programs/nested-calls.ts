@@ -32,8 +32,9 @@ export class NestedCall<Scope extends Caller = Caller> {
   }
 
   /** A call with a hold of its own doesn't rely on an outer one of the same resource. */
-  noteOwn(rows: readonly string[]): void {
-    for (const tenure of this.#kept) if (rows.includes(tenure.claim.row)) this.#letGo(tenure);
+  noteOwn(resources: readonly unknown[]): void {
+    for (const tenure of this.#kept)
+      if (resources.includes(tenure.claim.resource)) this.#letGo(tenure);
   }
 
   /** Code that would be refused doesn't rely on the holds of callbacks that have ended. */

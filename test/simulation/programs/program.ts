@@ -84,7 +84,7 @@ export type HoldStep =
 /** For the leader, `lead`. */
 export interface Using {
   readonly kind: 'using';
-  readonly resource: Exclude<Resource, 'slot'>;
+  readonly resource: Resource;
   readonly isReentrant: boolean;
   readonly limit: Limit | undefined;
   readonly body: Body;

@@ -111,7 +111,7 @@ export function open(library: Library, holdfast: Holdfast, resource: Resource): 
       return {
         acquire,
         tryAcquire: acquire,
-        using: () => Promise.reject(new RangeError('slots have no using()')),
+        using: (body, { leaseMs }) => workers.using(body, { leaseMs }),
         explain: async () => ({ holders: await workers.holders(), waiting: [] }),
       };
     }

@@ -64,6 +64,7 @@ const LOCKS: Subjects = {
     QUIET,
   ),
   'Slots.acquire': on(slots, (it) => it.acquire()),
+  'Slots.using': on(slots, (it) => it.using(() => undefined)),
   'Slots.holders': on(slots, (it) => it.holders()),
   endings: direct(({ lib, holdfast }) => lib.endings(holdfast, 'it')),
   exportHold: onEach(hold, (it, { lib }) => lib.exportHold(it)),

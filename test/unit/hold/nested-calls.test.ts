@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Holdfast } from '../../../lib/index.ts';
+import type { Hold, Holdfast } from '../../../lib/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
+import { createDeferred } from '../../../lib/util/deferred.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage.ts';
@@ -17,6 +18,8 @@ const CALLS = {
   'several locks': (library, holdfast, work) => library.locks(holdfast, ['x', 'y']).using(work),
   shards: (library, holdfast, work) =>
     library.semaphore(holdfast, 'pool', { permits: 4, shards: 2 }).using(work),
+  'a slot': (library, holdfast, work) =>
+    library.slots(holdfast, 'workers', { size: 2 }).using(work),
   'lead()': (_, holdfast, work) => holdfast.election('chief').lead('me', work),
   'a quota': (library, holdfast, work) =>
     library.quota(holdfast, 'api', { limit: 10, perMs: 1_000 }).use(1, work),
@@ -241,5 +244,29 @@ guarantee(
     const run = () => Promise.all([servers.balancer().using(work), fail()]);
     await stage.run(a.lock('account').using(run).catch(String));
     return stage.run(b.lock('account').using(() => hasEnded));
+  },
+);
+
+guarantee(
+  'a lock stays for a moment under the second term of a leader',
+  { without: 'second-term-left-behind' },
+  async (library) => {
+    const { stage, a, b } = openStage(library);
+    let terms = 0;
+    let hasEnded = false;
+    const secondTerm = createDeferred<void>();
+    const serve = async (leadership: Hold) => {
+      if (++terms === 1) throw await leadership.whenEnded();
+      secondTerm.resolve();
+      await sleep(stage.clock, 500);
+      hasEnded = true;
+    };
+    const run = () => Promise.race([a.election('chief').lead('a', serve), secondTerm.promise]);
+    const first = a.lock('account').using(run);
+    await stage.advance(200);
+    const { holders } = await stage.run(b.election('chief').explain());
+    await stage.run(b.election('chief').end(`${holders[0]?.id}`));
+    await stage.run(first);
+    return hasEnded;
   },
 );

@@ -123,3 +123,44 @@ guarantee(
     return invocations[0] !== undefined && invocations[0].event === undefined;
   },
 );
+
+guarantee(
+  'a second beginInvocation() of one invocation leaves its holds alone',
+  { without: 'repeated-begin-ends-the-holds' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const fn = table.function('fn', ({ holdfast }) => async (_: unknown, context) => {
+      holdfast.beginInvocation(context);
+      const work = () => holdfast.beginInvocation(context);
+      return holdfast
+        .lock('it')
+        .using(work)
+        .then(() => 'done', codeOf);
+    });
+    return (await table.clock.run(fn.invoke({}))) === 'done';
+  },
+);
+
+guarantee(
+  'a slot stays under its function when a sibling throws in the handler',
+  { without: 'exit-releases-under-work' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    let isHeld = false;
+    const fn = table.function('fn', ({ holdfast, sleep }) =>
+      holdfast.handler(() => {
+        const workers = library.slots(holdfast, 'workers', { size: 1 });
+        const work = async ({ number }: { readonly number: number }) => {
+          await sleep(2_000);
+          isHeld = (await workers.holders())[0]?.number === number;
+        };
+        return Promise.all([
+          workers.using(work),
+          sleep(100).then(() => Promise.reject(new Error('no'))),
+        ]);
+      }),
+    );
+    await table.clock.run(fn.invoke({}).catch(() => undefined));
+    return isHeld;
+  },
+);
