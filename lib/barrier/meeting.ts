@@ -154,8 +154,8 @@ export class Meeting {
   ): Promise<number> {
     const retry = this.#runtime.retrying(this.#name, { signal: arrival }).loop();
     const row = await this.read(retry);
-    if (rules.hasPassed?.(row)) return row.generation - 1;
     const party = await this.#come(id, row, rules, retry);
+    if (typeof party === 'number') return party;
     // The table has responded, so a timeout before the first poll is not due to an outage.
     wait.retry.responded();
     try {
@@ -170,8 +170,13 @@ export class Meeting {
     return party.generation;
   }
 
-  /** Counts a party in. */
-  async #come(id: string, seen: Row, { mayCome }: Admission, retry: RetryLoop): Promise<Party> {
+  /** Counts a party in, or returns the generation that has let it through already. */
+  async #come(
+    id: string,
+    seen: Row,
+    { mayCome, hasPassed }: Admission,
+    retry: RetryLoop,
+  ): Promise<Party | number> {
     const { change } = this.#newParty(0);
     let sent: Party | undefined;
     try {
@@ -183,6 +188,7 @@ export class Meeting {
         const hasMet = sent !== undefined && sent.generation < generation;
         const isOwn = own?.change === change || (hasMet && own?.generation === sent?.generation);
         if (own !== undefined && isOwn) return own;
+        if (hasPassed?.(row)) return generation - 1;
         if (!mayCome(row)) throw this.#error('not-a-party', `'${id}' is not inside`);
         sent = { generation, change };
         const step = own?.generation === generation ? BACK : NEW;

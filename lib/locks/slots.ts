@@ -134,9 +134,7 @@ export class Slots {
     options: LeaseOptions = {},
   ): Promise<Result> {
     const { runtime } = this.#holds;
-    const isSame = (hold: Hold) =>
-      hold instanceof Slot && hold.grant.row.resource.name === this.name;
-    return NestedCall.run(runtime, { name: this.#title, isSame }, async (call) => {
+    return NestedCall.run(runtime, { name: this.#title }, async (call) => {
       const slot = await this.acquire(options);
       return runWith(runtime.client.clock, slot, () => call.work(() => body(slot)), [slot]);
     });

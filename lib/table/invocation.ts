@@ -187,7 +187,7 @@ export class Invocations {
   #fallback: Invocation | undefined;
   /** Invocations whose work goes on after their wrapper has returned, beside other handlers. */
   readonly #lingering = new Set<Invocation>();
-  readonly #begun = new WeakMap<Invocation, { context: InvocationContext; leftMs: number }>();
+  readonly #begun = new WeakMap<InvocationContext, { invocation: Invocation; leftMs: number }>();
   #background: Invocation | undefined;
   /** The invocation whose wrapper has returned in this turn of the event loop, before a freeze. */
   #returning: Invocation | undefined;
@@ -259,20 +259,23 @@ export class Invocations {
   /** Starts an invocation whose end is not reported. Has no effect inside a wrapped handler. */
   begin(context: InvocationContext): void {
     const leftMs = remainingMsOf(context);
-    if (this.current?.isWrapped || this.#isRepeated(context, leftMs)) return;
-    const invocation = this.#create(leftMs, { isWrapped: false });
-    this.#begun.set(invocation, { context, leftMs });
+    if (this.current?.isWrapped) return;
+    const known = this.#findRepeated(context, leftMs);
+    const invocation = known ?? this.#create(leftMs, { isWrapped: false });
+    if (known === undefined) this.#begun.set(context, { invocation, leftMs });
     this.#fallback = invocation;
     if (this.platform.overlaps) SCOPES.enterWith(this.#scopesWith(invocation));
-    else if (!this.isRunning) this.#thaw();
+    else if (!this.isRunning && known === undefined) this.#thaw();
   }
 
   /** A helper may report the running invocation again. Tests use one context for many, with full time. */
-  #isRepeated(context: InvocationContext, leftMs: number): boolean {
-    const { current } = this;
-    const first = current && this.#begun.get(current);
-    if (current === undefined || first?.context !== context) return false;
-    return leftMs < first.leftMs && Math.abs(current.remainingMs() - leftMs) < RESERVE_MS.request;
+  #findRepeated(context: InvocationContext, leftMs: number): Invocation | undefined {
+    const first = this.#begun.get(context);
+    if (first === undefined || leftMs >= first.leftMs) return undefined;
+    const { invocation } = first;
+    return Math.abs(invocation.remainingMs() - leftMs) < RESERVE_MS.request
+      ? invocation
+      : undefined;
   }
 
   /** Runs a handler as an invocation, and then waits up to `cleanupMs` for its work. */

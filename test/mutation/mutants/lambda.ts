@@ -57,8 +57,8 @@ export const LAMBDA_MUTANTS = [
     name: 'repeated-begin-ends-the-holds',
     realBug: 'a helper calls beginInvocation again, and the holds of its own invocation are lost',
     file: 'lib/table/invocation.ts',
-    find: ' || this.#isRepeated(context, leftMs)',
-    replace: '',
+    find: 'this.#findRepeated(context, leftMs)',
+    replace: 'undefined',
   },
   {
     name: 'event-kept',

@@ -100,7 +100,7 @@ async function using(step: Using, scope: Scope): Promise<void> {
   let terms = 0;
   world.usedResources.add(resource);
   const nested = new NestedCall(scope);
-  if (name === 'using') nested.noteOwn(rowsBehind(resource));
+  if (name === 'using' && resource !== 'slot') nested.noteOwn(rowsBehind(resource));
   NestedCall.noteRequest(nested.scope, claimsAwaited(resource));
   const result = await withOptions(scope, limit, (options) => {
     const callback = async (hold: AnyHold) => {

@@ -20,6 +20,13 @@ test('a party that restarts after its round has opened does not count for the ne
   expect(await stage.run(Promise.all(next))).toEqual([1, 1]);
 });
 
+test('a spare party passes if its round opens during its call', async () => {
+  const stage = new Meetings();
+  const parties = await stage.processes('a', 'b', 'spare');
+  const calls = parties.map((each, id) => stage.barrier(each, 2).arrive({ id: `${id}`, round: 0 }));
+  expect(await stage.run(Promise.all(calls))).toEqual([0, 0, 0]);
+});
+
 guarantee(
   'a barrier: a repeated arrival does not count a party that has left',
   { without: 'meeting-counts-requests' },

@@ -270,3 +270,16 @@ guarantee(
     return hasEnded;
   },
 );
+
+test('a slot stays under a call that takes a second one', async () => {
+  const library = await loadLibrary();
+  const { stage, a } = openStage(library);
+  const shards = library.slots(a, 'shards', { size: 2 });
+  let heldAtEnd = 0;
+  const move = async () => {
+    await sleep(stage.clock, 2_000);
+    heldAtEnd = (await shards.holders()).length;
+  };
+  await stage.run(shards.using(() => Promise.all([shards.using(move), fail()])).catch(String));
+  expect(heldAtEnd).toBe(2);
+});
