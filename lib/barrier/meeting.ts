@@ -196,8 +196,18 @@ export class Meeting {
       }
     } catch (error) {
       // The request may have taken effect without a response.
-      if (sent !== undefined) await this.#withdraw(id, sent).catch(() => undefined);
-      throw error;
+      if (sent === undefined || !(await this.#withdrawArrival(id, sent))) throw error;
+      return sent.generation;
+    }
+  }
+
+  /** Takes back an arrival without a response. Returns true if the party has met the others. */
+  async #withdrawArrival(id: string, sent: Party): Promise<boolean> {
+    try {
+      const hasOpened = await this.#withdraw(id, sent);
+      return hasOpened && (await this.read()).parties.get(id)?.change === sent.change;
+    } catch {
+      return false;
     }
   }
 

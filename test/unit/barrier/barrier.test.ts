@@ -27,6 +27,18 @@ test('a spare party passes if its round opens during its call', async () => {
   expect(await stage.run(Promise.all(calls))).toEqual([0, 0, 0]);
 });
 
+test('a party whose signal aborts passes if its unanswered arrival has opened the barrier', async () => {
+  const stage = new Meetings();
+  const [a, b] = await stage.processes('a', 'b');
+  const first = stage.barrier(a, 2).arrive({ id: 'a' });
+  await stage.advance(100);
+  b.network.onNextWrite({ kind: 'lose-answer' });
+  const controller = new AbortController();
+  stage.clock.startTimer(500, () => controller.abort());
+  const last = stage.barrier(b, 2).arrive({ id: 'b', signal: controller.signal });
+  expect(await stage.run(Promise.all([first, last]))).toEqual([0, 0]);
+});
+
 guarantee(
   'a barrier: a repeated arrival does not count a party that has left',
   { without: 'meeting-counts-requests' },
