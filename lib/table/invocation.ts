@@ -262,20 +262,20 @@ export class Invocations {
     if (this.current?.isWrapped) return;
     const known = this.#findRepeated(context, leftMs);
     const invocation = known ?? this.#create(leftMs, { isWrapped: false });
-    if (known === undefined) this.#begun.set(context, { invocation, leftMs });
-    this.#fallback = invocation;
     if (this.platform.overlaps) SCOPES.enterWith(this.#scopesWith(invocation));
-    else if (!this.isRunning && known === undefined) this.#thaw();
+    // Work that is left from an earlier invocation must not give the running one its deadline.
+    if (known !== undefined) return;
+    this.#begun.set(context, { invocation, leftMs });
+    this.#fallback = invocation;
+    if (!this.platform.overlaps && !this.isRunning) this.#thaw();
   }
 
-  /** A helper may report the running invocation again. Tests use one context for many, with full time. */
+  /** A helper may report an invocation again. Tests use one context for many, with full time. */
   #findRepeated(context: InvocationContext, leftMs: number): Invocation | undefined {
     const first = this.#begun.get(context);
     if (first === undefined || leftMs >= first.leftMs) return undefined;
     const { invocation } = first;
-    return Math.abs(invocation.remainingMs() - leftMs) < RESERVE_MS.request
-      ? invocation
-      : undefined;
+    return leftMs < invocation.remainingMs() + RESERVE_MS.request ? invocation : undefined;
   }
 
   /** Runs a handler as an invocation, and then waits up to `cleanupMs` for its work. */

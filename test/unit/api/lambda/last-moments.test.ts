@@ -1,3 +1,4 @@
+import type { InvocationContext } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { captureWarnings } from '../../../support/warnings.ts';
 
@@ -162,5 +163,27 @@ guarantee(
     );
     await table.clock.run(fn.invoke({}).catch(() => undefined));
     return isHeld;
+  },
+);
+
+guarantee(
+  'the context of an earlier invocation does not shorten the leases of a later one',
+  { without: 'repeated-begin-ends-the-holds' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const contexts: InvocationContext[] = [];
+    const fn = table.function(
+      'fn',
+      ({ holdfast }) =>
+        async (_: unknown, context) => {
+          contexts.push(context);
+          for (const each of contexts.toReversed()) holdfast.beginInvocation(each);
+          return holdfast.lock('it').using((hold) => hold.remainingMs());
+        },
+      { timeoutMs: 30_000 },
+    );
+    await table.clock.run(fn.invoke({}));
+    await table.clock.advance(25_000);
+    return (await table.clock.run(fn.invoke({}))) > 29_000;
   },
 );
