@@ -39,7 +39,8 @@ export interface RoundOptions extends ArriveOptions {
  * A party that gives up, because of its timeout or signal, is counted out in the table before its
  * call ends. If the barrier opened in the meantime, the call succeeds instead. If the table does
  * not respond within a request timeout, it throws `store-unavailable`, and the party may still
- * count. A party that *dies* while waiting still counts as arrived.
+ * count. A party that *dies* while waiting still counts as arrived, until it has resumed its place
+ * and given up.
  */
 export class Barrier {
   /** Name it was opened with. */

@@ -205,7 +205,9 @@ export class Meeting {
   async #withdrawArrival(id: string, sent: Party): Promise<boolean> {
     try {
       const hasOpened = await this.#withdraw(id, sent);
-      return hasOpened && (await this.read()).parties.get(id)?.change === sent.change;
+      // Like that, it must not be stopped by closing the instance.
+      const retry = new RetryLoop(this.#runtime.client, this.#name);
+      return hasOpened && (await this.read(retry)).parties.get(id)?.change === sent.change;
     } catch {
       return false;
     }
