@@ -14,7 +14,7 @@ import { TableClient } from '../table/client.ts';
 import { DynamoConnection } from '../table/dynamo/connection.ts';
 import { DynamoEngine } from '../table/dynamo/engine.ts';
 import type { Engine } from '../table/engine.ts';
-import { type Invocation, type InvocationContext, Invocations } from '../table/invocation.ts';
+import { type InvocationContext, Invocations } from '../table/invocation.ts';
 import { leaseLasting } from '../table/time.ts';
 import { systemClock } from '../util/clock.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
@@ -83,7 +83,7 @@ export class Holdfast implements AsyncDisposable {
       renews: !isLambda,
       defaultLeaseMs: (invocation = invocations.current) =>
         isLambda && !invocation?.isWrapped
-          ? leaseUntilDeadline(invocation)
+          ? leaseUntilDeadline(invocation && invocations.workMs(invocation))
           : defaultLeaseMs(requestTimeoutMs),
     });
     this.#holds = holdsOf(this.#runtime);
@@ -210,8 +210,8 @@ export class Holdfast implements AsyncDisposable {
 }
 
 /** Returns the lease for a hold that nothing renews. */
-function leaseUntilDeadline(invocation: Invocation | undefined): number {
-  if (invocation !== undefined) return leaseLasting(invocation.remainingMs());
+function leaseUntilDeadline(leftMs: number | undefined): number {
+  if (leftMs !== undefined) return leaseLasting(leftMs);
   const expected =
     'a lease, which nothing renews in Lambda mode outside an invocation: wrap the handler in ' +
     'holdfast.handler(), or call beginInvocation(context) at its start. In a server under the ' +

@@ -188,6 +188,8 @@ export class Invocations {
   /** Invocations whose work goes on after their wrapper has returned, beside other handlers. */
   readonly #lingering = new Set<Invocation>();
   readonly #begun = new WeakMap<InvocationContext, { invocation: Invocation; leftMs: number }>();
+  /** Of the invocations that {@link begin} has started, that with the latest deadline. */
+  #longest: Invocation | undefined;
   #background: Invocation | undefined;
   /** The invocation whose wrapper has returned in this turn of the event loop, before a freeze. */
   #returning: Invocation | undefined;
@@ -251,6 +253,12 @@ export class Invocations {
     return deriveDeadline(this.#clock, limitMs, makeReason, ...parents, this.current?.ended);
   }
 
+  /** Longest time that work in an invocation's context can last: a shared queue runs that of others. */
+  workMs(invocation: Invocation): number {
+    const other = this.platform.overlaps ? this.#longest : undefined;
+    return Math.max(invocation.remainingMs(), other?.remainingMs() ?? 0);
+  }
+
   /** Starts work that is shared between invocations. Each caller limits its own wait for it. */
   withoutDeadline<Result>(work: () => Result): Result {
     return this.current === undefined ? work() : WITHOUT_DEADLINE.run(true, work);
@@ -264,7 +272,9 @@ export class Invocations {
     const invocation = known ?? this.#create(leftMs, { isWrapped: false });
     if (this.platform.overlaps) SCOPES.enterWith(this.#scopesWith(invocation));
     // Work that is left from an earlier invocation must not give the running one its deadline.
+    this.#fallback ??= known;
     if (known !== undefined) return;
+    if (leftMs > (this.#longest?.remainingMs() ?? 0)) this.#longest = invocation;
     this.#begun.set(context, { invocation, leftMs });
     this.#fallback = invocation;
     if (!this.platform.overlaps && !this.isRunning) this.#thaw();
@@ -284,14 +294,17 @@ export class Invocations {
     handler: () => Result,
     cleanupMs: number,
   ): Promise<Awaited<Result>> {
-    const invocation = this.#create(remainingMsOf(context), { isWrapped: true });
+    const leftMs = remainingMsOf(context);
+    const invocation = this.#create(leftMs, { isWrapped: true });
+    // A framework's handler may have begun this invocation, and hold locks around this one.
+    const outer = this.#findRepeated(context, leftMs);
     // Middleware may have responded for a handler that timed out, which was then frozen.
     for (const [earlier, itsContext] of this.#running) {
       if (itsContext.getRemainingTimeInMillis() <= 0) earlier.giveUp();
     }
     if (this.#isLambda && !this.platform.overlaps && !this.isRunning) {
       this.#fallback = invocation;
-      this.#thaw();
+      if (outer === undefined) this.#thaw();
     }
     this.#running.set(invocation, context);
     onAbort([invocation.overdue], () => this.#running.delete(invocation));
@@ -307,7 +320,7 @@ export class Invocations {
       await SCOPES.run(scopes, () => this.#finish(invocation, waitMs));
       invocation.hasReturned = true;
       this.#running.delete(invocation);
-      if (this.#fallback === invocation) this.#fallback = undefined;
+      if (this.#fallback === invocation) this.#fallback = outer;
     }
   }
 

@@ -8,8 +8,8 @@ export const LAMBDA_MUTANTS = [
     name: 'invocations-end-each-other',
     realBug: 'an invocation ends the holds of others that run in the same process',
     file: INVOCATION,
-    find: 'if (this.platform.overlaps) SCOPES',
-    replace: 'if (false) SCOPES',
+    find: 'if (!this.platform.overlaps && !this.isRunning) this',
+    replace: 'if (!this.isRunning) this',
   },
   {
     name: 'waits-ignore-the-deadline',
@@ -57,7 +57,14 @@ export const LAMBDA_MUTANTS = [
     name: 'repeated-begin-ends-the-holds',
     realBug: 'a helper calls beginInvocation again, and the holds of its own invocation are lost',
     file: 'lib/table/invocation.ts',
-    find: 'this.#findRepeated(context, leftMs)',
+    find: 'this.#begun.get(context)',
+    replace: 'undefined',
+  },
+  {
+    name: 'shared-task-gets-the-first-deadline',
+    realBug: "a shared queue's task has a lease only until the deadline of the task before it",
+    file: 'lib/table/invocation.ts',
+    find: 'this.platform.overlaps ? this.#longest : undefined',
     replace: 'undefined',
   },
   {

@@ -187,3 +187,46 @@ guarantee(
     return (await table.clock.run(fn.invoke({}))) > 29_000;
   },
 );
+
+guarantee(
+  'a wrapped handler that is called with the running context leaves its holds alone',
+  { without: 'repeated-begin-ends-the-holds' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const fn = table.function('fn', ({ holdfast }) => async (event: unknown, context) => {
+      holdfast.beginInvocation(context);
+      const route = holdfast.handler(async () => undefined);
+      const use = () => holdfast.lock('it').using(() => route(event, context));
+      return use()
+        .then(use)
+        .then(() => 'done', codeOf);
+    });
+    return (await table.clock.run(fn.invoke({}))) === 'done';
+  },
+);
+
+guarantee(
+  "without the wrapper, a task that runs in another invocation's context has a lease for its own",
+  { without: 'shared-task-gets-the-first-deadline' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const tasks: (() => Promise<unknown>)[] = [];
+    let leaseMs = 0;
+    const fn = table.function(
+      'fn',
+      ({ holdfast, sleep }) =>
+        async ({ isWorker }: { readonly isWorker: boolean }, context) => {
+          holdfast.beginInvocation(context);
+          const task = () => holdfast.lock('it').using((hold) => (leaseMs = hold.remainingMs()));
+          if (!isWorker) tasks.push(task);
+          await sleep(isWorker ? 27_000 : 10_000);
+          if (isWorker) await tasks.pop()?.();
+        },
+      { timeoutMs: 30_000, concurrency: 4 },
+    );
+    const first = fn.invoke({ isWorker: true });
+    await table.clock.advance(26_000);
+    await table.clock.run(Promise.all([first, fn.invoke({ isWorker: false })]));
+    return leaseMs > 28_000;
+  },
+);
