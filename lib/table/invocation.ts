@@ -272,7 +272,6 @@ export class Invocations {
     const invocation = known ?? this.#create(leftMs, { isWrapped: false });
     if (this.platform.overlaps) SCOPES.enterWith(this.#scopesWith(invocation));
     // Work that is left from an earlier invocation must not give the running one its deadline.
-    this.#fallback ??= known;
     if (known !== undefined) return;
     if (leftMs > (this.#longest?.remainingMs() ?? 0)) this.#longest = invocation;
     this.#begun.set(context, { invocation, leftMs });
@@ -294,17 +293,16 @@ export class Invocations {
     handler: () => Result,
     cleanupMs: number,
   ): Promise<Awaited<Result>> {
-    const leftMs = remainingMsOf(context);
-    const invocation = this.#create(leftMs, { isWrapped: true });
-    // A framework's handler may have begun this invocation, and hold locks around this one.
-    const outer = this.#findRepeated(context, leftMs);
+    const invocation = this.#create(remainingMsOf(context), { isWrapped: true });
+    // A framework's handler may have begun this invocation, and have holds and waits beside this one.
+    const isBegun = (this.#begun.get(context)?.invocation.remainingMs() ?? 0) > 0;
     // Middleware may have responded for a handler that timed out, which was then frozen.
     for (const [earlier, itsContext] of this.#running) {
       if (itsContext.getRemainingTimeInMillis() <= 0) earlier.giveUp();
     }
-    if (this.#isLambda && !this.platform.overlaps && !this.isRunning) {
+    if (this.#isLambda && !this.platform.overlaps && !this.isRunning && !isBegun) {
       this.#fallback = invocation;
-      if (outer === undefined) this.#thaw();
+      this.#thaw();
     }
     this.#running.set(invocation, context);
     onAbort([invocation.overdue], () => this.#running.delete(invocation));
@@ -320,7 +318,7 @@ export class Invocations {
       await SCOPES.run(scopes, () => this.#finish(invocation, waitMs));
       invocation.hasReturned = true;
       this.#running.delete(invocation);
-      if (this.#fallback === invocation) this.#fallback = outer;
+      if (this.#fallback === invocation) this.#fallback = undefined;
     }
   }
 

@@ -57,8 +57,15 @@ export const LAMBDA_MUTANTS = [
     name: 'repeated-begin-ends-the-holds',
     realBug: 'a helper calls beginInvocation again, and the holds of its own invocation are lost',
     file: 'lib/table/invocation.ts',
-    find: 'this.#begun.get(context)',
+    find: 'this.#findRepeated(context, leftMs)',
     replace: 'undefined',
+  },
+  {
+    name: 'wrapped-helper-takes-over',
+    realBug: "a wrapped handler that another one calls ends that one's holds when it returns",
+    file: 'lib/table/invocation.ts',
+    find: ' && !isBegun',
+    replace: '',
   },
   {
     name: 'shared-task-gets-the-first-deadline',

@@ -189,15 +189,17 @@ guarantee(
 );
 
 guarantee(
-  'a wrapped handler that is called with the running context leaves its holds alone',
-  { without: 'repeated-begin-ends-the-holds' },
+  'a wrapped handler that is called with the running context leaves the work beside it alone',
+  { without: 'wrapped-helper-takes-over' },
   async (library) => {
     const table = new library.VirtualTable();
-    const fn = table.function('fn', ({ holdfast }) => async (event: unknown, context) => {
+    const fn = table.function('fn', ({ holdfast, sleep }) => async (event: unknown, context) => {
       holdfast.beginInvocation(context);
-      const route = holdfast.handler(async () => undefined);
-      const use = () => holdfast.lock('it').using(() => route(event, context));
-      return use()
+      const route = holdfast.handler(() => sleep(100));
+      const work = ({ signal }: { readonly signal: AbortSignal }) =>
+        sleep(500).then(() => signal.throwIfAborted());
+      const use = () => holdfast.lock('it').using(work);
+      return Promise.all([route(event, context), use()])
         .then(use)
         .then(() => 'done', codeOf);
     });
