@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
+import { createDeferred } from '../../../lib/util/deferred.ts';
 import { absent, set, type WriteRequest } from '../../support/language.ts';
 import { startWireServer } from '../../support/wire-server.ts';
 import { WireTable } from '../../support/wire-table.ts';
@@ -44,18 +45,19 @@ describe('giving up', () => {
 
   test('while credentials are fetched returns at once, and nothing is sent later', async () => {
     const server = await startWireServer(() => ({ status: 200, body: {} }));
-    let hand: (credentials: { accessKeyId: string; secretAccessKey: string }) => void = () => {};
-    const credentials = () =>
-      new Promise<{ accessKeyId: string; secretAccessKey: string }>((resolve) => {
-        hand = resolve;
-      });
+    const asked = createDeferred<void>();
+    const fetched = createDeferred<{ accessKeyId: string; secretAccessKey: string }>();
+    const credentials = () => {
+      asked.resolve();
+      return fetched.promise;
+    };
     const store = new WireTable({ table, client: { ...server.client, credentials } });
     const controller = new AbortController();
     const writing = store.write(take('me'), { signal: controller.signal });
-    await delay(5);
+    await asked.promise;
     controller.abort();
     expect(await writing).toMatchObject({ kind: 'failed', failure: { reason: 'aborted' } });
-    hand({ accessKeyId: 'late', secretAccessKey: 'late' });
+    fetched.resolve({ accessKeyId: 'late', secretAccessKey: 'late' });
     await delay(30);
     expect(server.requests).toEqual([]);
     // Control: without an abort, the same client does send.
