@@ -190,6 +190,8 @@ export class Invocations {
   readonly #begun = new WeakMap<InvocationContext, { invocation: Invocation; leftMs: number }>();
   /** Of the invocations that {@link begin} has started, that with the latest deadline. */
   #longest: Invocation | undefined;
+  /** The last of those, until another invocation begins. */
+  #latest: Invocation | undefined;
   #background: Invocation | undefined;
   /** The invocation whose wrapper has returned in this turn of the event loop, before a freeze. */
   #returning: Invocation | undefined;
@@ -205,13 +207,18 @@ export class Invocations {
   get current(): Invocation | undefined {
     const own = SCOPES.getStore()?.get(this);
     // A worker loop keeps the context of the invocation that started it, and serves later ones.
-    const isLive = own && (own.isWrapped ? !own.hasReturned : own.remainingMs() > 0);
+    const isLive = own && (own.isWrapped ? !own.hasReturned : this.#lasts(own));
     if (isLive) return own;
     const isAwake = this.platform.overlaps || (this.#isLambda && this.hasHandlers);
     if (this.#fallback !== undefined || !own?.isWrapped) return this.#fallback;
     if (isAwake) return this.#afterReturn();
     // Calls must fail with `closed`, or they would be frozen with an entry in the table.
     return this.#returning;
+  }
+
+  /** Unless invocations overlap, the next one ends an invocation that {@link begin} has started. */
+  #lasts(invocation: Invocation): boolean {
+    return invocation.remainingMs() > 0 && (this.platform.overlaps || invocation === this.#latest);
   }
 
   /** True while a wrapped handler runs, so that the process is not about to be frozen. */
@@ -270,13 +277,14 @@ export class Invocations {
     if (this.current?.isWrapped) return;
     const known = this.#findRepeated(context, leftMs);
     const invocation = known ?? this.#create(leftMs, { isWrapped: false });
-    if (this.platform.overlaps) SCOPES.enterWith(this.#scopesWith(invocation));
+    SCOPES.enterWith(this.#scopesWith(invocation));
     // Work that is left from an earlier invocation must not give the running one its deadline.
     if (known !== undefined) return;
     if (leftMs > (this.#longest?.remainingMs() ?? 0)) this.#longest = invocation;
     this.#begun.set(context, { invocation, leftMs });
     this.#fallback = invocation;
     if (!this.platform.overlaps && !this.isRunning) this.#thaw();
+    this.#latest = invocation;
   }
 
   /** A helper may report an invocation again. Tests use one context for many, with full time. */
@@ -295,14 +303,15 @@ export class Invocations {
   ): Promise<Awaited<Result>> {
     const invocation = this.#create(remainingMsOf(context), { isWrapped: true });
     // A framework's handler may have begun this invocation, and have holds and waits beside this one.
-    const isBegun = (this.#begun.get(context)?.invocation.remainingMs() ?? 0) > 0;
+    const begun = this.#begun.get(context)?.invocation;
+    const outer = begun && this.#lasts(begun) ? begun : undefined;
     // Middleware may have responded for a handler that timed out, which was then frozen.
     for (const [earlier, itsContext] of this.#running) {
       if (itsContext.getRemainingTimeInMillis() <= 0) earlier.giveUp();
     }
-    if (this.#isLambda && !this.platform.overlaps && !this.isRunning && !isBegun) {
+    if (this.#isLambda && !this.platform.overlaps && !this.isRunning) {
       this.#fallback = invocation;
-      this.#thaw();
+      if (outer === undefined) this.#thaw();
     }
     this.#running.set(invocation, context);
     onAbort([invocation.overdue], () => this.#running.delete(invocation));
@@ -318,7 +327,7 @@ export class Invocations {
       await SCOPES.run(scopes, () => this.#finish(invocation, waitMs));
       invocation.hasReturned = true;
       this.#running.delete(invocation);
-      if (this.#fallback === invocation) this.#fallback = undefined;
+      if (this.#fallback === invocation) this.#fallback = outer;
     }
   }
 
@@ -393,6 +402,7 @@ export class Invocations {
     // A snapshot is taken after initialization, which may have called the handler to warm it up.
     if (this.#isLambda && (this.thaws === 0 || this.platform.snapshots)) this.restores += 1;
     this.thaws += 1;
+    this.#latest = undefined;
     for (const listener of this.thawListeners) listener();
   }
 }

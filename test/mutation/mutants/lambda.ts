@@ -64,8 +64,8 @@ export const LAMBDA_MUTANTS = [
     name: 'wrapped-helper-takes-over',
     realBug: "a wrapped handler that another one calls ends that one's holds when it returns",
     file: 'lib/table/invocation.ts',
-    find: ' && !isBegun',
-    replace: '',
+    find: 'invocation === this.#latest',
+    replace: 'false',
   },
   {
     name: 'shared-task-gets-the-first-deadline',
