@@ -38,7 +38,9 @@ export class NestedCall {
     run: (call: NestedCall) => Promise<Result>,
   ): Promise<Result> {
     const start = (call: Callback<Hold>) => run(new NestedCall(runtime, name, call));
-    return Callback.nest(runtime.closeTimeoutMs, start, isSame);
+    const work = Callback.nest(runtime.closeTimeoutMs, start, isSame);
+    runtime.client.invocations.current?.trackInWrappers(work);
+    return work;
   }
 
   /** For a call whose function gets no hold. Outside of callbacks and invocations, it costs next to nothing. */

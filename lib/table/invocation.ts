@@ -68,6 +68,8 @@ export class Invocation {
   endsExecution = false;
   /** Number of calls of `transact` that are under way. */
   openTransactions = 0;
+  /** Wrapped handlers that run inside this invocation, which has no wrapper of its own. */
+  readonly wrappers = new Set<Invocation>();
   readonly #clock: Clock;
   readonly #end = new AbortController();
   readonly #overdue = new AbortController();
@@ -122,6 +124,12 @@ export class Invocation {
     const end = () => (this.openTransactions -= 1);
     work.then(end, end);
     this.track(work);
+    this.trackInWrappers(work);
+  }
+
+  /** A worker loop may be doing their work. They wait for it, but must not end it: it may not be. */
+  trackInWrappers(work: Promise<unknown>): void {
+    for (const wrapper of this.wrappers) wrapper.track(work);
   }
 
   /**
@@ -190,8 +198,6 @@ export class Invocations {
   readonly #begun = new WeakMap<InvocationContext, { invocation: Invocation; leftMs: number }>();
   /** Of the invocations that {@link begin} has started, that with the latest deadline. */
   #longest: Invocation | undefined;
-  /** The last of those, until another invocation begins. */
-  #latest: Invocation | undefined;
   #background: Invocation | undefined;
   /** The invocation whose wrapper has returned in this turn of the event loop, before a freeze. */
   #returning: Invocation | undefined;
@@ -207,18 +213,13 @@ export class Invocations {
   get current(): Invocation | undefined {
     const own = SCOPES.getStore()?.get(this);
     // A worker loop keeps the context of the invocation that started it, and serves later ones.
-    const isLive = own && (own.isWrapped ? !own.hasReturned : this.#lasts(own));
+    const isLive = own && (own.isWrapped ? !own.hasReturned : own.remainingMs() > 0);
     if (isLive) return own;
     const isAwake = this.platform.overlaps || (this.#isLambda && this.hasHandlers);
     if (this.#fallback !== undefined || !own?.isWrapped) return this.#fallback;
     if (isAwake) return this.#afterReturn();
     // Calls must fail with `closed`, or they would be frozen with an entry in the table.
     return this.#returning;
-  }
-
-  /** Unless invocations overlap, the next one ends an invocation that {@link begin} has started. */
-  #lasts(invocation: Invocation): boolean {
-    return invocation.remainingMs() > 0 && (this.platform.overlaps || invocation === this.#latest);
   }
 
   /** True while a wrapped handler runs, so that the process is not about to be frozen. */
@@ -277,14 +278,13 @@ export class Invocations {
     if (this.current?.isWrapped) return;
     const known = this.#findRepeated(context, leftMs);
     const invocation = known ?? this.#create(leftMs, { isWrapped: false });
-    SCOPES.enterWith(this.#scopesWith(invocation));
+    if (this.platform.overlaps) SCOPES.enterWith(this.#scopesWith(invocation));
     // Work that is left from an earlier invocation must not give the running one its deadline.
     if (known !== undefined) return;
     if (leftMs > (this.#longest?.remainingMs() ?? 0)) this.#longest = invocation;
     this.#begun.set(context, { invocation, leftMs });
     this.#fallback = invocation;
     if (!this.platform.overlaps && !this.isRunning) this.#thaw();
-    this.#latest = invocation;
   }
 
   /** A helper may report an invocation again. Tests use one context for many, with full time. */
@@ -303,15 +303,16 @@ export class Invocations {
   ): Promise<Awaited<Result>> {
     const invocation = this.#create(remainingMsOf(context), { isWrapped: true });
     // A framework's handler may have begun this invocation, and have holds and waits beside this one.
-    const begun = this.#begun.get(context)?.invocation;
-    const outer = begun && this.#lasts(begun) ? begun : undefined;
+    const outer = this.#begun.get(context)?.invocation;
+    const isBegun = (outer?.remainingMs() ?? 0) > 0;
+    outer?.wrappers.add(invocation);
     // Middleware may have responded for a handler that timed out, which was then frozen.
     for (const [earlier, itsContext] of this.#running) {
       if (itsContext.getRemainingTimeInMillis() <= 0) earlier.giveUp();
     }
-    if (this.#isLambda && !this.platform.overlaps && !this.isRunning) {
+    if (this.#isLambda && !this.platform.overlaps && !this.isRunning && !isBegun) {
       this.#fallback = invocation;
-      if (outer === undefined) this.#thaw();
+      this.#thaw();
     }
     this.#running.set(invocation, context);
     onAbort([invocation.overdue], () => this.#running.delete(invocation));
@@ -326,8 +327,9 @@ export class Invocations {
       // In its own scope, so that it waits for the cleanup that this starts.
       await SCOPES.run(scopes, () => this.#finish(invocation, waitMs));
       invocation.hasReturned = true;
+      outer?.wrappers.delete(invocation);
       this.#running.delete(invocation);
-      if (this.#fallback === invocation) this.#fallback = outer;
+      if (this.#fallback === invocation) this.#fallback = undefined;
     }
   }
 
@@ -402,7 +404,6 @@ export class Invocations {
     // A snapshot is taken after initialization, which may have called the handler to warm it up.
     if (this.#isLambda && (this.thaws === 0 || this.platform.snapshots)) this.restores += 1;
     this.thaws += 1;
-    this.#latest = undefined;
     for (const listener of this.thawListeners) listener();
   }
 }

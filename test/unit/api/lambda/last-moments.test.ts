@@ -1,6 +1,4 @@
-import { expect, test } from 'vitest';
 import type { InvocationContext } from '../../../../lib/index.ts';
-import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { captureWarnings } from '../../../support/warnings.ts';
 
@@ -235,25 +233,31 @@ guarantee(
   },
 );
 
-test('a wrapper after beginInvocation() waits for the tasks of a worker loop', async () => {
-  const table = new VirtualTable();
-  let hasEnded = false;
-  const fn = table.function('fn', ({ holdfast, sleep }) => {
-    const tasks: (() => Promise<unknown>)[] = [];
-    const worker = async () => {
-      while (tasks.length === 0) await sleep(10);
-      await tasks[0]?.();
-    };
-    void worker();
-    const handler = holdfast.handler(async () => {
-      tasks.push(() => holdfast.lock('it').using(() => sleep(2_000).then(() => (hasEnded = true))));
-      await sleep(200);
+guarantee(
+  'a wrapper after beginInvocation() waits for the tasks of a worker loop',
+  { without: 'wrapper-overlooks-the-worker-loop' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    let hasEnded = false;
+    const fn = table.function('fn', ({ holdfast, sleep }) => {
+      const tasks: (() => Promise<unknown>)[] = [];
+      const worker = async () => {
+        while (tasks.length === 0) await sleep(10);
+        await tasks[0]?.();
+      };
+      void worker();
+      const handler = holdfast.handler(async () => {
+        tasks.push(() =>
+          holdfast.lock('it').using(() => sleep(2_000).then(() => (hasEnded = true))),
+        );
+        await sleep(200);
+      });
+      return (event: unknown, context) => {
+        holdfast.beginInvocation(context);
+        return handler(event, context);
+      };
     });
-    return (event: unknown, context) => {
-      holdfast.beginInvocation(context);
-      return handler(event, context);
-    };
-  });
-  await table.clock.run(fn.invoke({}));
-  expect(hasEnded).toBe(true);
-});
+    await table.clock.run(fn.invoke({}));
+    return hasEnded;
+  },
+);
