@@ -38,9 +38,7 @@ export class NestedCall {
     run: (call: NestedCall) => Promise<Result>,
   ): Promise<Result> {
     const start = (call: Callback<Hold>) => run(new NestedCall(runtime, name, call));
-    const work = Callback.nest(runtime.closeTimeoutMs, start, isSame);
-    runtime.client.invocations.current?.trackInWrappers(work);
-    return work;
+    return Callback.nest(runtime.closeTimeoutMs, start, isSame);
   }
 
   /** For a call whose function gets no hold. Outside of callbacks and invocations, it costs next to nothing. */

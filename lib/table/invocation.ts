@@ -3,6 +3,7 @@ import { type DerivedAbort, onAbort } from '../util/abort.ts';
 import type { Clock, Timer } from '../util/clock.ts';
 import { deriveDeadline } from '../util/clock.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
+import { warn } from '../util/warn.ts';
 
 /** The part of a Lambda handler's `context` that Holdfast uses. */
 export interface InvocationContext {
@@ -16,6 +17,11 @@ export function isContext(value: unknown): value is InvocationContext {
 
 const DURABLE_ADVICE =
   'put holdfast.handler() around withDurableExecution(), and hold locks with usingDurably()';
+
+/** The asynchronous context can't tell the outer handler's calls from those of a worker loop. */
+const WRAPPED_AFTER_BEGIN =
+  "a wrapped handler runs after beginInvocation(), so it won't wait for work outside its " +
+  'asynchronous context: wrap the outermost handler instead';
 
 /** @throws `invalid-argument` */
 function remainingMsOf(context: InvocationContext): number {
@@ -68,8 +74,6 @@ export class Invocation {
   endsExecution = false;
   /** Number of calls of `transact` that are under way. */
   openTransactions = 0;
-  /** Wrapped handlers that run inside this invocation, which has no wrapper of its own. */
-  readonly wrappers = new Set<Invocation>();
   readonly #clock: Clock;
   readonly #end = new AbortController();
   readonly #overdue = new AbortController();
@@ -124,12 +128,6 @@ export class Invocation {
     const end = () => (this.openTransactions -= 1);
     work.then(end, end);
     this.track(work);
-    this.trackInWrappers(work);
-  }
-
-  /** A worker loop may be doing their work. They wait for it, but must not end it: it may not be. */
-  trackInWrappers(work: Promise<unknown>): void {
-    for (const wrapper of this.wrappers) wrapper.track(work);
   }
 
   /**
@@ -303,9 +301,8 @@ export class Invocations {
   ): Promise<Awaited<Result>> {
     const invocation = this.#create(remainingMsOf(context), { isWrapped: true });
     // A framework's handler may have begun this invocation, and have holds and waits beside this one.
-    const outer = this.#begun.get(context)?.invocation;
-    const isBegun = (outer?.remainingMs() ?? 0) > 0;
-    outer?.wrappers.add(invocation);
+    const isBegun = (this.#begun.get(context)?.invocation.remainingMs() ?? 0) > 0;
+    if (isBegun) warn('HOLDFAST_WRAPPED_AFTER_BEGIN', WRAPPED_AFTER_BEGIN);
     // Middleware may have responded for a handler that timed out, which was then frozen.
     for (const [earlier, itsContext] of this.#running) {
       if (itsContext.getRemainingTimeInMillis() <= 0) earlier.giveUp();
@@ -327,7 +324,6 @@ export class Invocations {
       // In its own scope, so that it waits for the cleanup that this starts.
       await SCOPES.run(scopes, () => this.#finish(invocation, waitMs));
       invocation.hasReturned = true;
-      outer?.wrappers.delete(invocation);
       this.#running.delete(invocation);
       if (this.#fallback === invocation) this.#fallback = undefined;
     }

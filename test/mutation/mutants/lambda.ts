@@ -61,13 +61,6 @@ export const LAMBDA_MUTANTS = [
     replace: 'undefined',
   },
   {
-    name: 'wrapper-overlooks-the-worker-loop',
-    realBug: "after beginInvocation, the wrapper returns while its worker loop's task has a lock",
-    file: 'lib/table/invocation.ts',
-    find: 'outer?.wrappers.add(invocation);',
-    replace: '',
-  },
-  {
     name: 'wrapped-helper-takes-over',
     realBug: "a wrapped handler that another one calls ends that one's holds when it returns",
     file: 'lib/table/invocation.ts',

@@ -1,4 +1,6 @@
+import { expect, test } from 'vitest';
 import type { InvocationContext } from '../../../../lib/index.ts';
+import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { captureWarnings } from '../../../support/warnings.ts';
 
@@ -188,10 +190,24 @@ guarantee(
   },
 );
 
+// It must be the first to mix them, because each warning is emitted only once.
+test('a wrapped handler warns after beginInvocation(), and leaves the invocation in place', async () => {
+  const warnings = captureWarnings();
+  const table = new VirtualTable();
+  const fn = table.function('fn', ({ holdfast }) => async (event: unknown, context) => {
+    holdfast.beginInvocation(context);
+    await holdfast.handler(async () => undefined)(event, context);
+    return holdfast.lock('it').using(() => 'done');
+  });
+  expect(await table.clock.run(fn.invoke({}))).toBe('done');
+  expect(warnings).toContainEqual(expect.stringContaining('wrap the outermost handler'));
+});
+
 guarantee(
   'a wrapped handler that is called with the running context leaves the work beside it alone',
   { without: 'wrapped-helper-takes-over' },
   async (library) => {
+    captureWarnings();
     const table = new library.VirtualTable();
     const fn = table.function('fn', ({ holdfast, sleep }) => async (event: unknown, context) => {
       holdfast.beginInvocation(context);
@@ -230,34 +246,5 @@ guarantee(
     await table.clock.advance(26_000);
     await table.clock.run(Promise.all([first, fn.invoke({ isWorker: false })]));
     return leaseMs > 28_000;
-  },
-);
-
-guarantee(
-  'a wrapper after beginInvocation() waits for the tasks of a worker loop',
-  { without: 'wrapper-overlooks-the-worker-loop' },
-  async (library) => {
-    const table = new library.VirtualTable();
-    let hasEnded = false;
-    const fn = table.function('fn', ({ holdfast, sleep }) => {
-      const tasks: (() => Promise<unknown>)[] = [];
-      const worker = async () => {
-        while (tasks.length === 0) await sleep(10);
-        await tasks[0]?.();
-      };
-      void worker();
-      const handler = holdfast.handler(async () => {
-        tasks.push(() =>
-          holdfast.lock('it').using(() => sleep(2_000).then(() => (hasEnded = true))),
-        );
-        await sleep(200);
-      });
-      return (event: unknown, context) => {
-        holdfast.beginInvocation(context);
-        return handler(event, context);
-      };
-    });
-    await table.clock.run(fn.invoke({}));
-    return hasEnded;
   },
 );
