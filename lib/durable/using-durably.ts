@@ -130,6 +130,8 @@ class Block<Result> {
   /** False if the acquisition was replayed, so that any time may have passed since. */
   #isJustAcquired = false;
   #isLost = false;
+  /** Set once a step was refused. A later response can narrow the table's time to before the end. */
+  #expiry: Failure | undefined;
 
   constructor(
     resource: Lock | Semaphore,
@@ -223,7 +225,7 @@ class Block<Result> {
       await bodyEnded.promise;
       // The SDK waits until a step is recorded, and with it the end of the body. Only then may the
       // release follow.
-      return this.#check(child, held, { isLast: true, known: first?.failure });
+      return this.#check(child, held, { isLast: true, known: first?.failure ?? this.#expiry });
     });
     const early = await Promise.race([checked.promise, checks.then(() => 'ended' as const)]);
     const [outcome] = await Promise.allSettled([
@@ -251,7 +253,9 @@ class Block<Result> {
   #throwIfExpired(held: Reservation): void {
     const row = this.#rowOf(held);
     const loss = findExpiry(row, held);
-    if (loss) throw new HoldEndedError(row.name, held.token, loss.reason, loss.detail);
+    if (loss === undefined) return;
+    this.#expiry = { loss, token: held.token };
+    throw new HoldEndedError(row.name, held.token, loss.reason, loss.detail);
   }
 
   async #runBody(
