@@ -2,6 +2,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { Invocation } from '../table/invocation.ts';
 import { deriveAbort, onAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
+import type { Callback } from './callback.ts';
 import type { Hold } from './hold.ts';
 
 /** After a throw, work under a hold from `acquire()` gets this long to release it by itself. */
@@ -65,20 +66,28 @@ export class InvocationHolds {
   /** Resolves without waiting for a callback, which may be another invocation's. */
   async #releaseIfForgotten(hold: Hold): Promise<void> {
     const invocation = this.#invocation;
-    if (invocation.exit === 'threw' && !hold.callback?.isUnderWay) {
+    if (invocation.exit === 'threw' && findCallback(hold) === undefined) {
       hold.close(invocation.endReason);
       const grace = new AbortController();
       void hold.whenReleased().then(() => grace.abort());
       await sleep(this.#runtime.client.clock, AFTER_THROW_MS, grace.signal);
     }
-    const { callback } = hold;
-    if (callback?.isUnderWay) {
+    const callback = findCallback(hold);
+    if (callback !== undefined) {
       // The callback's own holds are released by then. It may have forgotten others.
       void callback.ended.then(() => this.#checkLateHold(hold));
     } else if (!invocation.overdue.aborted) {
       // Work that still runs under the hold must not report success.
-      if (this.#holds.has(hold) && !callback?.holds.includes(hold)) hold.grant.expire();
+      if (this.#holds.has(hold) && !hold.callback?.holds.includes(hold)) hold.grant.expire();
       await hold.release();
     }
   }
+}
+
+/** Returns the callback under way that may use a hold. An inner one may have returned the hold to it. */
+function findCallback(hold: Hold): Callback<Hold> | undefined {
+  let { callback } = hold;
+  if (callback?.holds.includes(hold)) return callback.isUnderWay ? callback : undefined;
+  while (callback?.isUnderWay === false) callback = callback.outer;
+  return callback;
 }

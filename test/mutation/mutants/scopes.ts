@@ -10,7 +10,7 @@ export const SCOPE_MUTANTS = [
     name: 'exit-releases-under-work',
     realBug: 'one record of a batch throws, and the lock of another is freed while it still runs',
     file: INVOCATION_HOLDS,
-    find: '    if (callback?.isUnderWay) {',
+    find: '    if (callback !== undefined) {',
     replace: '    if (false) {',
   },
   {
@@ -19,6 +19,13 @@ export const SCOPE_MUTANTS = [
     file: INVOCATION_HOLDS,
     find: 'hold.leaveToLease(reason as Error);',
     replace: 'void hold.release();',
+  },
+  {
+    name: 'returned-hold-taken-for-forgotten',
+    realBug: 'a hold that was acquired under a short lock is freed under the callback around that',
+    file: INVOCATION_HOLDS,
+    find: 'callback = callback.outer;',
+    replace: 'return undefined;',
   },
   {
     name: 'throw-releases-at-once',

@@ -248,3 +248,27 @@ guarantee(
     return leaseMs > 28_000;
   },
 );
+
+guarantee(
+  'a hold that an inner callback has returned stays under the outer one',
+  { without: 'returned-hold-taken-for-forgotten' },
+  async (library) => {
+    const table = new library.VirtualTable();
+    let isHeld = false;
+    const fn = table.function('fn', ({ holdfast, sleep }) =>
+      holdfast.handler(() => {
+        const lock = holdfast.lock('it');
+        const work = async () => {
+          const hold = await holdfast.lock('guard').using(() => lock.acquire());
+          await sleep(4_000);
+          isHeld = hold.remainingMs() > 0;
+          await hold.release();
+        };
+        const failing = sleep(500).then(() => Promise.reject(new Error('no')));
+        return Promise.all([holdfast.lock('outer').using(work), failing]);
+      }),
+    );
+    await table.clock.run(fn.invoke({}).catch(() => undefined));
+    return isHeld;
+  },
+);
