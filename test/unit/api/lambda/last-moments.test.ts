@@ -260,7 +260,7 @@ guarantee(
         const lock = holdfast.lock('it');
         const work = async () => {
           const hold = await holdfast.lock('guard').using(() => lock.acquire());
-          await sleep(4_000);
+          await sleep(2_000);
           isHeld = hold.remainingMs() > 0;
           await hold.release();
         };
