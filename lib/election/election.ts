@@ -1,4 +1,4 @@
-import { isInterruption, runWith } from '../hold/body.ts';
+import { isInterruption } from '../hold/body.ts';
 import type { HeldRow } from '../hold/held-row.ts';
 import {
   type AcquireOptions,
@@ -106,8 +106,7 @@ export class Election {
         const leadership = await this.#campaignThroughFaults(value, options, stop.signal);
         const stopListening = onAbort([options.signal], (reason) => leadership.close(reason));
         try {
-          const work = () => call.work(() => start(leadership));
-          return await runWith(client.clock, leadership, work, [leadership]);
+          return await call.runWith(leadership, start, [leadership]);
         } catch (error) {
           if (leadership.grant.loss === undefined) throw error;
           if (!isInterruption(error, leadership.signal)) {

@@ -12,42 +12,9 @@ import { Callback } from './callback.ts';
 import { awaitBriefly } from './cleanup.ts';
 import type { Hold } from './hold.ts';
 import { keepProcessAlive } from './keep-alive.ts';
-import { leaveBehind } from './nested-call.ts';
-
-type IsWanted = (hold: Hold) => boolean;
-
-/** Returns the holds that the running code already has through `using`, among the wanted ones. */
-export function holdsAround(isWanted: IsWanted, around = Callback.around<Hold>()): readonly Hold[] {
-  const holds = new Set(around.flatMap((callback) => callback.holds));
-  return [...holds].filter((hold) => hold.ended === undefined && isWanted(hold));
-}
-
-/**
- * Finds room for a request beside the holds of the same resource that the running code already has.
- * If only functions that have ended are in the way, their holds stop waiting for it: had they awaited
- * this code, it would have been refused, so it doesn't rely on them.
- *
- * @returns `undefined` if it would wait for itself
- */
-export function findRoom<Room>(
-  isWanted: IsWanted,
-  findBeside: (own: readonly Hold[]) => Room | undefined,
-): Room | undefined {
-  const around = Callback.around<Hold>();
-  const now = findBeside(holdsAround(isWanted, around));
-  if (now !== undefined) return now;
-  const running = around.filter(({ hasSettled }) => !hasSettled);
-  const later = findBeside(holdsAround(isWanted, running));
-  if (later === undefined) return undefined;
-  for (const outer of around) {
-    const hold = outer.hasSettled ? outer.holds.find(isWanted) : undefined;
-    if (hold !== undefined) for (const call of around) leaveBehind(outer, call, hold.name);
-  }
-  return later;
-}
 
 /** A single hold, or several that are held together. */
-interface Held extends Pick<Hold, 'remainingMs'> {
+export interface Held extends Pick<Hold, 'remainingMs'> {
   release(): Promise<unknown>;
 }
 

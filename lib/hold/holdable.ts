@@ -6,11 +6,12 @@ import {
   type WaitOptions,
   warnUnknown,
 } from '../util/option-checks.ts';
-import { holdsAround, runAgainWith, runWith } from './body.ts';
+import { runAgainWith } from './body.ts';
 import type { Hold } from './hold.ts';
 import type { Holds, Terms } from './holds.ts';
 import type { LocalQueue } from './local-queue.ts';
 import { NestedCall } from './nested-call.ts';
+import { holdsAround } from './own-holds.ts';
 import { type Holder, labelOf, type Row } from './rows.ts';
 import { revoke, sessionRowOf } from './session-rows.ts';
 import { timeOfToken } from './tokens.ts';
@@ -186,7 +187,7 @@ export class Holdable<Made extends Hold = Hold> {
     if (around) return runAgainWith(runtime, around as Made, body, options);
     return NestedCall.run(runtime, { name: row.name, isSame }, async (call) => {
       const hold = await this.acquire(options);
-      return runWith(runtime.client.clock, hold, () => call.work(() => body(hold)), [hold]);
+      return call.runWith(hold, body, [hold]);
     });
   }
 

@@ -4,7 +4,6 @@ import { onAbort } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { Acquisition, type InTurn } from './acquire.ts';
-import { findRoom } from './body.ts';
 import { Callback } from './callback.ts';
 import { awaitBriefly, awaitWithdrawal } from './cleanup.ts';
 import { FULL_LEASE, type HoldRequest } from './decide.ts';
@@ -12,6 +11,7 @@ import { Grant, type Granted, type ReleaseResult } from './grant.ts';
 import type { HeldRow } from './held-row.ts';
 import type { Hold, HoldOrigin, HoldParts } from './hold.ts';
 import { HOLD_MESSAGES, type HoldEvent } from './messages.ts';
+import { findRoom } from './own-holds.ts';
 import { isWhole, labelOf, type Row, unitsOf } from './rows.ts';
 import type { Session } from './session.ts';
 import { TOKENS_PER_GRANT } from './tokens.ts';
@@ -235,7 +235,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       const { last } = row;
       // The transaction that takes several locks returns no rows.
       const limit = last === undefined ? request().limit : last.free + unitsOf(last.holders);
-      return unitsOf(own) + request().units <= limit || undefined;
+      return unitsOf(own) + request().units <= limit;
     };
     if (findRoom(({ grant }) => grant.row === row, fitsBeside)) return;
     const message =

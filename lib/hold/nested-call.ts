@@ -1,5 +1,7 @@
 import type { Runtime } from '../runtime/runtime.ts';
+import type { Clock } from '../util/clock.ts';
 import { warn } from '../util/warn.ts';
+import { type Held, runWith } from './body.ts';
 import { Callback } from './callback.ts';
 import type { Hold } from './hold.ts';
 
@@ -28,6 +30,7 @@ interface Terms {
  */
 export class NestedCall {
   readonly #call: Callback<Hold>;
+  readonly #clock: Clock;
   /** Ends the wait of each callback that has returned. */
   readonly #graces: (() => void)[] = [];
   #hasWorked = false;
@@ -54,6 +57,7 @@ export class NestedCall {
 
   private constructor({ client, closeTimeoutMs }: Runtime, name: string, call: Callback<Hold>) {
     this.#call = call;
+    this.#clock = client.clock;
     call.onEnd(() => this.#endGraces());
     call.onLeftBehind = (outer) => {
       const graceMs = Math.min(GRACE_MS, closeTimeoutMs / 2);
@@ -71,6 +75,15 @@ export class NestedCall {
   /** From now on, even a callback that returns waits for it with full patience. */
   requirePatience(): void {
     this.#call.onLeftBehind = undefined;
+  }
+
+  /** Runs the program's function under the call's hold, as {@link runWith} does. */
+  runWith<Made extends Held, Result>(
+    hold: Made,
+    body: (hold: Made) => Promise<Result> | Result,
+    parts: readonly Hold[],
+  ): Promise<Result> {
+    return runWith(this.#clock, hold, () => this.work(() => body(hold)), parts);
   }
 
   /** Runs the program's function. Call it from the callback that has the call's hold. */

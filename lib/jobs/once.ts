@@ -1,8 +1,8 @@
-import { findRoom } from '../hold/body.ts';
 import type { Hold } from '../hold/hold.ts';
 import { checkLease, type LeaseOptions } from '../hold/holdable.ts';
 import { holdsOf } from '../hold/holds.ts';
 import { NestedCall } from '../hold/nested-call.ts';
+import { findRoom } from '../hold/own-holds.ts';
 import { checkName } from '../runtime/options.ts';
 import { type HoldfastInstance, runtimeOf } from '../runtime/runtime.ts';
 import { digestOf } from '../table/fingerprint.ts';
@@ -114,7 +114,7 @@ export async function runOnce(
   const row = holdsOf(runtime).row({ kind: KIND, name: key });
   const isSame = (hold: Hold) => hold.grant.row === row;
   const name = `once '${key}'`;
-  if (!findRoom(isSame, (own) => own.length === 0 || undefined)) {
+  if (!findRoom(isSame, (own) => own.length === 0)) {
     const why = 'the function that runs under this key asks for its own result';
     throw new HoldfastError('already-held', `${name}: ${why}`);
   }

@@ -1,5 +1,4 @@
 import { setMaxListeners } from 'node:events';
-import { runWith } from '../hold/body.ts';
 import { awaitBriefly, awaitWithdrawal } from '../hold/cleanup.ts';
 import type { ReleaseResult } from '../hold/grant.ts';
 import type { Guard, Hold, MarshalledGuard } from '../hold/hold.ts';
@@ -182,7 +181,7 @@ export class Locks {
     return NestedCall.run(this.#holds.runtime, { name: this.#title }, async (call) => {
       const hold = await this.acquire(options);
       const parts = this.names.map((name) => hold.hold(name));
-      return runWith(this.#holds.client.clock, hold, () => call.work(() => body(hold)), parts);
+      return call.runWith(hold, body, parts);
     });
   }
 

@@ -1,4 +1,3 @@
-import { runWith } from '../hold/body.ts';
 import { findDead } from '../hold/decide.ts';
 import { Hold, type HoldParts } from '../hold/hold.ts';
 import { checkLease, type HolderInfo, type LeaseOptions, statusOf } from '../hold/holdable.ts';
@@ -133,10 +132,9 @@ export class Slots {
     body: (slot: Slot) => Promise<Result> | Result,
     options: LeaseOptions = {},
   ): Promise<Result> {
-    const { runtime } = this.#holds;
-    return NestedCall.run(runtime, { name: this.#title }, async (call) => {
+    return NestedCall.run(this.#holds.runtime, { name: this.#title }, async (call) => {
       const slot = await this.acquire(options);
-      return runWith(runtime.client.clock, slot, () => call.work(() => body(slot)), [slot]);
+      return call.runWith(slot, body, [slot]);
     });
   }
 

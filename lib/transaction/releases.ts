@@ -35,7 +35,8 @@ export class Releases {
 
   /**
    * Releases the holds that the attempt which counts has asked for. The caller still relies on
-   * those that only discarded attempts have named, so they stay, unless a commit is in doubt.
+   * those that only discarded attempts have named, so they stay, unless a commit is in doubt or
+   * the transaction's error tells the caller that they have ended.
    *
    * @param applied the releases of the attempt that was committed
    */

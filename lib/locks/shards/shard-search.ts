@@ -1,9 +1,9 @@
-import { findRoom } from '../../hold/body.ts';
 import { awaitWithdrawal } from '../../hold/cleanup.ts';
 import type { HeldRow } from '../../hold/held-row.ts';
 import type { Hold } from '../../hold/hold.ts';
 import { type LeaseOptions, statusOf, type TryAcquireResult } from '../../hold/holdable.ts';
 import type { LocalQueue } from '../../hold/local-queue.ts';
+import { findRoom } from '../../hold/own-holds.ts';
 import { labelOf, unitsOf } from '../../hold/rows.ts';
 import { errorOf } from '../../table/failure.ts';
 import { OUTAGE_MAX_MS } from '../../table/retry-loop.ts';
@@ -124,9 +124,9 @@ export class ShardSearch {
         );
         return held + this.#units <= permitsOfShard(rows.layout, shard);
       });
-      return shards.length > 0 ? shards : undefined;
+      return shards.length > 0 && shards;
     });
-    if (usable !== undefined) return usable;
+    if (usable) return usable;
     const message =
       'the calling code already holds it, and would wait for itself: pass the hold on to it, or ' +
       "use 'reentrant'";

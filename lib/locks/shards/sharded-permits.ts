@@ -1,4 +1,4 @@
-import { holdsAround, runAgainWith, runWith } from '../../hold/body.ts';
+import { runAgainWith } from '../../hold/body.ts';
 import type { Hold } from '../../hold/hold.ts';
 import {
   type AcquireOptions,
@@ -9,6 +9,7 @@ import {
 } from '../../hold/holdable.ts';
 import type { LocalQueue } from '../../hold/local-queue.ts';
 import { NestedCall } from '../../hold/nested-call.ts';
+import { holdsAround } from '../../hold/own-holds.ts';
 import { permitsOfShard } from './layout.ts';
 import type { LocalShards } from './local-shards.ts';
 import { type ShardClaim, ShardSearch } from './shard-search.ts';
@@ -37,13 +38,13 @@ export class ShardedPermits implements ShardClaim {
     { reentrant = false, ...options }: UsingOptions,
   ): Promise<Result> {
     const { rows } = this.local;
-    const { runtime, client } = rows.holds;
+    const { runtime } = rows.holds;
     const around =
       reentrant && holdsAround(rows.includes).find(({ units }) => units === this.units);
     if (around) return runAgainWith(runtime, around, body, options);
     return NestedCall.run(runtime, { name: rows.title, isSame: rows.includes }, async (call) => {
       const hold = await this.acquire(options);
-      return runWith(client.clock, hold, () => call.work(() => body(hold)), [hold]);
+      return call.runWith(hold, body, [hold]);
     });
   }
 

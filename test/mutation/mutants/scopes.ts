@@ -159,15 +159,15 @@ export const SCOPE_MUTANTS = [
   {
     name: 'nested-call-keeps-what-it-asks-for',
     realBug: 'a call in the background keeps the lock for which it waits',
-    file: BODY,
+    file: 'lib/hold/own-holds.ts',
     find: 'if (hold !== undefined) for',
     replace: 'if (false) for',
   },
   {
     name: 'nested-request-frees-the-outer-hold',
     realBug: 'a helper takes a read lock of its own, and the outer one is freed under its caller',
-    file: BODY,
-    find: 'if (now !== undefined) return now;',
+    file: 'lib/hold/own-holds.ts',
+    find: 'if (now !== false) return now;',
     replace: '',
   },
   {

@@ -1,0 +1,35 @@
+import { Callback } from './callback.ts';
+import type { Hold } from './hold.ts';
+import { leaveBehind } from './nested-call.ts';
+
+type IsWanted = (hold: Hold) => boolean;
+
+/** Returns the holds that the running code already has through `using`, among the wanted ones. */
+export function holdsAround(isWanted: IsWanted, around = Callback.around<Hold>()): readonly Hold[] {
+  const holds = new Set(around.flatMap((callback) => callback.holds));
+  return [...holds].filter((hold) => hold.ended === undefined && isWanted(hold));
+}
+
+/**
+ * Finds room for a request beside the holds of the same resource that the running code already has.
+ * If only functions that have ended are in the way, their holds stop waiting for it: had they awaited
+ * this code, it would have been refused, so it doesn't rely on them.
+ *
+ * @returns false if it would wait for itself
+ */
+export function findRoom<Room>(
+  isWanted: IsWanted,
+  findBeside: (own: readonly Hold[]) => Room | false,
+): Room | false {
+  const around = Callback.around<Hold>();
+  const now = findBeside(holdsAround(isWanted, around));
+  if (now !== false) return now;
+  const running = around.filter(({ hasSettled }) => !hasSettled);
+  const later = findBeside(holdsAround(isWanted, running));
+  if (later === false) return false;
+  for (const outer of around) {
+    const hold = outer.hasSettled ? outer.holds.find(isWanted) : undefined;
+    if (hold !== undefined) for (const call of around) leaveBehind(outer, call, hold.name);
+  }
+  return later;
+}
