@@ -196,29 +196,19 @@ export class Meeting {
       }
     } catch (error) {
       // The request may have taken effect without a response.
-      if (sent === undefined || !(await this.#withdrawArrival(id, sent))) throw error;
+      if (sent === undefined) throw error;
+      const opened = await this.#withdraw(id, sent).catch(() => undefined);
+      if (opened?.parties.get(id)?.change !== change) throw error;
       return sent.generation;
     }
   }
 
-  /** Takes back an arrival without a response. Returns true if the party has met the others. */
-  async #withdrawArrival(id: string, sent: Party): Promise<boolean> {
-    try {
-      const hasOpened = await this.#withdraw(id, sent);
-      // Like that, it must not be stopped by closing the instance.
-      const retry = new RetryLoop(this.#runtime.client, this.#name);
-      return hasOpened && (await this.read(retry)).parties.get(id)?.change === sent.change;
-    } catch {
-      return false;
-    }
-  }
-
-  /** Counts a party out. Returns true if all had already met. */
+  /** Counts a party out. Returns the row if all had already met. */
   async #withdraw(
     id: string,
     { generation, change: known }: Party,
     onRead?: () => void,
-  ): Promise<boolean> {
+  ): Promise<Row | undefined> {
     // Not stopped by closing the instance: a party that stayed behind would count.
     const retry = new RetryLoop(this.#runtime.client, this.#name);
     const party = this.#newParty(GONE);
@@ -227,14 +217,14 @@ export class Meeting {
     while (row.generation <= generation) {
       const own = row.parties.get(id);
       const before = own?.change;
-      if (before === party.change) return false;
+      if (before === party.change) return undefined;
       // Another process has resumed the place, and counts.
-      if (own?.generation === generation && before !== known) return false;
+      if (own?.generation === generation && before !== known) return undefined;
       // If it was not counted, its unconfirmed arrival may still come, and must be refused.
       const change = before === known ? 1 : 0;
       row = await this.#move(row, { id, party, change, least: -1 }, retry);
     }
-    return true;
+    return row;
   }
 
   /** Counts a party in or out, if nothing about it has changed since `seen`. */

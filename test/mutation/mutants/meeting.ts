@@ -59,14 +59,14 @@ export const MEETING_MUTANTS = [
     name: 'barrier-gone-before-it-came',
     realBug: 'a party that is not in the row yet is not counted out, and then its request arrives',
     file: MEETING,
-    find: 'if (before === party.change) return false;',
-    replace: 'if (before !== known) return false;',
+    find: 'if (before === party.change) return undefined;',
+    replace: 'if (before !== known) return undefined;',
   },
   {
     name: 'barrier-place-taken-away',
     realBug: 'a replaced process gives up, and counts out its replacement',
     file: MEETING,
-    find: 'if (own?.generation === generation && before !== known) return false;',
+    find: 'if (own?.generation === generation && before !== known) return undefined;',
     replace: '',
   },
   {
