@@ -2,7 +2,7 @@ import { Callback } from '../hold/callback.ts';
 import { awaitBriefly } from '../hold/cleanup.ts';
 import type { TableClient } from '../table/client.ts';
 import { yieldToEventLoop } from '../util/event-loop.ts';
-import type { RemoteWork } from './history.ts';
+import { OutlivingWork } from './outliving-work.ts';
 import type { DurableContextLike } from './steps.ts';
 
 type Work = (...args: unknown[]) => unknown;
@@ -26,32 +26,13 @@ interface StepOptions {
  * when one branch of a `Promise.all` or a `map` throws, but they still rely on the lock.
  */
 export class RunningSteps {
+  readonly outliving = new OutlivingWork();
   readonly #running = new Set<Promise<unknown>>();
   readonly #options: StepOptions;
-  /** Each returns the result of a callback. The SDK may suspend as soon as that has a handler. */
-  readonly #callbacks: (() => PromiseLike<unknown>)[] = [];
-  /** Invokes and callbacks that were started or replayed. */
-  #remoteSeen = 0;
-  /** Invokes, callbacks, and calls that have outlived their step, until they end. */
-  #unfinished = 0;
-  #openChildren = 0;
   #isOver = false;
 
   constructor(options: StepOptions = {}) {
     this.#options = options;
-  }
-
-  /**
-   * True if work may go on that nothing waits for. A replay can end before it has reached all that
-   * an earlier invocation has started.
-   */
-  async mayBeWorking({ toReplay, isComplete }: RemoteWork): Promise<boolean> {
-    for (const findResult of this.#callbacks.splice(0)) {
-      void this.#countUntil(findResult().then(undefined, hangUnlessAnswered));
-    }
-    await yieldToEventLoop();
-    if (this.#unfinished > 0 || this.#remoteSeen < toReplay) return true;
-    return !isComplete && this.#openChildren > 0;
   }
 
   /** Returns a context that behaves like the given one, and whose steps are counted. */
@@ -71,7 +52,7 @@ export class RunningSteps {
         const passOn: OnInvoke = (ended) => onInvoke?.(Promise.race([ended, callEnded()]));
         const watched = args.map((argument) => this.#watchArgument(name, argument, passOn));
         const call: unknown = Reflect.apply(member, context, watched);
-        this.#noteCallback(name, call);
+        this.outliving.noteCallback(name, call);
         return call;
       };
     };
@@ -87,20 +68,6 @@ export class RunningSteps {
       await yieldToEventLoop();
     }
     this.#isOver = true;
-  }
-
-  /** Whoever has the id of a callback may be working. Nothing waits for it: it can take days. */
-  #noteCallback(method: PropertyKey, call: unknown): void {
-    if (method === 'waitForCallback') this.#callbacks.push(() => call as PromiseLike<unknown>);
-    else if (method !== 'createCallback') return;
-    else this.#callbacks.push(() => (call as Promise<[unknown]>).then(([result]) => result));
-    this.#remoteSeen += 1;
-  }
-
-  async #countUntil(work: unknown): Promise<void> {
-    this.#unfinished += 1;
-    await Promise.allSettled([work]);
-    this.#unfinished -= 1;
   }
 
   #watchArgument(method: PropertyKey, argument: unknown, onInvoke: OnInvoke): unknown {
@@ -125,12 +92,12 @@ export class RunningSteps {
       invoked.push(ended);
       onInvoke(ended);
     };
-    this.#openChildren += 1;
+    this.outliving.openChildren += 1;
     try {
       return await work(this.watch(child, note));
     } finally {
       while (invoked.length > 0) await Promise.all(invoked.splice(0));
-      this.#openChildren -= 1;
+      this.outliving.openChildren -= 1;
     }
   }
 
@@ -141,8 +108,7 @@ export class RunningSteps {
       return Promise.reject(error);
     }
     const invoked = start();
-    this.#remoteSeen += 1;
-    const ended = this.#countUntil(invoked);
+    const ended = this.outliving.noteInvoke(invoked);
     onInvoke?.(ended);
     return invoked;
   }
@@ -166,14 +132,8 @@ export class RunningSteps {
     try {
       return await callback.run(step);
     } finally {
-      const ended = callback.isUnderWay && this.#countUntil(callback.ended);
+      const ended = callback.isUnderWay && this.outliving.countUntil(callback.ended);
       if (ended && client) await awaitBriefly(client, ended, true, callback.patienceMs);
     }
   }
-}
-
-/** The SDK also rejects a callback that it has forgotten, because its context has ended. */
-function hangUnlessAnswered(error: unknown): unknown {
-  const { errorType } = (error ?? {}) as { errorType?: string };
-  return errorType?.startsWith('Callback') || new Promise(() => undefined);
 }

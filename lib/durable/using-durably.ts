@@ -201,7 +201,7 @@ class Block<Result> {
     steps: RunningSteps,
   ): Promise<void> {
     const earlier = this.#isJustAcquired ? NO_REMOTE_WORK : findRemoteWork(this.#event, id);
-    if (await steps.mayBeWorking(earlier)) {
+    if (await steps.outliving.mayGoOn(earlier)) {
       if (!this.#isLost) warn('HOLDFAST_STILL_RUNNING', `${this.row.name} ${STILL_WORKING}`);
       return;
     }

@@ -71,7 +71,7 @@ export const DURABLE_MUTANTS = [
     name: 'durable-releases-under-a-callback',
     realBug: 'one branch of a block throws, and the lock is freed while a worker has its callback',
     file: 'lib/durable/running-steps.ts',
-    find: 'this.#noteCallback(name, call);',
+    find: 'this.outliving.noteCallback(name, call);',
     replace: '',
   },
   {
@@ -84,7 +84,7 @@ export const DURABLE_MUTANTS = [
   {
     name: 'durable-forgotten-callback-counts-as-ended',
     realBug: 'a step throws before a callback is awaited, and the lock is freed under its worker',
-    file: 'lib/durable/running-steps.ts',
+    file: 'lib/durable/outliving-work.ts',
     find: '.then(undefined, hangUnlessAnswered)',
     replace: '',
   },
