@@ -29,6 +29,11 @@ async function load(name: MutantName | undefined): Promise<Library> {
   return run(mutant && { path: mutant.file, source: await planting(mutant) });
 }
 
+/** Loads a library that no other test has used, and that therefore has emitted no warning yet. */
+export function loadUnusedLibrary(): Promise<Library> {
+  return run();
+}
+
 /** Loads the library with the source of one file replaced. */
 export function loadChanged(path: string, source: string): Promise<Library> {
   return run({ path, source });

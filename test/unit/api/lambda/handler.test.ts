@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from 'vitest';
-import { adopt, exportHold } from '../../../../lib/api/recipes.ts';
+import { adopt, barrier, exportHold } from '../../../../lib/api/recipes.ts';
 import type { Hold } from '../../../../lib/index.ts';
 import { ids } from '../../../../lib/naming/index.ts';
 import { type VirtualInit, VirtualTable } from '../../../../lib/testing/index.ts';
@@ -114,6 +114,37 @@ describe('a wrapped handler', () => {
       expect(await table.clock.run(fn.invoke(workMs))).toBeLessThan(2_000);
       await table.clock.advance(3_600_000);
     }
+  });
+
+  test('leaves the slot of its ids to others within 63 seconds after a freeze', async () => {
+    const table = new VirtualTable();
+    const init: VirtualInit<unknown, number> = ({ holdfast }) =>
+      holdfast.handler(async () => {
+        const orders = ids(holdfast, 'orders', { slotBits: 1 });
+        await orders.ready();
+        return orders.decode(orders.next()).slot;
+      });
+    const slotOf = (name: string) => table.clock.run(table.function(name, init).invoke({}));
+    expect([await slotOf('a'), await slotOf('b')].sort()).toEqual([0, 1]);
+    await expect(slotOf('c')).rejects.toMatchObject({ code: 'slots-full' });
+    await table.clock.advance(63_000);
+    expect([await slotOf('d'), await slotOf('e')].sort()).toEqual([0, 1]);
+  });
+
+  test('that is retried passes the round of a barrier that it has passed before', async () => {
+    const table = new VirtualTable();
+    const fn = table.function('fn', ({ holdfast }) =>
+      holdfast.handler((round: number) =>
+        barrier(holdfast, 'it', { parties: 2 }).arrive({ id: 'fn', round }),
+      ),
+    );
+    const other = barrier(table.process('other').holdfast, 'it', { parties: 2 });
+    await table.clock.run(Promise.all([fn.invoke(0), other.arrive({ id: 'other' })]));
+    const next = other.arrive({ id: 'other' });
+    expect(await table.clock.run(fn.invoke(0))).toBe(0);
+    await table.clock.advance(1_000);
+    expect(await table.clock.run(other.waiting())).toBe(1);
+    expect(await table.clock.run(Promise.all([fn.invoke(1), next]))).toEqual([1, 1]);
   });
 });
 

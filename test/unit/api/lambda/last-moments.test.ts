@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { InvocationContext } from '../../../../lib/index.ts';
-import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { loadUnusedLibrary } from '../../../mutation/load.ts';
 import { captureWarnings } from '../../../support/warnings.ts';
 
 const codeOf = (error: unknown) => (error as { readonly code?: string }).code;
@@ -190,10 +190,10 @@ guarantee(
   },
 );
 
-// It must be the first to mix them, because each warning is emitted only once.
 test('a wrapped handler warns after beginInvocation(), and leaves the invocation in place', async () => {
+  const library = await loadUnusedLibrary();
   const warnings = captureWarnings();
-  const table = new VirtualTable();
+  const table = new library.VirtualTable();
   const fn = table.function('fn', ({ holdfast }) => async (event: unknown, context) => {
     holdfast.beginInvocation(context);
     await holdfast.handler(async () => undefined)(event, context);
