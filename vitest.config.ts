@@ -1,4 +1,5 @@
 import { configDefaults, defineConfig } from 'vitest/config';
+import { LongestFirst } from './test/support/longest-first.ts';
 
 const skipReporter = './test/support/skip-reporter.mjs';
 
@@ -36,6 +37,7 @@ export default defineConfig({
     ],
     // For two cores: tests wait for processes, leases and brokers a third of their time.
     maxWorkers: 3,
+    sequence: { sequencer: LongestFirst },
     env: { AWS_EC2_METADATA_DISABLED: 'true' },
     setupFiles: ['test/mutation/setup.ts'],
     testTimeout: 30_000,

@@ -5,6 +5,11 @@ import { Project, ts } from 'ts-morph';
 /** Deep enough for a field of an option of a method of a class. */
 const DEPTH_MAX = 5;
 
+/** One for all packages, because parsing the declarations of their peers takes most of the time. */
+const project = new Project({
+  compilerOptions: { strict: true, module: ts.ModuleKind.NodeNext, types: [] },
+});
+
 /**
  * Lists everything that a program can name in a built package: exports, members, parameters,
  * options, fields of results and string literals such as error codes. For example:
@@ -14,9 +19,6 @@ const DEPTH_MAX = 5;
  */
 export function apiSurface(folder: string, wanted?: ReadonlySet<string>) {
   const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-  const project = new Project({
-    compilerOptions: { strict: true, module: ts.ModuleKind.NodeNext, types: [] },
-  });
   const entries = Object.entries<{ types?: string }>(exports).flatMap(([entry, { types }]) =>
     types === undefined ? [] : [{ entry, file: project.addSourceFileAtPath(join(folder, types)) }],
   );
