@@ -44,17 +44,6 @@ export class NestedCall {
     return Callback.nest(runtime.closeTimeoutMs, start, isSame);
   }
 
-  /** For a call whose function gets no hold. Outside of callbacks and invocations, it costs next to nothing. */
-  static runPlain<Result>(
-    runtime: Runtime,
-    name: string,
-    run: () => Promise<Result>,
-  ): Promise<Result> {
-    const isAlone =
-      Callback.around().length === 0 && runtime.client.invocations.current === undefined;
-    return isAlone ? run() : NestedCall.run(runtime, { name }, run);
-  }
-
   private constructor({ client, closeTimeoutMs }: Runtime, name: string, call: Callback<Hold>) {
     this.#call = call;
     this.#clock = client.clock;
@@ -104,4 +93,15 @@ export class NestedCall {
   #endGraces(): void {
     for (const end of this.#graces.splice(0)) end();
   }
+}
+
+/** For a call whose function gets no hold. Outside of callbacks and invocations, it costs next to nothing. */
+export function runAsNestedCall<Result>(
+  runtime: Runtime,
+  name: string,
+  run: () => Promise<Result>,
+): Promise<Result> {
+  const isAlone =
+    Callback.around().length === 0 && runtime.client.invocations.current === undefined;
+  return isAlone ? run() : NestedCall.run(runtime, { name }, run);
 }
