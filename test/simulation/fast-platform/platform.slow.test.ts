@@ -20,7 +20,8 @@ function heard(seed: number, Abort: Controller, any: Signal['any']): readonly st
     log.push(`listener ${index}`);
     // A listener that removes others during an event.
     if (index === 0) for (const each of signals) each.removeEventListener('abort', two);
-    if (index === 1) for (const each of signals) each.addEventListener('abort', two);
+    // Versions of Node differ in whether a dependent signal calls one that is added that late.
+    if (index === 1) for (const { signal } of controllers) signal.addEventListener('abort', two);
   });
   const two = listeners[2] as () => void;
   for (let step = 0; step < 30; step += 1) {
