@@ -1,7 +1,8 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** Files with few lines and long runs. */
-const LONG = /\/(costs|quota-crowd|reach|state-machine)\.slow\.|\/(manual|mixed-queue)\.test\./;
+const LONG =
+  /\/(costs|quota-crowd|reach|state-machine)\.slow\.|\/(command-line|manual|mixed-queue)\.test\./;
 
 /**
  * In a new clone, vitest guesses the duration of a file from its size. A long one that starts last
