@@ -29,6 +29,12 @@ interface Admission {
   readonly hasPassed?: (row: Row) => boolean;
 }
 
+/** A caller's place in a meeting, with each change under which it may be counted there. */
+interface Place {
+  readonly generation: number;
+  readonly changes: ReadonlySet<string>;
+}
+
 /** One caller's wait. `stop` aborts with the error for the caller. */
 interface Wait {
   readonly stop: DerivedAbort;
@@ -165,7 +171,8 @@ export class Meeting {
     } catch (error) {
       // Only the table knows if the meeting took place before we left. If it does not respond,
       // throw that error: after a mere timeout, the party would believe that it no longer counts.
-      if (!(await this.#withdraw(id, party, wait.prolong))) throw error;
+      const place = { generation: party.generation, changes: new Set([party.change]) };
+      if (!(await this.#withdraw(id, place, wait.prolong))) throw error;
     }
     return party.generation;
   }
@@ -178,6 +185,7 @@ export class Meeting {
     retry: RetryLoop,
   ): Promise<Party | number> {
     const { change } = this.#newParty(0);
+    const changes = new Set([change]);
     let sent: Party | undefined;
     try {
       let row = seen;
@@ -191,14 +199,17 @@ export class Meeting {
         if (hasPassed?.(row)) return generation - 1;
         if (!mayCome(row)) throw this.#error('not-a-party', `'${id}' is not inside`);
         sent = { generation, change };
-        const step = own?.generation === generation ? BACK : NEW;
-        row = await this.#move(row, { id, party: sent, ...step }, retry);
+        const isBack = own?.generation === generation;
+        // The place that it resumes is its own, whether or not this request is applied.
+        if (isBack) changes.add(own.change);
+        row = await this.#move(row, { id, party: sent, ...(isBack ? BACK : NEW) }, retry);
       }
     } catch (error) {
       // The request may have taken effect without a response.
       if (sent === undefined) throw error;
-      const opened = await this.#withdraw(id, sent).catch(() => undefined);
-      if (opened?.parties.get(id)?.change !== change) throw error;
+      const place = { generation: sent.generation, changes };
+      const opened = await this.#withdraw(id, place).catch(() => undefined);
+      if (opened?.parties.get(id)?.generation !== sent.generation) throw error;
       return sent.generation;
     }
   }
@@ -206,7 +217,7 @@ export class Meeting {
   /** Counts a party out. Returns the row if all had already met. */
   async #withdraw(
     id: string,
-    { generation, change: known }: Party,
+    { generation, changes }: Place,
     onRead?: () => void,
   ): Promise<Row | undefined> {
     // Not stopped by closing the instance: a party that stayed behind would count.
@@ -217,11 +228,12 @@ export class Meeting {
     while (row.generation <= generation) {
       const own = row.parties.get(id);
       const before = own?.change;
+      const isCounted = before !== undefined && changes.has(before);
       if (before === party.change) return undefined;
       // Another process has resumed the place, and counts.
-      if (own?.generation === generation && before !== known) return undefined;
+      if (own?.generation === generation && !isCounted) return undefined;
       // If it was not counted, its unconfirmed arrival may still come, and must be refused.
-      const change = before === known ? 1 : 0;
+      const change = isCounted ? 1 : 0;
       row = await this.#move(row, { id, party, change, least: -1 }, retry);
     }
     return row;

@@ -159,6 +159,35 @@ guarantee(
   },
 );
 
+for (const [other, afterMs, without] of [
+  ['before', 100, 'resumed-place-meets-unnoticed'],
+  ['after', 5_000, 'resumed-place-stays-counted'],
+] as const) {
+  guarantee(
+    `a barrier: a restarted party aborts its unanswered arrival, and agrees with one that comes ${other}`,
+    { without },
+    async (library) => {
+      for (const fault of [{ kind: 'drop' }, { kind: 'delay', byMs: 3_000 }] as const) {
+        const stage = new Meetings(library);
+        const [a, b, restarted] = await stage.processes('a', 'b', 'restarted');
+        await stage.comes(a, 2);
+        a.clock.stop();
+        restarted.network.onNextWrite(fault);
+        const controller = new AbortController();
+        stage.clock.startTimer(300, () => controller.abort());
+        const again = stage.barrier(restarted, 2).arrive({ id: 'a', signal: controller.signal });
+        const own = Promise.allSettled([again]);
+        await stage.advance(afterMs);
+        const last = stage.barrier(b, 2).arrive({ id: 'b', timeoutMs: 6_000 });
+        const all = await stage.run(Promise.all([own, Promise.allSettled([last])]));
+        const expected = other === 'before' ? 'fulfilled' : 'rejected';
+        if (all.flat().some(({ status }) => status !== expected)) return false;
+      }
+      return true;
+    },
+  );
+}
+
 describe('a barrier', () => {
   test('opens repeatedly, at the cost of a read and a write per party', async () => {
     const stage = new Meetings();
