@@ -172,7 +172,10 @@ export class Meeting {
       // Only the table knows if the meeting took place before we left. If it does not respond,
       // throw that error: after a mere timeout, the party would believe that it no longer counts.
       const place = { generation: party.generation, changes: new Set([party.change]) };
-      if (!(await this.#withdraw(id, place, wait.prolong))) throw error;
+      const opened = await this.#withdraw(id, place, wait.prolong);
+      if (opened === undefined) throw error;
+      // It has left without a response, and a spare party has taken its place.
+      if (opened.generation === party.generation + 1 && !opened.parties.has(id)) throw error;
     }
     return party.generation;
   }
@@ -214,7 +217,7 @@ export class Meeting {
     }
   }
 
-  /** Counts a party out. Returns the row if all had already met. */
+  /** Counts a party out. Returns the row if the meeting has taken place. */
   async #withdraw(
     id: string,
     { generation, changes }: Place,

@@ -30,15 +30,15 @@ export const MEETING_MUTANTS = [
     name: 'barrier-timeout-by-clock',
     realBug: 'one party times out although the barrier has opened for all others',
     file: MEETING,
-    find: 'if (!(await this.#withdraw(id, place, wait.prolong))) throw error;',
-    replace: 'await this.#withdraw(id, place, wait.prolong); throw error;',
+    find: 'if (opened === undefined) throw error;',
+    replace: 'throw error;',
   },
   {
     name: 'barrier-gives-up-without-a-word',
     realBug: 'a party that gives up is still counted, and the barrier opens without it',
     file: MEETING,
-    find: 'if (!(await this.#withdraw(id, place, wait.prolong))) throw error;',
-    replace: 'throw error;',
+    find: 'await this.#withdraw(id, place, wait.prolong);',
+    replace: 'undefined;',
   },
   {
     name: 'barrier-gone-unheard',
@@ -51,9 +51,8 @@ export const MEETING_MUTANTS = [
     name: 'barrier-gone-despite-errors',
     realBug: 'a party is told that it was counted out, although the table did not respond',
     file: MEETING,
-    find: 'if (!(await this.#withdraw(id, place, wait.prolong))) throw error;',
-    replace:
-      'if (!(await this.#withdraw(id, place, wait.prolong).catch(() => false))) throw error;',
+    find: 'this.#withdraw(id, place, wait.prolong);',
+    replace: 'this.#withdraw(id, place, wait.prolong).catch(() => undefined);',
   },
   {
     name: 'barrier-gone-before-it-came',
@@ -83,6 +82,13 @@ export const MEETING_MUTANTS = [
     file: MEETING,
     find: 'opened?.parties.get(id)?.generation !== sent.generation',
     replace: 'opened?.parties.get(id)?.change !== change',
+  },
+  {
+    name: 'barrier-passed-after-leaving',
+    realBug: 'a party has left without a response, and passes the round in which a spare one met',
+    file: MEETING,
+    find: '&& !opened.parties.has(id))',
+    replace: '&& false)',
   },
   {
     name: 'withdrawal-gets-time-for-one-request',

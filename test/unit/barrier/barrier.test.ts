@@ -188,6 +188,28 @@ for (const [other, afterMs, without] of [
   );
 }
 
+guarantee(
+  'a barrier: a party that has left without a response does not pass with its spare',
+  { without: 'barrier-passed-after-leaving' },
+  async (library) => {
+    const stage = new Meetings(library);
+    const [a, b, spare] = await stage.processes('a', 'b', 'spare');
+    const controller = new AbortController();
+    const first = stage.barrier(a, 2).arrive({ id: 'a', signal: controller.signal });
+    const own = Promise.allSettled([first]);
+    await stage.advance(100);
+    a.network.onNextWrite({ kind: 'error-after' });
+    // Its retry comes after the others have met.
+    a.network.onNextWrite({ kind: 'delay', byMs: 300 });
+    controller.abort();
+    await stage.advance(50);
+    const others = [b, spare].map((each, id) => stage.barrier(each, 2).arrive({ id: `${id}` }));
+    expect(await stage.run(Promise.all(others))).toEqual([0, 0]);
+    const [ending] = await stage.run(own);
+    return ending.status === 'rejected' && ending.reason === controller.signal.reason;
+  },
+);
+
 describe('a barrier', () => {
   test('opens repeatedly, at the cost of a read and a write per party', async () => {
     const stage = new Meetings();
