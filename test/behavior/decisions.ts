@@ -61,7 +61,7 @@ export const DECISIONS: readonly Decision[] = [
     calls: /\.(observe|watch|atLeast)$/,
     situations: /^silent from the start$/,
     rows: 4,
-    changelog: 'outlast an outage at the start',
+    upgrade: 'wait for the end of an outage at the start',
   },
   {
     calls: /^Group\.(view|follow|watch|atLeast)$/,
