@@ -46,15 +46,20 @@ const CHANGES_MAX = 400;
 export function deltasUpTo(after: Snapshot, before: Snapshot & Log, keepMs: number): Delta[] {
   const versions = new Map(before.members.map((each) => [each.incarnation, each.version]));
   const ids = new Set(after.members.map(({ id }) => id));
-  const at = after.stamp.from;
-  const deltas = before.deltas.filter((delta) => at - delta.at < keepMs);
-  deltas.push({
+  const added: Delta = {
     parent: before.stamp.id,
-    at,
+    at: after.stamp.from,
     put: after.members.filter((each) => versions.get(each.incarnation) !== each.version),
     gone: before.members.map(({ id }) => id).filter((id) => !ids.has(id)),
     expired: after.expired.filter((incarnation) => versions.has(incarnation)),
+  };
+  // Dates are lower bounds. If one went back, trimming would leave a gap that no reader notices.
+  let at = 0;
+  const dated = [...before.deltas, added].map((delta) => {
+    at = Math.max(at, delta.at);
+    return { ...delta, at };
   });
+  const deltas = dated.filter((delta) => at - delta.at < keepMs);
   const changes = () => deltas.reduce((sum, { put, gone }) => sum + put.length + gone.length, 0);
   while (changes() > CHANGES_MAX) deltas.shift();
   return deltas;

@@ -9,6 +9,7 @@ export * from '../../lib/config/index.ts';
 export { usingDurably } from '../../lib/durable/index.ts';
 export { group } from '../../lib/group/index.ts';
 export * as groupRows from '../../lib/group/rows.ts';
+export * as groupSnapshot from '../../lib/group/snapshot.ts';
 export { decide, watchFront } from '../../lib/hold/decide.ts';
 export * as sessionRows from '../../lib/hold/session-rows.ts';
 export * as holdStatements from '../../lib/hold/statements.ts';

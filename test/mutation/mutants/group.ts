@@ -217,6 +217,13 @@ export const GROUP_MUTANTS = [
     replace: 'true',
   },
   {
+    name: 'group-log-with-a-gap',
+    realBug: 'a log that is trimmed by inexact dates loses a change from its middle',
+    file: 'lib/group/snapshot.ts',
+    find: 'at = Math.max(at, delta.at)',
+    replace: 'at = delta.at',
+  },
+  {
     name: 'group-crowd-queries-on',
     realBug: 'a crowd that finds the cache empty repeats its queries, and keeps the key throttled',
     file: 'lib/group/snapshot-cache.ts',
