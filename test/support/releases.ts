@@ -11,6 +11,7 @@ const COMMITS = {
   '1.0.0-rc.1': 'f389e70',
   '1.0.0-rc.2': '4f90b189',
   '1.0.0-rc.3': '87f0eb2f',
+  '1.0.0-rc.4': '948c3009',
 } as const;
 
 /** Has row format 0, so it can't share a table with the others. Its tables are migrated. */
