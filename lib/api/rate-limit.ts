@@ -15,4 +15,4 @@ export {
   rateLimit,
   type TakeOptions,
   type TryTakeOptions,
-} from '../sharing/rate-limit/rate-limit.ts';
+} from '../rate-limit/rate-limit.ts';

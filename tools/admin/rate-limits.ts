@@ -1,10 +1,10 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
+import { Buckets, buildTitle } from '../../lib/rate-limit/buckets.ts';
+import { readBucket, reset } from '../../lib/rate-limit/controls.ts';
+import { bucketResource } from '../../lib/rate-limit/rows.ts';
+import { BucketSize } from '../../lib/rate-limit/size.ts';
 import { checkName } from '../../lib/runtime/options.ts';
 import { type Runtime, runtimeOf } from '../../lib/runtime/runtime.ts';
-import { Buckets, buildTitle } from '../../lib/sharing/rate-limit/buckets.ts';
-import { readBucket, reset } from '../../lib/sharing/rate-limit/controls.ts';
-import { bucketResource } from '../../lib/sharing/rate-limit/rows.ts';
-import { BucketSize } from '../../lib/sharing/rate-limit/size.ts';
 import { decodeItem } from '../../lib/table/codec.ts';
 
 const BUCKET = 'bucket#';

@@ -1,5 +1,5 @@
-import { type RateLimit, type RateLimitOptions, rateLimit } from '../../../../lib/api/once.ts';
-import { VirtualTable } from '../../../../lib/testing/index.ts';
+import { type RateLimit, type RateLimitOptions, rateLimit } from '../../../lib/api/once.ts';
+import { VirtualTable } from '../../../lib/testing/index.ts';
 
 export const MINUTE_MS = 60_000;
 export const DAY_MS = 86_400_000;

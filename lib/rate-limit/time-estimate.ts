@@ -1,5 +1,5 @@
-import type { Runtime } from '../../runtime/runtime.ts';
-import { FRONT_END_SKEW_MS, type Instant, instantOf } from '../../table/table-clock.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { FRONT_END_SKEW_MS, type Instant, instantOf } from '../table/table-clock.ts';
 
 /** Width of the table clock's bounds after one response, without its round trip. */
 const BOUNDS_MS = 2_000;

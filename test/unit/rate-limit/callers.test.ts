@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { guarantee } from '../../../mutation/control.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { MINUTE_MS, setUp } from './set-up.ts';
 
 describe('callers of a rate limit in one process', () => {

@@ -1,16 +1,16 @@
-import { checkName } from '../../runtime/options.ts';
-import type { HoldfastInstance } from '../../runtime/runtime.ts';
-import { type Runtime, runtimeOf } from '../../runtime/runtime.ts';
-import { longestTryMs, OUTAGE_MAX_MS, RetryLoop } from '../../table/retry-loop.ts';
-import { AcquireTimeoutError, HoldfastError, InvalidArgumentError } from '../../util/errors.ts';
+import { checkName } from '../runtime/options.ts';
+import type { HoldfastInstance } from '../runtime/runtime.ts';
+import { type Runtime, runtimeOf } from '../runtime/runtime.ts';
+import { longestTryMs, OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { AcquireTimeoutError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import {
   checkKnown,
   checkNumber,
   checkWait,
   checkWhole,
   type WaitOptions,
-} from '../../util/option-checks.ts';
-import { warn } from '../../util/warn.ts';
+} from '../util/option-checks.ts';
+import { warn } from '../util/warn.ts';
 import type { Bucket, BucketRequest } from './bucket.ts';
 import { Buckets, buildTitle } from './buckets.ts';
 import { pause, readBucket, reset } from './controls.ts';

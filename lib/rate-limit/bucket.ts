@@ -1,9 +1,9 @@
-import type { Runtime } from '../../runtime/runtime.ts';
-import { SharedCalls } from '../../runtime/shared-calls.ts';
-import type { Reply, Resource } from '../../table/client.ts';
-import type { Failure, ItemAddress, WriteStatement } from '../../table/engine.ts';
-import { NO_TIME, OUTAGE_MAX_MS, RetryLoop, type Round } from '../../table/retry-loop.ts';
-import { instantOf } from '../../table/table-clock.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { SharedCalls } from '../runtime/shared-calls.ts';
+import type { Reply, Resource } from '../table/client.ts';
+import type { Failure, ItemAddress, WriteStatement } from '../table/engine.ts';
+import { NO_TIME, OUTAGE_MAX_MS, RetryLoop, type Round } from '../table/retry-loop.ts';
+import { instantOf } from '../table/table-clock.ts';
 import { KnownRow } from './known-row.ts';
 import { type BucketRow, bucketRowOf, type Debit, microseconds, takeUnits } from './rows.ts';
 import type { BucketSize } from './size.ts';

@@ -1,4 +1,4 @@
-import type { Runtime } from '../../runtime/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
 import { Bucket, FullnessPredictor } from './bucket.ts';
 import { bucketResource } from './rows.ts';
 import { TimeEstimator } from './time-estimate.ts';

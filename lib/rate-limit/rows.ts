@@ -5,11 +5,11 @@
  *
  * Times are whole microseconds on the table's clock. Only a reset lowers `fullAt`.
  */
-import type { Attribute, Attributes } from '../../table/attribute.ts';
-import type { Resource } from '../../table/client.ts';
-import type { PlainItem } from '../../table/codec.ts';
-import type { ItemAddress, WriteStatement } from '../../table/engine.ts';
-import { updateOf, updateText } from '../../table/statement.ts';
+import type { Attribute, Attributes } from '../table/attribute.ts';
+import type { Resource } from '../table/client.ts';
+import type { PlainItem } from '../table/codec.ts';
+import type { ItemAddress, WriteStatement } from '../table/engine.ts';
+import { updateOf, updateText } from '../table/statement.ts';
 import type { BucketSize } from './size.ts';
 
 export interface BucketRow {

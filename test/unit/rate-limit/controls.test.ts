@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { rateLimit } from '../../../../lib/api/once.ts';
-import { localHoldfast } from '../../../../lib/local/index.ts';
-import { guarantee } from '../../../mutation/control.ts';
+import { rateLimit } from '../../../lib/api/once.ts';
+import { localHoldfast } from '../../../lib/local/index.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { DAY_MS, MINUTE_MS, setUp } from './set-up.ts';
 
 const DAILY = { limit: 2, perMs: DAY_MS };

@@ -1,7 +1,7 @@
 /** Reading, resetting and pausing a bucket. Each starts with a consistent read. */
-import type { Reply } from '../../table/client.ts';
-import type { WriteStatement } from '../../table/engine.ts';
-import { NO_TIME, type RetryLoop } from '../../table/retry-loop.ts';
+import type { Reply } from '../table/client.ts';
+import type { WriteStatement } from '../table/engine.ts';
+import { NO_TIME, type RetryLoop } from '../table/retry-loop.ts';
 import type { Bucket } from './bucket.ts';
 import { type BucketRow, markPause, microseconds, pauseBucket, resetBucket } from './rows.ts';
 import type { BucketSize } from './size.ts';

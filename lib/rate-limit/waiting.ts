@@ -1,7 +1,7 @@
-import type { Call } from '../../scope/call.ts';
-import type { TableClient } from '../../table/client.ts';
-import { OUTAGE_MAX_MS, RetryLoop } from '../../table/retry-loop.ts';
-import { sleep } from '../../util/clock.ts';
+import type { Call } from '../scope/call.ts';
+import type { TableClient } from '../table/client.ts';
+import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { sleep } from '../util/clock.ts';
 import type { Bucket, BucketOutcome, BucketRequest } from './bucket.ts';
 
 /** Bounds the time for which the reservations of callers that have died can block a key. */

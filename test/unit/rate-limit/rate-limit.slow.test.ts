@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { rateLimit } from '../../../../lib/api/once.ts';
-import { Holdfast } from '../../../../lib/index.ts';
-import { localHoldfast } from '../../../../lib/local/index.ts';
-import { MemoryEngine, SeededRandom, VirtualClock } from '../../../../lib/testing/index.ts';
-import { sleep } from '../../../../lib/util/clock.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { type AllowedCall, checkRate } from '../../../simulation/checkers/rate.ts';
-import { demand } from '../../../simulation/checkers/verdict.ts';
+import { rateLimit } from '../../../lib/api/once.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import { localHoldfast } from '../../../lib/local/index.ts';
+import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
+import { sleep } from '../../../lib/util/clock.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { type AllowedCall, checkRate } from '../../simulation/checkers/rate.ts';
+import { demand } from '../../simulation/checkers/verdict.ts';
 import { CONTEXT, DAY_MS, MINUTE_MS, setUp } from './set-up.ts';
 
 describe('a rate limit', () => {
