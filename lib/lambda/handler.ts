@@ -22,7 +22,7 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
       try {
         result = await handler(event, context, ...rest);
       } finally {
-        // The rows that it has used keep the invocation in memory for long.
+        // Drop the event: cached rows keep referring to this invocation.
         invocation.event = undefined;
       }
       const status = findDurableStatus(event, result);

@@ -1,6 +1,7 @@
 import { checkName } from '../runtime/options.ts';
 import type { HoldfastInstance } from '../runtime/runtime.ts';
 import { type Runtime, runtimeOf } from '../runtime/runtime.ts';
+import type { CallKind } from '../scope/kinds.ts';
 import { longestTryMs, OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
 import { AcquireTimeoutError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import {
@@ -128,7 +129,7 @@ export class RateLimit {
     checkWait(options, 'units');
     const bucket = this.#bucketOf(key);
     const demand = this.#demandOf(options);
-    const { isTaken, dueInUs, retryInUs } = await this.#ask(options, (retry, signal) =>
+    const { isTaken, dueInUs, retryInUs } = await this.#ask('read', options, (retry, signal) =>
       bucket.take({ ...demand, reserveUntilMs: -Infinity, coolsDown: true, retry, signal }),
     );
     const leftUs = isTaken ? -dueInUs : demand.costUs - retryInUs;
@@ -176,7 +177,7 @@ export class RateLimit {
   async peek(key = '', options: RateLimitCallOptions = {}): Promise<RateLimitStatus> {
     checkWait(options);
     const bucket = this.#bucketOf(key);
-    const { row, now } = await this.#ask(options, (retry) => readBucket(bucket, retry));
+    const { row, now } = await this.#ask('read', options, (retry) => readBucket(bucket, retry));
     const fullInUs = Math.max(0, (row?.fullAt ?? 0) - now);
     const leftUs = this.#size.refillUs - fullInUs;
     return {
@@ -196,7 +197,7 @@ export class RateLimit {
   async reset(key = '', options: RateLimitCallOptions = {}): Promise<void> {
     checkWait(options);
     const bucket = this.#bucketOf(key);
-    await this.#ask(options, (retry) => reset(bucket, retry));
+    await this.#ask('write', options, (retry) => reset(bucket, retry));
   }
 
   /**
@@ -212,13 +213,14 @@ export class RateLimit {
     checkWait(options);
     const bucket = this.#bucketOf(key);
     checkNumber('durationMs', durationMs ?? null, 0, YEAR_MS);
-    await this.#ask(options, async (retry) => {
+    await this.#ask('write', options, async (retry) => {
       if (durationMs > 0) await pause(bucket, retry, this.#size, durationMs);
     });
   }
 
   /** Runs a call that waits for the table, but not for units. */
   #ask<Result>(
+    kind: CallKind,
     { timeoutMs, signal }: RateLimitCallOptions,
     send: (retry: RetryLoop, signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
@@ -232,7 +234,7 @@ export class RateLimit {
       timeoutMs: timeoutMs ?? longestTryMs(client),
       signal,
     };
-    return this.#runtime.call({ kind: 'read', name, timedOut }, options, (call) => {
+    return this.#runtime.call({ kind, name, timedOut }, options, (call) => {
       retry = new RetryLoop(client, name, OUTAGE_MAX_MS.try, call.signal);
       return send(retry, call.signal);
     });

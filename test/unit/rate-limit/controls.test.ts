@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { rateLimit } from '../../../lib/api/once.ts';
+import { type RateLimit, rateLimit } from '../../../lib/api/once.ts';
 import { localHoldfast } from '../../../lib/local/index.ts';
+import { VirtualTable } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { DAY_MS, MINUTE_MS, setUp } from './set-up.ts';
 
@@ -143,6 +144,23 @@ describe('pause()', () => {
       argument: 'durationMs',
     });
   });
+});
+
+test.each<[string, number, (limiter: RateLimit) => Promise<void>]>([
+  ['reset()', 2, (limiter) => limiter.reset()],
+  ['pause()', 0, (limiter) => limiter.pause('', DAY_MS)],
+])('a %s that a handler does not await takes effect', async (_, remaining, change) => {
+  const table = new VirtualTable();
+  const api = table.function('api', ({ holdfast }) =>
+    holdfast.handler(async () => {
+      const limiter = rateLimit(holdfast, 'api', DAILY);
+      await limiter.tryTake();
+      void change(limiter);
+    }),
+  );
+  await table.clock.run(api.invoke(undefined));
+  const viewer = rateLimit(table.process('viewer').holdfast, 'api', DAILY);
+  expect(await table.clock.run(viewer.peek())).toMatchObject({ remaining });
 });
 
 test('peek(), pause() and reset() work on dynalite', async () => {
