@@ -220,7 +220,7 @@ export class Group<Meta extends object = ValueMap> {
         options.timeoutMs ?? limitMs,
       );
     // After its first read, the poller sends the requests, so none needs time beyond `timeoutMs`.
-    const terms = { kind: 'read', name: this.#roster.store.title, timedOut } as const;
+    const terms = { kind: 'attempt', name: this.#roster.store.title, timedOut } as const;
     return this.#runtime.call(terms, options, async (call) => {
       const startedMs = this.#runtime.client.clock.monotonicMs();
       const { current } = this;

@@ -163,7 +163,7 @@ export class Locks {
     };
     try {
       return await runtime.call(
-        { kind: 'acquisition', name: this.#title, timedOut, discard },
+        { kind: 'acquisition', name: this.#title, mayQueue: true, timedOut, discard },
         options,
         acquire,
       );

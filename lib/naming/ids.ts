@@ -155,7 +155,7 @@ export class Ids<Id extends bigint | string | number> {
   async ready(options?: WaitOptions): Promise<void> {
     warnUnknown('ids.ready()', options, WAIT_OPTIONS);
     const { client, scope } = this.#runtime;
-    await this.#runtime.call({ kind: 'read', name: this.#title }, options, ({ signal }) => {
+    await this.#runtime.call({ kind: 'attempt', name: this.#title }, options, ({ signal }) => {
       const reserve = () => this.#ensureReserved(signal);
       // A program that can't get through its start should say so.
       const mayWait = client.hasResponded || options?.timeoutMs !== undefined;

@@ -147,7 +147,7 @@ export class Sequence {
     if (isAtHand && options === undefined && !this.#runtime.scope.stopping.aborted) {
       return Array.from({ length: count }, () => known.next++);
     }
-    return this.#runtime.call({ kind: 'read', name: this.#title }, options, async ({ signal }) => {
+    return this.#runtime.call({ kind: 'attempt', name: this.#title }, options, async ({ signal }) => {
       const numbers: number[] = [];
       while (numbers.length < count) {
         signal.throwIfAborted();

@@ -29,6 +29,8 @@ export interface CallTerms<Result = never> {
   readonly timedOut?: ((limitMs: number) => Error) | undefined;
   /** Makes the error if even the extra request has had no response. @default that of `timedOut` */
   readonly unanswered?: ((limitMs: number) => Error) | undefined;
+  /** Set for an acquisition that may join a wait queue, and needs time to leave it again. */
+  readonly mayQueue?: boolean | undefined;
   /** Set for a call that works while the instance closes, or also afterwards. */
   readonly worksWhile?: 'closing' | 'closed' | undefined;
   /** Gives back a result that has come after the end of the call. */
@@ -84,7 +86,7 @@ export class Call {
     this.timeoutMs = isWait
       ? scopes.allowedMs(timeoutMs, RESERVE_MS.wait, this.scope)
       : this.#allowedMs(timeoutMs);
-    // Even the shortest timeout gets what is free.
+    // Allow one request, so that `timeoutMs: 0` can take a free lock.
     const mostMs = isWait ? timeoutMs + requestTimeoutMs : Math.max(timeoutMs, requestTimeoutMs);
     this.#giveUpAtMs = this.#startMs + this.#allowedMs(mostMs);
     this.#stopWith(signal, 'caller');
@@ -242,7 +244,7 @@ export class Call {
     return cause !== 'handler' || this.#untimed === 0;
   }
 
-  /** Makes `close()` wait for a record. */
+  /** Makes `close()` wait for a commit. */
   #enrollInInstance(work: Promise<unknown>): void {
     const { instance } = this.#host.scopes;
     if (this.#ending.close !== 'is awaited') return;
@@ -256,7 +258,7 @@ export class Call {
     const { scope } = this;
     const { handlerEnd } = this.#ending;
     if (handlerEnd === 'is awaited') {
-      this.#disposers.push(scope.trackRecord(work));
+      this.#disposers.push(scope.trackCommit(work));
     } else if (handlerEnd === 'settles') {
       scope.track(new Promise<void>((resolve) => this.#disposers.push(resolve)));
     } else if (handlerEnd === 'withdraws' && !this.#isInCallback) {
@@ -293,7 +295,8 @@ export class Call {
   }
 
   get #isForTableOnly(): boolean {
-    return this.#terms.kind === 'read' || this.#terms.kind === 'write';
+    const { kind } = this.#terms;
+    return kind === 'read' || kind === 'attempt' || kind === 'write';
   }
 
   #settleSoon(): void {
@@ -303,9 +306,9 @@ export class Call {
   }
 
   #allowedMs(wantedMs: number): number {
-    const { kind, timedOut } = this.#terms;
+    const { kind, mayQueue } = this.#terms;
     // A transaction or a queued acquisition that is cut short needs further requests to end.
-    const needsTimeToEnd = kind === 'record' || (kind === 'acquisition' && timedOut !== undefined);
+    const needsTimeToEnd = kind === 'commit' || mayQueue;
     const reserveMs = needsTimeToEnd ? RESERVE_MS.wait : RESERVE_MS.request;
     return this.#host.scopes.allowedMs(wantedMs, reserveMs, this.scope);
   }

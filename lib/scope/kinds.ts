@@ -23,6 +23,12 @@ export interface Ending {
 /** How each kind of call ends. `docs/calls.md` prints this table. */
 export const KINDS = {
   read: { timeout: 'bounds the call', close: 'stops', handlerEnd: 'ends', goesOnInCallback: true },
+  attempt: {
+    timeout: 'bounds the call',
+    close: 'stops',
+    handlerEnd: 'ends',
+    goesOnInCallback: true,
+  },
   write: {
     timeout: 'bounds the call',
     close: 'stops',
@@ -36,7 +42,7 @@ export const KINDS = {
     handlerEnd: 'withdraws',
     goesOnInCallback: false,
   },
-  record: {
+  commit: {
     timeout: 'bounds the call',
     close: 'is awaited',
     handlerEnd: 'is awaited',

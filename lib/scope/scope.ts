@@ -34,7 +34,7 @@ export class Scope {
     return this.#cleanups;
   }
 
-  /** Number of calls of the kind `record` that are under way. */
+  /** Number of calls of the kind `commit` that are under way. */
   get openRecords(): number {
     return this.#openRecords;
   }
@@ -51,8 +51,8 @@ export class Scope {
     work.then(forget, forget);
   }
 
-  /** Like {@link track}, and counts an open record until the returned function is called. */
-  trackRecord(work: Promise<unknown>): () => void {
+  /** Like {@link track}, and counts an open commit until the returned function is called. */
+  trackCommit(work: Promise<unknown>): () => void {
     this.track(work);
     this.#openRecords += 1;
     return () => (this.#openRecords -= 1);

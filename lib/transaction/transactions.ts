@@ -74,7 +74,7 @@ const NESTED =
 const DEFAULT_MAX_ATTEMPTS = 500;
 
 const TRANSACT: CallTerms<unknown> = {
-  kind: 'record',
+  kind: 'commit',
   name: 'transaction',
   timedOut: (ms) =>
     new HoldfastError('transaction-timeout', `the transaction was not committed within ${ms} ms`),

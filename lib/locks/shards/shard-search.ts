@@ -76,7 +76,7 @@ export class ShardSearch {
       return new AcquireTimeoutError(title, limitMs, heldBy, outage);
     };
     this.#outageMaxMs = OUTAGE_MAX_MS.wait;
-    const terms = { timedOut, discard: (hold: Hold) => hold.release() };
+    const terms = { mayQueue: true, timedOut, discard: (hold: Hold) => hold.release() };
     return this.#run(terms, options, async (stop, call) => {
       const isInHurry = call.timeoutMs <= HURRY_MS;
       const found =
@@ -92,7 +92,7 @@ export class ShardSearch {
 
   /** Runs a search until it ends or its call does, and then withdraws its other requests. */
   #run<Result>(
-    terms: Pick<CallTerms<Result>, 'timedOut' | 'discard'>,
+    terms: Pick<CallTerms<Result>, 'mayQueue' | 'timedOut' | 'discard'>,
     options: WaitOptions,
     search: (stop: AbortSignal, call: Call) => Promise<Result>,
   ): Promise<Result> {

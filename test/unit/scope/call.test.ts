@@ -32,10 +32,11 @@ function setUp() {
 /** By kind: the end after `timeoutMs: 2000`, and after `close()` or a handler's end at 100 ms. */
 const ENDS: Record<CallKind, readonly [timeout: string, close: string, handler: string]> = {
   read: ['store-unavailable after 2000', 'closed after 400', 'closed after 100'],
+  attempt: ['store-unavailable after 2000', 'closed after 400', 'closed after 100'],
   write: ['store-unavailable after 2000', 'closed after 400', 'store-unavailable after 1100'],
   wait: ['store-unavailable after 3000', 'closed after 400', 'closed after 100'],
   acquisition: ['store-unavailable after 3000', 'closed after 400', 'closed after 400'],
-  record: ['store-unavailable after 2300', 'closed after 10400', 'closed after 400'],
+  commit: ['store-unavailable after 2300', 'closed after 10400', 'closed after 400'],
 };
 
 describe.each(Object.keys(KINDS) as CallKind[])('a call of the kind %s', (kind) => {
