@@ -17,6 +17,7 @@ import type {
 } from '../table/engine.ts';
 import { abortedBeforeSending } from '../table/failure.ts';
 import { warnUnknown } from '../util/option-checks.ts';
+import type { TableKeys } from './table.ts';
 import { MemoryTables, type MemoryTablesOptions } from './tables.ts';
 
 /**
@@ -31,9 +32,11 @@ export class MemoryEngine implements Engine {
   /** Synchronous access to the tables. */
   readonly tables: MemoryTables;
 
-  constructor(options: MemoryTablesOptions = {}) {
+  constructor(
+    options: Omit<MemoryTablesOptions, 'tables'> & { readonly tables?: TableKeys | undefined } = {},
+  ) {
     warnUnknown('MemoryEngine', options, ['tables', 'clock', 'capacity', 'onRequest', 'onChange']);
-    this.tables = new MemoryTables(options);
+    this.tables = new MemoryTables(options as MemoryTablesOptions);
   }
 
   async get(request: Get, options: CallOptions = {}): Promise<GetResult> {

@@ -7,6 +7,9 @@ import { attributeNamed, hexOf, orderOf } from './value.ts';
 /** Names of a table's key attributes. */
 export type KeyNames = readonly [partitionKey: string, sortKey?: string];
 
+/** {@link KeyNames} by table, also from a variable for which TypeScript has inferred `string[]`. */
+export type TableKeys = Readonly<Record<string, readonly (string | undefined)[]>>;
+
 export interface Row {
   readonly item: Attributes;
   readonly bytes: number;

@@ -5,7 +5,7 @@
 
 export type { Capacity, CapacityKind } from '../emulator/capacity.ts';
 export { MemoryEngine } from '../emulator/engine.ts';
-export type { KeyNames } from '../emulator/table.ts';
+export type { KeyNames, TableKeys } from '../emulator/table.ts';
 export type { ItemChange, MemoryTables, MemoryTablesOptions } from '../emulator/tables.ts';
 export type { Attribute, Attributes } from '../table/attribute.ts';
 export type {

@@ -1,4 +1,4 @@
-import type { KeyNames } from '../emulator/table.ts';
+import type { KeyNames, TableKeys } from '../emulator/table.ts';
 import { type ItemChange, MEMORY_TABLES, MemoryTables } from '../emulator/tables.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type { Get, GetResult, ItemAddress, Query, QueryResult } from '../table/engine.ts';
@@ -26,9 +26,9 @@ export class ItemHistory {
    * @param tables key attributes by table, as for a {@link MemoryEngine}
    * @param versionsMax number of versions remembered for each item. No read goes back further.
    */
-  constructor(clock: Clock, tables = MEMORY_TABLES, versionsMax = 32) {
+  constructor(clock: Clock, tables: TableKeys = MEMORY_TABLES, versionsMax = 32) {
     this.#versionsMax = versionsMax;
-    this.#tables = tables;
+    this.#tables = tables as Readonly<Record<string, KeyNames>>;
     this.#clock = clock;
   }
 
