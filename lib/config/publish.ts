@@ -145,12 +145,15 @@ export function publicationOf(chain: Chain, draft: Draft, writer: Copy): Joining
         // The first move of the transaction has the condition on the stored head.
         statement: { ...(earlierMove ?? move), item: move.item },
         also: { address: addressOf(address, version), statement: writeVersion(address, version) },
-        announce: () => {
+        ifRoom: retention.plan(version, draft.versions),
+        announce: ({ hadRoom }) => {
           chain.remember(version);
           chain.learn(move.item, sentMs);
           return Promise.all([
             chain.showOwnWrite(writer, table),
-            retention.store(version, draft.versions, table),
+            hadRoom
+              ? retention.noteStored(version, draft.versions)
+              : retention.store(version, draft.versions, table),
             compactIfDue(chain, headOf(move.item), retention.dueAfter(version, draft.versions)),
           ]);
         },

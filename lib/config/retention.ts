@@ -1,8 +1,15 @@
 import type { TableClient } from '../table/client.ts';
 import type { ItemAddress } from '../table/engine.ts';
+import type { ExtraWrite } from '../table/joining.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 import { DEFAULT_VERSIONS, VERSIONS_MIN } from './options.ts';
-import { retentionAddress, retentionOf, type Version, writeRetention } from './rows.ts';
+import {
+  putRetention,
+  retentionAddress,
+  retentionOf,
+  type Version,
+  writeRetention,
+} from './rows.ts';
 
 /**
  * Old versions are removed with every tenth version, so that publishing rarely pays for a query.
@@ -30,13 +37,22 @@ export class Retention {
     versions: number | undefined,
     sender: Pick<RetryingClient, 'send'>,
   ): Promise<void> {
-    if (versions === undefined) return;
-    // The row can only have changed if somebody else has published since.
-    if (this.#stored?.versions !== versions || this.#stored.id !== version.parent) {
+    if (this.#needsWrite(version, versions)) {
       const statement = writeRetention(this.#head, versions, version);
       await sender.send(() => this.#client.write(statement, retentionOf));
     }
-    this.#stored = { versions, id: version.id };
+    this.noteStored(version, versions);
+  }
+
+  /** Returns the write of {@link store} for a transaction. Call {@link noteStored} after the commit. */
+  plan(version: Version, versions: number | undefined): ExtraWrite | undefined {
+    if (!this.#needsWrite(version, versions)) return undefined;
+    const statement = putRetention(this.#head, versions, version);
+    return { address: retentionAddress(this.#head), statement };
+  }
+
+  noteStored({ id }: Version, versions: number | undefined): void {
+    if (versions !== undefined) this.#stored = { versions, id };
   }
 
   /** Reads the stored number, consistently: an older one may be smaller. */
@@ -54,6 +70,12 @@ export class Retention {
     if (named !== undefined) return named;
     const reply = await this.#readOnce().catch(() => undefined);
     return reply?.kind === 'read' ? (reply.row ?? DEFAULT_VERSIONS) : undefined;
+  }
+
+  #needsWrite({ parent }: Version, versions: number | undefined): versions is number {
+    if (versions === undefined) return false;
+    // The row can only have changed if somebody else has published since.
+    return this.#stored?.versions !== versions || this.#stored.id !== parent;
   }
 
   #readOnce() {

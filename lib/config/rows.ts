@@ -247,20 +247,27 @@ export function retentionOf(item: Attributes): number {
 /** A late copy must not replace the number that the publisher of a later version has named. */
 const IS_LATEST = 'attribute_not_exists(#since) OR #since <= :since';
 
-/** Stores the number of versions to keep, as the publisher of a version names it. */
-export function writeRetention(
+/** Stores the number of versions to keep, in the transaction that publishes the version. */
+export function putRetention(
   head: ItemAddress,
   versions: number,
   { version }: VersionRef,
 ): WriteStatement {
   const { table, key } = retentionAddress(head);
+  return { kind: 'put', table, item: { ...encodeItem({ versions, since: version }), ...key } };
+}
+
+/** Stores the number of versions to keep, with a request of its own. */
+export function writeRetention(
+  head: ItemAddress,
+  versions: number,
+  since: VersionRef,
+): WriteStatement {
   return {
-    kind: 'put',
-    table,
-    item: { ...encodeItem({ versions, since: version }), ...key },
+    ...putRetention(head, versions, since),
     condition: IS_LATEST,
     names: { '#since': 'since' },
-    values: encodeItem({ ':since': version }),
+    values: encodeItem({ ':since': since.version }),
   };
 }
 

@@ -35,12 +35,19 @@ export interface JoiningStep<Value> {
   plan(row: Attributes | undefined, earlier?: Statement): Plan<Value> | Promise<Plan<Value>>;
 }
 
+/** A write of another row than the step's own. */
+export interface ExtraWrite {
+  readonly address: ItemAddress;
+  readonly statement: Statement;
+}
+
 interface Plan<Value> extends JoiningStatement {
   readonly value: Value;
-  /** Additional write of another row. */
-  readonly also?: { readonly address: ItemAddress; readonly statement: Statement };
-  /** Called after the commit, to notify this process and others. */
-  readonly announce?: () => unknown;
+  readonly also?: ExtraWrite;
+  /** Joins the commit only if DynamoDB's limit of items leaves room. Otherwise `announce` sends it. */
+  readonly ifRoom?: ExtraWrite | undefined;
+  /** Called after the commit and before `onCommit`, to notify this process and others. */
+  readonly announce?: (commit: { readonly hadRoom: boolean }) => unknown;
 }
 
 /** The release of a hold as part of a transaction. */

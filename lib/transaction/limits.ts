@@ -10,7 +10,7 @@ export const COMPARISONS_MAX = 150;
 export const ITEM_BYTES_MAX = 400 * 1_024;
 export const TOTAL_BYTES_MAX = 4 * 1_024 * 1_024;
 /** DynamoDB takes 100 items, and one is the marker. */
-const ROWS_MAX = 99;
+export const ROWS_MAX = 99;
 
 const SPLIT = 'split the work into several transactions';
 

@@ -17,6 +17,7 @@ import { addStatement, applyAdded } from './added.ts';
 import { checkChanges, checkNoMore } from './arguments.ts';
 import { CheckFailedError, conflictOfSteps, FenceLostError, nameOf } from './errors.ts';
 import { HoldSteps } from './hold-steps.ts';
+import { ROWS_MAX } from './limits.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Releases } from './releases.ts';
 import { changed, imageOf, type Row, shown } from './rows.ts';
@@ -68,6 +69,8 @@ export class Transaction {
   readonly #endings: TransactionalRelease[] = [];
   readonly #released: TransactionalRelease[] = [];
   readonly #holdSteps = new Map<Row, HoldSteps>();
+  readonly #ifRoom = new Map<string, Row>();
+  readonly #announcements: ((commit: { readonly hadRoom: boolean }) => unknown)[] = [];
   readonly #afterCommit: (() => unknown)[] = [];
   /** Steps on one row, such as the release and the claim of a name, build on each other. */
   readonly #steps = new Map<string, Queue>();
@@ -393,7 +396,11 @@ export class Transaction {
       (row) => row.seen ?? row.change ?? row.joined ?? row.added,
     );
     const [endings, released] = [this.#endings, this.#released];
-    return { rows, endings, released, afterCommit: this.#afterCommit };
+    const hadRoom = rows.length + this.#ifRoom.size <= ROWS_MAX;
+    if (hadRoom) rows.push(...this.#ifRoom.values());
+    // Announcements come first, so that the program's callbacks see what the commit has published.
+    const announcements = this.#announcements.map((announce) => () => announce({ hadRoom }));
+    return { rows, endings, released, afterCommit: [...announcements, ...this.#afterCommit] };
   }
 
   /** @deprecated Use {@link getAll}, or `Transactions.read`. */
@@ -432,13 +439,17 @@ export class Transaction {
       throw conflictOfSteps(step.address, 'this step must be the only one on its row');
     }
     await this.#read(row);
-    const { value, also, announce, ...joined } = await step.plan(
+    const { value, also, ifRoom, announce, ...joined } = await step.plan(
       row.seen?.item,
       row.joined?.statement,
     );
     row.joined = joined;
     if (also !== undefined) this.#row(also.address, 'plans').joined = { statement: also.statement };
-    if (announce !== undefined) this.#afterCommit.push(announce);
+    if (ifRoom !== undefined) {
+      const { address, statement } = ifRoom;
+      this.#ifRoom.set(nameOf(address), { address, usedBy: 'plans', joined: { statement } });
+    }
+    if (announce !== undefined) this.#announcements.push(announce);
     return value;
   }
 

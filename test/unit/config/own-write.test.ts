@@ -66,3 +66,16 @@ test('a transaction that publishes twice starts over if another process comes fi
   const history = await stage.run(theirs.history());
   expect(history.map(({ value }) => value)).toEqual(['two', 'one', 'theirs']);
 });
+
+test('a callback of onCommit sees a version that the transaction published after registering it', async () => {
+  const stage = new Stage();
+  const { holdfast } = stage.process('a');
+  const limits = config(holdfast, 'it', { fallback: 0 });
+  const seen: number[] = [];
+  const committing = transactions(holdfast, { tables: {} }).transact((tx) => {
+    tx.onCommit(() => seen.push(limits.current));
+    return tx.publish(limits, 1);
+  });
+  await stage.run(committing);
+  expect(seen).toEqual([1]);
+});

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { config } from '../../../lib/config/index.ts';
+import { transactions } from '../../../lib/transaction/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { Configs } from '../../support/configs.ts';
 
@@ -44,6 +45,33 @@ test('in Lambda, neither storing nor reading the number of versions adds a round
     for (const value of many(20)) await stage.run(limits.publish(value));
     expect(stage.clock.monotonicMs() - startMs).toBe(20 * 4 * stage.travelMs);
   }
+});
+
+test('a transaction stores the number of versions with its commit', async () => {
+  const configs = new Configs();
+  const [a, b] = await configs.stage.processes('a', 'b');
+  const store = transactions(a.holdfast, { tables: {} });
+  const startMs = configs.stage.clock.monotonicMs();
+  await configs.stage.run(
+    store.transact((tx) => tx.publish(configs.of(a, { versions: 10 }), { uploads: 1 })),
+  );
+  expect(configs.stage.clock.monotonicMs() - startMs).toBe(4 * configs.stage.travelMs);
+  await configs.publishes(configs.of(b), ...many(19));
+  expect(await kept(configs)).toBe(10);
+});
+
+test('a full transaction stores the number of versions after its commit', async () => {
+  const configs = new Configs();
+  const [a, b] = await configs.stage.processes('a', 'b');
+  const others = many(48).map((index) => config(a.holdfast, `other ${index}`, { versions: 10 }));
+  const documents = [...others, configs.of(a, { versions: 10 })];
+  const store = transactions(a.holdfast, { tables: {} });
+  await configs.stage.run(
+    store.transact((tx) => Promise.all(documents.map((each) => tx.publish(each, 1)))),
+  );
+  await configs.publishes(configs.of(b), ...many(19));
+  await configs.stage.advance(1_000);
+  expect(await configs.stage.run(configs.of(b).history())).toHaveLength(10);
 });
 
 guarantee(
