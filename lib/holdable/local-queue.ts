@@ -155,7 +155,13 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       const heldBy = row.last?.holders[0] && labelOf(row.last.holders[0].id);
       return new AcquireTimeoutError(row.name, limitMs, heldBy, this.#acquisition?.outage);
     };
-    const terms = { kind: 'acquisition', name: row.name, mayQueue: true, timedOut, discard: release } as const;
+    const terms = {
+      kind: 'acquisition',
+      name: row.name,
+      mayQueue: true,
+      timedOut,
+      discard: release,
+    } as const;
     return row.runtime.call(terms, options, (call) => this.#enqueue(call));
   }
 

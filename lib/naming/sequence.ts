@@ -147,21 +147,25 @@ export class Sequence {
     if (isAtHand && options === undefined && !this.#runtime.scope.stopping.aborted) {
       return Array.from({ length: count }, () => known.next++);
     }
-    return this.#runtime.call({ kind: 'attempt', name: this.#title }, options, async ({ signal }) => {
-      const numbers: number[] = [];
-      while (numbers.length < count) {
-        signal.throwIfAborted();
-        const block = blockOf(this.#runtime, this.name);
-        block.next = Math.max(block.next, this.#start);
-        if (block.next >= block.end) {
-          await this.#load(block, count - numbers.length, signal);
-        } else {
-          numbers.push(block.next);
-          block.next += 1;
+    return this.#runtime.call(
+      { kind: 'attempt', name: this.#title },
+      options,
+      async ({ signal }) => {
+        const numbers: number[] = [];
+        while (numbers.length < count) {
+          signal.throwIfAborted();
+          const block = blockOf(this.#runtime, this.name);
+          block.next = Math.max(block.next, this.#start);
+          if (block.next >= block.end) {
+            await this.#load(block, count - numbers.length, signal);
+          } else {
+            numbers.push(block.next);
+            block.next += 1;
+          }
         }
-      }
-      return numbers;
-    });
+        return numbers;
+      },
+    );
   }
 
   /**

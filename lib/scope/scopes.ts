@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../util/clock.ts';
+import { AwakeClock } from './awake-clock.ts';
 import { Scope } from './scope.ts';
 
 /** Waits end this long before a deadline, so that the handler can still respond. */
@@ -39,6 +40,8 @@ export interface PlatformState {
   readonly isAwake: boolean;
   /** True if the running code belongs to a wrapped handler. */
   readonly isInHandler: boolean;
+  /** Leaves out the freezes that a read has sat through. */
+  readonly awakeClock: AwakeClock;
   /** Called after {@link thaws} and {@link restores} have changed, before the handler runs. */
   readonly thawListeners: Set<() => void>;
 }
@@ -63,10 +66,12 @@ export class Scopes implements PlatformState {
   hasSnapshots = false;
   longestTimeoutMs = Number.POSITIVE_INFINITY;
   readonly thawListeners = new Set<() => void>();
+  readonly awakeClock: AwakeClock;
   protected readonly clock: Clock;
 
   constructor(clock: Clock) {
     this.clock = clock;
+    this.awakeClock = new AwakeClock(clock);
   }
 
   get isAwake(): boolean {

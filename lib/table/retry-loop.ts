@@ -116,7 +116,7 @@ export class RetryLoop {
     this.#policy = typeof policy === 'number' ? { outageMaxMs: policy } : policy;
     const scopes = this.#policy.isBackground ? undefined : parts.scopes;
     this.#invocation = scopes?.invocation;
-    this.#deadlineMs = parts.clock.monotonicMs() + (scopes?.allowedMs(Infinity) ?? Infinity);
+    this.#deadlineMs = this.#awakeMs() + (scopes?.allowedMs(Infinity) ?? Infinity);
   }
 
   /** The table's current problem, if there is one. */
@@ -211,7 +211,7 @@ export class RetryLoop {
    * signal only ends the pause: check it before the next attempt.
    */
   async backOff(failure: Failure, signal = this.#signal): Promise<boolean> {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#awakeMs();
     this.#failingSinceMs ??= nowMs;
     this.#lastFailure = failure;
     // Throttling is no outage: a crowd that starts together is served one after the other.
@@ -236,11 +236,17 @@ export class RetryLoop {
     return backoffMs(this.#parts.random, this.#pauses++, this.#policy.backoff ?? BACKOFF);
   }
 
+  /** A freeze between two invocations is no outage. */
+  #awakeMs(): number {
+    const { scopes, clock } = this.#parts;
+    return (scopes?.awakeClock ?? clock).monotonicMs();
+  }
+
   async #sleep(retry: number, backoff = BACKOFF, signal?: AbortSignal): Promise<boolean> {
     const { clock, random, scopes } = this.#parts;
     // A loop that has outlived its invocation is no longer bound by that deadline.
     const isBound = this.#invocation === scopes?.invocation;
-    const leftMs = isBound ? this.#deadlineMs - clock.monotonicMs() : Infinity;
+    const leftMs = isBound ? this.#deadlineMs - this.#awakeMs() : Infinity;
     const pauseMs = backoffMs(random, retry, backoff);
     const keepsProcessAlive = this.#policy.isBackground !== true;
     await sleep(clock, Math.min(pauseMs, leftMs), signal, { keepsProcessAlive });

@@ -1,0 +1,57 @@
+import type { Clock, Timer } from '../util/clock.ts';
+
+const TICK_MS = 50;
+/** A longer time without a tick was a freeze. */
+const GAP_MS = 2 * TICK_MS;
+
+/**
+ * Monotonic time without freezes, so that a read doesn't take a freeze for an outage.
+ *
+ * Freezes have to be measured: a process that streams its response runs on after its handler, and
+ * after a thaw, timers can fire before the next handler starts.
+ */
+export class AwakeClock {
+  readonly #clock: Clock;
+  #watchers = 0;
+  #timer: Timer | undefined;
+  #seenAtMs = 0;
+  #frozenMs = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Total length of the freezes during {@link watch}. */
+  get frozenMs(): number {
+    this.#look();
+    return this.#frozenMs;
+  }
+
+  monotonicMs(): number {
+    return this.#look() - this.#frozenMs;
+  }
+
+  /** Measures freezes until the returned function is called, once. */
+  watch(): () => void {
+    if (this.#watchers === 0) this.#tick();
+    this.#watchers += 1;
+    return () => {
+      this.#watchers -= 1;
+      if (this.#watchers === 0) this.#timer?.cancel();
+    };
+  }
+
+  #tick(): void {
+    this.#look();
+    this.#timer = this.#clock.startTimer(TICK_MS, () => this.#tick());
+  }
+
+  /** Notes that the process is running, and returns the time including freezes. */
+  #look(): number {
+    const nowMs = this.#clock.monotonicMs();
+    const gapMs = nowMs - this.#seenAtMs;
+    if (this.#watchers > 0 && gapMs > GAP_MS) this.#frozenMs += gapMs;
+    this.#seenAtMs = nowMs;
+    return nowMs;
+  }
+}
