@@ -1,7 +1,9 @@
 import type { Hold } from '../hold/hold.ts';
+import { readLiveness } from '../hold/liveness.ts';
 import { type AcquireOptions, Holdable } from '../holdable/holdable.ts';
 import type { Holds } from '../holdable/holds.ts';
 import { checkName } from '../runtime/options.ts';
+import { checkWait, type WaitOptions } from '../util/option-checks.ts';
 import { type Holder, holderOf, type TryLockResult } from './deprecated.ts';
 
 /**
@@ -25,10 +27,13 @@ import { type Holder, holderOf, type TryLockResult } from './deprecated.ts';
  * ```
  */
 export class Lock extends Holdable<Hold> {
+  readonly #holds: Holds;
+
   /** @internal */
   constructor(holds: Holds, name: string) {
     checkName(name);
     super(holds, { kind: 'lock', name, units: 1, limit: 1 });
+    this.#holds = holds;
   }
 
   override async tryAcquire(options?: AcquireOptions): Promise<TryLockResult> {
@@ -36,6 +41,25 @@ export class Lock extends Holdable<Hold> {
     // Not enumerable, so that the deprecated field stays out of logs and JSON.
     if (!result.acquired) Object.defineProperty(result, 'holder', { value: holderOf(result) });
     return result as TryLockResult;
+  }
+
+  /**
+   * Returns true if a living holder has the lock. A holder that has died counts until its lease is
+   * over. Writes nothing, and costs one consistent read, or two once the hold is older than a lease.
+   *
+   * The answer is for display: it can be outdated when you get it. To work only if the lock is free,
+   * use {@link tryAcquire}.
+   *
+   * @throws `store-unavailable` if the table does not respond for 5 seconds; `closed`
+   */
+  async isHeld(options: WaitOptions = {}): Promise<boolean> {
+    checkWait(options);
+    const held = this.#holds.row({ kind: 'lock', name: this.name });
+    const { runtime, name } = held;
+    const { isHeld } = await runtime.call({ kind: 'read', name }, options, ({ signal }) =>
+      runtime.retrying(name, { signal }).send(() => readLiveness(held)),
+    );
+    return isHeld;
   }
 
   /** @deprecated Use {@link explain}. */

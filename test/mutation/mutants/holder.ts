@@ -152,4 +152,18 @@ export const HOLDER_MUTANTS = [
     find: 'keepsProcessAlive: false',
     replace: 'keepsProcessAlive: true',
   },
+  {
+    name: 'is-held-by-the-dead',
+    realBug: 'a page shows a job as running for hours after its process has died',
+    file: 'lib/hold/liveness.ts',
+    find: ' && expiresAt > known.time.earliest',
+    replace: '',
+  },
+  {
+    name: 'is-held-ends-sessions',
+    realBug: 'a status page ends the session of a holder whose heartbeat is late',
+    file: 'lib/hold/liveness.ts',
+    find: 'const reply = await held.read(true);',
+    replace: 'const reply = await held.readLive(true);',
+  },
 ] as const satisfies readonly Mutant[];

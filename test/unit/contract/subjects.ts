@@ -35,6 +35,7 @@ const LOCK = held(hold);
 const PERMIT = held((context) => permit(context).acquire());
 
 const LOCKS: Subjects = {
+  'Lock.isHeld': on(lock, (it, options) => it.isHeld(options), TIMED),
   'Lock.tryAcquire': on(lock, (it, options) => it.tryAcquire(options), TIMED),
   'Holdable.tryAcquire': on(sides, (it, options) => it.read.tryAcquire(options), TIMED),
   'Holdable.acquire': on(lock, (it, options) => it.acquire(options), LOCK),
