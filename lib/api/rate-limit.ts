@@ -12,6 +12,7 @@ export {
   type RateLimitOptions,
   type RateLimitResult,
   type RateLimitStatus,
+  type RefundOptions,
   rateLimit,
   type TakeOptions,
   type TryTakeOptions,

@@ -1,6 +1,6 @@
 /** Reading, resetting and pausing a bucket. Each starts with a consistent read. */
 import type { Reply } from '../table/client.ts';
-import type { WriteStatement } from '../table/engine.ts';
+import type { Failure, WriteStatement } from '../table/engine.ts';
 import { NO_TIME, type RetryLoop } from '../table/retry-loop.ts';
 import type { Bucket } from './bucket.ts';
 import { type BucketRow, markPause, microseconds, pauseBucket, resetBucket } from './rows.ts';
@@ -13,20 +13,24 @@ interface Reading {
 }
 
 export function readBucket(bucket: Bucket, retry: RetryLoop): Promise<Reading> {
-  return retry.send(async () => {
-    const reply = await bucket.read({ consistent: true });
-    if ('failure' in reply) return reply;
-    const time = bucket.time.now();
-    if (time?.earliestMs === undefined) return { failure: NO_TIME };
-    return { row: reply.row, now: microseconds(time.nowMs) };
-  });
+  return retry.send(() => tryReadBucket(bucket));
+}
+
+export async function tryReadBucket(
+  bucket: Bucket,
+): Promise<Reading | { readonly failure: Failure }> {
+  const reply = await bucket.read({ consistent: true });
+  if ('failure' in reply) return reply;
+  const time = bucket.time.now();
+  if (time?.earliestMs === undefined) return { failure: NO_TIME };
+  return { row: reply.row, now: microseconds(time.nowMs) };
 }
 
 export async function reset(bucket: Bucket, retry: RetryLoop): Promise<void> {
   const { row, now } = await readBucket(bucket, retry);
   if (row === undefined) return;
   // A refusal means that a reset has come after the read, which is as good.
-  await write(bucket, retry, resetBucket(bucket.address, row.resets, now));
+  await writeBucket(bucket, retry, resetBucket(bucket.address, row.resets, now));
 }
 
 export async function pause(
@@ -38,14 +42,18 @@ export async function pause(
   const { row, now } = await readBucket(bucket, retry);
   const until = now + microseconds(durationMs);
   const change = { until, size, resets: row?.resets ?? 0 };
-  const after = await write(bucket, retry, pauseBucket(bucket.address, change));
-  // The units of that time are gone already, but those who have reserved them must hold back too.
-  if (after?.resets === change.resets && after.pausedUntil < until) {
-    await write(bucket, retry, markPause(bucket.address, change));
+  // If the units of that time are gone already, those who have reserved them must hold back too.
+  // A refund between the two statements makes the table refuse both.
+  while (true) {
+    for (const statementOf of [pauseBucket, markPause]) {
+      const after = await writeBucket(bucket, retry, statementOf(bucket.address, change));
+      if (after?.resets !== change.resets || after.pausedUntil >= until) return;
+    }
   }
 }
 
-async function write(
+/** Repeats a statement until the table responds, and returns the row that it shows. */
+export async function writeBucket(
   bucket: Bucket,
   retry: RetryLoop,
   statement: WriteStatement,

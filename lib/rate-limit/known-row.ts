@@ -5,7 +5,7 @@ import type { BucketRow } from './rows.ts';
 /** Leaves a second for a replica to catch up, so that a reset shows within five. */
 const TRUSTED_MS = 4_000;
 
-/** A bucket's row as this process last saw it. Only a reset can have added units since then. */
+/** A bucket's row as this process last saw it. Only a reset or a refund can have added units. */
 export class KnownRow {
   readonly #clock: Clock;
   #row: BucketRow | undefined;
@@ -39,8 +39,11 @@ export class KnownRow {
 
   /** @param asked when the request was sent */
   learn(row: BucketRow | undefined, asked: Instant): void {
-    const newerBy = (row?.resets ?? 0) - this.resets || (row?.pausedUntil ?? 0) - this.pausedUntil;
-    // A slow response, or a replica that lags, must not undo a reset or a pause.
+    const newerBy =
+      (row?.resets ?? 0) - this.resets ||
+      (row?.pausedUntil ?? 0) - this.pausedUntil ||
+      (row?.refunds ?? 0) - (this.#row?.refunds ?? 0);
+    // A slow response, or a replica that lags, must not undo a reset, a pause or a refund.
     if (newerBy < 0 && this.trustedForMs > 0) return;
     this.#row = row;
     this.#asked = asked;

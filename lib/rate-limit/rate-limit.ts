@@ -15,6 +15,7 @@ import { warn } from '../util/warn.ts';
 import type { Bucket, BucketRequest } from './bucket.ts';
 import { Buckets, buildTitle } from './buckets.ts';
 import { pause, readBucket, reset } from './controls.ts';
+import { refund } from './refunds.ts';
 import { BucketSize } from './size.ts';
 import { RESERVATION_MS_MAX, waitForUnits } from './waiting.ts';
 
@@ -39,6 +40,12 @@ export interface TryTakeOptions extends WaitOptions {
 
 /** Options of {@link RateLimit.take}. */
 export interface TakeOptions extends TryTakeOptions {}
+
+/** Options of {@link RateLimit.refund}. */
+export interface RefundOptions extends WaitOptions {
+  /** Units to give back: a whole number. 0 does nothing. @default 1 */
+  readonly units?: number | undefined;
+}
 
 /** Result of {@link RateLimit.tryTake}. */
 export interface RateLimitResult {
@@ -73,7 +80,7 @@ const CALLS_PER_SECOND_MAX = 650;
  * Calls for one key that start and end within any `t` milliseconds get at most
  * `burst + (t + 2e) * limit / perMs` units. `e` is the error of the callers' clocks, and at most
  * 2 s plus `requestTimeoutMs` however wrong they are. Each {@link RateLimit.reset} starts
- * that count again.
+ * that count again, and each {@link RateLimit.refund} adds its units.
  *
  * @param name any string of 1 to 1,024 bytes
  * @throws `invalid-argument`
@@ -165,6 +172,28 @@ export class RateLimit {
       retry = new RetryLoop(client, name, OUTAGE_MAX_MS.wait, signal);
       const aheadMs = options.signal === undefined ? RESERVATION_MS_MAX : 0;
       return waitForUnits(client, bucket, call, { ...demand, aheadMs, retry, signal });
+    });
+  }
+
+  /**
+   * Gives back units that were taken and not used. They count at most once, and only as far as the
+   * bucket has room. During a pause, they are dropped. Other processes see them within five seconds.
+   *
+   * Costs one read and usually one write. If it throws, it may still take effect, so don't repeat
+   * it: a lost refund only costs allowance.
+   *
+   * @param key as for {@link tryTake}
+   * @throws as {@link tryTake}
+   */
+  async refund(key = '', options: RefundOptions = {}): Promise<void> {
+    checkWait(options, 'units');
+    const bucket = this.#bucketOf(key);
+    const { units = 1 } = options;
+    checkWhole('units', units, 0, Number.MAX_SAFE_INTEGER);
+    const size = this.#size;
+    const costUs = size.costUs(units);
+    await this.#ask('write', options, async (retry, signal) => {
+      if (units > 0) await refund(this.#runtime, bucket, retry, { costUs, size, signal });
     });
   }
 

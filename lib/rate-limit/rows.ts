@@ -3,7 +3,7 @@
  * algorithm). Taking units sets it to `max(fullAt, now) + cost`. DynamoDB has no `max`, so there is
  * a statement for each side. Neither compares with a value that was read, so callers never race.
  *
- * Times are whole microseconds on the table's clock. Only a reset lowers `fullAt`.
+ * Times are whole microseconds on the table's clock. Only resets and refunds lower `fullAt`.
  */
 import type { Attribute, Attributes } from '../table/attribute.ts';
 import type { Resource } from '../table/client.ts';
@@ -18,8 +18,12 @@ export interface BucketRow {
   readonly by: string;
   /** Number of resets. Resets and pauses compare it, so that a late copy can't undo what followed. */
   readonly resets: number;
-  /** End of the last pause, or 0. Only for callers with a reservation: `fullAt` stops the others. */
+  /** End of the last pause, or 0. Stops refunds and reservations: `fullAt` stops the other calls. */
   readonly pausedUntil: number;
+  /** Number of refunds. */
+  readonly refunds: number;
+  /** Ids of the latest refunds. */
+  readonly refundIds: readonly string[];
 }
 
 /** One call's request for units. */
@@ -35,6 +39,16 @@ export interface Debit {
   readonly ceiling: number;
 }
 
+/** Units that one write gives back. */
+export interface Credit {
+  readonly id: string;
+  /** Time in which the units would be refilled. */
+  readonly cost: number;
+  readonly now: number;
+  /** The row as it was read just before. */
+  readonly seen: BucketRow;
+}
+
 export interface Pause {
   readonly until: number;
   readonly size: BucketSize;
@@ -47,6 +61,13 @@ const TTL_MARGIN_SECONDS = 3_600;
 
 /** Full on every clock. Not 0, which callers take for a missing row. */
 const LONG_AGO = 1;
+
+/**
+ * The ids of refunds are stored in pages of this size, so that as many processes can refund at once.
+ * The pages take turns in three attributes: one is being filled, one is full, and one is removed.
+ */
+const REFUNDS_PER_PAGE = 8;
+const PAGES = ['ids0', 'ids1', 'ids2'] as const;
 
 /** `limit` and `burst` are for tools, which don't know the options. */
 const DETAILS = '#by = :id, #ttl = :ttl, #limit = :limit, #burst = :burst';
@@ -75,10 +96,26 @@ const PAUSE = updateText(
   `(attribute_not_exists(#fullAt) OR #fullAt < :next) AND ${NO_RESET_SINCE}`,
 );
 
+/** Refused if a refund has brought units since `PAUSE` found none. */
 const MARK_PAUSE = updateText(
   'SET #pausedUntil = :until',
-  'attribute_exists(#fullAt) AND (attribute_not_exists(#pausedUntil) OR #pausedUntil < :until) ' +
+  '#fullAt >= :next AND (attribute_not_exists(#pausedUntil) OR #pausedUntil < :until) ' +
     `AND ${NO_RESET_SINCE}`,
+);
+
+/**
+ * Can't overfill a bucket, because every `fullAt` in the past means the same. Leaves `by`, which
+ * keeps the retry of a call from taking its units twice.
+ *
+ * - The id refuses a copy while the page is open, and the count refuses it ever after.
+ * - Without the count of resets, a copy that a pause has refused could count after a reset.
+ * - `fullAt` stays above 0, which callers take for a missing row.
+ */
+const REFUND = updateText(
+  'SET #fullAt = #fullAt - :cost ADD #refunds :one, #page :ids REMOVE #nextPage',
+  'NOT contains(#page, :id) AND (attribute_not_exists(#refunds) OR #refunds < :pageEnd) ' +
+    'AND (attribute_not_exists(#pausedUntil) OR #pausedUntil <= :now) ' +
+    `AND #fullAt > :cost AND ${NO_RESET_SINCE}`,
 );
 
 /** Takes units from a bucket. Refused if it has too few, or if `isFull` was a wrong guess. */
@@ -95,6 +132,36 @@ export function takeUnits(address: ItemAddress, debit: Debit, isFull: boolean): 
   return updateOf(address, isFull ? FROM_FULL : FROM_PARTIAL, {}, values);
 }
 
+/** Gives units back. Once it has been applied or refused, every copy is refused. */
+export function refundUnits(address: ItemAddress, { id, cost, now, seen }: Credit): WriteStatement {
+  const page = openPageOf(seen);
+  const names = { '#page': attributeOf(page), '#nextPage': attributeOf(page + 1) };
+  const values = {
+    ':id': id,
+    ':ids': new Set([id]),
+    ':one': 1,
+    ':cost': cost,
+    ':now': now,
+    ':pageEnd': (page + 1) * REFUNDS_PER_PAGE,
+    ':resets': seen.resets,
+  };
+  return updateOf(address, REFUND, names, values);
+}
+
+/** False if the row proves that a refund has not counted. A refusal doesn't: it may be a copy's. */
+export function mayHaveCounted({ id, seen }: Credit, row: BucketRow): boolean {
+  const isPageRemoved = row.refunds > (openPageOf(seen) + PAGES.length - 1) * REFUNDS_PER_PAGE;
+  return isPageRemoved || row.refundIds.includes(id);
+}
+
+function openPageOf({ refunds }: BucketRow): number {
+  return Math.floor(refunds / REFUNDS_PER_PAGE);
+}
+
+function attributeOf(page: number): string {
+  return PAGES[page % PAGES.length] as string;
+}
+
 /** Fills a bucket and ends its pause. Refused if its number of resets is no longer `resets`. */
 export function resetBucket(address: ItemAddress, resets: number, now: number): WriteStatement {
   const values = {
@@ -108,15 +175,23 @@ export function resetBucket(address: ItemAddress, resets: number, now: number): 
 }
 
 /** Empties a bucket so far that its next unit comes when the pause ends. */
-export function pauseBucket(address: ItemAddress, { until, size, resets }: Pause): WriteStatement {
-  const next = until + size.refillUs - size.costUs(1);
-  const values = { ':next': next, ':until': until, ':resets': resets };
-  return updateOf(address, PAUSE, {}, { ...values, ...detailValues('pause', size, next) });
+export function pauseBucket(address: ItemAddress, pause: Pause): WriteStatement {
+  return updateOf(address, PAUSE, {}, pauseValues(pause));
 }
 
 /** Records a pause in a bucket that has no units until its end anyway. */
-export function markPause(address: ItemAddress, { until, resets }: Pause): WriteStatement {
-  return updateOf(address, MARK_PAUSE, {}, { ':until': until, ':resets': resets });
+export function markPause(address: ItemAddress, pause: Pause): WriteStatement {
+  return updateOf(address, MARK_PAUSE, {}, pauseValues(pause));
+}
+
+function pauseValues({ until, size, resets }: Pause): PlainItem {
+  const next = until + size.refillUs - size.costUs(1);
+  return {
+    ':next': next,
+    ':until': until,
+    ':resets': resets,
+    ...detailValues('pause', size, next),
+  };
 }
 
 function detailValues(id: string, { limit, burst }: BucketSize, fullAt: number): PlainItem {
@@ -140,7 +215,8 @@ export function bucketResource(name: string, key: string, refillUs: number): Res
 }
 
 /** @throws Error if the library did not write the row */
-export function bucketRowOf({ fullAt, by, resets, pausedUntil }: Attributes): BucketRow {
+export function bucketRowOf(item: Attributes): BucketRow {
+  const { fullAt, by, resets, pausedUntil, refunds } = item;
   if (!(fullAt && 'N' in fullAt && by && 'S' in by)) {
     throw new Error('the row of a rate limit needs the attributes fullAt and by');
   }
@@ -150,5 +226,7 @@ export function bucketRowOf({ fullAt, by, resets, pausedUntil }: Attributes): Bu
     by: by.S,
     resets: orZero(resets),
     pausedUntil: orZero(pausedUntil),
+    refunds: orZero(refunds),
+    refundIds: PAGES.flatMap((name) => (item[name] && 'SS' in item[name] ? item[name].SS : [])),
   };
 }

@@ -56,6 +56,11 @@ export const rateLimits: Cases = {
     return world.costOf(() => denied(limiter));
   },
   '`peek()`': (world) => world.costOf(() => rateLimit(world.holdfast, 'a', OPTIONS).peek('key')),
+  '`refund()`': async (world) => {
+    const limiter = await warmLimiter(world);
+    await allowed(limiter);
+    return world.costOf(() => limiter.refund('key'));
+  },
   '`reset()` or `pause()`': async (world) => {
     const limiter = await warmLimiter(world);
     await allowed(limiter);

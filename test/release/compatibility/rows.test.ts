@@ -200,6 +200,12 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
     expect((await second.tryTake('key')).allowed).toBe(true);
     expect((await second.tryTake('key')).allowed).toBe(false);
   },
+  async 'refunded rate limits'(...both) {
+    const limiters = both.map((it) => it.rateLimit(it.holdfast, 'a', { limit: 9, perMs: HOUR_MS }));
+    await limiters[0].tryTake('key', { units: 5 });
+    await limiters.find((it) => 'refund' in it).refund('key', { units: 3 });
+    expect(await limiters[1].tryTake('key')).toMatchObject({ allowed: true, remaining: 6 });
+  },
   async 'transactions and their keys'(...both) {
     const [first, second] = both.map((it) => it.transactions(it.holdfast, { tables: TABLES }));
     const count = async (tx: Process) => {
@@ -216,6 +222,7 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
 /** Kinds of row that not every release has. */
 const FEATURES: Record<string, Parameters<typeof lacksFeature>[1]> = {
   'rate limits': 'rate-limits',
+  'refunded rate limits': 'rate-limits',
   'borrowed exports': 'repeatable-adoption',
   'exports of dead borrowers': 'repeatable-adoption',
   'exports that are used up': 'repeatable-adoption',

@@ -16,6 +16,11 @@ export interface Reset {
   readonly returnedMs: number;
 }
 
+/** A call of `refund()`, in true time. */
+export interface Refund extends Reset {
+  readonly units: number;
+}
+
 /** A call of `pause()` that has returned, in true time. */
 export interface Pause {
   readonly calledMs: number;
@@ -31,11 +36,12 @@ export interface RateBound {
   readonly errorMs: number;
 }
 
-/** Checks every period for more units than a token bucket and its resets allow. */
+/** Checks every period for more units than a token bucket, its resets and its refunds allow. */
 export function checkRate(
   calls: readonly AllowedCall[],
   bound: RateBound,
   resets: readonly Reset[] = [],
+  refunds: readonly Refund[] = [],
 ): Verdict<'too-many'> {
   const { limit, perMs, burst, errorMs } = bound;
   // A reset doesn't cancel reservations, so they come on top of the full bucket.
@@ -49,7 +55,11 @@ export function checkRate(
       units += call.units;
       const buckets = 1 + countResets(resets, fromMs, call.returnedMs);
       const refillMs = call.returnedMs - fromMs + buckets * 2 * errorMs;
-      const most = buckets * burst + (refillMs * limit) / perMs;
+      const refunded = during(refunds, fromMs, call.returnedMs).reduce(
+        (sum, it) => sum + it.units,
+        0,
+      );
+      const most = buckets * burst + refunded + (refillMs * limit) / perMs;
       if (units <= most) continue;
       return failed('too-many', `${units} units from ${fromMs} to ${call.returnedMs}, not ${most}`);
     }
@@ -76,6 +86,14 @@ export function checkPauses(
 }
 
 function countResets(resets: readonly Reset[], fromMs: number, toMs: number): number {
-  return resets.filter(({ calledMs, returnedMs }) => calledMs <= toMs && returnedMs >= fromMs)
-    .length;
+  return during(resets, fromMs, toMs).length;
+}
+
+/** Returns the calls that may have taken effect in a period. */
+export function during<Call extends Reset>(
+  calls: readonly Call[],
+  fromMs: number,
+  toMs: number,
+): Call[] {
+  return calls.filter(({ calledMs, returnedMs }) => calledMs <= toMs && returnedMs >= fromMs);
 }

@@ -29,7 +29,12 @@ const FAULTS_OF_RC_1 = {
   'versions-only': 'its transactions erase fences, and miss writes that keep the version',
 } as const;
 
+const GAPS_OF_RC_4 = {
+  refunds: 'its rate limits have no refund(), and its pause() misses one that runs beside it',
+} as const;
+
 const GAPS_OF_RC_2 = {
+  ...GAPS_OF_RC_4,
   'heartbeat-interval': 'its join() takes no heartbeatMs',
   shards: 'its semaphores have no shards',
   'rate-limit-controls': 'its rate limits have no peek(), reset() or pause()',
@@ -63,7 +68,12 @@ type ByRelease<Name extends string> = Partial<Record<Release, Partial<Record<Nam
 const FAULTS: ByRelease<PreviousFault> = { '1.0.0-rc.1': FAULTS_OF_RC_1 };
 
 /** Features that workloads leave out in the processes of a release. */
-const GAPS: ByRelease<Feature> = { '1.0.0-rc.1': GAPS_OF_RC_1, '1.0.0-rc.2': GAPS_OF_RC_2 };
+const GAPS: ByRelease<Feature> = {
+  '1.0.0-rc.1': GAPS_OF_RC_1,
+  '1.0.0-rc.2': GAPS_OF_RC_2,
+  '1.0.0-rc.3': GAPS_OF_RC_4,
+  '1.0.0-rc.4': GAPS_OF_RC_4,
+};
 
 /** What every second client of a run uses: today's code like the others, or an earlier release. */
 export type Fleet = 'current' | Release;

@@ -295,6 +295,12 @@ const TRANSACTIONS: Subjects = {
 
 const RATE = { limit: 1_000, perMs: 1_000 };
 const limiter = ({ lib, holdfast }: Context) => lib.rateLimit(holdfast, 'it', RATE);
+/** A refund to a full bucket would write nothing. */
+async function usedLimiter({ lib, holdfast }: Context) {
+  const used = lib.rateLimit(holdfast, 'it', { limit: 100_000, perMs: 86_400_000 });
+  await used.tryTake('a', { units: 10_000 });
+  return used;
+}
 const quota = ({ lib, holdfast }: Context) =>
   lib.quota(holdfast, 'it', { ...RATE, concurrency: 1 });
 const HOURLY = '0 * * * *';
@@ -341,6 +347,7 @@ const JOBS: Subjects = {
   'RateLimit.tryTake': on(limiter, (it, options) => it.tryTake('a', options), TIMED),
   'RateLimit.peek': on(limiter, (it, options) => it.peek('a', options), TIMED),
   'RateLimit.reset': on(limiter, (it, options) => it.reset('a', options), TIMED),
+  'RateLimit.refund': on(usedLimiter, (it, options) => it.refund('a', options), TIMED),
   'RateLimit.pause': on(limiter, (it, options) => it.pause('a', 9, options), TIMED),
   'RateLimit.take': on(limiter, (it, options) => it.take('a', options), TIMED),
   'Quota.use': {

@@ -148,6 +148,7 @@ describe('pause()', () => {
 
 test.each<[string, number, (limiter: RateLimit) => Promise<void>]>([
   ['reset()', 2, (limiter) => limiter.reset()],
+  ['refund()', 2, (limiter) => limiter.refund()],
   ['pause()', 0, (limiter) => limiter.pause('', DAY_MS)],
 ])('a %s that a handler does not await takes effect', async (_, remaining, change) => {
   const table = new VirtualTable();
@@ -163,13 +164,15 @@ test.each<[string, number, (limiter: RateLimit) => Promise<void>]>([
   expect(await table.clock.run(viewer.peek())).toMatchObject({ remaining });
 });
 
-test('peek(), pause() and reset() work on dynalite', async () => {
+test('peek(), refund(), pause() and reset() work on dynalite', async () => {
   const holdfast = await localHoldfast();
   const limiter = rateLimit(holdfast, 'api', DAILY);
   await limiter.reset('a');
   await limiter.pause('a', 0);
   expect((await limiter.peek('a')).remaining).toBe(2);
   await limiter.tryTake('a', { units: 2 });
+  await limiter.refund('a');
+  expect((await limiter.tryTake('a')).allowed).toBe(true);
   await limiter.pause('a', MINUTE_MS);
   await limiter.pause('a', 2 * DAY_MS);
   expect((await limiter.peek('a')).retryAfterMs).toBeGreaterThan(DAY_MS);

@@ -21,6 +21,7 @@ const SEARCH: Omit<RunOptions, 'seed'> = {
 
 test.each<[MutantName, string]>([
   ['rate-reset-repeated', 'too-many'],
+  ['rate-refund-repeated', 'too-many'],
   ['rate-pause-shortened', 'not-paused'],
   ['rate-denial-remembered', 'reset-unnoticed'],
 ])('with the bug %s, the simulator finds %s', { timeout: 240_000 }, async (bug, anomaly) => {

@@ -1,10 +1,13 @@
+import type { RateLimit } from '../../../../lib/api/rate-limit.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { sleep } from '../../../../lib/util/clock.ts';
 import {
   type AllowedCall,
   checkPauses,
   checkRate,
+  during,
   type Pause,
+  type Refund,
   type Reset,
 } from '../../checkers/rate.ts';
 import { failed, passed } from '../../checkers/verdict.ts';
@@ -17,16 +20,20 @@ import { drawHabits, Endings, type Habits, repeat, runSession, type Thread } fro
 const NAME = 'api';
 const KEYS = ['a', 'b'];
 const DAILY = { limit: 1, perMs: 86_400_000 };
+/** Has next to no refill, which would hide a refund or a reset that counts twice. */
+const BUDGET = { ...DAILY, burst: 3 };
+const BUDGET_KEYS = ['refunded', 'reset'];
 
 type ByKey<Call> = (Call & { readonly key: string })[];
 
-/** Clients ask a rate limit for more than it has, and sometimes reset or pause it. */
+/** Clients ask a rate limit for more than it has, and sometimes refund, reset or pause. */
 export class RateLimitWorkload implements Workload {
   readonly #habits: Habits;
   readonly #options: { readonly limit: number; readonly perMs: number; readonly burst: number };
   readonly #isSplit: boolean;
   readonly #allowed: ByKey<AllowedCall> = [];
   readonly #resets: ByKey<Reset> = [];
+  readonly #refunds: ByKey<Refund> = [];
   readonly #pauses: ByKey<Pause> = [];
   /** For each reset of a key that another instance had used up, whether that one saw it. */
   readonly #noticed: boolean[] = [];
@@ -62,13 +69,17 @@ export class RateLimitWorkload implements Workload {
   }
 
   check(): readonly CheckResult[] {
-    const bound = { ...this.#options, errorMs: 2_000 + this.#habits.requestTimeoutMs };
-    const checks = KEYS.flatMap((key) => {
+    const errorMs = 2_000 + this.#habits.requestTimeoutMs;
+    const checks = [...KEYS, ...BUDGET_KEYS].flatMap((key) => {
+      const bound = { ...(BUDGET_KEYS.includes(key) ? BUDGET : this.#options), errorMs };
       const ofKey = <Call>(calls: ByKey<Call>) => calls.filter((call) => call.key === key);
       const [allowed, resets] = [ofKey(this.#allowed), ofKey(this.#resets)];
       const paused = checkPauses(allowed, bound, ofKey(this.#pauses), resets);
       return [
-        { name: `rate of ${key}`, verdict: checkRate(allowed, bound, resets) },
+        {
+          name: `rate of ${key}`,
+          verdict: checkRate(allowed, bound, resets, ofKey(this.#refunds)),
+        },
         { name: `pauses of ${key}`, verdict: paused },
       ];
     });
@@ -79,31 +90,38 @@ export class RateLimitWorkload implements Workload {
   }
 
   traffic(): Readonly<Record<string, number>> {
-    return { ...this.#endings.counts, grants: this.#allowed.length, denied: this.#denied };
+    return {
+      ...this.#endings.counts,
+      grants: this.#allowed.length,
+      denied: this.#denied,
+      refunds: this.#refunds.length,
+    };
   }
 
-  async #use({ holdfast, client, world, random }: Thread): Promise<void> {
+  async #use(thread: Thread): Promise<void> {
+    const { holdfast, client, world, random } = thread;
     // A release without rate limits uses a lock of the same name beside them.
     if (client.lacks('rate-limits'))
       return holdfast.lock(NAME).using(async () => {}, { timeoutMs: 5_000 });
     // As in Lambda, where each invocation starts without the table's time.
     if (random.chance(0.3)) holdfast.beginInvocation({ getRemainingTimeInMillis: () => 30_000 });
+    if (random.chance(0.2)) return this.#spendBudget(thread);
     const limiter = rateLimit(holdfast, this.#isSplit ? client.name : NAME, this.#options);
     const [key, units] = [random.pick(KEYS), random.integer(1, 2)];
+    if (random.chance(0.05)) await this.#refund(thread, limiter, key, units);
     const calledMs = world.clock.monotonicMs();
     const hasControls = !client.lacks('rate-limit-controls');
     // Only one key is reset, because a reset that throws loosens the bound for the rest of the run.
     if (hasControls && key === KEYS[0] && random.chance(0.05)) {
-      const reset = { key, calledMs, returnedMs: Infinity };
-      this.#resets.push(reset);
-      await limiter.reset(key);
-      reset.returnedMs = world.clock.monotonicMs();
-      return;
+      return this.#reset(thread, limiter, key);
     }
     if (hasControls && random.chance(0.02)) {
       const durationMs = random.pick([100, 3_000, 15_000]);
       await limiter.pause(key, durationMs);
-      this.#pauses.push({ key, durationMs, calledMs, returnedMs: world.clock.monotonicMs() });
+      const returnedMs = world.clock.monotonicMs();
+      const isRaced = during(this.#refunds, calledMs, returnedMs).some((it) => it.key === key);
+      if (isRaced && client.lacks('refunds')) return;
+      this.#pauses.push({ key, durationMs, calledMs, returnedMs });
       return;
     }
     let reserves = false;
@@ -116,6 +134,41 @@ export class RateLimitWorkload implements Workload {
       return;
     }
     this.#allowed.push({ key, units, reserves, calledMs, returnedMs: world.clock.monotonicMs() });
+  }
+
+  async #reset({ client, world }: Thread, limiter: RateLimit, key: string): Promise<void> {
+    if (client.lacks('rate-limit-controls')) return;
+    const reset = { key, calledMs: world.clock.monotonicMs(), returnedMs: Infinity };
+    this.#resets.push(reset);
+    await limiter.reset(key);
+    reset.returnedMs = world.clock.monotonicMs();
+  }
+
+  async #refund(
+    { client, world }: Thread,
+    limiter: RateLimit,
+    key: string,
+    units: number,
+  ): Promise<void> {
+    if (client.lacks('refunds')) return;
+    const refund = { key, units, calledMs: world.clock.monotonicMs(), returnedMs: Infinity };
+    this.#refunds.push(refund);
+    await limiter.refund(key, { units });
+    refund.returnedMs = world.clock.monotonicMs();
+  }
+
+  /** Adds to a budget now and then, and takes all that it has. */
+  async #spendBudget(thread: Thread): Promise<void> {
+    const { clock } = thread.world;
+    const limiter = rateLimit(thread.holdfast, NAME, BUDGET);
+    const key = thread.random.pick(BUDGET_KEYS);
+    if (key === 'refunded') await this.#refund(thread, limiter, key, 1);
+    else if (thread.random.chance(0.3)) await this.#reset(thread, limiter, key);
+    for (let count = 0; count < BUDGET.burst; count += 1) {
+      const calledMs = clock.monotonicMs();
+      if (!(await limiter.tryTake(key)).allowed) return;
+      this.#allowed.push({ key, units: 1, calledMs, returnedMs: clock.monotonicMs() });
+    }
   }
 
   /** Uses up a key of its own, which another instance then resets. */

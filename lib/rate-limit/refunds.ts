@@ -1,0 +1,76 @@
+/** Giving units back. A refund is repeated only if the row proves that it has not counted. */
+import type { Runtime } from '../runtime/runtime.ts';
+import { SharedCalls, type Sharer } from '../runtime/shared-calls.ts';
+import type { Reply } from '../table/client.ts';
+import type { Failure } from '../table/engine.ts';
+import { RetryLoop } from '../table/retry-loop.ts';
+import { sleep } from '../util/clock.ts';
+import type { Bucket } from './bucket.ts';
+import { tryReadBucket, writeBucket } from './controls.ts';
+import { type BucketRow, type Credit, mayHaveCounted, microseconds, refundUnits } from './rows.ts';
+import type { BucketSize } from './size.ts';
+import { RESERVATION_MS_MAX } from './waiting.ts';
+
+/** Short, so that the row stays within one write unit. A collision only loses a refund. */
+const ID_LENGTH = 4;
+
+/** A call that gives units back. */
+interface Refunder extends Sharer {
+  readonly costUs: number;
+  readonly size: BucketSize;
+}
+
+/** One try for all refunds of a key that this process has at the time. */
+type RefundAttempt =
+  | { readonly failure: Failure }
+  | { readonly kind: 'needless' }
+  | { readonly kind: 'sent'; readonly credit: Credit; readonly reply: Reply<BucketRow> };
+
+type Batches = SharedCalls<RefundAttempt, Refunder>;
+
+export async function refund(
+  runtime: Runtime,
+  bucket: Bucket,
+  retry: RetryLoop,
+  refunder: Refunder,
+): Promise<void> {
+  const { client } = runtime;
+
+  async function tryRefund(
+    signal: AbortSignal,
+    callers: readonly Refunder[],
+  ): Promise<RefundAttempt> {
+    const reading = await tryReadBucket(bucket);
+    if ('failure' in reading) return reading;
+    const { row, now } = reading;
+    if (!row || row.fullAt <= now || row.pausedUntil > now) return { kind: 'needless' };
+    signal.throwIfAborted();
+    const totalUs = callers.reduce((sum, { costUs }) => sum + costUs, 0);
+    // No bucket lacks more, and a larger sum could exceed `fullAt` itself.
+    const cost = Math.min(totalUs, refunder.size.refillUs + microseconds(RESERVATION_MS_MAX));
+    const credit = { id: client.random.id().slice(-ID_LENGTH), cost, now, seen: row };
+    const reply = await bucket.write(refundUnits(bucket.address, credit));
+    return reply.kind === 'failed' ? reply : { kind: 'sent', credit, reply };
+  }
+
+  const batches = batchesOf(runtime, bucket);
+  const races = new RetryLoop(client, 'refund');
+  while (true) {
+    const attempt = await retry.send(() => batches.share(refunder, tryRefund));
+    if (attempt.kind === 'needless') return;
+    const { credit, reply } = attempt;
+    const row =
+      'failure' in reply
+        ? await writeBucket(bucket, retry, refundUnits(bucket.address, credit))
+        : reply.row;
+    if (row === undefined || mayHaveCounted(credit, row)) return;
+    await sleep(client.clock, races.nextPauseMs(), refunder.signal);
+  }
+}
+
+function batchesOf(runtime: Runtime, bucket: Bucket): Batches {
+  const all = runtime.shared('refunds', () => new WeakMap<Bucket, Batches>());
+  const batches = all.get(bucket) ?? new SharedCalls(runtime, 'refund');
+  all.set(bucket, batches);
+  return batches;
+}
