@@ -55,8 +55,8 @@ function findDurableStatus(event: unknown, result: unknown): unknown {
  */
 function refuseSuspension(runtime: Runtime, invocation: Invocation): object | undefined {
   const holds = InvocationHolds.ofCurrent(runtime);
-  if (holds.length === 0 && invocation.openRecords === 0) return undefined;
-  const message = explainSuspension(holds, invocation.openRecords);
+  if (holds.length === 0 && invocation.openCommits === 0) return undefined;
+  const message = explainSuspension(holds, invocation.openCommits);
   const error = new ClosedError(message);
   for (const hold of holds) if (hold.callback?.isUnderWay) hold.leaveToLease(error);
   return { Status: 'FAILED', Error: { ErrorType: error.name, ErrorMessage: message } };

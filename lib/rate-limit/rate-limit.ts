@@ -136,7 +136,7 @@ export class RateLimit {
     checkWait(options, 'units');
     const bucket = this.#bucketOf(key);
     const demand = this.#demandOf(options);
-    const { isTaken, dueInUs, retryInUs } = await this.#ask('read', options, (retry, signal) =>
+    const { isTaken, dueInUs, retryInUs } = await this.#ask('attempt', options, (retry, signal) =>
       bucket.take({ ...demand, reserveUntilMs: -Infinity, coolsDown: true, retry, signal }),
     );
     const leftUs = isTaken ? -dueInUs : demand.costUs - retryInUs;

@@ -9,7 +9,7 @@ export class Scope {
   readonly #stopping = new AbortController();
   readonly #abandoned = new AbortController();
   readonly #work = new Set<Promise<unknown>>();
-  #openRecords = 0;
+  #openCommits = 0;
 
   /** Aborts with `closed` when its waits end, and its work is asked to stop. */
   get stopping(): AbortSignal {
@@ -35,8 +35,8 @@ export class Scope {
   }
 
   /** Number of calls of the kind `commit` that are under way. */
-  get openRecords(): number {
-    return this.#openRecords;
+  get openCommits(): number {
+    return this.#openCommits;
   }
 
   /** Milliseconds until the deadline, or 0. */
@@ -54,8 +54,8 @@ export class Scope {
   /** Like {@link track}, and counts an open commit until the returned function is called. */
   trackCommit(work: Promise<unknown>): () => void {
     this.track(work);
-    this.#openRecords += 1;
-    return () => (this.#openRecords -= 1);
+    this.#openCommits += 1;
+    return () => (this.#openCommits -= 1);
   }
 
   /** Waits for tracked work, including any that starts meanwhile. */
