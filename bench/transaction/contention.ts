@@ -1,10 +1,9 @@
-import { MemoryTables } from '../../lib/emulator/tables.ts';
 import { ClientClock } from '../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../lib/testing/seeded-random.ts';
+import { TwoPhaseEngine } from '../../lib/testing/two-phase-engine.ts';
 import { VirtualClock } from '../../lib/testing/virtual-clock.ts';
 import { backoffMs } from '../../lib/util/backoff.ts';
 import { sleep } from '../../lib/util/clock.ts';
-import { ConcurrentEngine } from '../../test/simulation/simulator/transactions/concurrent-engine.ts';
 import {
   type Client,
   ITEMS,
@@ -17,6 +16,7 @@ import { median, range } from '../common/statistics.ts';
 import { accountOf, transferByHand, transferByLibrary } from './ways.ts';
 
 const CLIENTS = 20;
+const RESERVATION_MS = 12;
 const ACCOUNTS = ['a', 'b'];
 
 type Transfer = (client: Client) => Promise<void>;
@@ -49,8 +49,8 @@ export const contention: Section = {
     return {
       title: `${CLIENTS} clients transfer between the same two accounts`,
       method:
-        `${seeds} runs of ${seconds} s in virtual time, 4 ms from a table that refuses ` +
-        'concurrent transactions; by hand: conditions on versions, and random pauses whose ' +
+        `${seeds} runs of ${seconds} s in virtual time, 4 ms from a table that reserves items ` +
+        `for ${RESERVATION_MS} ms; by hand: conditions on versions, and random pauses whose ` +
         'bound doubles from 25 ms to 1 s',
       figures: [
         figure(
@@ -63,7 +63,7 @@ export const contention: Section = {
           '/s',
           runs.map(({ hand }) => hand.perSecond),
         ),
-        { ...figure('commits', 'by hand', rate), target: atLeast(median(rate), 1) },
+        { ...figure('commits', 'by hand', rate), target: atLeast(median(rate), 0.92) },
         figure(
           'longest wait',
           's',
@@ -74,7 +74,7 @@ export const contention: Section = {
           's',
           runs.map(({ hand }) => hand.longestS),
         ),
-        { ...figure('longest wait', 'by hand', wait), target: atMost(median(wait), 0.33) },
+        { ...figure('longest wait', 'by hand', wait), target: atMost(median(wait), 0.37) },
         figure(
           'written',
           'units a commit',
@@ -94,20 +94,16 @@ async function contend(transfer: Transfer, seed: number, seconds: number) {
   const clock = new VirtualClock({ settles: 'microtasks' });
   const random = new SeededRandom(seed);
   let units = 0;
-  const tables = new MemoryTables({
-    tables: TABLES,
-    clock,
-    onRequest: ({ operation, capacityUnits = 0 }) => {
-      if (operation === 'transact-write') units += capacityUnits;
+  const engine = new TwoPhaseEngine(
+    {
+      tables: TABLES,
+      onRequest: ({ operation, capacityUnits = 0 }) => {
+        if (operation === 'transact-write') units += capacityUnits;
+      },
     },
-  });
-  for (const id of ACCOUNTS) tables.write({ kind: 'put', table: ITEMS, item: accountOf(id) });
-  const engine = new ConcurrentEngine({
-    tables,
-    keys: TABLES,
-    clock,
-    random: random.fork('table'),
-  });
+    { clock, random: random.fork('table'), reservationMs: RESERVATION_MS },
+  );
+  for (const id of ACCOUNTS) await engine.write({ kind: 'put', table: ITEMS, item: accountOf(id) });
   const never = [0, 0] as const;
   const delays = { way: [2, 8], lateCopy: never, pause: never, rest: never } as const;
   const start = (index: number) => {

@@ -32,6 +32,8 @@ export class Table {
   readonly name: string;
   readonly keyNames: KeyNames;
   readonly #partitions = new Map<string, Partition>();
+  /** Items that a transaction has prepared. They need not exist. */
+  readonly #reserved = new Set<string>();
 
   constructor(name: string, keyNames: KeyNames) {
     this.name = name;
@@ -82,6 +84,18 @@ export class Table {
     if (found.rows.size === 0) this.#partitions.delete(partition);
   }
 
+  isReserved(place: Place): boolean {
+    return this.#reserved.size > 0 && this.#reserved.has(nameOf(place));
+  }
+
+  reserve(place: Place): void {
+    this.#reserved.add(nameOf(place));
+  }
+
+  release(place: Place): void {
+    this.#reserved.delete(nameOf(place));
+  }
+
   items(): readonly Attributes[] {
     const partitions = [...this.#partitions.values()];
     return partitions.flatMap(({ rows }) => Array.from(rows.values(), ({ item }) => item));
@@ -126,6 +140,10 @@ export function partitionOf(partitionKey: Attribute): string {
 /** Returns the partition key as its user wrote it, without its type. */
 export function keyValueOf({ partition }: Pick<Place, 'partition'>): string {
   return partition.slice(1);
+}
+
+function nameOf({ partition, sort }: Place): string {
+  return `${partition.length} ${partition}${sort}`;
 }
 
 function compareKeys(left: Attribute, right: Attribute): number {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Attributes, attributesBytes } from '../table/attribute.ts';
+import type { Attributes } from '../table/attribute.ts';
 import type {
   BatchGet,
   BatchGetResult,
@@ -21,22 +21,13 @@ import type {
 import type { ObservedRequest, RequestObserver } from '../table/request-observer.ts';
 import { type Clock, systemClock } from '../util/clock.ts';
 import { type Capacity, type CapacityKind, readUnits, THROTTLED, writeUnits } from './capacity.ts';
-import { holds, type Scope, scopeOf } from './condition.ts';
-import { type Condition, parseCondition, parseUpdate } from './expression.ts';
-import { InvalidRequest } from './invalid-request.ts';
+import { bytesOf, type Change, evaluate, type Parsed, parse } from './change.ts';
+import { failureOf, InvalidRequest, MissingTable } from './invalid-request.ts';
 import { readKeyCondition } from './key-condition.ts';
-import {
-  BATCH_BYTES_MAX,
-  ITEM_BYTES_MAX,
-  itemTooLarge,
-  PAGE_BYTES_MAX,
-  TRANSACTION_BYTES_MAX,
-} from './limits.ts';
-import { checkCondition, checkUpdate } from './operands.ts';
-import { checkPlaceholders } from './placeholders.ts';
-import { type KeyNames, keyValueOf, type Place, partitionOf, type Row, Table } from './table.ts';
+import { BATCH_BYTES_MAX, PAGE_BYTES_MAX, TRANSACTION_BYTES_MAX } from './limits.ts';
+import { CONFLICT, Participant } from './participant.ts';
+import { type KeyNames, keyValueOf, type Place, partitionOf, Table } from './table.ts';
 import { checkTableName, resolveTableName } from './table-name.ts';
-import { checkTargets, targetsOf, updated } from './update.ts';
 import { stored } from './value.ts';
 
 /** Options of a {@link MemoryEngine}. */
@@ -77,30 +68,18 @@ const TRANSACTION_ITEMS_MAX = 100;
 const TOKEN_LENGTH_MAX = 36;
 const TOKEN_MS = 10 * 60 * 1_000;
 
-/** A statement with parsed expressions. */
-interface Prepared {
-  readonly table: Table;
-  readonly place: Place;
-  readonly before: Row | undefined;
-  readonly condition: Condition | undefined;
-  readonly scope: Scope;
-  /** Returns the new item, or `undefined` for a delete. */
-  readonly itemAfter: () => Attributes | undefined;
-}
-
-/** Effect of a statement on its row. */
-interface Change {
-  readonly table: Table;
-  readonly place: Place;
-  readonly before: Row | undefined;
-  readonly after: Row | undefined;
-  readonly isRefused: boolean;
-}
-
 /** Partition that a request uses. */
 interface Target {
   readonly table: Table;
   readonly place: Pick<Place, 'partition'>;
+}
+
+/** An admitted transaction. Each participant must be finished with the result of `decide()`. */
+interface OpenTransaction {
+  readonly kind: 'open';
+  readonly participants: readonly Participant[];
+  /** Counts the votes, and bills the transaction. */
+  decide(): TransactionResult;
 }
 
 interface RememberedTransaction {
@@ -137,7 +116,7 @@ export class MemoryTables {
     return this.#respond('get', () => {
       const table = this.#tableOf(request);
       const target = { table, place: table.placeOf(request.key) };
-      if (!this.#admits('read', target)) return this.#throttle('get');
+      if (!this.#admits('read', target)) return this.#reject('get', THROTTLED);
       const row = table.rowAt(target.place);
       this.#count('get', this.#charge('read', target, readUnits(row?.bytes, request.consistent)));
       const dateMs = this.#dateMs();
@@ -166,7 +145,7 @@ export class MemoryTables {
         return row === undefined ? { kind: 'missing' } : { kind: 'found', item: row.item };
       });
       // DynamoDB fails a batch only if it could read none of the items.
-      if (units === 0) return this.#throttle('batch-get');
+      if (units === 0) return this.#reject('batch-get', THROTTLED);
       this.#count('batch-get', units);
       return { kind: 'read', items, dateMs: this.#dateMs() };
     });
@@ -186,7 +165,7 @@ export class MemoryTables {
           'The provided starting key is outside query boundaries based on provided conditions',
         );
       }
-      if (!this.#admits('read', target)) return this.#throttle('query');
+      if (!this.#admits('read', target)) return this.#reject('query', THROTTLED);
       const items: Attributes[] = [];
       let bytes = 0;
       let next: Attributes | undefined;
@@ -210,9 +189,10 @@ export class MemoryTables {
   /** Synchronous version of `Engine.write`. */
   write(statement: WriteStatement): WriteResult {
     return this.#respond(statement.kind, () => {
-      const prepared = this.#prepare(statement);
-      if (!this.#admits('write', prepared)) return this.#throttle(statement.kind);
-      const change = this.#evaluate(prepared);
+      const parsed = this.#parse(statement);
+      if (!this.#admits('write', parsed)) return this.#reject(statement.kind, THROTTLED);
+      if (isReserved(parsed)) return this.#reject(statement.kind, CONFLICT);
+      const change = evaluate(parsed);
       this.#count(statement.kind, this.#charge('write', change, writeUnits(bytesOf(change))));
       const dateMs = this.#dateMs();
       if (change.isRefused) return { kind: 'refused', item: change.before?.item, dateMs };
@@ -225,48 +205,44 @@ export class MemoryTables {
 
   /** Synchronous version of `Engine.transactWrite`. */
   transactWrite(statements: readonly Statement[], token?: string | undefined): TransactionResult {
+    const begun = this.beginTransaction(statements, token);
+    if (begun.kind !== 'open') return begun;
+    const result = begun.decide();
+    for (const participant of begun.participants) participant.finish(result);
+    return result;
+  }
+
+  /** @internal Validates and admits a transaction. The caller takes it through its two phases. */
+  beginTransaction(
+    statements: readonly Statement[],
+    token: string | undefined,
+  ): OpenTransaction | TransactionResult {
     return this.#respond('transact-write', () => {
       const isRepeated = token !== undefined && this.#isRepeated(token, statements);
-      const prepared = statements.map((statement) => this.#prepare(statement));
-      checkItems(prepared);
+      const parsed = statements.map((statement) => this.#parse(statement));
+      checkItems(parsed);
       if (isRepeated) {
         // DynamoDB bills a repeated transaction as a read of its items.
-        const charge = (each: Prepared) =>
+        const charge = (each: Parsed) =>
           this.#charge('read', each, 2 * readUnits(each.before?.bytes, true));
-        this.#count('transact-write', sum(prepared, charge));
+        this.#count('transact-write', sum(parsed, charge));
         return { kind: 'applied', dateMs: this.#dateMs() };
       }
-      const admissions = prepared.map((each): CancellationReason => {
+      const admissions = parsed.map((each): CancellationReason => {
         return this.#admits('write', each) ? { kind: 'none' } : THROTTLED;
       });
       if (admissions.includes(THROTTLED)) {
-        const { dateMs } = this.#throttle('transact-write');
+        const { dateMs } = this.#reject('transact-write', THROTTLED);
         return { kind: 'cancelled', reasons: admissions, dateMs };
       }
-      const changes: Change[] = [];
-      const reasons = prepared.map((each): CancellationReason => {
-        try {
-          const change = this.#evaluate(each);
-          changes.push(change);
-          return change.isRefused
-            ? { kind: 'refused', item: change.before?.item }
-            : { kind: 'none' };
-        } catch (error) {
-          return { kind: 'failed', failure: failureOf(error) };
-        }
-      });
-      checkTransactionSize(sum(changes, bytesOf));
-      const charge = (each: Change) => this.#charge('write', each, 2 * writeUnits(bytesOf(each)));
-      this.#count('transact-write', sum(changes, charge));
-      const dateMs = this.#dateMs();
-      if (reasons.some(({ kind }) => kind !== 'none')) {
-        return { kind: 'cancelled', reasons, dateMs };
-      }
-      for (const change of changes) this.#commit(change);
-      if (token !== undefined) {
-        this.#transactions.set(token, { appliedMs: this.#clock.wallMs(), statements });
-      }
-      return { kind: 'applied', dateMs };
+      const participants = parsed.map(
+        (each) => new Participant(each, (change) => this.#commit(change)),
+      );
+      return {
+        kind: 'open',
+        participants,
+        decide: () => this.#decide(participants, statements, token),
+      };
     });
   }
 
@@ -281,7 +257,8 @@ export class MemoryTables {
       checkItems(places);
       checkTransactionSize(sum(places, ({ row }) => row?.bytes ?? 0));
       if (!places.every((each) => this.#admits('read', each)))
-        return this.#throttle('transact-get');
+        return this.#reject('transact-get', THROTTLED);
+      if (places.some(isReserved)) return this.#reject('transact-get', CONFLICT);
       const units = sum(places, (each) =>
         this.#charge('read', each, 2 * readUnits(each.row?.bytes, true)),
       );
@@ -302,43 +279,31 @@ export class MemoryTables {
     return this.#tableOf({ table }).items();
   }
 
-  /** Parses a statement, finds its row, and throws if the statement itself is invalid. */
-  #prepare(statement: Statement): Prepared {
-    const table = this.#tableOf(statement);
-    const update = statement.kind === 'update' ? parseUpdate(statement.update) : undefined;
-    const condition =
-      statement.condition === undefined ? undefined : parseCondition(statement.condition);
-    checkPlaceholders(statement, update, condition);
-    const key = stored(statement.kind === 'put' ? statement.item : statement.key);
-    const place = statement.kind === 'put' ? table.placeOfItem(key) : table.placeOf(key);
-    const before = table.rowAt(place);
-    const values = statement.values && stored(statement.values);
-    const scope = scopeOf(before?.item, { names: statement.names, values });
-    if (condition !== undefined) checkCondition(condition, scope);
-    if (statement.kind === 'put' && attributesBytes(key) > ITEM_BYTES_MAX)
-      throw itemTooLarge('put');
-    const target = { table, place, before, condition: condition?.tree, scope };
-    if (update !== undefined) {
-      checkUpdate(update, scope);
-      const targets = targetsOf(update.tree, scope);
-      checkTargets(targets, table.keyNames);
-      const old = before === undefined ? { ...scope, item: key } : scope;
-      return { ...target, itemAfter: () => updated(update.tree, targets, old) };
-    }
-    if (statement.kind === 'check') return { ...target, itemAfter: () => before?.item };
-    return { ...target, itemAfter: () => (statement.kind === 'put' ? key : undefined) };
+  #parse(statement: Statement): Parsed {
+    return parse(statement, this.#tableOf(statement));
   }
 
-  #evaluate({ table, place, before, condition, scope, itemAfter }: Prepared): Change {
-    if (condition !== undefined && !holds(condition, scope)) {
-      return { table, place, before, after: before, isRefused: true };
-    }
-    const item = itemAfter();
-    if (item === before?.item) return { table, place, before, after: before, isRefused: false };
-    const bytes = attributesBytes(item);
-    if (bytes > ITEM_BYTES_MAX) throw itemTooLarge('update');
-    const after = item && { item, bytes };
-    return { table, place, before, after, isRefused: false };
+  #decide(
+    participants: readonly Participant[],
+    statements: readonly Statement[],
+    token: string | undefined,
+  ): TransactionResult {
+    return this.#respond('transact-write', () => {
+      const votes = participants.map((each) => each.vote());
+      const changes = votes.flatMap(({ change }) => change ?? []);
+      checkTransactionSize(sum(changes, bytesOf));
+      const charge = (each: Change) => this.#charge('write', each, 2 * writeUnits(bytesOf(each)));
+      this.#count('transact-write', sum(changes, charge));
+      const dateMs = this.#dateMs();
+      const reasons = votes.map(({ reason }) => reason);
+      if (reasons.some(({ kind }) => kind !== 'none')) {
+        return { kind: 'cancelled', reasons, dateMs };
+      }
+      if (token !== undefined) {
+        this.#transactions.set(token, { appliedMs: this.#clock.wallMs(), statements });
+      }
+      return { kind: 'applied', dateMs };
+    });
   }
 
   #commit({ table, place, before, after }: Change): void {
@@ -397,9 +362,12 @@ export class MemoryTables {
     return units;
   }
 
-  #throttle(operation: ObservedRequest['operation']): Failed & { readonly dateMs: number } {
+  #reject(
+    operation: ObservedRequest['operation'],
+    failed: Failed,
+  ): Failed & { readonly dateMs: number } {
     this.#onRequest?.({ operation });
-    return { ...THROTTLED, dateMs: this.#dateMs() };
+    return { ...failed, dateMs: this.#dateMs() };
   }
 
   #count(operation: ObservedRequest['operation'], capacityUnits: number): void {
@@ -412,17 +380,8 @@ export class MemoryTables {
   }
 }
 
-class MissingTable extends Error {}
-
-function failureOf(error: unknown): Failure {
-  if (error instanceof InvalidRequest) {
-    const message = `ValidationException: ${error.message}`;
-    return { reason: 'invalid-request', retryable: false, message };
-  }
-  if (error instanceof MissingTable) {
-    return { reason: 'table-missing', retryable: false, message: error.message };
-  }
-  throw error;
+function isReserved({ table, place }: Pick<Change, 'table' | 'place'>): boolean {
+  return table.isReserved(place);
 }
 
 /** Refuses an empty list, too many items, and duplicates. */
@@ -443,10 +402,6 @@ function checkItems(items: readonly { readonly table: Table; readonly place: Pla
 function checkTransactionSize(bytes: number): void {
   if (bytes <= TRANSACTION_BYTES_MAX) return;
   throw new InvalidRequest('Transaction request size exceeded the limit of 4 MB');
-}
-
-function bytesOf({ before, after }: Change): number {
-  return Math.max(before?.bytes ?? 0, after?.bytes ?? 0);
 }
 
 function sum<Member>(members: readonly Member[], of: (member: Member) => number): number {

@@ -12,7 +12,7 @@ export interface CapacityOptions {
    */
   readonly clock?: Pick<Clock, 'monotonicMs'> | undefined;
   /**
-   * False to bill requests without ever throttling them.
+   * False to bill requests without throttling their keys.
    * @default true
    */
   readonly throttles?: boolean | undefined;
@@ -58,16 +58,30 @@ export interface Bill extends Usage {
   readonly keys: readonly KeyUsage[];
 }
 
-interface Account {
+/** Limits of a whole table: see {@link CapacityMeter.capTable}. */
+export interface TableCap {
+  /** Name of the table. @default 'memory', which is Holdfast's own */
+  readonly table?: string | undefined;
+  /** Limit of all its keys together. @default none */
+  readonly readUnitsPerSecond?: number | undefined;
+  /** Limit of all its keys together. @default none */
+  readonly writeUnitsPerSecond?: number | undefined;
+}
+
+/** A token bucket, stored as the time at which it is full again. */
+interface Bucket {
+  readonly unitsPerSecond: Readonly<Record<CapacityKind, number>>;
+  readonly fullAtMs: Record<CapacityKind, number>;
+}
+
+interface Account extends Bucket {
   readonly table: string;
   readonly partitionKey: string;
   readonly units: Record<CapacityKind, number>;
-  /** A token bucket, stored as the time at which it is full again. */
-  readonly fullAtMs: Record<CapacityKind, number>;
   throttled: number;
 }
 
-/** A key saves up unused capacity for this long. */
+/** A key or a table saves up unused capacity for this long. */
 const BURST_MS = 1_000;
 
 /**
@@ -86,24 +100,19 @@ const BURST_MS = 1_000;
  * ```
  */
 export class CapacityMeter implements Capacity {
-  /** False to bill requests without throttling them. May be changed during a run. */
+  /** False to bill requests without throttling their keys. May be changed during a run. */
   throttles: boolean;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #unitsPerSecond: Readonly<Record<CapacityKind, number>>;
   readonly #accounts = new Map<string, Account>();
+  readonly #caps = new Map<string, Bucket>();
   #sinceMs: number;
 
   /** @throws `invalid-argument` if a limit is not a positive number */
   constructor(options: CapacityOptions = {}) {
     checkKnown(options, ['clock', 'throttles', 'readUnitsPerSecond', 'writeUnitsPerSecond']);
     const { readUnitsPerSecond = 3_000, writeUnitsPerSecond = 1_000 } = options;
-    for (const [name, limit] of Object.entries({ readUnitsPerSecond, writeUnitsPerSecond })) {
-      if (typeof limit === 'number' && limit > 0) continue;
-      throw Object.assign(
-        new HoldfastError('invalid-argument', `${name} must be a number above 0, got ${limit}`),
-        { argument: name },
-      );
-    }
+    checkLimits({ readUnitsPerSecond, writeUnitsPerSecond });
     this.throttles = options.throttles ?? true;
     this.#clock = options.clock ?? systemClock;
     this.#unitsPerSecond = { read: readUnitsPerSecond, write: writeUnitsPerSecond };
@@ -133,17 +142,38 @@ export class CapacityMeter implements Capacity {
     };
   }
 
-  /** Starts a new bill, and gives every key its full capacity. */
+  /** Starts a new bill, and gives every key and table its full capacity. */
   reset(): void {
     this.#accounts.clear();
     this.#sinceMs = this.#clock.monotonicMs();
+    for (const [table, cap] of this.#caps)
+      this.#caps.set(table, this.#fullBucket(cap.unitsPerSecond));
+  }
+
+  /**
+   * Limits a whole table from now on, as provisioned capacity does once its burst is spent. Applies
+   * whatever {@link throttles} says. A call without limits lifts the table's cap.
+   *
+   * @throws `invalid-argument` if a limit is not a positive number
+   */
+  capTable(cap: TableCap = {}): void {
+    checkKnown(cap, ['table', 'readUnitsPerSecond', 'writeUnitsPerSecond']);
+    const { table = 'memory', readUnitsPerSecond = Infinity, writeUnitsPerSecond = Infinity } = cap;
+    checkLimits({ readUnitsPerSecond, writeUnitsPerSecond });
+    this.#caps.set(
+      table,
+      this.#fullBucket({ read: readUnitsPerSecond, write: writeUnitsPerSecond }),
+    );
   }
 
   /** Called by the engine before each request. */
   admits(kind: CapacityKind, table: string, partitionKey: string): boolean {
-    if (!this.throttles) return true;
+    if (!this.throttles && this.#caps.size === 0) return true;
     const account = this.#accountOf(table, partitionKey);
-    if (account.fullAtMs[kind] - this.#clock.monotonicMs() < BURST_MS) return true;
+    const nowMs = this.#clock.monotonicMs();
+    if (this.#bucketsOf(account).every(({ fullAtMs }) => fullAtMs[kind] - nowMs < BURST_MS)) {
+      return true;
+    }
     account.throttled += 1;
     return false;
   }
@@ -152,20 +182,42 @@ export class CapacityMeter implements Capacity {
   charge(kind: CapacityKind, table: string, partitionKey: string, units: number): void {
     const account = this.#accountOf(table, partitionKey);
     account.units[kind] += units;
-    if (!this.throttles) return;
-    const refillMs = (1_000 * units) / this.#unitsPerSecond[kind];
-    account.fullAtMs[kind] = Math.max(account.fullAtMs[kind], this.#clock.monotonicMs()) + refillMs;
+    for (const { fullAtMs, unitsPerSecond } of this.#bucketsOf(account)) {
+      const refillMs = (1_000 * units) / unitsPerSecond[kind];
+      fullAtMs[kind] = Math.max(fullAtMs[kind], this.#clock.monotonicMs()) + refillMs;
+    }
+  }
+
+  /** The limits that apply to a key: its own, and that of its table. */
+  #bucketsOf(account: Account): readonly Bucket[] {
+    const cap = this.#caps.get(account.table);
+    const own = this.throttles ? [account] : [];
+    return cap === undefined ? own : [...own, cap];
+  }
+
+  #fullBucket(unitsPerSecond: Bucket['unitsPerSecond']): Bucket {
+    return { unitsPerSecond, fullAtMs: { read: this.#sinceMs, write: this.#sinceMs } };
   }
 
   #accountOf(table: string, partitionKey: string): Account {
     const name = `${table} ${partitionKey}`;
     let account = this.#accounts.get(name);
     if (account === undefined) {
-      const fullAtMs = { read: this.#sinceMs, write: this.#sinceMs };
-      account = { table, partitionKey, units: { read: 0, write: 0 }, fullAtMs, throttled: 0 };
+      const bucket = this.#fullBucket(this.#unitsPerSecond);
+      account = { table, partitionKey, units: { read: 0, write: 0 }, ...bucket, throttled: 0 };
       this.#accounts.set(name, account);
     }
     return account;
+  }
+}
+
+function checkLimits(limits: Readonly<Record<string, unknown>>): void {
+  for (const [name, limit] of Object.entries(limits)) {
+    if (typeof limit === 'number' && limit > 0) continue;
+    throw Object.assign(
+      new HoldfastError('invalid-argument', `${name} must be a number above 0, got ${limit}`),
+      { argument: name },
+    );
   }
 }
 

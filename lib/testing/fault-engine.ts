@@ -30,6 +30,7 @@ import {
   type Journey,
   type JourneyRanges,
   type Range,
+  type TailBand,
 } from './fault-plan.ts';
 import {
   FaultScript,
@@ -59,6 +60,12 @@ export interface FaultEngineOptions {
    * @default 1 to 10 ms
    */
   readonly latency?: Range | 'none' | undefined;
+  /**
+   * Delays some requests further: `[{ share: 0.01, fromMs: 30, toMs: 300 }]`. Such a request takes
+   * effect even if its sender has given up.
+   * @default none
+   */
+  readonly tail?: readonly TailBand[] | undefined;
   /** Additional time of delayed requests and late copies. @default 0 to 20,000 ms */
   readonly lateness?: Range | undefined;
   /** Age of the data in a stale read. @default 0 to 1,000 ms */
@@ -119,7 +126,7 @@ export class FaultEngine implements Engine {
   readonly #clock: Clock;
   readonly #history: ItemHistory;
   readonly #random: SeededRandom;
-  readonly #ranges: { -readonly [name in keyof JourneyRanges]: Range };
+  readonly #ranges: { -readonly [name in keyof JourneyRanges]: JourneyRanges[name] };
   readonly #frontEndSkewMs: number;
   readonly #connectionTimeoutMs: number;
   readonly #deliver: (callback: () => void) => void;
@@ -138,6 +145,7 @@ export class FaultEngine implements Engine {
       'random',
       'rates',
       'latency',
+      'tail',
       'lateness',
       'staleness',
       'frontEndSkewMs',
@@ -150,6 +158,7 @@ export class FaultEngine implements Engine {
     this.#random = options.random ?? new SeededRandom(1);
     this.#ranges = {
       latency: options.latency === 'none' ? NO_TIME : (options.latency ?? { fromMs: 1, toMs: 10 }),
+      tail: options.tail ?? [],
       lateness: options.lateness ?? { fromMs: 0, toMs: 20_000 },
       staleness: options.staleness ?? { fromMs: 0, toMs: 1_000 },
     };

@@ -50,6 +50,12 @@ export interface Range {
   readonly toMs: number;
 }
 
+/** A share of all requests, and the range of their additional delay. */
+export interface TailBand extends Range {
+  /** From 0, none, to 1, all. */
+  readonly share: number;
+}
+
 /** Fate of a call on its way to the table and back. */
 export type Journey = Route & Duplicate;
 
@@ -90,6 +96,7 @@ export interface JourneyRanges {
   readonly lateness: Range;
   /** Age of the data in a stale read. */
   readonly staleness: Range;
+  readonly tail: readonly TailBand[];
 }
 
 /** Kind of a call, which determines the possible faults. */
@@ -141,7 +148,8 @@ export class FaultPlan {
 
   draw(kind: CallKind): Journey {
     if (this.hits('request-dropped')) return { kind: 'dropped' };
-    const requestMs = this.latencyMs();
+    const tailMs = this.#tailMs();
+    const requestMs = this.latencyMs() + tailMs;
     const responseMs = this.latencyMs();
     const rejected = this.#rejection(kind);
     if (rejected !== undefined) {
@@ -158,8 +166,20 @@ export class FaultPlan {
         kind === 'eventual-read' && this.hits('stale-read')
           ? this.#within(this.#ranges.staleness)
           : undefined,
-      recallable: !delayed || this.wants('late-arrival'),
+      recallable: tailMs === 0 && (!delayed || this.wants('late-arrival')),
     };
+  }
+
+  #tailMs(): number {
+    const { tail } = this.#ranges;
+    // Draws no number without a tail, so that seeds keep their runs.
+    if (tail.length === 0) return 0;
+    let rank = this.#random.fraction();
+    for (const band of tail) {
+      if (rank < band.share) return this.#within(band);
+      rank -= band.share;
+    }
+    return 0;
   }
 
   #rejection(kind: CallKind): 'throttled' | 'conflict' | 'unavailable' | undefined {

@@ -37,13 +37,20 @@ export {
   CapacityMeter,
   type CapacityOptions,
   type KeyUsage,
+  type TableCap,
   type Usage,
 } from './capacity-meter.ts';
 export type { ResumeOrder } from './client-clock.ts';
 export { ClientClock, type ClientClockOptions, type ClientState } from './client-clock.ts';
 export { MemoryStore, type MemoryStoreOptions } from './deprecated.ts';
 export { FaultEngine, type FaultEngineOptions } from './fault-engine.ts';
-export { FAULT_NAMES, type FaultName, type FaultRates, type Range } from './fault-plan.ts';
+export {
+  FAULT_NAMES,
+  type FaultName,
+  type FaultRates,
+  type Range,
+  type TailBand,
+} from './fault-plan.ts';
 export type { LastingFault, ScriptedFault, ScriptLine } from './fault-script.ts';
 export { type EngineCall, type EngineResult, type Interceptor, intercept } from './intercept.ts';
 export { ItemHistory } from './item-history.ts';

@@ -4,13 +4,16 @@ import { MEMORY_TABLES, type MemoryTablesOptions } from '../emulator/tables.ts';
 import type { HoldfastOptions } from '../runtime/options.ts';
 import type { Engine } from '../table/engine.ts';
 import { checkKeyNames } from '../table/key-names.ts';
-import { warnUnknown } from '../util/option-checks.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
+import { checkNumber, TIMEOUT_MS_MAX, warnUnknown } from '../util/option-checks.ts';
 import { CapacityMeter } from './capacity-meter.ts';
 import type { ClientClock, ClientClockOptions } from './client-clock.ts';
 import { FaultEngine, type FaultEngineOptions } from './fault-engine.ts';
+import type { Range, TailBand } from './fault-plan.ts';
 import { ItemHistory } from './item-history.ts';
 import type { LocalContext } from './lambda-context.ts';
 import { SeededRandom } from './seeded-random.ts';
+import { TwoPhaseEngine } from './two-phase-engine.ts';
 import { VirtualClock } from './virtual-clock.ts';
 import {
   VirtualFunction,
@@ -22,13 +25,23 @@ import {
 const VERSIONS_MAX = 1_000;
 
 /** Options of a {@link VirtualTable}. */
-export interface VirtualTableOptions extends Pick<MemoryTablesOptions, 'onRequest'> {
+export interface VirtualTableOptions
+  extends Pick<MemoryTablesOptions, 'onRequest'>,
+    Pick<FaultEngineOptions, 'latency' | 'tail'> {
   /**
    * Your own tables, each with the name of its partition key and, if it has one, its sort key:
    * `{ stock: ['sku'], orders: ['customer', 'number'] }`. They exist beside Holdfast's.
    * @default none
    */
   readonly tables?: Readonly<Record<string, readonly (string | undefined)[]>> | undefined;
+  /**
+   * Makes transactions take two phases, between which each item is reserved for about this long.
+   * Other transactions and writes of a reserved item conflict. Our estimate for DynamoDB is 12.
+   * @default 0: transactions take no time, and never conflict
+   */
+  readonly reservationMs?: number | undefined;
+  /** Another seed gives other delays, pauses, and ids. @default the same run every time */
+  readonly seed?: number | string | undefined;
 }
 
 /** Options of {@link VirtualTable.connect}. */
@@ -77,30 +90,59 @@ export class VirtualTable {
   readonly clock = new VirtualClock();
   /** Bills all requests. Set its `throttles` to give partition keys DynamoDB's limits. */
   readonly capacity = new CapacityMeter({ clock: this.clock, throttles: false });
-  /** The table without a network: each call takes effect at once. */
+  /** The table without a network. Calls take no time, except transactions with `reservationMs`. */
   readonly engine: MemoryEngine;
   readonly #history: ItemHistory;
-  #processes = 0;
+  readonly #options: VirtualTableOptions;
+  readonly #networks: FaultEngine[] = [];
+  #latency: FaultEngineOptions['latency'];
 
+  /** @throws `invalid-argument` */
   constructor(options: VirtualTableOptions = {}) {
-    warnUnknown('VirtualTable', options, ['tables', 'onRequest']);
+    warnUnknown('VirtualTable', options, [
+      'tables',
+      'onRequest',
+      'latency',
+      'tail',
+      'reservationMs',
+      'seed',
+    ]);
+    const { reservationMs = 0, latency, tail = [] } = options;
+    checkNumber('reservationMs', reservationMs, 0, TIMEOUT_MS_MAX);
+    checkTail(tail);
+    this.#options = options;
+    if (latency !== undefined) this.setLatency(latency);
     const tables = { ...MEMORY_TABLES };
     for (const [table, names] of Object.entries(options.tables ?? {})) {
       checkKeyNames(table, names);
       tables[table] = names;
     }
     this.#history = new ItemHistory(this.clock, tables, VERSIONS_MAX);
-    this.engine = new MemoryEngine({
+    const memory = {
       tables,
       clock: this.clock,
       capacity: this.capacity,
       onRequest: options.onRequest,
       onChange: this.#history.record,
-    });
+    };
+    const phases = { clock: this.clock, random: this.#randomOf('table'), reservationMs };
+    this.engine = reservationMs > 0 ? new TwoPhaseEngine(memory, phases) : new MemoryEngine(memory);
   }
 
   /**
-   * Starts a process. Its requests and their responses take 1 to 10 virtual milliseconds each.
+   * Changes the travel time in each direction for all processes and functions, also for those that
+   * start later. Two calls make a slow period. Requests in progress are not affected.
+   *
+   * @throws `invalid-argument`
+   */
+  setLatency(latency: Range | 'none'): void {
+    if (latency !== 'none') checkRange('latency', latency);
+    this.#latency = latency;
+    for (const network of this.#networks) network.setLatency(latency);
+  }
+
+  /**
+   * Starts a process. By default, its requests and their responses take 1 to 10 virtual ms each.
    *
    * @param label may be that of a process that was killed, to simulate a restart
    * @throws `invalid-argument`
@@ -157,18 +199,37 @@ export class VirtualTable {
 
   #connect(
     deliver: (callback: () => void) => void,
-    { engine = this.engine, latency }: ConnectionOptions = {},
+    { engine = this.engine, latency = this.#latency }: ConnectionOptions = {},
   ): Omit<VirtualConnection, 'clock'> {
-    this.#processes += 1;
     // A restarted process needs new ids, or it would mistake its old holds for its own.
-    const random = new SeededRandom(this.#processes);
+    const random = this.#randomOf(this.#networks.length + 1);
     const network = new FaultEngine(engine, {
       clock: this.clock,
       random: random.fork('network'),
       history: this.#history,
       latency,
+      tail: this.#options.tail,
       deliver,
     });
+    this.#networks.push(network);
     return { random, network };
   }
+
+  #randomOf(part: number | string): SeededRandom {
+    const { seed } = this.#options;
+    return new SeededRandom(seed === undefined ? part : `${seed}/${part}`);
+  }
+}
+
+function checkRange(argument: string, range: Range): void {
+  if (range?.fromMs >= 0 && range.toMs >= range.fromMs && Number.isFinite(range.toMs)) return;
+  throw new InvalidArgumentError(argument, 'a range such as { fromMs: 1, toMs: 10 }', range);
+}
+
+function checkTail(tail: readonly TailBand[]): void {
+  if (!Array.isArray(tail) || !tail.every((band) => band?.share >= 0 && band.share <= 1)) {
+    const expected = 'a list such as [{ share: 0.01, fromMs: 30, toMs: 300 }], with shares up to 1';
+    throw new InvalidArgumentError('tail', expected, tail);
+  }
+  for (const band of tail) checkRange('tail', band);
 }

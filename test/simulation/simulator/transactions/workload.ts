@@ -1,12 +1,11 @@
-import { MemoryTables } from '../../../../lib/emulator/tables.ts';
 import type { Engine } from '../../../../lib/table/engine.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
+import { TwoPhaseEngine } from '../../../../lib/testing/two-phase-engine.ts';
 import { type Clock, sleep } from '../../../../lib/util/clock.ts';
 import type { SimulatedClient } from '../client.ts';
 import { type FaultProfile, logUniform } from '../faults.ts';
 import type { CheckResult, Workload } from '../workload.ts';
 import type { World } from '../world.ts';
-import { ConcurrentEngine } from './concurrent-engine.ts';
 import { type Delays, drawRates, type Fault, type FaultRates } from './faults.ts';
 import { type Client, startProcess, TABLES, WALL_OFFSET_MS } from './process.ts';
 import { CLIENT_NAMES, Scenario } from './scenario.ts';
@@ -46,14 +45,16 @@ export class TransactionsWorkload implements Workload {
   }
 
   createEngine(clock: Clock): Engine {
-    return new ConcurrentEngine({
-      tables: new MemoryTables({ tables: TABLES, clock }),
-      keys: TABLES,
-      clock,
-      random: this.#random.fork('engine'),
-      stragglers: this.#random.pick([0, 0.05]),
-      forgetsTokens: this.#random.chance(0.7),
-    });
+    return new TwoPhaseEngine(
+      { tables: TABLES },
+      {
+        clock,
+        random: this.#random.fork('engine'),
+        stragglers: this.#random.pick([0, 0.05]),
+        forgetsTokens: this.#random.chance(0.7),
+        reservationMs: this.#random.pick([4, 12]),
+      },
+    );
   }
 
   async program(client: SimulatedClient, world: World): Promise<void> {

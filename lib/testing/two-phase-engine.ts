@@ -1,0 +1,91 @@
+import { MemoryEngine } from '../emulator/engine.ts';
+import { CONFLICT } from '../emulator/participant.ts';
+import type { MemoryTablesOptions } from '../emulator/tables.ts';
+import type { CallOptions, Statement, TransactionResult } from '../table/engine.ts';
+import { type Clock, sleep } from '../util/clock.ts';
+import type { SeededRandom } from './seeded-random.ts';
+
+export interface TwoPhaseOptions {
+  readonly clock: Clock;
+  readonly random: SeededRandom;
+  /** Mean time from an item's prepare to its commit or release. */
+  readonly reservationMs: number;
+  /** Probability that a transaction's items become visible long after each other. @default 0 */
+  readonly stragglers?: number | undefined;
+  /** Executes copies of requests again. DynamoDB recognizes them for ten minutes. @default false */
+  readonly forgetsTokens?: boolean | undefined;
+}
+
+/** Estimates of a transaction's time inside DynamoDB, which includes the reservation. */
+const TRANSACTION_MS = 18.5;
+const ITEM_MS = 0.35;
+/** The items are on different nodes, which hear of each phase up to this far apart. */
+const SKEW_MS = 1;
+const STRAGGLING_MS = 400;
+
+/**
+ * Tables in memory whose transactions take DynamoDB's two phases (Idziorek et al., USENIX ATC
+ * 2023). The first reserves each item that is free and meets its condition, also if the transaction
+ * only checks that item, or is cancelled because of another. Until the second, other transactions
+ * and writes of the item conflict, and plain reads see its old value.
+ */
+export class TwoPhaseEngine extends MemoryEngine {
+  readonly #options: TwoPhaseOptions;
+  readonly #runningTokens = new Set<string | undefined>();
+
+  constructor(tables: MemoryTablesOptions, options: TwoPhaseOptions) {
+    super({ ...tables, clock: options.clock });
+    this.#options = options;
+  }
+
+  override async transactWrite(
+    statements: readonly Statement[],
+    options: CallOptions & { readonly token?: string | undefined } = {},
+  ): Promise<TransactionResult> {
+    const { token, signal } = options;
+    if (signal?.aborted) return super.transactWrite(statements, options);
+    if (token !== undefined && this.#runningTokens.has(token)) return CONFLICT;
+    this.#runningTokens.add(token);
+    try {
+      return await this.#coordinate(statements, this.#options.forgetsTokens ? undefined : token);
+    } finally {
+      this.#runningTokens.delete(token);
+    }
+  }
+
+  async #coordinate(statements: readonly Statement[], token?: string): Promise<TransactionResult> {
+    const { random, reservationMs, stragglers = 0 } = this.#options;
+    await this.#about(Math.max(0, TRANSACTION_MS - reservationMs) + ITEM_MS * statements.length);
+    const begun = this.tables.beginTransaction(statements, token);
+    if (begun.kind !== 'open') return this.#about(reservationMs).then(() => begun);
+    await this.#tell(begun.participants, SKEW_MS, (each) => each.prepare());
+    const result = begun.decide();
+    // The skew of the two phases adds the rest.
+    await this.#about(Math.max(0, reservationMs - SKEW_MS / 2));
+    const skewMs = random.chance(stragglers) ? STRAGGLING_MS : SKEW_MS;
+    await this.#tell(begun.participants, skewMs, (each) => each.finish(result));
+    return result;
+  }
+
+  /** Reaches about half of the nodes now, and the others within `skewMs`. */
+  async #tell<Node>(
+    nodes: readonly Node[],
+    skewMs: number,
+    reach: (node: Node) => void,
+  ): Promise<void> {
+    const { clock, random } = this.#options;
+    const late: Node[] = [];
+    for (const node of nodes) {
+      if (random.chance(0.5)) reach(node);
+      else late.push(node);
+    }
+    await sleep(clock, random.between(0, skewMs));
+    for (const node of late) reach(node);
+  }
+
+  /** Waits for four fifths of `meanMs`, and an exponentially distributed rest. */
+  #about(meanMs: number): Promise<void> {
+    const { clock, random } = this.#options;
+    return sleep(clock, meanMs * (0.8 - 0.2 * Math.log(1 - random.fraction())));
+  }
+}
