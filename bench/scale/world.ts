@@ -84,12 +84,13 @@ export class World {
   }
 }
 
-/** Runs a scenario with five seeds, or with as many as `SEEDS` says. A quick run has one. */
+/** Runs a scenario with its usual seeds, or with as many as `SEEDS` says. A quick run has one. */
 export async function withSeeds<Result>(
   scale: Scale,
   run: (seed: number) => Promise<Result>,
+  usual = SEEDS,
 ): Promise<Result[]> {
-  const seeds = scale === 'quick' ? 1 : SEEDS;
+  const seeds = scale === 'quick' ? 1 : Number(process.env.SEEDS ?? usual);
   const results: Result[] = [];
   for (let seed = 1; seed <= seeds; seed += 1) results.push(await run(seed));
   return results;

@@ -1,0 +1,89 @@
+import type { Section } from '../../common/report.ts';
+import { type Measured, type Scenario, sectionOf } from '../section.ts';
+import {
+  guard,
+  numberedSeat,
+  order,
+  type Pattern,
+  price,
+  puts,
+  stock,
+  total,
+  transfer,
+} from './patterns.ts';
+import { type Rush, runRush } from './rush.ts';
+
+/** 12 ms is our estimate. Nobody has measured it. */
+const RESERVATIONS_MS = [12, 4];
+
+type Row<Name> = readonly [ways: readonly Name[], rush: Rush, promises?: Measured];
+
+const BOTH = ['transact', 'by hand'] as const;
+const BUSY = { rate: 100, seconds: 4 };
+
+export const TRANSACTION_SECTIONS: readonly Section[] = [
+  section('stock', 'Each sale lowers one stock', stock, [
+    [BOTH, { rate: 20, seconds: 10 }],
+    [[...BOTH, 'tx.add', 'shards'], BUSY],
+  ]),
+  section('order', 'Each order lowers one stock, and takes a number without gaps', order, [
+    [BOTH, { rate: 20, seconds: 20 }],
+    [['transact'], { clients: 20, seconds: 10 }],
+    [['transact'], { clients: 20, seconds: 20, kilobytes: 2 }],
+    [BOTH, { rate: 20, burst: 100, seconds: 40 }],
+    [BOTH, { burst: 300, seconds: 1 }],
+    [['transact'], { rate: 200, seconds: 3, services: 1 }],
+  ]),
+  section('numbered-seat', 'Different seats, with numbers without gaps', numberedSeat, [
+    [BOTH, { rate: 50, seconds: 5 }],
+  ]),
+  section('transfer', '200 payers, and one payee', transfer, [[BOTH, { rate: 50, seconds: 5 }]]),
+  section('price', 'All read one item, and nobody writes it', price, [
+    [[...BOTH, 'read outside'], BUSY],
+  ]),
+  section('guard', 'One service writes different items under one lock', guard, [
+    [BOTH, { ...BUSY, services: 1 }],
+  ]),
+  section('stream', 'Each record of a stream raises one total', total, [
+    [[...BOTH, 'batched by hand'], { ...BUSY, records: 10 }],
+  ]),
+  section('puts', '25 puts that share nothing', puts, [[BOTH, { rate: 100, seconds: 2 }]]),
+  section('queue', "A queue's consumer lowers one stock for each record", stock, [
+    [['transact', 'batched by hand'], { clients: 1, seconds: 4, records: 10 }],
+    [['transact', 'batched by hand'], { clients: 1, seconds: 4, records: 100 }],
+  ]),
+];
+
+function section<Name extends string>(
+  name: string,
+  title: string,
+  pattern: Pattern<Name>,
+  rows: readonly Row<NoInfer<Name>>[],
+): Section {
+  const scenarios = rows.flatMap(([ways, rush, promises]) =>
+    RESERVATIONS_MS.flatMap((reservationMs) =>
+      ways.map(
+        (way): Scenario => ({
+          name: `${name}, ${way}, ${describe(rush)}, ${reservationMs} ms`,
+          table: { reservationMs },
+          promises: way.endsWith('by hand') ? undefined : promises,
+          run: (world) => runRush(world, pattern, pattern.ways[way], rush),
+        }),
+      ),
+    ),
+  );
+  return sectionOf(name, `${title}. Items are reserved for 12 or 4 ms`, scenarios);
+}
+
+function describe({ rate, burst, clients, services, records, declined, kilobytes }: Rush): string {
+  const parts = [
+    rate && `${rate}/s`,
+    burst && `burst of ${burst}`,
+    clients && `${clients} at a time`,
+    services && (services === 1 ? 'one service' : `${services} services`),
+    records && `${records} records`,
+    declined && `${100 * declined}% throw`,
+    kilobytes && `${kilobytes} KB`,
+  ];
+  return parts.filter(Boolean).join(', ');
+}
