@@ -38,7 +38,7 @@ const distant: Section = {
       roundTripMs: 4.5,
       run: (take) => oneByOne(take, 5),
       // The round trips take nearly all the time, so a third one would make it 1.5.
-      targets: { latency: 1.15 },
+      targets: { latency: 1 },
     }),
 };
 
@@ -52,7 +52,7 @@ const crowd: Section = {
         const workers = Array.from({ length: 50 }, (_, worker) => oneByOne(take, 20, `${worker}`));
         await Promise.all(workers);
       },
-      targets: { processor: 0.7 },
+      targets: { processor: 0.65 },
     }),
 };
 

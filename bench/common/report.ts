@@ -8,6 +8,7 @@ export interface Figure {
   readonly target?: Target | undefined;
 }
 
+/** A limit just beyond the spread of the published figure. Tighten it when the figure improves. */
 export interface Target {
   readonly text: string;
   readonly isMet: boolean;

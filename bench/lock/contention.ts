@@ -48,8 +48,8 @@ export const contention: Section = {
       }
       const overtaken = sum(runs.map((run) => run.overtaken));
       figures.push(
-        { ...rate, target: atLeast(rate.value, Math.ceil(0.8 * polledPerSecond)) },
-        { ...wait, target: atMost(wait.value, 250) },
+        { ...rate, target: atLeast(rate.value, Math.ceil(0.9 * polledPerSecond)) },
+        { ...wait, target: atMost(wait.value, 125) },
         { ...writes, target: atMost(writes.value, 2.1) },
         figure('requests', 'requests', 'a grant'),
         {

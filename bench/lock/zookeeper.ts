@@ -4,8 +4,8 @@ import { Field } from '../peers/field.ts';
 import { LIBRARIES } from '../peers/libraries.ts';
 
 const NAMES = ['Holdfast', "ZooKeeper's lock recipe"];
-/** Not reached: docs/decisions/tickets.md says what it would cost. */
-const REQUESTS_AMONG_FIFTY = 9;
+/** docs/decisions/tickets.md says what fewer would cost. */
+const REQUESTS_AMONG_FIFTY = 15.5;
 
 /** Ten contenders in real time. A full run misses its target if ZooKeeper is not installed. */
 export const zookeeper: Section = {

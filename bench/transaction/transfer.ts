@@ -58,7 +58,7 @@ function figuresOf(pairs: readonly Pair[]): Figure[] {
       'ms',
       pairs.map(([, hand]) => hand),
     ),
-    { ...ratio, target: atMost(ratio.value, 1.15) },
+    { ...ratio, target: atMost(ratio.value, 0.8) },
   ];
 }
 

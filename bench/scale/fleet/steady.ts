@@ -3,6 +3,7 @@
 import { quota as quotaOf, partitions as share } from '../../../lib/api/once.ts';
 import { config } from '../../../lib/config/index.ts';
 import { GroupStore } from '../../../lib/group/store.ts';
+import { HOLDERS_MAX } from '../../../lib/hold/decide.ts';
 import { runtimeOf } from '../../../lib/runtime/runtime.ts';
 import type { Bill } from '../../../lib/testing/capacity-meter.ts';
 import { sleep } from '../../../lib/util/clock.ts';
@@ -12,6 +13,11 @@ export const SIZES = [10, 100, 1_000];
 export const BILLED_MS = 60_000;
 const POLL_S = 5;
 const PARTITIONS = 1_024;
+/**
+ * Chance decides how many standbys queue, so at 100 processes single minutes differ by a tenth. A
+ * smaller fleet has no standbys, and a much larger one has enough of them to even out.
+ */
+const FEW_STANDBYS = { sizeMax: 300, billedMs: 5 * BILLED_MS };
 
 export async function watchDocuments(fleet: Fleet, servers: readonly Server[], count: number) {
   const names = Array.from({ length: count }, (_, number) => `document-${number}`);
@@ -99,7 +105,9 @@ export const partitions: Scenario = {
       }).catch(() => (failed += 1)),
     );
     await fleet.clock.advance(90_000);
-    const { dollarsPerMonth: dollars } = await fleet.billFor(BILLED_MS);
+    const hasFewStandbys = size > HOLDERS_MAX && size <= FEW_STANDBYS.sizeMax;
+    const billedMs = hasFewStandbys ? FEW_STANDBYS.billedMs : BILLED_MS;
+    const { dollarsPerMonth: dollars } = await fleet.billFor(billedMs);
     const owned = [...signals.values()].filter(({ aborted }) => !aborted).length;
     return { dollars, failed, unowned: PARTITIONS - owned };
   },

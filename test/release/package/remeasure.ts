@@ -3,12 +3,9 @@ import { expect } from 'vitest';
 import { type CostTable, measure, pageWith } from '../../../bench/scale/calls/section.ts';
 import { Fleet, type Scenario } from '../../../bench/scale/fleet/fleet.ts';
 import { readResults } from '../../../bench/scale/fleet/results.ts';
-import { HOLDERS_MAX } from '../../../lib/hold/decide.ts';
 
 /** Covers the difference between seeds. */
 const TOLERANCE = 0.05;
-/** Chance decides how many standbys queue: at 100 processes, a minute's rate is $64 to $76. */
-const PARTITIONS_TOLERANCE = 0.12;
 
 /** Runs a scenario on today's code, and compares its bill with the published one. */
 export async function expectPublishedCost(scenario: Scenario, size: number): Promise<void> {
@@ -16,9 +13,7 @@ export async function expectPublishedCost(scenario: Scenario, size: number): Pro
   const { dollars = Number.NaN } = await scenario.measure(new Fleet(1), size);
   const advice = `PUBLISH=1 npm run bench -- scale ${scenario.name}`;
   const message = `it costs $${dollars}, the manual says $${published}; if intended, run ${advice}`;
-  const hasStandbys = scenario.name === 'partitions' && size > HOLDERS_MAX;
-  const tolerance = hasStandbys ? PARTITIONS_TOLERANCE : TOLERANCE;
-  expect(Math.abs(dollars / published - 1), message).toBeLessThan(tolerance);
+  expect(Math.abs(dollars / published - 1), message).toBeLessThan(TOLERANCE);
 }
 
 /** Measures each row of a table on today's code, and compares it with the manual. */
