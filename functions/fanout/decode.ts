@@ -20,8 +20,9 @@ import {
  * - `unknown`: the row is not Holdfast's, or of a kind that this version does not know.
  * - `malformed`: the row is Holdfast's, but something is missing or wrong in it.
  * - `unchanged`: nothing changed that others are told about.
+ * - `incomplete`: the stream leaves out an image, without which the change can only be guessed.
  */
-export type Skip = 'unknown' | 'malformed' | 'unchanged';
+export type Skip = 'unknown' | 'malformed' | 'unchanged' | 'incomplete';
 
 type Decoded =
   | { readonly kind: 'change'; readonly change: Change; readonly byTimeToLive: boolean }
@@ -47,19 +48,30 @@ interface Row {
  */
 export function decode(record: StreamRecord): Decoded {
   const row = rowOf(record);
-  const change = row === undefined ? 'unknown' : changeOf(row);
+  const change = row === undefined ? 'unknown' : changeOf(row, record);
   if (typeof change === 'string') return { kind: 'skipped', why: change };
   return { kind: 'change', change, byTimeToLive: isTimeToLiveDeletion(record) };
 }
 
-function changeOf(row: Row): Change | Skip {
-  const { kind, sortKey } = row;
-  if (kind === 'config' && sortKey === CONFIG_HEAD) return ofConfigHead(row);
-  if (kind === 'group' && sortKey === GROUP_HEAD) return ofGroupHead(row);
-  if (kind === 'group' && sortKey.startsWith(MEMBER)) return ofMember(row);
-  if (sortKey === holdSortKey('election')) return ofElection(row);
-  if (sortKey === holdSortKey('lock')) return ofLock(row);
-  return 'unknown';
+function changeOf(row: Row, { eventName, dynamodb }: StreamRecord): Change | Skip {
+  const decoder = chooseDecoder(row);
+  if (decoder === undefined) return 'unknown';
+  if (dynamodb?.StreamViewType === 'NEW_AND_OLD_IMAGES') return decoder(row);
+  // A head's new image says everything. Other changes are the difference between two images.
+  const isHead = decoder === ofConfigHead || decoder === ofGroupHead;
+  const needsOld = eventName === 'REMOVE' || (eventName === 'MODIFY' && !isHead);
+  const needsNew = eventName === 'INSERT' || eventName === 'MODIFY';
+  if (needsOld && row.before === undefined) return 'incomplete';
+  return needsNew && row.after === undefined ? 'incomplete' : decoder(row);
+}
+
+function chooseDecoder({ kind, sortKey }: Row): ((row: Row) => Change | Skip) | undefined {
+  if (kind === 'config' && sortKey === CONFIG_HEAD) return ofConfigHead;
+  if (kind === 'group' && sortKey === GROUP_HEAD) return ofGroupHead;
+  if (kind === 'group' && sortKey.startsWith(MEMBER)) return ofMember;
+  if (sortKey === holdSortKey('election')) return ofElection;
+  if (sortKey === holdSortKey('lock')) return ofLock;
+  return undefined;
 }
 
 /** `pk` is `<namespace>#<kind>#<name>`. The name can contain any character. */

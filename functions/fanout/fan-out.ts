@@ -1,14 +1,15 @@
 import { type HintMessage, messageOf } from '../../lib/integrations/mqtt/message.ts';
+import { type Clock, systemClock } from '../../lib/util/clock.ts';
 import type { WatchedGroup } from '../sentinel/queue.ts';
 import { type Change, coalesce } from './change.ts';
 import { decode, type Skip } from './decode.ts';
-import { type AnnounceOptions, announce, type EventEntry, entryOf, requestsOf } from './entries.ts';
+import { type AnnounceOptions, announce, entryOf } from './entries.ts';
+import { type OutgoingEvent, type PutEvents, sendEach, sendEvents } from './send.ts';
 import type { BatchResponse, StreamRecord } from './stream-record.ts';
 
 /** Destinations of the function's messages. */
 export interface Outlets {
-  /** Sends up to ten events. Returns the error code of each, or `undefined` if it was accepted. */
-  readonly putEvents: (entries: readonly EventEntry[]) => Promise<readonly (string | undefined)[]>;
+  readonly putEvents: PutEvents;
   /** Sends a hint. `undefined` if push is off. */
   readonly sendHint?: ((hint: HintMessage) => Promise<void>) | undefined;
   /** Tells the sentinel that a member joined a group. `undefined` if there is no sentinel. */
@@ -19,15 +20,17 @@ interface FanOutOptions extends AnnounceOptions {
   readonly eventBus: string;
   /** Earlier changes are history, and cause neither events nor hints. @default none are */
   readonly sinceMs?: number;
+  /** Times the retries. @default the machine's clock */
+  readonly clock?: Clock;
 }
 
-/** Older events are not sent again. */
+/** Lambda is not asked to deliver older events again. */
 const EVENT_AGE_MAX_MS = 300_000;
 /** Older hints are not sent again, because watchers have polled since. */
 const HINT_AGE_MAX_MS = 30_000;
 
-/** Error codes of entries that the bus will never accept. */
-const LASTING = /^(InvalidArgument|MalformedDetail)/;
+const INCOMPLETE =
+  "A record lacks an image of its row: set the table's stream to NEW_AND_OLD_IMAGES";
 
 /** Result of a batch. */
 export interface FanOutReport {
@@ -45,7 +48,7 @@ export interface FanOutReport {
   /** Groups that were reported to the sentinel. */
   readonly started: number;
   readonly failed: number;
-  /** Changes whose event is not sent again, because the bus refused it or it is too old. */
+  /** Changes that stay unannounced: the bus kept refusing them, or their record is incomplete. */
   readonly givenUp: number;
   /** The first error, for the log. */
   readonly failure: string | undefined;
@@ -59,7 +62,8 @@ export interface FanOutReport {
  * there.
  *
  * - Joins are repeated until the sentinel accepts them, or it would never remove a dead member.
- * - Events are repeated for five minutes, unless the bus will never accept them.
+ * - Events are repeated for five minutes, unless the bus will never accept them. Older ones, as
+ *   after an outage, are repeated for some seconds.
  * - Hints are repeated for 30 seconds, so that an unavailable broker does not stop the stream.
  */
 export async function fanOut(
@@ -68,7 +72,7 @@ export async function fanOut(
   options: FanOutOptions,
 ): Promise<FanOutReport> {
   const decoded = records.map(decode);
-  const skipped = { unknown: 0, malformed: 0, unchanged: 0 };
+  const skipped = { unknown: 0, malformed: 0, unchanged: 0, incomplete: 0 };
   for (const each of decoded) if (each.kind === 'skipped') skipped[each.why] += 1;
   const changes = decoded.flatMap((each) => (each.kind === 'change' ? each : []));
   const all = changes.map(({ change }) => change);
@@ -76,22 +80,26 @@ export async function fanOut(
   const history = lateIn(records, options.sinceMs ?? 0);
   // Merged anew, or a change would be skipped together with the join before it.
   const news = coalesce(all.filter(({ sequenceNumber }) => !history.has(sequenceNumber)));
-  // In parallel: if none of them responds, one after the other would take longer than the
-  // invocation.
-  const [starts, events, hints] = await Promise.all([
-    sendEach(lastJoins(latest), startOf, outlets.sendStart),
-    sendEvents(news, outlets, options),
-    sendEach(news, hintOf, outlets.sendHint),
-  ]);
   const within = (ageMaxMs: number) => {
     const late = lateIn(records, options.nowMs - ageMaxMs);
     return ({ sequenceNumber }: Change) => !late.has(sequenceNumber);
   };
-  const retried = events.unsent.filter(within(EVENT_AGE_MAX_MS));
-  const unsent = [...starts.unsent, ...retried, ...hints.unsent.filter(within(HINT_AGE_MAX_MS))];
+  const outgoing = eventsOf(news, within(EVENT_AGE_MAX_MS), options);
+  // In parallel: if none of them responds, one after the other would take longer than the
+  // invocation.
+  const [starts, events, hints] = await Promise.all([
+    sendEach(lastJoins(latest), startOf, outlets.sendStart),
+    sendEvents(outgoing, outlets.putEvents, options.clock ?? systemClock),
+    sendEach(news, hintOf, outlets.sendHint),
+  ]);
+  const recentHints = hints.unsent.filter(within(HINT_AGE_MAX_MS));
+  const unsent = [...starts.unsent, ...events.unsent, ...recentHints];
   const again = new Set(unsent.map(({ sequenceNumber }) => sequenceNumber));
   // The first in the order of the stream, not in the order of sending.
   const first = changes.find(({ change }) => again.has(change.sequenceNumber))?.change;
+  // Another delivery would bring the same record, and only block the shard.
+  const incomplete = Array.from({ length: skipped.incomplete }, () => INCOMPLETE);
+  const failures = [...incomplete, ...events.failures, ...starts.failures, ...hints.failures];
   return {
     response: {
       batchItemFailures: first === undefined ? [] : [{ itemIdentifier: first.sequenceNumber }],
@@ -103,9 +111,9 @@ export async function fanOut(
     published: events.sent,
     hinted: hints.sent,
     started: starts.sent,
-    failed: hints.failures.length + starts.failures.length + events.failures.length,
-    givenUp: events.refused + events.unsent.length - retried.length,
-    failure: [...events.failures, ...starts.failures, ...hints.failures][0],
+    failed: failures.length,
+    givenUp: events.givenUp + incomplete.length,
+    failure: failures[0],
     lagMs: lagOf(records, options),
   };
 }
@@ -148,83 +156,16 @@ function hintOf(change: Change): HintMessage | undefined {
   return messageOf(change);
 }
 
-interface Sending {
-  readonly sent: number;
-  /** Changes that have to be sent again. */
-  readonly unsent: readonly Change[];
-  readonly failures: readonly string[];
-}
-
-async function sendEvents(
+/** @param isRecent tells if Lambda may deliver a change again */
+function eventsOf(
   changes: readonly Change[],
-  { putEvents }: Outlets,
+  isRecent: (change: Change) => boolean,
   options: FanOutOptions,
-): Promise<Sending & { readonly refused: number }> {
-  const announced = changes.flatMap((change) => {
+): OutgoingEvent[] {
+  return changes.flatMap((change) => {
     const announcement = announce(change, options);
     if (announcement === undefined) return [];
-    return { change, entry: entryOf(announcement, options.eventBus) };
+    const entry = entryOf(announcement, options.eventBus);
+    return { change, entry, isLastDelivery: !isRecent(change) };
   });
-  const requests = requestsOf(announced, ({ entry }) => entry);
-  const failures: string[] = [];
-  let sent = 0;
-  let refused = 0;
-  for (const [index, request] of requests.entries()) {
-    const errors = await errorsOf(request.length, () =>
-      putEvents(request.map(({ entry }) => entry)),
-    );
-    failures.push(...errors.filter((error) => error !== undefined));
-    const lasting = errors.filter((error) => error !== undefined && LASTING.test(error));
-    const failed = request.filter((_, position) => {
-      const error = errors[position];
-      return error !== undefined && !LASTING.test(error);
-    });
-    refused += lasting.length;
-    sent += request.length - lasting.length - failed.length;
-    if (failed.length > 0) {
-      // The bus is probably throttling, so leave the rest for the next delivery.
-      const unsent = [failed, ...requests.slice(index + 1)].flat().map(({ change }) => change);
-      return { sent, refused, unsent, failures };
-    }
-  }
-  return { sent, refused, unsent: [], failures };
-}
-
-/** Sends one message for each change, in parallel, so that a failure does not affect the others. */
-async function sendEach<Message>(
-  changes: readonly Change[],
-  messageOf: (change: Change) => Message | undefined,
-  send: ((message: Message) => Promise<void>) | undefined,
-): Promise<Sending> {
-  if (send === undefined) return { sent: 0, unsent: [], failures: [] };
-  const results = await Promise.all(
-    changes.map(async (change) => {
-      const message = messageOf(change);
-      if (message === undefined) return undefined;
-      const [error] = await errorsOf(1, async () => {
-        await send(message);
-        return [undefined];
-      });
-      return { change, error };
-    }),
-  );
-  const tried = results.filter((result) => result !== undefined);
-  const failed = tried.filter(({ error }) => error !== undefined);
-  return {
-    sent: tried.length - failed.length,
-    unsent: failed.map(({ change }) => change),
-    failures: failed.flatMap(({ error }) => error ?? []),
-  };
-}
-
-type Errors = readonly (string | undefined)[];
-
-/** Sends a request. If it throws, returns the same error for each of its parts. */
-async function errorsOf(parts: number, request: () => Promise<Errors>): Promise<Errors> {
-  try {
-    return await request();
-  } catch (error) {
-    const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-    return Array.from({ length: parts }, () => text);
-  }
 }

@@ -12,14 +12,16 @@ const logger = new Logger({ serviceName: 'holdfast-fanout' });
  */
 export async function noteLosses(
   queueUrl: string | undefined,
-  { givenUp, lagMs = 0, failure }: FanOutReport,
+  { givenUp, lagMs = 0, failure, skipped }: FanOutReport,
   sinceMs: number,
 ): Promise<void> {
   const isExpiring = sinceMs > 0 && lagMs > EXPIRING_AGE_MS;
   if (queueUrl === undefined || (givenUp === 0 && !isExpiring)) return;
   const problem = isExpiring
     ? 'The fan-out is almost a day behind, so changes may have expired from the stream'
-    : 'Events were dropped after their retries';
+    : skipped.incomplete > 0
+      ? 'Changes were not announced, because the stream lacks images of their rows'
+      : 'Events were dropped after their retries';
   const note = { problem, at: new Date().toISOString(), givenUp, lagMs, failure };
   // Failing the batch would repeat its events, and hold up all later ones.
   await send(queueUrl, JSON.stringify(note)).catch((error) =>

@@ -8,6 +8,7 @@ export interface StreamRecord {
     readonly NewImage?: Image;
     readonly OldImage?: Image;
     readonly SequenceNumber?: string;
+    readonly StreamViewType?: string;
   };
   readonly userIdentity?: { readonly type?: string; readonly principalId?: string };
 }

@@ -5,9 +5,23 @@ export const STREAM_MUTANTS = [
   {
     name: 'refused-events-forgotten',
     realBug: 'the request succeeded, so failed entries in it are overlooked',
-    file: 'functions/fanout/fan-out.ts',
-    find: 'if (failed.length > 0) {',
-    replace: 'if (failed.length === request.length) {',
+    file: 'functions/fanout/send.ts',
+    find: 'if (error === undefined) accepted.add(event);',
+    replace: 'if (error === undefined || errors.includes(undefined)) accepted.add(event);',
+  },
+  {
+    name: 'backlog-dropped-unsent',
+    realBug: 'after an outage, one passing error drops the rest of a batch, which was never sent',
+    file: 'functions/fanout/send.ts',
+    find: 'if (old.length === 0) break;',
+    replace: 'break;',
+  },
+  {
+    name: 'old-image-guessed',
+    realBug: 'a stream without old images makes every change of a member look like a join',
+    file: 'functions/fanout/decode.ts',
+    find: "if (needsOld && row.before === undefined) return 'incomplete';",
+    replace: '',
   },
   {
     name: 'history-announced',

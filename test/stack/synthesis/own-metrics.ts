@@ -10,7 +10,7 @@ export function metricsWritten(table: string): ReadonlySet<string> {
   const write = process.stdout.write;
   process.stdout.write = (chunk: string | Uint8Array) => lines.push(String(chunk)) > 0;
   try {
-    const none = { unknown: 0, malformed: 0, unchanged: 0 };
+    const none = { unknown: 0, malformed: 0, unchanged: 0, incomplete: 0 };
     const counts = { records: 0, coalesced: 0, published: 0, hinted: 0, started: 0 };
     measureFanOut(table)({
       ...{ ...counts, skipped: none, byTimeToLive: 0, failed: 0, givenUp: 0 },

@@ -3,6 +3,7 @@ import * as present from '../../../../functions/fanout/fan-out.ts';
 import type { StreamRecord } from '../../../../functions/fanout/stream-record.ts';
 import type { WatchedGroup } from '../../../../functions/sentinel/queue.ts';
 import type { HintMessage } from '../../../../lib/integrations/mqtt/message.ts';
+import { VirtualClock } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import {
   change,
@@ -141,7 +142,7 @@ describe('a batch', () => {
     const spoilt = { key: { pk: 'photos#config#a', sk: 'head' }, after: {} };
     const records = recordsOf(strange, spoilt, change('a', {}), publish('limits', 1));
     const report = await outside.fanOut(records);
-    expect(report.skipped).toEqual({ unknown: 1, malformed: 1, unchanged: 1 });
+    expect(report.skipped).toEqual({ unknown: 1, malformed: 1, unchanged: 1, incomplete: 0 });
     expect([report.published, failuresOf(report)]).toEqual([1, []]);
   });
 
@@ -190,12 +191,11 @@ describe('a batch', () => {
     const records = recordsOf(publish('a', 1), join('a'));
     const madeMs = madeMsOf(records);
     const away = () => Promise.reject(new Error('away'));
-    const fanOut = (sendStart: () => Promise<void>, ageMs: number) =>
-      present.fanOut(
-        records,
-        { putEvents: away, sendStart },
-        { ...OPTIONS, nowMs: madeMs + ageMs },
-      );
+    const clock = new VirtualClock();
+    const fanOut = (sendStart: () => Promise<void>, ageMs: number) => {
+      const options = { ...OPTIONS, clock, nowMs: madeMs + ageMs };
+      return clock.run(present.fanOut(records, { putEvents: away, sendStart }, options));
+    };
     expect(failuresOf(await fanOut(async () => {}, 290_000))).toEqual(['100']);
     const late = await fanOut(async () => {}, 310_000);
     expect([failuresOf(late), late.givenUp]).toEqual([[], 2]);

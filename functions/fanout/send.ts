@@ -1,0 +1,117 @@
+import { type Clock, sleep } from '../../lib/util/clock.ts';
+import type { Change } from './change.ts';
+import { type EventEntry, requestsOf } from './entries.ts';
+
+/** Error codes of entries that the bus will never accept. */
+const LASTING = /^(InvalidArgument|MalformedDetail)/;
+/** Errors that last until a person repairs the setup, so that waiting for seconds can't help. */
+const MISCONFIGURED = /^(AccessDenied|NotAuthorized|InvalidAccountId|ResourceNotFound)/;
+/** Pauses before the attempts at events that Lambda won't deliver again. The shard waits as long. */
+const LAST_PAUSES_MS = [100, 300, 900, 2_700];
+/** A request without a response takes 10 of the invocation's 30 seconds, so no retry begins later. */
+const RETRY_WINDOW_MS = 12_000;
+
+/** Sends up to ten events. Returns the error code of each, or `undefined` if it was accepted. */
+export type PutEvents = (entries: readonly EventEntry[]) => Promise<Errors>;
+
+export interface OutgoingEvent {
+  readonly change: Change;
+  readonly entry: EventEntry;
+  /** True if the change is too old for Lambda to deliver it again. */
+  readonly isLastDelivery: boolean;
+}
+
+interface Sending {
+  readonly sent: number;
+  /** Changes that have to be sent again. */
+  readonly unsent: readonly Change[];
+  readonly failures: readonly string[];
+}
+
+/**
+ * Sends the events of a batch. After a failure, recent events are left to Lambda's next delivery.
+ * Old ones have none, so each is offered to the bus and retried here before it is given up.
+ */
+export async function sendEvents(
+  events: readonly OutgoingEvent[],
+  putEvents: PutEvents,
+  clock: Clock,
+): Promise<Sending & { readonly givenUp: number }> {
+  const beganMs = clock.monotonicMs();
+  const accepted = new Set<OutgoingEvent>();
+  const lastErrors = new Map<OutgoingEvent, string>();
+  const hasError = (event: OutgoingEvent, kind: RegExp) => kind.test(lastErrors.get(event) ?? '');
+  const isPending = (event: OutgoingEvent) => !accepted.has(event) && !hasError(event, LASTING);
+  const offer = async (request: readonly OutgoingEvent[]) => {
+    const entries = request.map(({ entry }) => entry);
+    const errors = await errorsOf(entries.length, () => putEvents(entries));
+    for (const [position, event] of request.entries()) {
+      const error = errors[position];
+      if (error === undefined) accepted.add(event);
+      else lastErrors.set(event, error);
+    }
+  };
+
+  for (const request of requestsOf(events, ({ entry }) => entry)) {
+    await offer(request);
+    // The bus is probably throttling, so the rest waits.
+    if (request.some(isPending)) break;
+  }
+  for (const pauseMs of LAST_PAUSES_MS) {
+    const old = events.filter(
+      (event) => event.isLastDelivery && isPending(event) && !hasError(event, MISCONFIGURED),
+    );
+    if (old.length === 0) break;
+    await sleep(clock, pauseMs);
+    // In parallel, so that a bus that doesn't respond costs one timeout and not ten.
+    await Promise.all(requestsOf(old, ({ entry }) => entry).map(offer));
+    if (clock.monotonicMs() - beganMs > RETRY_WINDOW_MS) break;
+  }
+
+  const unsent = events.filter((event) => isPending(event) && !event.isLastDelivery);
+  return {
+    sent: accepted.size,
+    unsent: unsent.map(({ change }) => change),
+    givenUp: events.length - accepted.size - unsent.length,
+    failures: [...lastErrors].flatMap(([event, error]) => (accepted.has(event) ? [] : error)),
+  };
+}
+
+/** Sends one message for each change, in parallel, so that a failure does not affect the others. */
+export async function sendEach<Message>(
+  changes: readonly Change[],
+  messageOf: (change: Change) => Message | undefined,
+  send: ((message: Message) => Promise<void>) | undefined,
+): Promise<Sending> {
+  if (send === undefined) return { sent: 0, unsent: [], failures: [] };
+  const results = await Promise.all(
+    changes.map(async (change) => {
+      const message = messageOf(change);
+      if (message === undefined) return undefined;
+      const [error] = await errorsOf(1, async () => {
+        await send(message);
+        return [undefined];
+      });
+      return { change, error };
+    }),
+  );
+  const tried = results.filter((result) => result !== undefined);
+  const failed = tried.filter(({ error }) => error !== undefined);
+  return {
+    sent: tried.length - failed.length,
+    unsent: failed.map(({ change }) => change),
+    failures: failed.flatMap(({ error }) => error ?? []),
+  };
+}
+
+type Errors = readonly (string | undefined)[];
+
+/** Sends a request. If it throws, returns the same error for each of its parts. */
+async function errorsOf(parts: number, request: () => Promise<Errors>): Promise<Errors> {
+  try {
+    return await request();
+  } catch (error) {
+    const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    return Array.from({ length: parts }, () => text);
+  }
+}
