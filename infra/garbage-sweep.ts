@@ -17,10 +17,12 @@ export interface GarbageSweepProps {
   readonly settings: FunctionSettings;
 }
 
-/** Read and write units for each second. Enough to read some 190 MB of the table in each run. */
-const UNITS_PER_SECOND = 100;
+/** Read and write units for each second: a tenth of DynamoDB's default quota for a table. */
+const UNITS_PER_SECOND = 4_000;
+/** Each run begins when the last one ends, so that a long pass goes on without a break. */
+const RUN = Duration.minutes(5);
 
-/** Function that deletes expired rows of a table in several regions, once an hour. */
+/** Function that deletes expired rows of a table in several regions. */
 export class GarbageSweep extends Construct {
   /** The function. */
   readonly handler: LambdaFunction;
@@ -42,7 +44,7 @@ export class GarbageSweep extends Construct {
         [VARIABLE.garbageUnitsPerSecond]: `${garbageUnitsWithin(UNITS_PER_SECOND, known)}`,
         ...(unresolved.length > 0 && { [VARIABLE.tableLimits]: unresolved.join(',') }),
       },
-      timeout: Duration.minutes(5),
+      timeout: RUN,
       settings: props.settings,
     });
     this.handler = handler;
@@ -57,7 +59,7 @@ export class GarbageSweep extends Construct {
       }),
     );
     new Rule(this, 'Schedule', {
-      schedule: Schedule.rate(Duration.hours(1)),
+      schedule: Schedule.rate(RUN),
       targets: [new LambdaTarget(handler, { maxEventAge: Duration.minutes(30) })],
     });
   }

@@ -8,7 +8,7 @@ export const MINUTE = Duration.minutes(1);
 
 export const SUM = { statistic: Stats.SUM, period: MINUTE };
 export const MAXIMUM = { statistic: Stats.MAXIMUM, period: MINUTE };
-/** For the garbage sweep, which runs once an hour. */
+/** For the garbage sweep, which begins a pass at most once an hour. */
 export const HOURLY = { period: Duration.hours(1) };
 
 /** Metric of a table, summed up for each minute. */

@@ -17,11 +17,13 @@ const measure = measureOf(table);
 
 /** Lambda function that deletes expired rows from tables in several regions, which have no TTL. */
 export async function handler(
-  _event: unknown,
+  event: { readonly source?: string } | null,
   context: { getRemainingTimeInMillis(): number },
 ): Promise<SweepReport> {
   const budgetMs = context.getRemainingTimeInMillis() - RESERVE_MS;
-  const report = await sweepGarbage(world, { budgetMs, unitsPerSecond });
+  // An invocation by hand sweeps at once.
+  const isScheduled = event?.source === 'aws.events';
+  const report = await sweepGarbage(world, { budgetMs, unitsPerSecond, isScheduled });
   measure(report);
   return report;
 }

@@ -11,7 +11,7 @@ export function measureOf(table: string): (report: SweepReport) => void {
   return (report) => {
     const { outcome, deleted, spared, failed, passAgeMs } = report;
     if (outcome === 'busy') {
-      logger.warn('Another run is active', { ...report });
+      logger.debug('No pass is due, or another run is active', { ...report });
       return;
     }
     metrics.addMetric('Deleted', MetricUnit.Count, deleted);

@@ -24,20 +24,31 @@ export interface Cursor {
   readonly position?: Key | undefined;
   /** Start of the pass. Absent between two passes. */
   readonly passBegan?: number | undefined;
+  /** Read units that the pass has cost so far. */
+  readonly passReads?: number | undefined;
+  /** Time at which the next pass is due. Absent during a pass. */
+  readonly nextPass?: number | undefined;
 }
 
 /**
  * Claims the next run. Refused while another one may be active. Two at the same time would do no
- * harm, because each deletion has a condition, but would cost twice as much.
+ * harm, because each deletion has a condition, but would cost twice as much. A scheduled run is
+ * also refused until a pass is due.
  */
 const CLAIM = updateText(
   'SET #run = if_not_exists(#run, :none) + :one, #busyUntil = :until, ' +
     '#passBegan = if_not_exists(#passBegan, :now)',
-  'attribute_not_exists(#busyUntil) OR #busyUntil < :now',
+  '(attribute_not_exists(#busyUntil) OR #busyUntil < :now) AND ' +
+    '(attribute_not_exists(#nextPass) OR #nextPass <= :due)',
 );
 
-export function claimRun(table: string, nowMs: number, budgetMs: number): WriteStatement {
-  const values = { ':none': 0, ':one': 1, ':now': nowMs, ':until': nowMs + budgetMs };
+export function claimRun(
+  table: string,
+  nowMs: number,
+  { budgetMs, isScheduled }: { readonly budgetMs: number; readonly isScheduled?: boolean },
+): WriteStatement {
+  const due = isScheduled ? nowMs : Number.MAX_SAFE_INTEGER;
+  const values = { ':none': 0, ':one': 1, ':now': nowMs, ':until': nowMs + budgetMs, ':due': due };
   return updateOf({ table, key: encodeItem(GARBAGE_KEY) }, CLAIM, {}, values);
 }
 

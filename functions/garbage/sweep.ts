@@ -38,6 +38,8 @@ export interface Limits {
   readonly budgetMs: number;
   /** Capacity units for each second, reads and writes together. */
   readonly unitsPerSecond: number;
+  /** Begins a pass only if one is due. @default false */
+  readonly isScheduled?: boolean;
 }
 
 /** Result of a run. */
@@ -45,7 +47,7 @@ export interface SweepReport {
   /**
    * - `passed`: the run reached the end of the table.
    * - `paused`: the time is over, and the next run continues.
-   * - `busy`: another run is active.
+   * - `busy`: another run is active, or the next pass is not due yet.
    * - `overtaken`: this run took too long, and another one has started.
    */
   readonly outcome: 'passed' | 'paused' | 'busy' | 'overtaken';
@@ -63,6 +65,10 @@ export interface SweepReport {
 /** More parallel requests would only wait for a connection. */
 const DELETIONS_AT_ONCE = 50;
 
+const HOUR_MS = 3_600_000;
+/** Average spent on finding expired rows: 240 MB an hour, for $2.70 a month. */
+const READ_UNITS_PER_HOUR = 30_000;
+
 type Tally = { pages: number; deleted: number; spared: number; failed: number; units: number };
 
 /**
@@ -75,11 +81,11 @@ export async function sweepGarbage(world: World, limits: Limits): Promise<SweepR
   const { table, engine, clock } = world;
   const tally: Tally = { pages: 0, deleted: 0, spared: 0, failed: 0, units: 0 };
   const beganMs = clock.monotonicMs();
-  const claim = await engine.write(claimRun(table, clock.wallMs(), limits.budgetMs));
+  const claim = await engine.write(claimRun(table, clock.wallMs(), limits));
   if (claim.kind === 'refused') return { ...tally, outcome: 'busy', passAgeMs: 0 };
   const claimed = cursorOf(requireApplied(claim));
   const { run, passBegan, busyUntil } = claimed;
-  let { position } = claimed;
+  let { position, passReads = 0 } = claimed;
   const end = (outcome: SweepReport['outcome']): SweepReport => {
     return { ...tally, outcome, passAgeMs: Math.max(0, clock.wallMs() - passBegan) };
   };
@@ -88,6 +94,7 @@ export async function sweepGarbage(world: World, limits: Limits): Promise<SweepR
     const page = await world.scan(clock.wallMs(), position);
     tally.pages += 1;
     tally.units += page.units;
+    passReads += page.units;
     const isDone = await deleteRows(world, page.rows, tally);
     // If some deletions failed, the next run starts with the same page.
     if (isDone) position = page.next;
@@ -95,18 +102,20 @@ export async function sweepGarbage(world: World, limits: Limits): Promise<SweepR
     const pauseMs = restMs(page.units + page.rows.length, nowMs - pageBeganMs, limits);
     const isPassed = isDone && position === undefined;
     const isOver = isPassed || !isDone || nowMs + pauseMs - beganMs >= limits.budgetMs;
-    const cursor = {
-      run,
-      position,
-      passBegan: isPassed ? undefined : passBegan,
-      busyUntil: isOver ? undefined : busyUntil,
-    };
+    const cursor: Cursor = isPassed
+      ? { run, nextPass: passBegan + passIntervalMs(passReads) }
+      : { run, position, passBegan, passReads, busyUntil: isOver ? undefined : busyUntil };
     const noted = await engine.write(noteProgress(table, cursor));
     if (noted.kind === 'refused') return end('overtaken');
     requireApplied(noted);
     if (isOver) return end(isPassed ? 'passed' : 'paused');
     await sleep(clock, pauseMs);
   }
+}
+
+/** Time between the starts of two passes: an hour, and up to a day if reading the table is costly. */
+function passIntervalMs(readUnits: number): number {
+  return Math.round(HOUR_MS * Math.min(24, Math.max(1, readUnits / READ_UNITS_PER_HOUR)));
 }
 
 /** @throws Error if the row was changed by hand */

@@ -55,14 +55,15 @@ async function left(): Promise<readonly unknown[]> {
   return page.items.map(({ sk }) => sk);
 }
 
-const invoke = () => handler({}, { getRemainingTimeInMillis: () => 60_000 });
+const invoke = (event = {}) => handler(event, { getRemainingTimeInMillis: () => 60_000 });
 
 describe('the garbage function', () => {
-  test('deletes expired rows, and does not block the next run', async () => {
+  test('deletes expired rows, and begins another pass at once only by hand', async () => {
     await fill(6);
     expect(await invoke()).toMatchObject({ outcome: 'passed', deleted: 6, failed: 0 });
     expect(await left()).toEqual(['kept', 'live']);
     expect(await invoke()).toMatchObject({ outcome: 'passed', deleted: 0 });
+    expect(await invoke({ source: 'aws.events' })).toMatchObject({ outcome: 'busy', pages: 0 });
   });
 
   test('scans page by page, and reports the cost', async () => {

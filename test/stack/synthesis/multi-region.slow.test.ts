@@ -52,11 +52,11 @@ describe('a table in several regions', SLOW, () => {
     }
   });
 
-  test('has expired rows deleted every hour, with a tenth of its capacity', () => {
+  test('has expired rows deleted without a break, with a tenth of its capacity', () => {
     const [rule] = Object.entries(strong.template.Resources).filter(
       ([id, { Type }]) => Type === 'AWS::Events::Rule' && id.startsWith('HoldfastGarbageSweep'),
     );
-    expect(rule?.[1].Properties.ScheduleExpression).toBe('rate(1 hour)');
+    expect(rule?.[1].Properties.ScheduleExpression).toBe('rate(5 minutes)');
     const { HOLDFAST_GARBAGE_UNITS_PER_SECOND: units } = environmentOf(
       strong.template,
       'GarbageSweep',
@@ -98,7 +98,7 @@ describe('a table in several regions', SLOW, () => {
     expect(ask('HoldfastGarbageSweep', 'Scan')).toBe(true);
     expect(ask('HoldfastGarbageSweep', 'DeleteItem', 'photos#lock#door')).toBe(true);
     const actions = { put: 'PutItem', update: 'UpdateItem', delete: 'DeleteItem' };
-    for (const { kind } of [claimRun('', 0, 0), noteProgress('', { run: 1 })]) {
+    for (const { kind } of [claimRun('', 0, { budgetMs: 0 }), noteProgress('', { run: 1 })]) {
       expect(ask('HoldfastGarbageSweep', actions[kind], '#garbage')).toBe(true);
     }
     expect(ask('HoldfastGarbageSweep', 'UpdateItem', 'photos#lock#door')).toBe(false);

@@ -49,6 +49,7 @@ export function describeProps(): void {
     const sweep = environmentOf(template, 'GarbageSweep');
     expect(sweep.HOLDFAST_TABLE_LIMITS).toBe('Number');
     expect(garbageSettings({ ...sweep, HOLDFAST_TABLE_LIMITS: '200' }).unitsPerSecond).toBe(20);
+    expect(garbageSettings({ ...sweep, HOLDFAST_TABLE_LIMITS: '9000' }).unitsPerSecond).toBe(900);
   });
 
   describe('a stack with an invalid property', { timeout: 120_000 }, () => {

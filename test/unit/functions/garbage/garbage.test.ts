@@ -13,7 +13,7 @@ import { Rows } from '../../../support/rows.ts';
 
 const HOUR_SECONDS = 3_600;
 const ROWS_PER_PAGE = 3;
-const LIMITS = { budgetMs: 60_000, unitsPerSecond: 1_000 };
+const LIMITS: present.Limits = { budgetMs: 60_000, unitsPerSecond: 1_000 };
 
 /** A table in virtual time whose writes can be made to fail. */
 class Fixture {
@@ -144,6 +144,22 @@ describe('a run', () => {
     expect(third.passAgeMs).toBeLessThan(second.passAgeMs);
     const positions = fixture.scanned.filter((position) => position !== undefined);
     expect(positions).toEqual([...new Set(positions)]);
+  });
+
+  test.each([
+    [1, 1],
+    [45_000, 3],
+    [1_000_000, 24],
+  ])('resumes at once, and after two pages of %i units rests for %i h', async (units, hours) => {
+    await fixture.fill(5);
+    fixture.unitsPerPage = units;
+    const sweep = async () =>
+      (await fixture.sweep({ budgetMs: 1, unitsPerSecond: 1, isScheduled: true })).outcome;
+    expect([await sweep(), await sweep()]).toEqual(['paused', 'passed']);
+    await fixture.clock.advance((hours * HOUR_SECONDS - 1) * 1_000);
+    expect(await sweep()).toBe('busy');
+    await fixture.clock.advance(2_000);
+    expect(await sweep()).toBe('passed');
   });
 
   test('does not start during another one, unless that has died', async () => {
