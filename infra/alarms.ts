@@ -13,7 +13,7 @@ import { Construct } from 'constructs';
 import { EXPIRING_AGE_MS, SENTINEL_SECONDS_MAX } from '../functions/settings.ts';
 import type { FanOut } from './fan-out.ts';
 import type { GarbageSweep } from './garbage-sweep.ts';
-import { HOURLY, MAXIMUM, ownMetric, SUM, tableCount } from './metrics.ts';
+import { HOURLY, MAXIMUM, mappingCount, ownMetric, SUM, tableCount } from './metrics.ts';
 import { numbered } from './numbered.ts';
 import type { Parts } from './parts.ts';
 import type { RolloutGuard } from './rollout-guard.ts';
@@ -33,7 +33,19 @@ interface Watched {
   readonly threshold?: number;
   /** The value must be exceeded for this many periods of the metric in a row. @default 1 */
   readonly periods?: number;
+  /** The alarm goes off when the metric has no data, and never for its value. @default false */
+  readonly isHeartbeat?: boolean;
 }
+
+const ABOVE_THRESHOLD = {
+  comparisonOperator: ComparisonOperator.GREATER_THAN_THRESHOLD,
+  treatMissingData: TreatMissingData.NOT_BREACHING,
+};
+/** No count is below the threshold of 0. */
+const ON_SILENCE = {
+  comparisonOperator: ComparisonOperator.LESS_THAN_THRESHOLD,
+  treatMissingData: TreatMissingData.BREACHING,
+};
 
 const SUBSCRIBER = 'SubscriberFailed';
 
@@ -86,8 +98,7 @@ export class Alarms extends Construct {
       alarmDescription: description,
       threshold,
       evaluationPeriods: periods,
-      comparisonOperator: ComparisonOperator.GREATER_THAN_THRESHOLD,
-      treatMissingData: TreatMissingData.NOT_BREACHING,
+      ...(watched.isHeartbeat ? ON_SILENCE : ABOVE_THRESHOLD),
     });
     if (this.#topic !== undefined) alarm.addAlarmAction(new SnsAction(this.#topic));
     return alarm;
@@ -112,8 +123,18 @@ function ofTable(table: ITableV2): Watched[] {
   ];
 }
 
-function ofFanOut(table: ITableV2, { handler, failures }: FanOut): Watched[] {
+function ofFanOut(table: ITableV2, { handler, mapping, failures }: FanOut): Watched[] {
   return [
+    {
+      // A function that isn't invoked has no metrics, so no other alarm would notice. For an idle
+      // table, Lambda reports each empty poll as 0.
+      id: 'StreamUnread',
+      metric: mappingCount(mapping, 'PolledEventCount'),
+      description:
+        "Lambda doesn't read the table's stream, so nothing is announced. See the state of the event source mapping. A new one takes some minutes to start.",
+      isHeartbeat: true,
+      periods: 15,
+    },
     {
       // Lambda's `IteratorAge` would also count the history that a new fan-out skips.
       id: 'Lag',

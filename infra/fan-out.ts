@@ -19,6 +19,7 @@ import { acknowledgeWildcard } from './acknowledge.ts';
 import { createDeadLetters } from './dead-letters.ts';
 import { createFunction, type FunctionSettings } from './function.ts';
 import type { Bus, FanOutSettings, PushSettings } from './props.ts';
+import { warnOfIncompleteStream } from './stream-check.ts';
 
 export interface FanOutProps extends FanOutSettings {
   readonly table: ITableV2;
@@ -59,8 +60,11 @@ export class FanOut extends Construct {
   #mapStream(table: ITableV2, role: Role): EventSourceMapping {
     const stream = table.tableStreamArn;
     if (stream === undefined) {
-      throw new Error('fanOut needs the stream of the table: set tableStreamArn');
+      throw new Error(
+        'fanOut needs the stream of the table: set tableStreamArn, or give the table a stream with NEW_AND_OLD_IMAGES',
+      );
     }
+    warnOfIncompleteStream(this, table);
     role.addToPolicy(
       new PolicyStatement({
         actions: ['dynamodb:DescribeStream', 'dynamodb:GetRecords', 'dynamodb:GetShardIterator'],

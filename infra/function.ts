@@ -16,6 +16,7 @@ import { acknowledgeWildcard } from './acknowledge.ts';
 import { type Access, grantKey } from './grants.ts';
 import { handlerFolder } from './handlers.ts';
 import type { HoldfastProps } from './props.ts';
+import { checkKind } from './resource-kinds.ts';
 
 /** The options that apply to every function of the construct. */
 export type FunctionSettings = Pick<
@@ -51,6 +52,8 @@ export interface FunctionProps {
 /** Creates one of the package's functions, with its own log and role. */
 export function createFunction(scope: Construct, props: FunctionProps) {
   const { removalPolicy, logRetention, tracing, vpc, vpcSubnets, securityGroups } = props.settings;
+  if (vpc) checkKind('vpc', vpc, 'vpc');
+  for (const group of securityGroups ?? []) checkKind('securityGroups', group, 'securityGroup');
   const logGroup = new LogGroup(scope, 'Logs', {
     retention: logRetention ?? RetentionDays.ONE_MONTH,
     ...(removalPolicy === RemovalPolicy.DESTROY && { removalPolicy }),

@@ -1,4 +1,12 @@
-import { Names, Reference, Stack, Token, TokenComparison, Tokenization } from 'aws-cdk-lib';
+import {
+  Annotations,
+  Names,
+  Reference,
+  Stack,
+  Token,
+  TokenComparison,
+  Tokenization,
+} from 'aws-cdk-lib';
 import { type ITableV2, type TableAttributesV2, TableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import type { IEventBus } from 'aws-cdk-lib/aws-events';
 import { Grant, type IGrantable, type PolicyStatement } from 'aws-cdk-lib/aws-iam';
@@ -41,6 +49,7 @@ import {
   type PartsProps,
 } from './props.ts';
 import { checkRegions } from './regions.ts';
+import { checkKind } from './resource-kinds.ts';
 import type { RolloutGuard } from './rollout-guard.ts';
 import { RolloutGuards } from './rollout-guards.ts';
 import { Sentinel } from './sentinel.ts';
@@ -101,7 +110,15 @@ export class Holdfast extends Construct {
     table: TableAttributesV2 | ITableV2,
     parts: PartsProps = {},
   ): Holdfast {
-    return new Holdfast(scope, id, parts, table);
+    const holdfast = new Holdfast(scope, id, parts, table);
+    if (table === undefined) {
+      // An error would break the apps that have deployed the new table.
+      Annotations.of(holdfast).addWarningV2(
+        'holdfast:missingTable',
+        'fromTable needs a DynamoDB table or its attributes; got undefined, so it creates a new table',
+      );
+    }
+    return holdfast;
   }
 
   /**
@@ -174,6 +191,7 @@ export class Holdfast extends Construct {
   ): Grant {
     checkKnown(options, ['namespace', 'readOnly']);
     const setVariable = variableSetterOf(handler);
+    checkKind('connect', handler, 'program');
     const { namespace = DEFAULT_NAMESPACE, readOnly = false } = options;
     const connection = `namespace '${namespace}' of ${this.node.path}`;
     const earlier = CONNECTIONS.get(handler) ?? connection;
@@ -197,6 +215,7 @@ export class Holdfast extends Construct {
    */
   subscribe(handler: IFunction, options: PatternOptions = {}): Subscription {
     if (this.eventBus === undefined) throw new Error('subscribe needs events: set fanOut: true');
+    checkKind('subscribe', handler, 'function');
     return createSubscription(handler, this.eventBus, options, this.#alarms);
   }
 
@@ -232,18 +251,21 @@ export class Holdfast extends Construct {
    * @param namespaces by default, the namespace `default`
    */
   grantClient(grantee: IGrantable, namespaces?: Partial<NamespaceProps>): Grant {
+    checkKind('grantClient', grantee, 'grantee');
     const statement = tableStatement(this.#tableArns(), 'write', withDefaultNamespace(namespaces));
     return this.#grant(grantee, 'write', statement);
   }
 
   /** Like {@link grantClient}, but allows no writes. */
   grantReader(grantee: IGrantable, namespaces?: Partial<NamespaceProps>): Grant {
+    checkKind('grantReader', grantee, 'grantee');
     const statement = tableStatement(this.#tableArns(), 'read', withDefaultNamespace(namespaces));
     return this.#grant(grantee, 'read', statement);
   }
 
   /** Gives people and tools that operate the table access to all namespaces and to its settings. */
   grantOperator(grantee: IGrantable): Grant {
+    checkKind('grantOperator', grantee, 'grantee');
     // CloudWatch has no permission for a single table. It tells what the table uses and costs.
     const usage = { actions: ['cloudwatch:GetMetricData'], resourceArns: ['*'] };
     return this.#grant(grantee, 'write', operatorStatement(this.#tableArns())).combine(
@@ -258,6 +280,7 @@ export class Holdfast extends Construct {
    * @throws Error without the option `push`
    */
   grantPush(grantee: IGrantable, namespaces?: Partial<NamespaceProps>): void {
+    checkKind('grantPush', grantee, 'grantee');
     if (this.#topicRoot === undefined) throw new Error('push is off: set fanOut.push.endpoint');
     grantTopics(this, grantee, this.#topicRoot, withDefaultNamespace(namespaces));
   }
@@ -309,5 +332,6 @@ function findOwner(alarm: GuardedRollout['alarm']): Construct | undefined {
 }
 
 function importTable(scope: Construct, existing: TableAttributesV2 | ITableV2): ITableV2 {
+  checkKind('fromTable', existing, 'node' in Object(existing) ? 'table' : 'tableAttributes');
   return 'node' in existing ? existing : TableV2.fromTableAttributes(scope, 'Table', existing);
 }

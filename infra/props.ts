@@ -9,6 +9,7 @@ import type { ITopic } from 'aws-cdk-lib/aws-sns';
 import { SENTINEL_SECONDS_MAX, SENTINEL_SECONDS_MIN } from '../functions/settings.ts';
 import { checkName } from '../lib/runtime/options.ts';
 import { checkKnown } from '../lib/util/option-checks.ts';
+import { checkKind } from './resource-kinds.ts';
 
 /** Functions, alarms and a dashboard for the table. All of them are off by default. */
 export interface PartsProps {
@@ -320,6 +321,7 @@ export function checkTableProps(props: HoldfastProps, exists: boolean): void {
   checkKnown(props, Object.keys(exists ? PARTS : { ...TABLE, ...PARTS }));
   const { tableName, pointInTimeRecoveryDays: days, maxReadUnits, maxWriteUnits } = props;
   requireIf(tableName, isText(TABLE_NAME), 'tableName: 3 to 255 letters, digits, "_", "." and "-"');
+  if (props.encryptionKey) checkKind('encryptionKey', props.encryptionKey, 'key');
   const isDays = (value: unknown) => value === false || isWhole(value, 1, 35);
   requireIf(days, isDays, 'pointInTimeRecoveryDays: 1 to 35, or false');
   for (const [name, units] of Object.entries({ maxReadUnits, maxWriteUnits })) {
@@ -339,7 +341,10 @@ export function checkPartsProps(props: PartsProps): void {
     const message = `sentinel.intervalSeconds: whole seconds, ${range.join(' to ')}`;
     requireIf(sentinel.intervalSeconds, (value) => isWhole(value, ...range), message);
   }
-  if (typeof alarms === 'object') checkKnown(alarms, ['topic']);
+  if (typeof alarms === 'object') {
+    checkKnown(alarms, ['topic']);
+    if (alarms.topic) checkKind('alarms.topic', alarms.topic, 'topic');
+  }
   for (const guarded of guardedRollouts) checkGuarded(guarded, 'guardedRollouts');
   if (props.vpc === undefined && (props.vpcSubnets ?? props.securityGroups) !== undefined) {
     throw new Error('vpcSubnets and securityGroups need vpc');
@@ -350,6 +355,7 @@ export function checkPartsProps(props: PartsProps): void {
   if (eventBus !== undefined && eventBusName !== undefined) {
     throw new Error('eventBusName names a new bus: leave it out if eventBus is set');
   }
+  if (eventBus) checkKind('fanOut.eventBus', eventBus, 'bus');
   requireIf(
     eventBusName,
     isText(BUS_NAME),
@@ -367,6 +373,7 @@ export function checkPartsProps(props: PartsProps): void {
 
 /** @throws Error if the alarm or the name of the document is invalid */
 export function checkGuarded(guarded: GuardedRollout, argument: string): void {
+  checkKind(argument, guarded, 'rollout');
   checkKnown(guarded, ['alarm', 'namespace', 'name']);
   const { alarm, namespace, name } = guarded;
   if (!name) throw new Error(`${argument}: each needs the name of a document`);

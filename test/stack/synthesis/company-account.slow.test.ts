@@ -89,7 +89,7 @@ describe('a table in its own stack', () => {
       Holdfast.fromTable(stack, 'Holdfast', table, parts).connect(functionIn(stack, 'Second'));
     });
     const actions = listAll(service, 'CloudWatch::Alarm').map(({ AlarmActions }) => AlarmActions);
-    expect(actions).toEqual(Array(8).fill([{ Ref: only(service, 'AWS::SNS::Topic').id }]));
+    expect(actions).toEqual(Array(9).fill([{ Ref: only(service, 'AWS::SNS::Topic').id }]));
     expect(JSON.stringify(statementsOf(service, 'HoldfastFanOut'))).toContain(
       only(service, 'AWS::Events::EventBus').id,
     );

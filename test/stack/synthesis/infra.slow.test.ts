@@ -19,6 +19,7 @@ import { describeFilters } from './filter-cases.ts';
 import { describeLifecycle } from './lifecycle-cases.ts';
 import { isAllowed, statementsOf, textOf } from './policy.ts';
 import { describeProps, GUARDED, PUSH } from './props-cases.ts';
+import { describeGivenResources } from './resource-cases.ts';
 import { describeSentinel } from './sentinel-cases.ts';
 import {
   environmentOf,
@@ -111,6 +112,20 @@ describe('the stack', SLOW, () => {
     expect(mapping.MetricsConfig).toEqual({ Metrics: ['EventCount'] });
   });
 
+  test('has an alarm for a stream that is not read, which empty polls keep quiet', () => {
+    const alarms = resources(standard.template, 'AWS::CloudWatch::Alarm').map((a) => a.Properties);
+    expect(alarms.filter(({ TreatMissingData }) => TreatMissingData === 'breaching')).toMatchObject(
+      [
+        {
+          MetricName: 'PolledEventCount',
+          Dimensions: [{ Value: { Ref: expect.stringContaining('FanOutMapping') } }],
+          ComparisonOperator: 'LessThanThreshold',
+          Threshold: 0,
+        },
+      ],
+    );
+  });
+
   test('has no alarm that minutes of catching up with old changes would set off', () => {
     const alarms = resources(standard.template, 'AWS::CloudWatch::Alarm').map((a) => a.Properties);
     const byAge = alarms.filter(({ MetricName }) => MetricName === 'IteratorAge');
@@ -172,9 +187,10 @@ describe('the stack', SLOW, () => {
       HOLDFAST_SENTINEL_QUEUE_URL: expect.stringMatching(/^HoldfastSentinelQueue/),
     });
     const alarms = resources(template, 'AWS::CloudWatch::Alarm');
-    expect(alarms).toHaveLength(11);
+    expect(alarms).toHaveLength(12);
     for (const { Properties } of alarms) {
       expect(Properties.AlarmActions).toEqual(['arn:aws:sns:eu-west-1:1:ops']);
+      if (Properties.MetricName === 'PolledEventCount') continue;
       expect(Properties.TreatMissingData).toBe('notBreaching');
     }
   });
@@ -353,6 +369,7 @@ describe('a grant', SLOW, () => {
 });
 
 describeProps();
+describeGivenResources();
 describeConnections();
 describeLifecycle();
 describeDocumented(() => standard.template);
