@@ -4,29 +4,25 @@ import { sessionRowOf } from '../../lib/hold/session-rows.ts';
 import { moreWaiting } from '../../lib/hold/waiting.ts';
 import { type EndOptions, Holdable } from '../../lib/holdable/holdable.ts';
 import { type Holds, holdsOf } from '../../lib/holdable/holds.ts';
-import { type ScheduleStatusOptions, scheduleControl } from '../../lib/jobs/schedule/control.ts';
+import { scheduleControl } from '../../lib/jobs/schedule/control.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
 import { ShardSet } from '../../lib/locks/shards/shard-set.ts';
 import { checkName } from '../../lib/runtime/options.ts';
 import { runtimeOf } from '../../lib/runtime/runtime.ts';
-import type { Attributes } from '../../lib/table/attribute.ts';
 import type { Resource } from '../../lib/table/client.ts';
+import type { Scan } from '../../lib/table/dynamo/scan.ts';
 import { holdSortKey } from '../../lib/table/schema.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
-import {
-  endOf,
-  type HeldResource,
-  heldResource,
-  type Overview,
-  overviewOf,
-  type ScanProgress,
-} from './overview.ts';
+import type { HeldResource, Overview, ScanProgress } from './overview.ts';
+import { OverviewBuilder, type OverviewOptions } from './overview-builder.ts';
+import { endOf, heldResource } from './row-views.ts';
+import { ScanMeter } from './scan-meter.ts';
 import { scanTable } from './scan-table.ts';
 import { mergeShards } from './shards.ts';
 import type { EndOutcome, ScheduleAction } from './wording.ts';
 
-export interface InspectOptions extends ScheduleStatusOptions {
-  /** Called after each page but the last. */
+export interface InspectOptions extends OverviewOptions {
+  /** Called after each full page. */
   readonly onProgress?: (progress: ScanProgress) => void;
 }
 
@@ -39,19 +35,30 @@ export interface InspectOptions extends ScheduleStatusOptions {
  */
 export async function inspect(
   holdfast: Holdfast,
-  { onProgress, graceMs }: InspectOptions = {},
+  { onProgress, ...options }: InspectOptions = {},
 ): Promise<Overview> {
   const runtime = runtimeOf(holdfast);
-  const items: Attributes[] = [];
-  let megabytes = 0;
-  let dateMs: number | undefined;
-  for await (const page of scanTable(runtime, { prefix: `${runtime.client.namespace}#` })) {
-    items.push(...page.items);
-    megabytes += 1;
-    dateMs = page.dateMs;
-    if (page.next !== undefined) onProgress?.({ megabytes, rows: items.length });
+  const { namespace, clock } = runtime.client;
+  const builder = new OverviewBuilder(options);
+  const filter = namespaceFilter(namespace, builder.ignoredKinds);
+  using meter = new ScanMeter(runtime);
+  let at: number | undefined;
+  for await (const page of scanTable(runtime, { filter, isParallel: true })) {
+    // By the time at the end of a long scan, every lease that it has read would seem to be over.
+    at ??= page.dateMs ?? clock.wallMs();
+    builder.add(page.items);
+    if (page.next !== undefined) onProgress?.(meter.count(page));
   }
-  return overviewOf(items, dateMs ?? runtime.client.clock.wallMs(), graceMs);
+  return builder.build(at ?? clock.wallMs());
+}
+
+/** Rows that don't match cost read units all the same, but no transfer. */
+function namespaceFilter(namespace: string, ignoredKinds: readonly string[]): Scan['filter'] {
+  const prefixes = [`${namespace}#`, ...ignoredKinds.map((kind) => `${namespace}#${kind}#`)];
+  return {
+    condition: prefixes.map((_, index) => `begins_with(pk, :p${index})`).join(' AND NOT '),
+    values: Object.fromEntries(prefixes.map((prefix, index) => [`:p${index}`, { S: prefix }])),
+  };
 }
 
 /**

@@ -1,42 +1,29 @@
 import type { Runtime } from '../../lib/runtime/runtime.ts';
-import { scanPage } from '../../lib/table/dynamo/scan.ts';
-import type { QueryResult } from '../../lib/table/engine.ts';
-import { paginate } from '../../lib/table/pages.ts';
+import { type Scan, scanPage } from '../../lib/table/dynamo/scan.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
+import { type PageSource, type ScannedPage, scanPages } from './scan-pages.ts';
 
-interface ScanOptions {
-  /** Start of the partition keys. @default all rows */
-  readonly prefix?: string;
-  /** Attributes to return. @default all */
-  readonly projection?: string;
+interface ScanOptions extends Pick<Scan, 'filter' | 'projection'> {
+  /** Reads several segments at once: for callers that go on to the end. @default false */
+  readonly isParallel?: boolean;
   /** Longest time without a usable response. @default 5000 */
   readonly outageMaxMs?: number;
 }
 
-type Page = Extract<QueryResult, { readonly items: unknown }>;
-
 /** Reads the whole table consistently, in pages of up to one megabyte. */
-export async function* scanTable(
+export function scanTable(
   runtime: Runtime,
-  { prefix, projection, ...policy }: ScanOptions = {},
-): AsyncGenerator<Page> {
+  { filter, projection, isParallel = false, ...policy }: ScanOptions = {},
+): AsyncGenerator<ScannedPage> {
   const { connection } = runtime;
-  const { table } = runtime.client;
+  const { table, clock } = runtime.client;
   if (connection === undefined) throw new InvalidArgumentError('table', 'a DynamoDB table', table);
-  const filter =
-    prefix === undefined
-      ? undefined
-      : { condition: 'begins_with(pk, :prefix)', values: { ':prefix': { S: prefix } } };
+  const scan = { table, consistent: true, filter, ...(projection && { projection }) };
   const retrying = runtime.retrying(`table '${table}'`, policy);
-  yield* paginate((after) =>
-    retrying.send(() =>
-      scanPage(connection, {
-        table,
-        consistent: true,
-        filter,
-        after,
-        ...(projection && { projection }),
-      }),
-    ),
-  );
+  const source: PageSource = {
+    read: (position) => scanPage(connection, { ...scan, ...position }),
+    retries: () => retrying.loop(),
+    clock,
+  };
+  return scanPages(source, { isParallel });
 }

@@ -77,8 +77,23 @@ export function kindOf({ kind, part }: Pick<Resource, 'kind' | 'part'>): string 
   return part === undefined ? kind : `${kind}/${part}`;
 }
 
-export function describeProgress({ megabytes, rows }: ScanProgress): string {
-  return `Scanning the table: ${megabytes} MB read, ${rows.toLocaleString('en-US')} rows found`;
+/** Smaller amounts are not shown exactly. */
+const LEAST_DOLLARS = 0.001 / 100;
+
+/** Formats an amount. Below a dollar, in cents with two significant digits: `0.031¢`. */
+export function dollars(amount: number): string {
+  if (amount >= 1) return `$${amount.toFixed(2)}`;
+  if (amount < LEAST_DOLLARS) return 'under 0.001¢';
+  return `${Number((100 * amount).toPrecision(2))}¢`;
+}
+
+/** Fits into one line of a terminal. */
+export function describeProgress({ megabytes, expected, dollars: price }: ScanProgress): string {
+  const outlook =
+    expected === undefined
+      ? `${megabytes} MB read, ${dollars(price)} so far`
+      : `${megabytes} of ${expected.megabytes} MB read, about ${duration(expected.leftMs)} left, ${dollars(price)} in all`;
+  return `Scanning the table: ${outlook}`;
 }
 
 /** `3 min ago`, or `in 3 min`. */

@@ -6,6 +6,7 @@ import type {
   HeldResource,
   HolderView,
   Overview,
+  OverviewList,
   RowCount,
 } from '../admin/overview.ts';
 import { columns, duration, kindOf } from '../admin/text.ts';
@@ -19,8 +20,22 @@ import { listSchedules } from './schedule.ts';
 const NAMED_MAX = 2;
 
 /** Lists for the kinds that can't be held. */
-const LISTS: Readonly<Record<string, (overview: Overview) => CommandResult>> = {
-  session: ({ sessions, at }) => ({
+const LISTS: Readonly<Record<string, OverviewList>> = {
+  session: 'sessions',
+  group: 'groups',
+  config: 'documents',
+  schedule: 'schedules',
+  'rate-limit': 'rateLimits',
+  name: 'directories',
+  ending: 'endings',
+  sequence: 'sequences',
+};
+
+type Format = (overview: Overview, kind: string | undefined) => CommandResult;
+
+const FORMATS: Readonly<Record<OverviewList, Format>> = {
+  held: listHeld,
+  sessions: ({ sessions, at }) => ({
     data: sessions,
     text: columns(
       ['ENDS IN', 'HOLDS', 'GROUP', 'ID'],
@@ -32,14 +47,14 @@ const LISTS: Readonly<Record<string, (overview: Overview) => CommandResult>> = {
       ]),
     ),
   }),
-  group: ({ groups }) => ({
+  groups: ({ groups }) => ({
     data: groups,
     text: columns(
       ['MEMBERS', 'NAME'],
       groups.map(({ name, members }) => [`${members.length}`, name]),
     ),
   }),
-  config: ({ documents, at }) => ({
+  documents: ({ documents, at }) => ({
     data: documents,
     text: columns(
       ['VERSION', 'AGE', 'BY', 'ROLLOUT', 'NAME'],
@@ -50,11 +65,11 @@ const LISTS: Readonly<Record<string, (overview: Overview) => CommandResult>> = {
       }),
     ),
   }),
-  schedule: listSchedules,
-  'rate-limit': ({ rateLimits }) => listCounts(rateLimits),
-  name: ({ directories }) => listCounts(directories),
-  ending: ({ endings }) => listEndings(endings),
-  sequence: ({ sequences }) => ({
+  schedules: listSchedules,
+  rateLimits: ({ rateLimits }) => listCounts(rateLimits),
+  directories: ({ directories }) => listCounts(directories),
+  endings: ({ endings }) => listEndings(endings),
+  sequences: ({ sequences }) => ({
     data: sequences,
     text: columns(
       ['NEXT', 'NAME'],
@@ -66,8 +81,9 @@ const LISTS: Readonly<Record<string, (overview: Overview) => CommandResult>> = {
 /** `ls`: lists everything that is held, or everything of one kind. */
 export async function list(holdfast: Holdfast, word: string | undefined): Promise<CommandResult> {
   const kind = word === undefined ? word : parseKind(word, [...HELD_KINDS, ...Object.keys(LISTS)]);
-  const overview = await scan(holdfast);
-  const { data, text } = LISTS[kind ?? '']?.(overview) ?? listHeld(overview, kind);
+  const only = LISTS[kind ?? ''] ?? 'held';
+  const overview = await scan(holdfast, { only });
+  const { data, text } = FORMATS[only](overview, kind);
   const isEmpty = Array.isArray(data) && data.length === 0;
   const place = isEmpty ? await explainEmpty(holdfast) : '';
   return { data, text: text + place + damageReport(overview.unreadable) };

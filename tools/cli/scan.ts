@@ -2,20 +2,38 @@ import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { type InspectOptions, inspect } from '../admin/inspect.ts';
 import { findNamespaces } from '../admin/namespaces.ts';
-import type { Overview } from '../admin/overview.ts';
+import type { Overview, OverviewList, ScanProgress } from '../admin/overview.ts';
 import { describeProgress, printable } from '../admin/text.ts';
 import { describeWhereabouts } from '../admin/wording.ts';
 
 const CLEAR_LINE = '\r\u001b[K';
 
+/** For each list, a command that takes the name of one entry. */
+const LOOKUPS: Readonly<Record<OverviewList, string>> = {
+  held: 'show lock <name>',
+  sessions: 'show lock <name>',
+  groups: 'group <name>',
+  documents: 'config get <name>',
+  schedules: 'schedule show <name>',
+  rateLimits: 'show rate-limit <name> <key>',
+  directories: 'show name <scope> <name>',
+  sequences: 'sequence advance <name>',
+  endings: 'history lock <name>',
+};
+
 /** Scans the table. On a terminal, a scan of several pages shows its progress on standard error. */
-export async function scan(holdfast: Holdfast, options: InspectOptions = {}): Promise<Overview> {
+export async function scan(
+  holdfast: Holdfast,
+  options: InspectOptions & { readonly only: OverviewList },
+): Promise<Overview> {
   if (process.stderr.isTTY !== true) return inspect(holdfast, options);
+  let advice = `With a name, no scan is needed: holdfast ${LOOKUPS[options.only]}\n`;
+  const onProgress = (progress: ScanProgress) => {
+    process.stderr.write(CLEAR_LINE + (progress.isLong ? advice : '') + describeProgress(progress));
+    if (progress.isLong) advice = '';
+  };
   try {
-    return await inspect(holdfast, {
-      ...options,
-      onProgress: (progress) => process.stderr.write(CLEAR_LINE + describeProgress(progress)),
-    });
+    return await inspect(holdfast, { ...options, onProgress });
   } finally {
     process.stderr.write(CLEAR_LINE);
   }

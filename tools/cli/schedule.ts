@@ -58,7 +58,8 @@ export async function check(
   graceMs?: number,
 ): Promise<CommandResult> {
   const read = (name: string) => scheduleControl(holdfast, name).status({ graceMs });
-  const overview = names.length === 0 ? await scan(holdfast, { graceMs }) : undefined;
+  const overview =
+    names.length === 0 ? await scan(holdfast, { only: 'schedules', graceMs }) : undefined;
   const statuses = overview?.schedules ?? (await Promise.all(names.map(read)));
   const prefix = `${holdfast.namespace}#schedule#`;
   const damaged = overview?.unreadable.filter((key) => key.startsWith(prefix)) ?? [];

@@ -2,9 +2,9 @@ import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { sequence } from '../../lib/naming/index.ts';
 import { transactions } from '../../lib/transaction/index.ts';
 import { HoldfastError } from '../../lib/util/errors.ts';
-import { inspect } from '../admin/inspect.ts';
 import { escaped } from '../admin/text.ts';
 import type { CommandResult } from './result.ts';
+import { scan } from './scan.ts';
 
 /** `sequence next`: takes the next number. Each is given out once, and none is skipped. */
 export async function next(holdfast: Holdfast, name: string): Promise<CommandResult> {
@@ -31,7 +31,8 @@ export async function advance(
   if ((to === undefined) === (by === undefined)) {
     throw new HoldfastError('invalid-argument', 'give either --to or --by');
   }
-  const chosen = only === undefined ? (await inspect(holdfast)).sequences : [{ name: only }];
+  const chosen =
+    only === undefined ? (await scan(holdfast, { only: 'sequences' })).sequences : [{ name: only }];
   const moved: { name: string; before: number; next: number }[] = [];
   for (const { name } of chosen) {
     const numbers = sequence(holdfast, name);

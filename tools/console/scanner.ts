@@ -16,8 +16,10 @@ export interface Snapshot {
   /** Cost of this scan in dollars. */
   readonly cost: number;
   readonly ageMs: number;
-  /** Time until the next scan is due. */
+  /** Time until the page should ask again. */
   readonly nextInMs: number;
+  /** True if the scan is repeated only on request. */
+  readonly isLong: boolean;
 }
 
 /** Changes between two scans. Times are epoch milliseconds on the table's clock. */
@@ -33,6 +35,8 @@ const HOUR_MS = 3_600_000;
 const INTERVAL_MS_MIN = 2_000;
 /** Maximum fraction of the time spent reading the table. */
 const BUSY_PART = 0.1;
+/** After a long scan, pages only ask whether another page has requested a new one. */
+const LONG_POLL_MS = 60_000;
 const CHANGES_MAX = 500;
 /** Limits the search for other namespaces to a cent an hour. */
 const NAMESPACES_AGE_MS_MAX = 60_000;
@@ -57,6 +61,8 @@ export class Scanner {
   readonly #holdfast: Holdfast;
   #last: Scan | undefined;
   #next: Promise<Scan> | undefined;
+  /** The latest scan, if it was long. Even its failure stands until a user asks for another. */
+  #long: Promise<Scan> | undefined;
   #changeSets: readonly ChangeSet[] = [];
   #namespaces: { readonly found: Whereabouts; readonly atMs: number } | undefined;
 
@@ -65,30 +71,23 @@ export class Scanner {
   }
 
   /**
-   * Returns the last scan, or takes a new one if the interval is over.
+   * Returns the last scan, or takes a new one if the interval is over and it wasn't long.
    *
    * @param isFresh true to take a new scan in any case
    * @throws the same errors as `inspect`
    */
   async latest(isFresh: boolean): Promise<Snapshot> {
     const { clock } = runtimeOf(this.#holdfast).client;
-    // A scan that is already running may have passed the row that the operator just changed.
-    if (isFresh) await this.#next?.catch(() => undefined);
-    let seen = this.#last;
-    if (isFresh || seen === undefined || clock.monotonicMs() >= seen.atMs + seen.intervalMs) {
-      this.#next ??= this.#scan().finally(() => {
-        this.#next = undefined;
-      });
-      seen = await this.#next;
-    }
-    const { overview, cost, atMs, intervalMs } = seen;
+    const { overview, cost, atMs, intervalMs } = await this.#choose(isFresh);
+    const isLong = this.#long !== undefined;
     const ageMs = clock.monotonicMs() - atMs;
     return {
       overview,
       news: this.#changeSets,
       cost,
       ageMs,
-      nextInMs: Math.max(0, intervalMs - ageMs),
+      nextInMs: isLong ? LONG_POLL_MS : Math.max(0, intervalMs - ageMs),
+      isLong,
     };
   }
 
@@ -103,9 +102,28 @@ export class Scanner {
     return found;
   }
 
+  async #choose(isFresh: boolean): Promise<Scan> {
+    if (!isFresh) {
+      const nowMs = runtimeOf(this.#holdfast).client.clock.monotonicMs();
+      const last = this.#last;
+      if (this.#long !== undefined) return this.#long;
+      if (last !== undefined && nowMs < last.atMs + last.intervalMs) return last;
+    } else if (this.#next !== undefined) {
+      // A running scan may have passed the row that the operator just changed. But a second click
+      // must not order a second long scan.
+      await this.#next.catch(() => undefined);
+      if (this.#long !== undefined) return this.#long;
+    }
+    this.#next ??= this.#scan().finally(() => {
+      this.#next = undefined;
+    });
+    return this.#next;
+  }
+
   async #scan(): Promise<Scan> {
     const { clock } = runtimeOf(this.#holdfast).client;
     const atMs = clock.monotonicMs();
+    this.#long = undefined;
     let units = 0;
     const count = (message: unknown) => {
       const { operation, capacityUnits = 0 } = message as RequestMessage;
@@ -114,6 +132,7 @@ export class Scanner {
     subscribe('holdfast:request', count);
     const onProgress = (progress: ScanProgress) => {
       this.progress = progress;
+      if (progress.isLong) this.#long = this.#next;
     };
     const overview = await inspect(this.#holdfast, { onProgress }).finally(() => {
       this.progress = undefined;

@@ -1,4 +1,9 @@
-import type { AttributeValue, ScanInput, ScanOutput } from '@aws-sdk/client-dynamodb';
+import type {
+  AttributeValue,
+  DescribeTableOutput,
+  ScanInput,
+  ScanOutput,
+} from '@aws-sdk/client-dynamodb';
 import type { Attributes } from '../attribute.ts';
 import type { QueryResult } from '../engine.ts';
 import type { DynamoConnection } from './connection.ts';
@@ -20,6 +25,8 @@ export interface Scan {
   readonly projection?: string;
   /** Number of rows to read. @default as many as fit into 1 MB */
   readonly limit?: number;
+  /** The part of the table to read, counted from 0. @default all */
+  readonly segment?: { readonly index: number; readonly count: number } | undefined;
   /** `next` of the previous page. */
   readonly after?: Attributes | undefined;
 }
@@ -30,7 +37,7 @@ export interface Scan {
  */
 export async function scanPage(
   connection: DynamoConnection,
-  { table, consistent, filter, projection, limit, after }: Scan,
+  { table, consistent, filter, projection, limit, segment, after }: Scan,
 ): Promise<QueryResult & { readonly units: number }> {
   const input: ScanInput = {
     TableName: table,
@@ -40,6 +47,8 @@ export async function scanPage(
     ExpressionAttributeValues: filter?.values as Record<string, AttributeValue> | undefined,
     ConsistentRead: consistent,
     Limit: limit,
+    Segment: segment?.index,
+    TotalSegments: segment?.count,
     ExclusiveStartKey: after as Record<string, AttributeValue> | undefined,
     ReturnConsumedCapacity: 'TOTAL',
   };
@@ -47,4 +56,15 @@ export async function scanPage(
   const exchange = await connection.exchange<ScanOutput>(request, undefined);
   const units = exchange.kind === 'answered' ? exchange.output.ConsumedCapacity?.CapacityUnits : 0;
   return { ...(await pageOf(exchange, table)), units: units ?? 0 };
+}
+
+/** Reads the size of a table, which DynamoDB updates about every six hours. Never rejects. */
+export async function readTableBytes(
+  connection: DynamoConnection,
+  table: string,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const request = { operation: 'describe', table, input: { TableName: table } } as const;
+  const exchange = await connection.exchange<DescribeTableOutput>(request, signal);
+  return exchange.kind === 'answered' ? exchange.output.Table?.TableSizeBytes : undefined;
 }

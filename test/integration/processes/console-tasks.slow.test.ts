@@ -10,6 +10,7 @@ import { names } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
 import { startConsole } from '../../../tools/console/console.ts';
 import { abandonSchedule } from '../../support/abandoned-schedule.ts';
+import { startLargeTable } from '../../support/large-table.ts';
 import { barriersOf, openConsole, startBrowser } from './support/browser.ts';
 
 const TIME_LIMIT_MS = 120_000;
@@ -345,7 +346,7 @@ describe('orientation in the console', { timeout: TIME_LIMIT_MS }, () => {
     const gate = new EventEmitter();
     const opened = once(gate, 'open');
     client.middlewareStack.add((next) => async (call) => {
-      if ((call.input as ScanInput).ExclusiveStartKey !== undefined) await opened;
+      if ((call.input as ScanInput).Segment !== undefined) await opened;
       return next(call);
     });
     await using slow = new Holdfast({ table: 'large', client });
@@ -358,5 +359,23 @@ describe('orientation in the console', { timeout: TIME_LIMIT_MS }, () => {
     gate.emit('open');
     await page.getByRole('progressbar').waitFor({ state: 'hidden' });
     expect(await page.getByRole('link', { name: 'Documents' }).textContent()).toBe('Documents 5');
+  });
+
+  it('opens a lock during the scan of a huge table, and offers to scan again', async () => {
+    const gate = new EventEmitter();
+    const opened = once(gate, 'open');
+    await using table = await startLargeTable({
+      megabytes: 2_000,
+      beforePage: async (number) => void (number > 8 && (await opened)),
+    });
+    await using server = await startConsole(table.holdfast);
+    await using page = await browser.newPage();
+    await page.goto(server.url);
+    await page.getByRole('progressbar', { name: /of 2000 MB read, about .* left, 6.4¢/ }).waitFor();
+    await page.getByLabel('Open a lock without a scan').fill('deploy');
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: 'deploy' }).waitFor();
+    gate.emit('open');
+    await page.getByRole('button', { name: 'Scan again' }).waitFor();
   });
 });

@@ -62,7 +62,7 @@ class Migration {
 
   async run(): Promise<MigrationReport> {
     const parents: Attributes[] = [];
-    for await (const { items } of scanTable(this.#runtime, RETRIES)) {
+    for await (const { items } of scanTable(this.#runtime, { ...RETRIES, isParallel: true })) {
       this.#report.scanned += items.length;
       this.#options.onProgress?.(this.#report);
       for (const item of items.filter(isFormat0)) {

@@ -1,4 +1,4 @@
-import type { TargetedSubmitEvent } from 'preact';
+import type { TargetedKeyboardEvent, TargetedSubmitEvent } from 'preact';
 import { useEffect } from 'preact/hooks';
 import type { RowCount } from '../../admin/overview.ts';
 import { printable } from '../../admin/text.ts';
@@ -93,5 +93,18 @@ export function RowCounts({ view, title, counts }: RowCountsProps) {
         </tr>
       ))}
     </Table>
+  );
+}
+
+/** Opens a lock by its name, which needs no scan. */
+export function LockLookup({ id, label }: { readonly id: string; readonly label: string }) {
+  const open = ({ key, currentTarget: { value } }: TargetedKeyboardEvent<HTMLInputElement>) => {
+    if (key === 'Enter' && value !== '') location.hash = linkTo('held', 'lock', value);
+  };
+  return (
+    <search>
+      <label for={id}>{label}</label>
+      <input id={id} type="search" placeholder="Exact name" onKeyDown={open} />
+    </search>
   );
 }

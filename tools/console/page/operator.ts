@@ -6,7 +6,7 @@ export interface Operator {
   readonly canWrite: boolean;
   /** Options that point a command at this console's table and namespace. */
   readonly flags: readonly string[];
-  /** Takes a new scan of the whole table, to show a change immediately. */
+  /** Takes a new scan of the whole table, to show a change immediately, unless that is long. */
   readonly rescan: () => Promise<void>;
   /** Shows the result of an action. */
   readonly notify: (text: string) => void;

@@ -1,4 +1,4 @@
-import { render, type TargetedKeyboardEvent } from 'preact';
+import { render } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { Overview } from '../../admin/overview.ts';
 import { escaped } from '../../admin/text.ts';
@@ -13,6 +13,7 @@ import { GroupsView } from './groups.tsx';
 import { HeldView } from './held.tsx';
 import { LeadersView } from './leaders.tsx';
 import { type Live, useLive } from './live.ts';
+import { LockLookup } from './lookup.tsx';
 import { NamesView } from './names.tsx';
 import { OnceView } from './once.tsx';
 import { OperatorContext } from './operator.ts';
@@ -101,7 +102,7 @@ function Page() {
   const operator = {
     canWrite: about?.canWrite ?? false,
     flags,
-    rescan: () => live.refresh(true),
+    rescan: () => live.refresh(live.data?.isLong === false),
     notify,
   };
   return (
@@ -166,7 +167,8 @@ function View({ route, live }: ViewProps) {
   if (view === 'document') return <DocumentDetails key={kind} name={kind} />;
   if (view === 'schedule') return <ScheduleDetails key={kind} name={kind} />;
   if (view === 'costs') return <UsageView snapshot={snapshot} />;
-  if (snapshot === undefined) return failure && <Unreadable failure={failure} />;
+  if (snapshot === undefined)
+    return failure && <Unreadable failure={failure} retry={() => live.refresh(true)} />;
   return (
     <>
       <Failure failure={failure} />
@@ -207,21 +209,25 @@ function Overall({ view, name, snapshot: { overview, news } }: OverallProps) {
   }
 }
 
+interface UnreadableProps {
+  readonly failure: ApiError;
+  readonly retry: () => void;
+}
+
 /** Shown if the first scan fails. Users who may not scan the table can still open a single lock. */
-function Unreadable({ failure }: { readonly failure: ApiError }) {
-  const open = ({ key, currentTarget: { value } }: TargetedKeyboardEvent<HTMLInputElement>) => {
-    if (key === 'Enter' && value !== '') location.hash = linkTo('held', 'lock', value);
-  };
+function Unreadable({ failure, retry }: UnreadableProps) {
   return (
     <>
       <h1>Can’t read the table</h1>
       <Failure failure={failure} />
       {failure.code === 'access-denied' && (
-        <search>
-          <label for="search">You can still open a single lock:</label>
-          <input id="search" type="search" placeholder="Exact name" onKeyDown={open} />
-        </search>
+        <LockLookup id="search" label="You can still open a single lock:" />
       )}
+      <p>
+        <button type="button" onClick={retry}>
+          Try again
+        </button>
+      </p>
     </>
   );
 }

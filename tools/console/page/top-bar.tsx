@@ -1,11 +1,11 @@
 import { useEffect, useState } from 'preact/hooks';
-import { describeProgress, duration } from '../../admin/text.ts';
+import { describeProgress, dollars, duration } from '../../admin/text.ts';
 import type { Queries } from '../api.ts';
 import type { Snapshot } from '../scanner.ts';
 import { type Live, useLive } from './live.ts';
+import { LockLookup } from './lookup.tsx';
 import { linkTo } from './route.ts';
 import { startTimer, useTime } from './time.ts';
-import { dollars } from './usage.tsx';
 
 /** Shorter scans show no progress, so that the page does not flicker. */
 const LONG_SCAN_MS = 700;
@@ -47,10 +47,13 @@ export function TopBar({ about, live }: TopBarProps) {
 function Progress() {
   const { data } = useLive('progress', undefined, () => PROGRESS_POLL_MS);
   return (
-    <label class="scanning">
-      {data ? describeProgress(data) : 'Scanning the table…'}
-      <progress />
-    </label>
+    <div class="scanning">
+      <label>
+        {data ? describeProgress(data) : 'Scanning the table…'}
+        <progress />
+      </label>
+      {data?.isLong && <LockLookup id="lock-name" label="Open a lock without a scan:" />}
+    </div>
   );
 }
 
@@ -58,7 +61,7 @@ function Progress() {
 function Freshness({ live: { data, refresh } }: { readonly live: Live<Snapshot> }) {
   const age = useTime((now) => duration(now - (data?.overview.at ?? now)));
   if (data === undefined) return null;
-  const { cost } = data;
+  const { cost, isLong } = data;
   return (
     <button
       type="button"
@@ -69,6 +72,7 @@ function Freshness({ live: { data, refresh } }: { readonly live: Live<Snapshot> 
       <span class="wide">Refreshed </span>
       {age} ago
       <span class="wide"> · {dollars(cost)}</span>
+      {isLong && ' · Scan again'}
     </button>
   );
 }

@@ -1,3 +1,4 @@
+import { dollars } from '../../admin/text.ts';
 import type { Queries } from '../api.ts';
 import type { Snapshot } from '../scanner.ts';
 import { useLive } from './live.ts';
@@ -7,8 +8,6 @@ type Minute = Awaited<ReturnType<Queries['usage']>>[number];
 
 const MINUTES = 60;
 const POLL_MS = 60_000;
-/** Smaller amounts are not shown exactly. */
-const LEAST_DOLLARS = 0.001 / 100;
 const MONTH_MINUTES = 30 * 24 * 60;
 const WIDTH = 600;
 const HEIGHT = 120;
@@ -102,11 +101,4 @@ function short(value: number): string {
 function roundUp(value: number): number {
   const size = 10 ** Math.floor(Math.log10(value));
   return ([1, 2, 5].find((step) => step * size >= value) ?? 10) * size;
-}
-
-/** Formats an amount. Below a dollar, in cents with two significant digits: `0.031¢`. */
-export function dollars(amount: number): string {
-  if (amount >= 1) return `$${amount.toFixed(2)}`;
-  if (amount < LEAST_DOLLARS) return 'under 0.001¢';
-  return `${Number((100 * amount).toPrecision(2))}¢`;
 }

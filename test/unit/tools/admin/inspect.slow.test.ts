@@ -10,7 +10,7 @@ import { sequence, slots } from '../../../../lib/naming/index.ts';
 import { runtimeOf } from '../../../../lib/runtime/runtime.ts';
 import { encodeItem } from '../../../../lib/table/codec.ts';
 import { endHold, inspect, inspectResource } from '../../../../tools/admin/inspect.ts';
-import { overviewOf } from '../../../../tools/admin/overview.ts';
+import { OverviewBuilder } from '../../../../tools/admin/overview-builder.ts';
 
 const table = 'coordination';
 let local: LocalTable;
@@ -123,7 +123,7 @@ test('a fleet of thousands is put together in a moment', () => {
   });
   const items = rows.map((row) => encodeItem(row));
   const before = process.cpuUsage();
-  const { sessions } = overviewOf(items, 0);
+  const { sessions } = new OverviewBuilder().add(items).build(0);
   const { user } = process.cpuUsage(before);
   expect(sessions.filter(({ holds }) => holds.length === 1)).toHaveLength(names.length);
   // It takes half a second. Comparing each session with each lock took twelve.

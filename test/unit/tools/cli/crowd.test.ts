@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { counterOf } from '../../../../lib/hold/tickets.ts';
-import { overviewOf } from '../../../../tools/admin/overview.ts';
+import { OverviewBuilder } from '../../../../tools/admin/overview-builder.ts';
 import { show } from '../../../../tools/cli/held.ts';
 import { HoldStage } from '../../../support/holds.ts';
 
@@ -15,7 +15,9 @@ test('waiters that do not fit into the queue are counted, with and without a sca
   const counter = holds.client.addressOf(counterOf({ kind: 'lock', name: 'it' }));
   const items = [stage.address, counter].map((address) => stage.tables.peek(address) ?? {});
   const moreWaiting = 60 - stage.row().queue.length;
-  expect(overviewOf(items, stage.clock.wallMs()).held).toMatchObject([{ moreWaiting }]);
+  expect(new OverviewBuilder().add(items).build(stage.clock.wallMs()).held).toMatchObject([
+    { moreWaiting },
+  ]);
   expect((await stage.run(show(holdfast, 'lock', 'it'))).text).toContain(
     `about ${moreWaiting} more`,
   );

@@ -7,6 +7,7 @@ import { slots } from '../../../../lib/naming/index.ts';
 import { end, show } from '../../../../tools/cli/held.ts';
 import { history } from '../../../../tools/cli/history.ts';
 import { list } from '../../../../tools/cli/list.ts';
+import { startLargeTable } from '../../../support/large-table.ts';
 
 let holdfast: Holdfast;
 
@@ -74,4 +75,12 @@ test('a scan of several pages shows its progress on a terminal, and erases it', 
     expect.stringContaining('1 MB read'),
     '',
   ]);
+});
+
+test('a long scan names the look-up that needs none, once', async () => {
+  await using table = await startLargeTable({ megabytes: 2_000 });
+  const terminal = Object.assign(new PassThrough(), { isTTY: true });
+  using _stderr = vi.spyOn(process, 'stderr', 'get').mockReturnValue(terminal as never);
+  await list(table.holdfast, 'schedules');
+  expect(`${terminal.read()}`.match(/no scan is needed: holdfast schedule show/g)).toHaveLength(1);
 });

@@ -5,6 +5,8 @@ import { startLocalTable } from '../../../../lib/local/index.ts';
 import type { RequestMessage } from '../../../../lib/table/dynamo/request.ts';
 import { systemClock } from '../../../../lib/util/clock.ts';
 import { intervalFor, Scanner } from '../../../../tools/console/scanner.ts';
+import { startLargeTable } from '../../../support/large-table.ts';
+import { serviceError } from '../../../support/wire-server.ts';
 
 it('shares one scan between all pages until its interval is over', async () => {
   await using local = await startLocalTable();
@@ -66,4 +68,32 @@ it('spends at most ten cents an hour on a large table', () => {
   const intervalMs = intervalFor(cost, 1_500);
   expect((cost * 3_600_000) / intervalMs).toBeCloseTo(0.1);
   expect(intervalFor(cost / 100, 1_500)).toBe(15_000);
+});
+
+it.each([
+  [2_000, 1],
+  [12, 2],
+])(
+  'scans a table of %i MB %i times unasked, and as often for two clicks',
+  async (megabytes, times) => {
+    await using table = await startLargeTable({ megabytes });
+    const scanner = new Scanner(table.holdfast);
+    await scanner.latest(false);
+    const pages = table.countPages();
+    table.advance(86_400_000);
+    expect(await scanner.latest(false)).toMatchObject({ isLong: times === 1 });
+    expect(table.countPages()).toBe(times * pages);
+    await Promise.all([scanner.latest(true), scanner.latest(true)]);
+    expect(table.countPages()).toBe(2 * times * pages);
+  },
+);
+
+it('repeats a long scan that has failed only when asked', async () => {
+  const denial = serviceError('AccessDeniedException');
+  const beforePage = async (number: number) => (number === 12 ? denial : undefined);
+  await using table = await startLargeTable({ megabytes: 2_000, beforePage });
+  const scanner = new Scanner(table.holdfast);
+  await expect(scanner.latest(false)).rejects.toMatchObject({ code: 'access-denied' });
+  await expect(scanner.latest(false)).rejects.toMatchObject({ code: 'access-denied' });
+  expect((await scanner.latest(true)).overview.sessions).toHaveLength(12);
 });

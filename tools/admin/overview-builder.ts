@@ -1,0 +1,262 @@
+import { HEAD, type Head, headOf, versionOf } from '../../lib/config/rows.ts';
+import { type MemberRow, memberRowOf, membersOf } from '../../lib/group/rows.ts';
+import {
+  ENDING,
+  type EvictionRecord,
+  isRecent,
+  parseEviction,
+} from '../../lib/hold/eviction-rows.ts';
+import { type Row, rowOf } from '../../lib/hold/rows.ts';
+import { counterOf, ticketsWaiting } from '../../lib/hold/tickets.ts';
+import { FUNCTION_PART, parseFunctionRow } from '../../lib/jobs/schedule/function-rows.ts';
+import { controlOf, scheduleOf } from '../../lib/jobs/schedule/rows.ts';
+import {
+  functionStatus,
+  type ScheduleStatus,
+  scheduleStatusOf,
+} from '../../lib/jobs/schedule/status.ts';
+import type { Attributes } from '../../lib/table/attribute.ts';
+import { MEMBER, SHARD } from '../../lib/table/schema.ts';
+import type {
+  HeldResource,
+  Overview,
+  OverviewList,
+  RowCount,
+  SequenceView,
+  SessionView,
+} from './overview.ts';
+import {
+  checkTimes,
+  documentView,
+  heldResource,
+  type Place,
+  partOf,
+  placeOf,
+  rateLimitName,
+  sequenceOf,
+  sessionOf,
+  type VersionSummary,
+} from './row-views.ts';
+import { mergeShards } from './shards.ts';
+
+export interface OverviewOptions {
+  /** The only list that is needed. Damaged rows of the others are still reported. @default all */
+  readonly only?: OverviewList | undefined;
+  /** Time that a scheduled run may be late before it is overdue. */
+  readonly graceMs?: number | undefined;
+}
+
+/**
+ * Builds the overview of a namespace from its rows, in any order. It keeps only what it will show,
+ * because a table in use has millions of finished keys, released locks and idle buckets.
+ */
+export class OverviewBuilder {
+  readonly #options: OverviewOptions;
+  readonly #unreadable = new Set<string>();
+
+  // By the keys of their rows.
+  readonly #held = new Map<string, { readonly place: Place; readonly row: Row }>();
+  readonly #sessions = new Map<string, Omit<SessionView, 'holds'>>();
+  readonly #endings = new Map<string, EvictionRecord>();
+  readonly #scheduleRows = new Map<string, Place>();
+
+  // By names or ids.
+  readonly #sessionEnds = new Map<string, number>();
+  readonly #ticketCounters = new Map<string, Attributes>();
+  readonly #members = new Map<string, MemberRow[]>();
+  readonly #heads = new Map<string, { readonly key: string; readonly head: Head }>();
+  readonly #versions = new Map<string, VersionSummary>();
+  readonly #sequences = new Map<string, SequenceView>();
+  readonly #counts = {
+    rateLimits: new Map<string, number>(),
+    directories: new Map<string, number>(),
+  };
+
+  constructor(options: OverviewOptions = {}) {
+    this.#options = options;
+  }
+
+  /** Kinds of rows that the table need not send. */
+  get ignoredKinds(): readonly string[] {
+    return [
+      'transaction',
+      ...(this.#shows('rateLimits') ? [] : ['rate-limit']),
+      ...(this.#shows('directories') ? [] : ['names']),
+    ];
+  }
+
+  add(items: readonly Attributes[]): this {
+    for (const place of items.map(placeOf)) this.#read(place, () => this.#addRow(place));
+    return this;
+  }
+
+  /** @param at time by which holders count as dead, and schedules as overdue */
+  build(at: number): Overview {
+    const held = this.#listHeld();
+    const bound = boundResources(held);
+    const documents = sorted(this.#heads).flatMap(([name, { key, head }]) =>
+      this.#read({ key }, () => documentView(name, head, this.#versions.get(head.id), at)),
+    );
+    const schedules = this.#listSchedules(at);
+    return {
+      at,
+      held,
+      sessions: valuesOf(this.#sessions).map((each) => ({
+        ...each,
+        holds: bound.get(each.id) ?? [],
+      })),
+      groups: sorted(this.#members)
+        .map(([name, rows]) => ({ name, members: membersOf(rows) }))
+        .filter(({ members }) => members.length > 0),
+      documents,
+      schedules,
+      rateLimits: countsOf(this.#counts.rateLimits),
+      directories: countsOf(this.#counts.directories),
+      endings: valuesOf(this.#endings)
+        .filter((each) => isRecent(each, at))
+        .sort((one, other) => other.at - one.at),
+      sequences: valuesOf(this.#sequences),
+      unreadable: [...this.#unreadable].sort(),
+    };
+  }
+
+  #shows(list: OverviewList): boolean {
+    const { only = list } = this.#options;
+    // Each session lists its holds.
+    return only === list || (only === 'sessions' && list === 'held');
+  }
+
+  /** Returns the view of a row, or nothing if the row is damaged, which must not hide the others. */
+  #read<View>({ key }: Pick<Place, 'key'>, view: () => View): View[] {
+    try {
+      return [view()];
+    } catch {
+      this.#unreadable.add(key);
+      return [];
+    }
+  }
+
+  #addRow(place: Place): void {
+    const { key, kind, name, sortKey, item } = place;
+    if ('beat' in item) this.#addSession(place);
+    if ('free' in item) this.#addHeld(place);
+    if (sortKey.startsWith(MEMBER)) this.#addMember(place);
+    if (kind === 'tickets' && this.#shows('held')) {
+      this.#ticketCounters.set(`${name} ${sortKey}`, item);
+    } else if (kind === 'config') {
+      this.#addDocumentRow(place);
+    } else if (kind === 'schedule') {
+      this.#scheduleRows.set(key, place);
+    } else if (kind === 'rate-limit') {
+      this.#count('rateLimits', rateLimitName(name));
+    } else if (kind === 'names') {
+      this.#count('directories', name);
+    } else if (kind === 'sequence') {
+      const sequence = sequenceOf(place);
+      if (this.#shows('sequences')) this.#sequences.set(name, sequence);
+    } else if (kind === ENDING) {
+      const ending = parseEviction(item);
+      checkTimes(ending.at);
+      if (this.#shows('endings')) this.#endings.set(key, ending);
+    }
+  }
+
+  #addSession(place: Place): void {
+    const session = sessionOf(place);
+    if (this.#shows('held')) this.#sessionEnds.set(session.id, session.endsAt);
+    if (this.#shows('sessions')) this.#sessions.set(place.key, session);
+  }
+
+  #addHeld(place: Place): void {
+    const row = rowOf(place.item);
+    // An idle shard can have waiters with tickets, who count for its semaphore.
+    const isInUse = row.holders.length + row.queue.length > 0 || place.sortKey.startsWith(SHARD);
+    if (isInUse && this.#shows('held')) this.#held.set(place.key, { place, row });
+  }
+
+  #addMember({ name, item }: Place): void {
+    const row = memberRowOf(item);
+    if (row.member === undefined || !this.#shows('groups')) return;
+    const rows = this.#members.get(name) ?? [];
+    rows.push(row);
+    this.#members.set(name, rows);
+  }
+
+  #addDocumentRow({ key, name, sortKey, item }: Place): void {
+    if (sortKey === HEAD) {
+      const head = headOf(item);
+      if (this.#shows('documents')) this.#heads.set(name, { key, head });
+    } else if ('parent' in item) {
+      const { id, publishedAt, by, note, document } = versionOf(item);
+      checkTimes(publishedAt);
+      // DynamoDB sends a head before its versions, so only the newest is kept.
+      const isShown = this.#shows('documents') && (this.#heads.get(name)?.head.id ?? id) === id;
+      if (isShown)
+        this.#versions.set(id, { publishedAt, by, note, isDeleted: document === undefined });
+    }
+  }
+
+  #count(list: 'rateLimits' | 'directories', name: string): void {
+    const counts = this.#counts[list];
+    if (this.#shows(list)) counts.set(name, (counts.get(name) ?? 0) + 1);
+  }
+
+  #listHeld(): HeldResource[] {
+    const resources = valuesOf(this.#held).flatMap(({ place, row }) =>
+      this.#read(place, () => {
+        const { name, part } = counterOf({ ...place, part: partOf(place) });
+        const more = ticketsWaiting(row, this.#ticketCounters.get(`${name} ${part}`));
+        return { row, view: heldResource(place, row, this.#sessionEnds, more) };
+      }),
+    );
+    return mergeShards(resources).filter(
+      ({ holders, waiting }) => holders.length + waiting.length > 0,
+    );
+  }
+
+  #listSchedules(at: number): ScheduleStatus[] {
+    const { graceMs } = this.#options;
+    const places = valuesOf(this.#scheduleRows);
+    const read = <View>(part: string, view: (place: Place) => View): View[] =>
+      places.flatMap((place) =>
+        place.sortKey === part ? this.#read(place, () => view(place)) : [],
+      );
+    const controls = new Map(read('control', ({ name, item }) => [name, controlOf(item)] as const));
+    const schedules = read('schedule', ({ name, item }) => {
+      const schedule = scheduleOf(item);
+      checkTimes(...schedule.runs.flatMap(({ dueAt, startedAt }) => [dueAt, startedAt]));
+      return scheduleStatusOf(name, schedule, controls.get(name) ?? controlOf({}), at, graceMs);
+    });
+    const functions = read(FUNCTION_PART, ({ name, item }) => {
+      const row = parseFunctionRow(item);
+      checkTimes(...row.runs.flatMap(({ dueAt, startedAt }) => [dueAt, startedAt]));
+      return functionStatus(name, row, at) ?? [];
+    });
+    return [...schedules, ...functions.flat()];
+  }
+}
+
+function sorted<Value>(map: ReadonlyMap<string, Value>): [string, Value][] {
+  return [...map].sort(([one], [other]) => (one < other ? -1 : 1));
+}
+
+function valuesOf<Value>(map: ReadonlyMap<string, Value>): Value[] {
+  return sorted(map).map(([, value]) => value);
+}
+
+function countsOf(counts: ReadonlyMap<string, number>): RowCount[] {
+  return sorted(counts).map(([name, rows]) => ({ name, rows }));
+}
+
+/** Everything that ends with a session, by the session's id. */
+function boundResources(held: readonly HeldResource[]): ReadonlyMap<string, SessionView['holds']> {
+  const bound = new Map<string, Pick<HeldResource, 'kind' | 'name' | 'part'>[]>();
+  for (const { kind, name, part, holders } of held) {
+    for (const session of new Set(holders.flatMap((holder) => holder.session ?? []))) {
+      const resources = bound.get(session) ?? [];
+      resources.push({ kind, name, part });
+      bound.set(session, resources);
+    }
+  }
+  return bound;
+}
