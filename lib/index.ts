@@ -27,6 +27,7 @@ export type {
   UsingOptions,
 } from './holdable/holdable.ts';
 export type { InvocationContext } from './lambda/context.ts';
+export type { WrappedHandler } from './lambda/handler.ts';
 export type { Holder, TryLockResult } from './locks/deprecated.ts';
 export { Lock } from './locks/lock.ts';
 export type { Hint, HintSubscriber, HintTopic, HintTransport } from './runtime/hints.ts';

@@ -1,7 +1,7 @@
 import { Election } from '../election/election.ts';
 import { type Holds, holdsOf } from '../holdable/holds.ts';
 import type { InvocationContext } from '../lambda/context.ts';
-import { wrapHandler } from '../lambda/handler.ts';
+import { type WrappedHandler, wrapHandler } from '../lambda/handler.ts';
 import type { Invocation } from '../lambda/invocation.ts';
 import { Invocations, invocationsOf } from '../lambda/invocations.ts';
 import { Lock } from '../locks/lock.ts';
@@ -134,8 +134,8 @@ export class Holdfast implements AsyncDisposable {
    * its holds, waits for their callbacks, and releases what was forgotten, before Lambda freezes the
    * process. Exported holds stay. Sends no requests of its own.
    *
-   * @returns a handler with the same arguments and result. It throws `invalid-argument` if it is
-   *   called without Lambda's `context`.
+   * @returns a handler with the same arguments and result. Without Lambda's `context`, as in a unit
+   *   test, it has no deadline. In Lambda mode, it then throws `invalid-argument`.
    * @throws `invalid-argument`
    *
    * @example
@@ -147,7 +147,7 @@ export class Holdfast implements AsyncDisposable {
    */
   handler<Event, Result, Context = InvocationContext, Rest extends unknown[] = []>(
     handler: (event: Event, context: Context, ...rest: Rest) => Result,
-  ): (event: Event, context: Context, ...rest: Rest) => Promise<Awaited<Result>> {
+  ): WrappedHandler<Event, Result, Context, Rest> {
     return wrapHandler(this.#runtime, handler);
   }
 

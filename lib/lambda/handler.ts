@@ -1,16 +1,28 @@
 import type { Runtime } from '../runtime/runtime.ts';
 import { ClosedError, InvalidArgumentError } from '../util/errors.ts';
-import { type InvocationContext, isContext } from './context.ts';
+import { type InvocationContext, isContext, isPlaceholder, NO_DEADLINE } from './context.ts';
 import type { Invocation } from './invocation.ts';
 import { InvocationHolds } from './invocation-holds.ts';
 import { invocationsOf } from './invocations.ts';
 import { explainSuspension } from './suspension-advice.ts';
 
+/** A handler that `holdfast.handler` has wrapped. */
+export interface WrappedHandler<Event, Result, Context, Rest extends unknown[]> {
+  /** As a unit test calls it: without a context, or with a part of one. */
+  (
+    ...args: undefined extends Event
+      ? [event?: Event, context?: Partial<Context>]
+      : [event: Event, context?: Partial<Context>]
+  ): Promise<Awaited<Result>>;
+  /** As Lambda calls it. */
+  (event: Event, context: Context, ...rest: Rest): Promise<Awaited<Result>>;
+}
+
 /** Makes each call of a Lambda handler an invocation of the instance. */
 export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
   runtime: Runtime,
   handler: (event: Event, context: Context, ...rest: Rest) => Result,
-): (event: Event, context: Context, ...rest: Rest) => Promise<Awaited<Result>> {
+): WrappedHandler<Event, Result, Context, Rest> {
   if (typeof handler !== 'function') {
     throw new InvalidArgumentError('handler', 'a function', handler);
   }
@@ -32,7 +44,8 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
       return (failure ?? result) as Awaited<Result>;
     };
     // A handler that streams its response gets the stream second, and the context third.
-    const lambdaContext = ([context, ...rest].find(isContext) ?? context) as InvocationContext;
+    const given = ([context, ...rest].find(isContext) ?? context) as InvocationContext;
+    const lambdaContext = isPlaceholder(runtime, given) ? NO_DEADLINE : given;
     return invocationsOf(runtime).run(lambdaContext, call, runtime.closeTimeoutMs);
   };
   // `streamifyResponse` marks a handler with symbols. Without them, Lambda passes no stream.

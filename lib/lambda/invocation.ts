@@ -41,6 +41,7 @@ export class Invocation extends Scope {
   extendDeadline(durationMs: number): void {
     this.#deadlineMs = Math.max(this.#deadlineMs, this.#clock.monotonicMs() + durationMs);
     this.#timer?.cancel();
+    if (this.#deadlineMs === Infinity) return;
     this.#timer = this.#clock.startTimer(this.remainingMs(), () => this.giveUp());
   }
 

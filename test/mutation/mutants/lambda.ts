@@ -117,4 +117,11 @@ export const LAMBDA_MUTANTS = [
     find: 'const RELEASE_MS = 225;',
     replace: 'const RELEASE_MS = 0;',
   },
+  {
+    name: 'context-optional-in-lambda',
+    realBug: 'a function whose middleware drops the context waits past its timeout',
+    file: 'lib/lambda/context.ts',
+    find: 'if (!runtime.renews || host.isLambda()) return false;',
+    replace: '',
+  },
 ] as const satisfies readonly Mutant[];
