@@ -99,7 +99,7 @@ export class HoldfastError extends Error {
   readonly code: HoldfastErrorCode;
 
   /** @internal */
-  constructor(code: HoldfastErrorCode, message: string, options?: ErrorOptions) {
+  constructor(code: HoldfastErrorCode, message: string, options?: { readonly cause?: unknown }) {
     super(message, options);
     // Derived from the code, for example `HoldEndedError`: minifiers change the name of the class.
     this.name = `-${code}Error`.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());

@@ -157,7 +157,16 @@ async function withTypeScript(): Promise<void> {
     .map((path, index) => `export * as module${index} from '${path.replace('.', 'holdfast')}';\n`)
     .join('');
   for (const file of ['all.ts', 'all.mts', 'all.cts']) writeFileSync(join(newest, file), text);
-  const strictly = ['--strict', '--noEmit', '--target', 'es2022', '--types', 'node'];
+  const strictly = [
+    '--strict',
+    '--noEmit',
+    '--target',
+    'es2020',
+    '--lib',
+    'es2020',
+    '--types',
+    'node',
+  ];
   const compile = (tsc: string, ...args: readonly string[]) =>
     execute(newest, process.execPath, tsc, ...strictly, ...args);
   const newestTsc = resolve('node_modules/typescript/bin/tsc');

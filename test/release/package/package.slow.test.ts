@@ -121,10 +121,11 @@ describe('the package', () => {
     );
   });
 
-  it('has types for each of its names, also where libraries are checked', async () => {
+  it('has types for each of its names, also where libraries are checked against ES2020', async () => {
     const imports = light.map((name, index) => `import * as module${index} from '${name}';`);
     const uses = light.map((_, index) => `void module${index};`);
-    expect(await consumer.compile({ 'all.mts': [...imports, ...uses].join('\n') })).toEqual([]);
+    const files = { 'all.mts': [...imports, ...uses].join('\n') };
+    expect(await consumer.compile(files, ['--lib', 'es2020'])).toEqual([]);
   });
 
   it('has types that object to misuse', async () => {
