@@ -33,7 +33,7 @@ export function parseJson(text: string, checks: DocumentChecks): unknown {
           .replace(/\B[A-Z]/g, ' $&')
           .toLowerCase();
         const found = length === 0 ? 'the end' : excerpt(text.slice(offset, offset + length));
-        const isYamlLike = root.length === 0 && /^(---|- |#|[\w.-]+:\s)/.test(text.slice(offset));
+        const isYamlLike = root.length === 0 && /^(---|- |[\w."'/-]+:\s)/m.test(text.slice(offset));
         const hint = isYamlLike ? '. YAML needs a file named *.yaml, or --format yaml' : '';
         throw checks.error({ offset, path: [] }, `not JSON: ${cause} at ${found}${hint}`);
       },

@@ -2,6 +2,7 @@ import { HoldfastError } from '../../../lib/util/errors.ts';
 import { DocumentChecks } from './checks.ts';
 import { decodeText } from './encoding.ts';
 import { parseJson } from './json.ts';
+import { refuseOtherFormat } from './other-formats.ts';
 import { parseYaml } from './yaml.ts';
 
 /** Reads configuration documents as people save them. Runs in Node and in the console's page. */
@@ -71,7 +72,15 @@ export function readDocument(input: Uint8Array | string, source: Source): Parsed
   // Neither format allows a raw carriage return inside a value.
   const text = decoded.replace(/^\uFEFF+/, '').replace(/\r\n?/g, '\n');
   const checks = new DocumentChecks(source.name, text);
-  const value = source.format === 'yaml' ? parseYaml(text, checks) : parseJson(text, checks);
+  let value: unknown;
+  try {
+    value = source.format === 'yaml' ? parseYaml(text, checks) : parseJson(text, checks);
+  } catch (error) {
+    refuseOtherFormat(text, source.name);
+    throw error;
+  }
+  // To YAML, lines of `KEY=value` are one long string.
+  if (typeof value === 'string') refuseOtherFormat(text, source.name);
   checkPresent(value, source.name);
   return { value, warnings: checks.warnings };
 }

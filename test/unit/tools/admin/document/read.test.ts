@@ -63,6 +63,7 @@ test.each<[string, string | Uint8Array, string]>([
   ['two.json', '{}\n{}', 'line 2: not JSON: end of file expected'],
   ['two.yaml', 'a: 1\n---\nb: 2', 'line 2: a second document'],
   ['yaml.json', 'a: 1', '--format yaml'],
+  ['commented.json', '# a\nb: 1', '--format yaml'],
   ['tab.yaml', 'a:\n\tb: 1', 'line 2: not YAML'],
   ['tag.yaml', 'a: !Ref b', '!Ref'],
   ['binary.yaml', 'a: !!binary aGk=', 'binary: remove it'],
@@ -119,6 +120,32 @@ test.each<[string, (levels: number) => string]>([
 ])('%s is read up to the stated depth', (name, nest) => {
   expect(JSON.stringify(read(name, nest(128)).value).match(/[[{]/g)).toHaveLength(128);
   expect(() => read(name, nest(129))).toThrow('the limit is 128 levels');
+});
+
+test.each([
+  ['app.env', '# settings\nPORT=8080\nDEBUG=false\n', 'a .env file'],
+  ['.env.production', 'port=8080', 'a .env file'],
+  ['the input', 'export PORT=8080\r\nGREETING="a: b"', 'a .env file'],
+  ['the input', '# settings\nPORT=8080', 'a .env file'],
+  ['app.toml', '# settings\ntitle = "a"\n[server]\nport = 1', 'TOML'],
+  ['settings', '[server] # main\nport = 1', 'TOML or an INI file'],
+  ['app.ini', '; settings\n[server]\nport=1', 'an INI file'],
+  ['app.properties', '! settings\nserver.port 8080', 'a properties file'],
+  ['the input', 'server.port=8080\nserver.host=a', 'a properties file, TOML, or a .env file'],
+])('%s with %j is refused as %s, in either format', (name, text, found) => {
+  const message = `${name} looks like ${found}, but only JSON and YAML are accepted`;
+  expect(() => readDocument(text, { name, format: 'json' })).toThrow(message);
+  expect(() => readDocument(text, { name, format: 'yaml' })).toThrow(message);
+});
+
+test.each([
+  ['app.env', '{"PORT": 1}', { PORT: 1 }],
+  ['app.env', '"PORT=1"', 'PORT=1'],
+  ['.env.yaml', 'some text', 'some text'],
+  ['block.yaml', '|\n  A=1\n  B=2', 'A=1\nB=2\n'],
+  ['line.yaml', 'host=db port=5432', 'host=db port=5432'],
+])('%s with %j is not taken for another format', (name, text, value) => {
+  expect(read(name, text).value).toEqual(value);
 });
 
 test('aliases cannot multiply a small file into a huge document', () => {
