@@ -11,6 +11,15 @@ const CODES: Partial<Record<FailureReason, HoldfastErrorCode>> = {
 /** Registered, so that another bundle of the package finds the failure, too. */
 const FAILURE = Symbol.for('holdfast.failure');
 
+/** A mock of the SDK's client can't play the table, however often it is asked. */
+export const MOCKED: Failure = {
+  reason: 'unavailable',
+  retryable: false,
+  message:
+    'the client returned nothing usable, like a mock. In tests, use ' +
+    "new Holdfast({ engine: new MemoryEngine() }), with MemoryEngine from 'holdfast/testing'",
+};
+
 /** Converts a failure to the error that callers get. */
 export function errorOf(name: string, failure: Failure): HoldfastError {
   const { reason, message, cause } = failure;
@@ -33,6 +42,8 @@ export function isSetupMistake({ reason, retryable }: Failure): boolean {
 /** True if an error means that the table is down or overloaded, so that waiting can help. */
 export function isOutage(error: unknown): boolean {
   const failure = failureOf(error);
+  // So that a test with a mocked client gets a document's fallback.
+  if (failure === MOCKED) return true;
   return failure !== undefined && !(failure.reason in CODES) && !isSetupMistake(failure);
 }
 

@@ -2,7 +2,7 @@ import { isHoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
 import type { TableClient } from './client.ts';
-import { failureOf, isOutage } from './failure.ts';
+import { failureOf, isOutage, MOCKED } from './failure.ts';
 import { RetryLoop } from './retry-loop.ts';
 
 /**
@@ -10,6 +10,7 @@ import { RetryLoop } from './retry-loop.ts';
  * Before the instance's first response nothing is, because the setup may be wrong.
  */
 export function isPassingFault(client: TableClient, error: unknown): boolean {
+  if (failureOf(error) === MOCKED) return false;
   const isExpiry = isHoldfastError(error, 'access-denied') && failureOf(error)?.retryable === true;
   return client.hasResponded && (isExpiry || isHoldfastError(error, 'store-unavailable'));
 }
@@ -58,6 +59,7 @@ export async function awaitFirstResponse<Result>(
       return await step();
     } catch (error) {
       if (signal.aborted || client.hasResponded || !isOutage(error)) throw error;
+      if (failureOf(error) === MOCKED) throw error;
       warnOfSilence(client, error);
       if (!(await retry.pause())) throw error;
       signal.throwIfAborted();

@@ -51,6 +51,7 @@ export class DynamoConnection {
   /** Wall time of the last request. The monotonic clock may stop during a freeze. */
   #usedAtMs = 0;
   #responses = 0;
+  #mockedResponses = 0;
 
   /** Returns the given connection, or creates one. */
   static by(options: ConnectionOptions): DynamoConnection {
@@ -75,6 +76,11 @@ export class DynamoConnection {
     // Makes Node parse its root certificates now, while the function initializes. With 128 MB, that
     // can take more than half of the first request's time limit.
     if (host.isLambda()) createSecureContext();
+  }
+
+  /** True if the client has made up every response so far, without sending a request. */
+  get isMocked(): boolean {
+    return this.#responses > 0 && this.#mockedResponses === this.#responses;
   }
 
   /** Returns the SDK's client with its retries, for requests that are safe to repeat. */
@@ -112,6 +118,7 @@ export class DynamoConnection {
     const attempt = new Attempt(signal);
     const responsesBefore = this.#responses;
     const result = await attempt.outcome(this.#send(request, attempt) as Promise<Output>);
+    if (result.kind === 'answered' && attempt.request === undefined) this.#mockedResponses += 1;
     if (result.kind === 'answered' || result.dateMs !== undefined) {
       this.#responses += 1;
     } else if (result.sent && (!signal?.aborted || this.#responses === responsesBefore)) {

@@ -45,6 +45,11 @@ export class DynamoEngine implements Engine {
     this.#connection = DynamoConnection.by(options);
   }
 
+  /** True if a mock of the SDK's client responds, which never tells the table's time. @internal */
+  get isMocked(): boolean {
+    return this.#connection.isMocked;
+  }
+
   async get(request: Get, { signal }: CallOptions = {}): Promise<GetResult> {
     if (signal?.aborted === true) return notSent(signal);
     const { table, key, consistent } = request;

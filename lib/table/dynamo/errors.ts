@@ -1,4 +1,5 @@
 import type { Failure, FailureReason } from '../engine.ts';
+import { MOCKED } from '../failure.ts';
 import { PARTITION_KEY, SORT_KEY } from '../schema.ts';
 
 /**
@@ -19,6 +20,7 @@ export interface FailedRequest {
 
 export function outcomeOfError(request: FailedRequest): ErrorOutcome {
   const error = errorFacts(request.error);
+  if (!request.sent && error.message === MOCKED.message) return { kind: 'failed', failure: MOCKED };
   const rule = RULES.find(({ matches }) => matches(error));
   if (rule?.outcome === 'refused') return { kind: 'refused' };
   const { outcome, reason, retryable, explain } = rule ?? UNKNOWN_ERROR;

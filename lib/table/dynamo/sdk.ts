@@ -4,6 +4,7 @@ import type {
   DynamoDBClientConfig,
   GetItemCommand,
 } from '@aws-sdk/client-dynamodb';
+import { MOCKED } from '../failure.ts';
 import { Attempt, type HttpRequest } from './attempt.ts';
 import { type DynamoClient, isClient } from './client.ts';
 import { DirectRequests, type Route } from './direct.ts';
@@ -151,7 +152,7 @@ export class SdkSender implements Sender {
     try {
       const output: unknown = await this.#withoutRetries.send(command);
       if (output !== undefined) return output;
-      throw new Error('the client returned nothing, like a mock without a response');
+      throw new Error(MOCKED.message);
     } finally {
       if (!this.#sdkOnly) this.#learn(table, attempt);
     }

@@ -166,4 +166,11 @@ export const HOLDER_MUTANTS = [
     find: 'const reply = await held.read(true);',
     replace: 'const reply = await held.readLive(true);',
   },
+  {
+    name: 'mock-taken-for-outage',
+    realBug: 'a test with a mocked client times out before the lock says what is wrong',
+    file: 'lib/table/dynamo/errors.ts',
+    find: 'error.message === MOCKED.message',
+    replace: 'false',
+  },
 ] as const satisfies readonly Mutant[];

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runProcess, startProcess } from '../../support/processes.ts';
@@ -11,6 +11,7 @@ let consumer: Consumer;
 
 beforeAll(async () => {
   consumer = await installPackage();
+  link('vitest');
   write('package.json', '{ "type": "module" }');
   write('functions.ts', findBlock('ts'));
 }, 120_000);
@@ -26,7 +27,6 @@ const link = (name: string) =>
   );
 
 it("the manual's tests of functions pass in a new project, in parallel files", async () => {
-  link('vitest');
   write('worker.mjs', findBlock('js'));
   // The page's later blocks add tests to its first.
   const parts = codeBlocks(page).filter(({ language }) => language === 'typescript');
@@ -40,6 +40,23 @@ it("the manual's tests of functions pass in a new project, in parallel files", a
     cwd: consumer.folder,
   });
   expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 7 });
+});
+
+it("a unit test that mocks the SDK passes with the manual's table in memory", async () => {
+  link('aws-sdk-client-mock');
+  write('coordination.ts', "throw new Error('the module was not replaced');");
+  const test = `
+    import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+    import { mockClient } from 'aws-sdk-client-mock';
+    import { expect, test } from 'vitest';
+    import { holdfast } from './coordination.js';
+    mockClient(DynamoDBClient);
+    const handler = holdfast.handler((album) => holdfast.lock(album).using(() => 201));
+    test('an upload', async () => expect(await handler('alps')).toBe(201));`;
+  write('mocked.test.ts', findBlock('javascript') + test);
+  const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'mocked', '--reporter=json'];
+  const { stdout } = await runProcess(process.execPath, vitest, { cwd: consumer.folder });
+  expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 1 });
 });
 
 it('`holdfast dev` loads a function in TypeScript, or says how', async () => {
@@ -79,7 +96,6 @@ it.each([
   ['docs/flags.md', 'checkout'],
   ['docs/events.md', 'dead-workers'],
 ])('the function of %s passes the test on that page', async (path, name) => {
-  if (!existsSync(join(consumer.folder, 'node_modules/vitest'))) link('vitest');
   const blocks = codeBlocks(readFileSync(path, 'utf8'));
   const find = (text: string) => blocks.find(({ code }) => code.includes(text))?.code ?? '';
   write(`${name}.ts`, find('export const handler'));

@@ -1,0 +1,47 @@
+/** What a user's test suite sees if it mocks the SDK, and the code under test begins to use Holdfast. */
+import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { mockClient } from 'aws-sdk-client-mock';
+import { describe, expect, test } from 'vitest';
+import { once } from '../../../lib/api/once.ts';
+import { rateLimit } from '../../../lib/api/rate-limit.ts';
+import { config } from '../../../lib/config/index.ts';
+import { group } from '../../../lib/group/index.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import { guarantee } from '../../mutation/control.ts';
+
+const CALLS: Readonly<Record<string, (holdfast: Holdfast) => Promise<unknown>>> = {
+  using: (it) => it.lock('it').using(() => {}),
+  lead: (it) => it.election('it').lead(1, () => {}),
+  once: (it) => once(it, 'it', () => {}),
+  tryTake: (it) => rateLimit(it, 'it', { limit: 1, perMs: 1_000 }).tryTake(),
+  join: (it) => group(it, 'it').join({ timeoutMs: 20_000 }),
+};
+
+function open(library = { Holdfast }) {
+  const client = new DynamoDBClient({ region: 'local', endpoint: 'http://127.0.0.1:9' });
+  return { mock: mockClient(client), holdfast: new library.Holdfast({ table: 'locks', client }) };
+}
+
+describe.each([undefined])('with a mocked client that returns %j', (output) => {
+  test.each(Object.entries(CALLS))('%s fails at once, and names the remedy', async (_, call) => {
+    const { mock, holdfast } = open();
+    if (output !== undefined) mock.resolves(output);
+    await expect(call(holdfast)).rejects.toThrow('MemoryEngine');
+    expect(mock.calls().length).toBeLessThan(6);
+  });
+
+  test('a document has its fallback', async () => {
+    const { mock, holdfast } = open();
+    if (output !== undefined) mock.resolves(output);
+    expect(await config(holdfast, 'it', { fallback: 7 }).get()).toMatchObject({ value: 7 });
+    await holdfast.close();
+  });
+});
+
+guarantee('a lock asks a mock only once', { without: 'mock-taken-for-outage' }, async (library) => {
+  const { mock, holdfast } = open(library);
+  const repeated = new AbortController();
+  mock.callsFake(() => void (mock.calls().length > 1 && repeated.abort()));
+  await expect(holdfast.lock('it').acquire({ signal: repeated.signal })).rejects.toThrow();
+  return !repeated.signal.aborted;
+});
