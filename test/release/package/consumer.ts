@@ -21,7 +21,7 @@ const TSC = resolve('node_modules/typescript/bin/tsc');
  * use. Each is linked by itself, so that a package which we import and do not declare is missing.
  */
 const INSTALLED = [
-  '@openfeature/flagd-core',
+  ...['@openfeature/flagd-core', 'express-rate-limit'],
   ...['@aws-sdk/lib-dynamodb', '@types/node', 'node-cron', 'reflect-metadata', 'zod'],
   ...['@nestjs/common', '@nestjs/core', '@nestjs/schedule'],
   ...['@middy/core', '@aws-lambda-powertools/logger', '@types/aws-lambda'],
