@@ -1,13 +1,18 @@
-import { Validations } from 'aws-cdk-lib';
 import type { IConstruct } from 'constructs';
 
+/** `Validations.ACKNOWLEDGED_RULES_METADATA_KEY`, a class that older versions of the CDK lack. */
+const METADATA_KEY = 'aws:cdk:acknowledged-rules';
+
+/** Tells cdk-nag why a construct breaks one of its rules. */
+export function acknowledge(construct: IConstruct, rule: string, reason: string): void {
+  construct.node.addMetadata(METADATA_KEY, { [rule]: reason });
+}
+
 /**
- * Tells cdk-nag why a role needs a wildcard. Writes the metadata itself, because `acknowledge` of
- * aws-cdk-lib 2.257 refuses ids with more than one `::`, which every ARN with a parameter has.
+ * Tells cdk-nag why a role needs a wildcard.
  *
  * @param finding as cdk-nag prints it, such as `Resource::*`
  */
 export function acknowledgeWildcard(role: IConstruct, finding: string, reason: string): void {
-  const id = `AwsSolutions-IAM5[${finding}]`;
-  role.node.addMetadata(Validations.ACKNOWLEDGED_RULES_METADATA_KEY, { [id]: reason });
+  acknowledge(role, `AwsSolutions-IAM5[${finding}]`, reason);
 }

@@ -80,6 +80,8 @@ interface Operation {
   readonly custom?: (input: Message, store: DynaliteStore) => string | undefined;
 }
 
+const INSTALL = 'npm install --save-dev dynalite@4.0.0';
+
 const OPERATIONS = [
   ...['GetItem', 'BatchGetItem', 'Query', 'Scan'],
   ...['PutItem', 'UpdateItem', 'DeleteItem', 'BatchWriteItem'],
@@ -110,10 +112,16 @@ const LEGACY_PARAMETERS = [
 /**
  * Opens the store in `directory`, or an empty one in memory.
  *
- * @throws HoldfastError `peer-missing` when dynalite is not installed
+ * @throws HoldfastError `peer-missing` when dynalite 4 is not installed
  */
 export async function openDynalite(directory: string | undefined): Promise<Dynalite> {
-  const [databases, validations] = [await load('db/index'), await load('validations/index')];
+  // Its private modules differ between major versions.
+  const { version } = await load('package.json');
+  if (!version.startsWith('4.')) {
+    const message = `the local table needs dynalite 4, not ${version}: ${INSTALL}`;
+    throw new HoldfastError('peer-missing', message);
+  }
+  const [databases, validations] = [await load('db/index.js'), await load('validations/index.js')];
   correctKeyOrder(databases);
   const operations = new Map<string, Operation>();
   for (const name of OPERATIONS) operations.set(name, await loadOperation(name));
@@ -199,17 +207,17 @@ function guardCallbacks(store: DynaliteStore, onCrash: (bug: unknown) => void): 
 
 async function loadOperation(name: string): Promise<Operation> {
   const file = name.charAt(0).toLowerCase() + name.slice(1);
-  const { types, custom } = await load(`validations/${file}`);
+  const { types, custom } = await load(`validations/${file}.js`);
   // dynalite's rule for the tables of a batch would refuse ARNs.
   const { keys, ...RequestItems } = types.RequestItems ?? {};
-  const run = await load(`actions/${file}`);
+  const run = await load(`actions/${file}.js`);
   return { run, types: keys === undefined ? types : { ...types, RequestItems }, custom };
 }
 
 /** Imports on demand, because dynalite is an optional peer that production programs don't need. */
 async function load(file: string) {
   try {
-    return requireWithRealTimers(`dynalite/${file}.js`);
+    return requireWithRealTimers(`dynalite/${file}`);
   } catch (cause) {
     const { code, message } = cause as { readonly code?: unknown; readonly message?: unknown };
     // dynalite itself must be missing, not one of its files or dependencies. The message differs
@@ -219,7 +227,7 @@ async function load(file: string) {
     if (!isAbsent) throw cause;
     throw new HoldfastError(
       'peer-missing',
-      'the local table runs on dynalite, an optional peer: npm install --save-dev dynalite@4.0.0',
+      `the local table runs on dynalite, an optional peer: ${INSTALL}`,
       { cause },
     );
   }

@@ -12,14 +12,14 @@ export interface Broker extends AsyncDisposable {
 const HOST = '127.0.0.1';
 
 /**
- * Starts a broker. Returns `undefined` if the optional peer `aedes` is not installed. Processes
+ * Starts a broker. Returns `undefined` if the optional peer `aedes` 1 is not installed. Processes
  * then find changes by polling.
  *
  * @throws HoldfastError `local-table-in-use` when the port is taken
  */
 export async function startBroker(port: number): Promise<Broker | undefined> {
   const library = await import('aedes').catch(() => undefined);
-  if (library === undefined) return undefined;
+  if (library?.Aedes?.createBroker === undefined) return undefined;
   const broker = await library.Aedes.createBroker();
   const close = () => new Promise<void>((resolve) => broker.close(() => resolve()));
   const server = createServer((socket) => broker.handle(socket)).listen(port, HOST);

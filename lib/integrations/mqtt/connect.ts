@@ -1,6 +1,7 @@
 import type { MqttClient } from 'mqtt';
 import type { Clock } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
+import { warn } from '../../util/warn.ts';
 
 /** Longest time until the broker accepts a connection. */
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -14,7 +15,7 @@ const REFUSED = 128;
  * because of a wrong signature, it closes the WebSocket without an error. So every early end is a
  * failure.
  *
- * @throws HoldfastError `peer-missing` without the package `mqtt`; Error if the connection fails
+ * @throws HoldfastError `peer-missing` without `mqtt` 5; Error if the connection fails
  */
 export async function connect(
   address: string,
@@ -74,9 +75,13 @@ export async function unsubscribeFrom(
 async function loadMqtt(): Promise<typeof import('mqtt')> {
   try {
     const module = await import('mqtt');
-    return module.default ?? module;
+    const mqtt = module.default ?? module;
+    if ('subscribeAsync' in mqtt.MqttClient.prototype) return mqtt;
+    throw new Error('the installed version is too old');
   } catch (cause) {
-    const message = 'hints over MQTT need the package mqtt: npm install mqtt@5';
+    const message = 'hints over MQTT need version 5 of the package mqtt: npm install mqtt@5';
+    // Connections are made in the background, where no caller would see the error.
+    warn('HOLDFAST_PEER_MISSING', message);
     throw new HoldfastError('peer-missing', message, { cause });
   }
 }

@@ -9,6 +9,7 @@ import { metrics, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import type { HoldMessage } from '../../hold/messages.ts';
 import type { RequestMessage } from '../../table/dynamo/request.ts';
 import { systemClock } from '../../util/clock.ts';
+import { HoldfastError } from '../../util/errors.ts';
 
 /**
  * Reports to OpenTelemetry what this process does: a span for each request to DynamoDB, and metrics
@@ -18,6 +19,7 @@ import { systemClock } from '../../util/clock.ts';
  * Metrics have no attribute with the name of the lock, because there may be millions of them.
  *
  * @returns a function that stops reporting
+ * @throws `peer-missing` if the installed API has no metrics
  * @example
  * ```ts
  * instrument();
@@ -25,6 +27,11 @@ import { systemClock } from '../../util/clock.ts';
  * ```
  */
 export function instrument(): () => void {
+  if (metrics === undefined) {
+    const message =
+      'holdfast/opentelemetry needs @opentelemetry/api 1.3 or newer: npm install @opentelemetry/api@1';
+    throw new HoldfastError('peer-missing', message);
+  }
   const onHold = holdMeter();
   const onRequest = requestTracer();
   subscribe('holdfast:hold', onHold);

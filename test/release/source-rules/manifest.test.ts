@@ -21,12 +21,15 @@ describe('the manifest', () => {
   });
 
   it('must mark peers as optional', () => {
-    const peerDependencies = { mqtt: '^5.0.0' };
+    const peerDependencies = { mqtt: '*' };
     const peerDependenciesMeta = { mqtt: { optional: true } };
     expect(checkManifest({ peerDependencies })).toEqual([
       'package.json:1 peer mqtt is not optional',
     ]);
     expect(checkManifest({ peerDependencies, peerDependenciesMeta })).toEqual([]);
+    expect(checkManifest({ peerDependencies: { mqtt: '^5.0.0' }, peerDependenciesMeta })).toEqual([
+      expect.stringContaining('can block an install'),
+    ]);
   });
 });
 

@@ -53,6 +53,12 @@ export function checkManifest(manifest: Manifest): Finding[] {
     ...Object.keys(manifest.peerDependencies ?? {})
       .filter((name) => name !== REQUIRED_PEER && optional[name]?.optional !== true)
       .map((name) => `package.json:1 peer ${name} is not optional`),
+    // npm refuses to install beside a version outside the range, even of an optional peer.
+    ...Object.entries(manifest.peerDependencies ?? {})
+      .filter(([name, range]) => name !== REQUIRED_PEER && range !== '*')
+      .map(
+        ([name]) => `package.json:1 peer ${name} can block an install: check it when it is used`,
+      ),
   ];
 }
 
