@@ -9,6 +9,7 @@ import type { RetryingClient } from '../table/retrying-client.ts';
 import { HoldfastError } from '../util/errors.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { type HeadPoller, headPoller } from '../watch/head-poller.ts';
+import { DocumentCall } from './document-call.ts';
 import { Recent } from './recent.ts';
 import { Retention } from './retention.ts';
 import { isUnderWay } from './rollout.ts';
@@ -28,7 +29,6 @@ import {
   versionOf,
   writeVersion,
 } from './rows.ts';
-import { Steps } from './steps.ts';
 
 /** Rows to read when looking for one version. Publishers that lost a race may have left some. */
 const FEW = 10;
@@ -111,10 +111,10 @@ export class Chain {
   call<Result>(
     kind: 'read' | 'write' | 'wait',
     options: WaitOptions | undefined,
-    body: (steps: Steps) => Promise<Result>,
+    body: (call: DocumentCall) => Promise<Result>,
   ): Promise<Result> {
     return this.runtime.call({ kind, name: this.title }, options, (call) =>
-      body(new Steps(this, call)),
+      body(new DocumentCall(this, call)),
     );
   }
 
@@ -123,12 +123,12 @@ export class Chain {
     kind: 'write' | 'wait',
     writer: Copy,
     options: WaitOptions,
-    body: (steps: Steps) => Promise<Result>,
+    body: (call: DocumentCall) => Promise<Result>,
   ): Promise<Result> {
-    return this.call(kind, options, async (steps) => {
-      const result = await body(steps);
+    return this.call(kind, options, async (call) => {
+      const result = await body(call);
       // The change is made, so a slow schema must not turn it into a timeout.
-      await steps.call.untimed(this.showOwnWrite(writer, steps));
+      await call.untimed(this.showOwnWrite(writer, call));
       return result;
     });
   }

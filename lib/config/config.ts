@@ -118,9 +118,9 @@ export class Config<Output, Input = Output> {
     this.rollout = new RolloutControl(chain, this.#replica);
     this.reader = new Reader(this.#replica, options.fallback);
     this.#replica.listen(() => {
-      const { failed, refused } = this.#replica;
+      const { failed, rejectedForAnyUnit: rejected } = this.#replica;
       if (failed !== undefined) return;
-      if (refused !== undefined) this.rollout.abortRejectedSoon(refused);
+      if (rejected !== undefined) this.rollout.abortRejectedSoon(rejected);
       if (options.report === true) chain.runtime.track(report(withVeto(this.#replica)));
     });
   }
@@ -223,8 +223,8 @@ export class Config<Output, Input = Output> {
    */
   async publish(value: Input, options: AnyPublishOptions = {}): Promise<Publication> {
     checkPublishOptions(options);
-    return this.#chain.change('wait', this.#replica, options, async (steps) =>
-      publish(this.#chain, await steps.call.untimed(this.#draftOf(value, options)), steps),
+    return this.#chain.change('wait', this.#replica, options, async (call) =>
+      publish(this.#chain, await call.untimed(this.#draftOf(value, options)), call),
     );
   }
 
@@ -260,15 +260,15 @@ export class Config<Output, Input = Output> {
   ): Promise<Publication> {
     const chain = this.#chain;
     checkPublishOptions(options);
-    return chain.change('wait', this.#replica, options, (steps) =>
-      repeatOnConflict(chain, steps, async () => {
-        const head = await chain.freshHead(steps);
-        const { version, document } = await chain.load(head, standing, steps);
+    return chain.change('wait', this.#replica, options, (call) =>
+      repeatOnConflict(chain, call, async () => {
+        const head = await chain.freshHead(call);
+        const { version, document } = await chain.load(head, standing, call);
         const value = document === undefined ? undefined : (JSON.parse(document) as Input);
-        steps.call.signal.throwIfAborted();
+        call.signal.throwIfAborted();
         const makeDraft = async () => this.#draftOf(await change(value), options);
-        const draft = await steps.call.untimed(makeDraft());
-        return publish(chain, { ...draft, expectedVersion: version }, steps);
+        const draft = await call.untimed(makeDraft());
+        return publish(chain, { ...draft, expectedVersion: version }, call);
       }),
     );
   }
@@ -281,8 +281,8 @@ export class Config<Output, Input = Output> {
    */
   async delete(options: Omit<PublishOptions, 'rollout'> = {}): Promise<Publication> {
     checkPublishOptions(options);
-    return this.#chain.change('wait', this.#replica, options, (steps) =>
-      publish(this.#chain, this.#draft({}, options), steps),
+    return this.#chain.change('wait', this.#replica, options, (call) =>
+      publish(this.#chain, this.#draft({}, options), call),
     );
   }
 
@@ -299,14 +299,14 @@ export class Config<Output, Input = Output> {
   ): Promise<Publication> {
     const { to, ...rest } = options;
     checkPublishOptions(options, 'to');
-    return this.#chain.change('wait', this.#replica, options, async (steps) => {
-      const head = await this.#chain.freshHead(steps);
-      const target = to ?? (await this.rollbackTarget(head, steps));
-      const { version: repeats, document } = await this.#find(target, head, steps);
-      if (document !== undefined) await steps.call.untimed(this.#check(document));
+    return this.#chain.change('wait', this.#replica, options, async (call) => {
+      const head = await this.#chain.freshHead(call);
+      const target = to ?? (await this.rollbackTarget(head, call));
+      const { version: repeats, document } = await this.#find(target, head, call);
+      if (document !== undefined) await call.untimed(this.#check(document));
       const expectedVersion = options.expectedVersion ?? standing(head).version;
       const draft = this.#draft({ document, repeats }, { ...rest, expectedVersion });
-      return publish(this.#chain, draft, steps);
+      return publish(this.#chain, draft, call);
     });
   }
 
@@ -343,7 +343,7 @@ export class Config<Output, Input = Output> {
     checkWait(options, 'limit');
     const { limit = 20 } = options;
     checkNumber('limit', limit, 1, 100_000, true);
-    return this.#chain.call('read', options, (steps) => this.#history(limit, steps));
+    return this.#chain.call('read', options, (call) => this.#history(limit, call));
   }
 
   async #history(limit: number, sender: Sender): Promise<readonly HistoryEntry[]> {
@@ -370,10 +370,10 @@ export class Config<Output, Input = Output> {
    */
   async diff(before: number, after: number, options?: WaitOptions): Promise<readonly Difference[]> {
     warnUnknown('diff()', options, WAIT_OPTIONS);
-    return this.#chain.call('read', options, async (steps) => {
-      const head = await this.#chain.freshHead(steps);
+    return this.#chain.call('read', options, async (call) => {
+      const head = await this.#chain.freshHead(call);
       const both = [before, after].map((version) =>
-        version === 0 ? NOTHING : this.#find(version, head, steps),
+        version === 0 ? NOTHING : this.#find(version, head, call),
       );
       const [left, right] = (await Promise.all(both)) as [Version, Version];
       return differencesOf(documentOf(left), documentOf(right));
@@ -408,7 +408,7 @@ export class Config<Output, Input = Output> {
    */
   readers(options?: WaitOptions): Promise<readonly ReaderReport[]> {
     warnUnknown('readers()', options, WAIT_OPTIONS);
-    return this.#chain.call('read', options, (steps) => readReports(this.#chain, steps));
+    return this.#chain.call('read', options, (call) => readReports(this.#chain, call));
   }
 
   /**

@@ -3,13 +3,13 @@ import { outlast } from '../table/outlast.ts';
 import { deriveAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import type { Chain } from './chain.ts';
+import { DocumentCall } from './document-call.ts';
 import { Lineage } from './lineage.ts';
 import type { ConvergedOptions } from './options.ts';
 import { readReports } from './reports.ts';
 import { percentAt, standing, versionFor } from './rollout.ts';
 import type { RolloutState } from './rollout-machine.ts';
 import type { Head, ReaderReport } from './rows.ts';
-import { Steps } from './steps.ts';
 
 /** Result of {@link Config.converged}. */
 export interface Convergence {
@@ -44,7 +44,7 @@ export async function awaitConvergence(chain: Chain, options: ConvergedOptions):
   const { client } = chain.runtime;
   const wait = { timeoutMs: options.timeoutMs ?? 60_000, signal: options.signal };
   const call = chain.runtime.openCall({ kind: 'wait', name: chain.title }, wait);
-  const steps = new Steps(chain, call);
+  const sender = new DocumentCall(chain, call);
   const persist = <Result>(read: () => Promise<Result>) => {
     const retries = deriveAbort(call.signal);
     const step = () =>
@@ -56,9 +56,9 @@ export async function awaitConvergence(chain: Chain, options: ConvergedOptions):
   };
   let last: Observed | undefined;
   const observe = async () => {
-    const readHead = () => chain.freshHead(steps);
+    const readHead = () => chain.freshHead(sender);
     const version = options.version ?? awaitedVersion(await persist(readHead), client.label);
-    const look = observer(chain, version, options, steps);
+    const look = observer(chain, version, options, sender);
     while (true) {
       last = { version, result: await persist(look) };
       if (last.result.outcome !== 'timeout' || call.leftMs === 0) return last;
@@ -81,18 +81,18 @@ function awaitedVersion(head: Head, label: string): number {
 }
 
 /** Returns a function that reads what the result would be if the time were up. */
-function observer(chain: Chain, version: number, options: ConvergedOptions, steps: Steps) {
+function observer(chain: Chain, version: number, options: ConvergedOptions, sender: DocumentCall) {
   const { quorum = 1, readersMin = 1, failOnReject = true, silentAfterMs } = options;
   const lineage = new Lineage(chain, version);
   const findSilent =
     silentAfterMs === undefined ? undefined : silenceDetector(chain, lineage, silentAfterMs);
   return async (): Promise<Convergence> => {
-    const reports = await readReports(chain, steps);
+    const reports = await readReports(chain, sender);
     // Read after the reports, so that it shows any abort that has made a process replace its own.
-    const head = await chain.freshHead(steps);
-    await lineage.follow(head, steps);
+    const head = await chain.freshHead(sender);
+    await lineage.follow(head, sender);
     const rollout =
-      version < head.version ? lineage.outcome : await chain.rolloutOf(version, head, steps);
+      version < head.version ? lineage.outcome : await chain.rolloutOf(version, head, sender);
     const about = reports.filter((report) => report.version === version);
     const applied = reports.filter((report) => hasReached(report, lineage, head)).length;
     const rejected = rejections(about, version, rollout);

@@ -85,8 +85,8 @@ export async function acknowledgeVersion(
 
 /** Keeps the next poll from reporting a version as applied after the program has rejected it. */
 export function withVeto(replica: Replica<unknown>): Reported {
-  const { applied, refused, chain } = replica;
+  const { applied, rejectedForAnyUnit, chain } = replica;
   const veto = vetoesOf(replica).get(replica);
   const isVetoed = veto?.version === applied?.version;
-  return { applied, chain, rejected: refused ?? (isVetoed ? veto : undefined) };
+  return { applied, chain, rejected: rejectedForAnyUnit ?? (isVetoed ? veto : undefined) };
 }

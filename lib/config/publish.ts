@@ -1,6 +1,7 @@
 import type { JoiningStep } from '../table/joining.ts';
 import { HoldfastError, isHoldfastError } from '../util/errors.ts';
 import type { Chain, Copy } from './chain.ts';
+import type { DocumentCall } from './document-call.ts';
 import { isUnderWay, standing } from './rollout.ts';
 import { finalOutcome } from './rollout-machine.ts';
 import {
@@ -12,7 +13,6 @@ import {
   type Version,
   writeVersion,
 } from './rows.ts';
-import type { Steps } from './steps.ts';
 
 /** Result of publishing. */
 export interface Publication {
@@ -62,9 +62,9 @@ const HEAD_AGE_MAX_MS = 60_000;
  * Publishes the draft as the next version. That takes two writes if the head is known and no other
  * process publishes. Returns only when the chain proves that the version was published.
  */
-export function publish(chain: Chain, draft: Draft, steps: Steps): Promise<Publication> {
-  return steps.inTurn(chain.publications, () => {
-    const publication = publishNow(chain, draft, steps);
+export function publish(chain: Chain, draft: Draft, call: DocumentCall): Promise<Publication> {
+  return call.inTurn(chain.publications, () => {
+    const publication = publishNow(chain, draft, call);
     chain.runtime.track(publication);
     return publication;
   });
@@ -77,7 +77,7 @@ export function publish(chain: Chain, draft: Draft, steps: Steps): Promise<Publi
  */
 export async function repeatOnConflict(
   chain: Chain,
-  steps: Steps,
+  call: DocumentCall,
   attempt: () => Promise<Publication>,
 ): Promise<Publication> {
   const tryOnce = () =>
@@ -87,22 +87,22 @@ export async function repeatOnConflict(
     });
   const first = await tryOnce();
   if (first !== undefined) return first;
-  await steps.pauseAfterRace();
-  return steps.inTurn(chain.updates, async () => {
+  await call.pauseAfterRace();
+  return call.inTurn(chain.updates, async () => {
     while (true) {
       const publication = await tryOnce();
       if (publication !== undefined) return publication;
-      await steps.pauseAfterRace();
+      await call.pauseAfterRace();
     }
   });
 }
 
-async function publishNow(chain: Chain, draft: Draft, steps: Steps): Promise<Publication> {
-  let head = await knownHead(chain, steps);
+async function publishNow(chain: Chain, draft: Draft, call: DocumentCall): Promise<Publication> {
+  let head = await knownHead(chain, call);
   while (true) {
     if (objectionTo(chain, draft, head) !== undefined) {
       // The remembered head may be outdated, so check again before refusing the draft.
-      head = await chain.freshHead(steps);
+      head = await chain.freshHead(call);
       const objection = objectionTo(chain, draft, head);
       if (objection !== undefined) throw objection;
     }
@@ -110,19 +110,19 @@ async function publishNow(chain: Chain, draft: Draft, steps: Steps): Promise<Pub
     // Both run beside the write of the version, so that publishing takes no longer for them.
     const keep = chain.retention.dueAfter(next.version, draft.versions);
     await Promise.all([
-      chain.write(next.version, steps),
-      chain.retention.store(next.version, draft.versions, steps),
+      chain.write(next.version, call),
+      chain.retention.store(next.version, draft.versions, call),
     ]);
-    head = await chain.moveHead(head, next.head, steps);
+    head = await chain.moveHead(head, next.head, call);
     if (await isPublished(chain, next.version, head)) {
-      await steps.call.untimed(compactIfDue(chain, head, keep));
+      await call.untimed(compactIfDue(chain, head, keep));
       return { version: next.version.version };
     }
     // Compaction would remove the row too, but until then every query of the history reads it.
     await chain.remove(next.version);
     if (draft.expectedVersion !== undefined) continue;
-    await steps.pauseAfterRace();
-    head = await chain.freshHead(steps);
+    await call.pauseAfterRace();
+    head = await chain.freshHead(call);
   }
 }
 
@@ -162,11 +162,11 @@ export function publicationOf(chain: Chain, draft: Draft, writer: Copy): Joining
   };
 }
 
-async function knownHead(chain: Chain, steps: Steps): Promise<Head> {
+async function knownHead(chain: Chain, call: DocumentCall): Promise<Head> {
   const { poller, runtime } = chain;
-  const { state } = await steps.send(() => poller.recent(HEAD_AGE_MAX_MS));
+  const { state } = await call.send(() => poller.recent(HEAD_AGE_MAX_MS));
   // A rollout also needs the table's time. If that is unknown, another read tells it.
-  return runtime.client.time.known() === undefined ? chain.freshHead(steps) : state.head;
+  return runtime.client.time.known() === undefined ? chain.freshHead(call) : state.head;
 }
 
 /** The reason why the draft can't follow this head, if there is one. */

@@ -6,7 +6,7 @@ import { warn } from '../util/warn.ts';
 import { ageOf } from '../watch/freshness.ts';
 import { frozenCopy } from './document.ts';
 import type { GetOptions } from './options.ts';
-import type { Choice, Refresh, Replica } from './replica.ts';
+import type { Accepted, Refresh, Replica } from './replica.ts';
 
 /** A version that is due, but that the schema of this process refuses. */
 export interface Rejection {
@@ -54,6 +54,12 @@ export interface ConfigStatus {
   readonly rejected: Rejection | undefined;
 }
 
+/** The versions for a unit or for this process, which may have read none yet. */
+interface MaybeChoice<Output> {
+  readonly applied: Accepted<Output> | undefined;
+  readonly rejected?: Rejection | undefined;
+}
+
 /** Hints make polls rarer. One that is later than this means that the process was paused. */
 const POLL_LATE_MS = 40_000;
 
@@ -89,11 +95,11 @@ export class Reader<Output> {
       const message = `${title}: \`current\` is out of date; call get() in each invocation`;
       warn('HOLDFAST_CONFIG_NOT_REFRESHED', message);
     }
-    return this.#valueOf(replica);
+    return this.#valueOf(this.#ownChoice);
   }
 
   get status(): ConfigStatus {
-    const { applied, ageMs, failed, rejected } = this.replica;
+    const { applied, ageMs, failed, rejectedHere: rejected } = this.replica;
     const isFallback = applied?.value === undefined;
     return { isFallback, ageMs, error: failed?.error, rejected: rejected && rejectionOf(rejected) };
   }
@@ -106,7 +112,7 @@ export class Reader<Output> {
       options,
     );
     const { newestVersion, ageMs } = replica;
-    return { ...this.#readingOf(replica), newestVersion, stale: !isFresh, ageMs };
+    return { ...this.#readingOf(this.#ownChoice), newestVersion, stale: !isFresh, ageMs };
   }
 
   /**
@@ -137,7 +143,7 @@ export class Reader<Output> {
     }
     const choice = unit === undefined ? undefined : replica.choiceFor(unit);
     const isStale = isCutShort || replica.failed !== undefined;
-    return { ...this.#readingOf(choice ?? replica), ...(isStale && { stale: true }) };
+    return { ...this.#readingOf(choice ?? this.#ownChoice), ...(isStale && { stale: true }) };
   }
 
   /** Returns false if the table can't be read but there is a value to use anyway. */
@@ -166,13 +172,17 @@ export class Reader<Output> {
     );
   }
 
-  #readingOf(choice: Choice<Output> | Replica<Output>): UnitReading<Output> {
+  get #ownChoice(): MaybeChoice<Output> {
+    return { applied: this.replica.applied, rejected: this.replica.rejectedHere };
+  }
+
+  #readingOf(choice: MaybeChoice<Output>): UnitReading<Output> {
     const { applied, rejected } = choice;
     const reading = { value: this.#valueOf(choice), version: applied?.version ?? 0 };
     return rejected === undefined ? reading : { ...reading, rejected: rejectionOf(rejected) };
   }
 
-  #valueOf({ applied, rejected }: Choice<Output> | Replica<Output>): Output {
+  #valueOf({ applied, rejected }: MaybeChoice<Output>): Output {
     // `null` is a document.
     const value = applied?.value === undefined ? this.#fallback : applied.value;
     if (value !== undefined) return value;

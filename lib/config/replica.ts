@@ -17,11 +17,11 @@ import { JITTER_MAX } from '../watch/decide.ts';
 import { ageOf } from '../watch/freshness.ts';
 import type { PollResult } from '../watch/head-poller.ts';
 import type { Chain, Copy, Sender } from './chain.ts';
+import type { DocumentCall } from './document-call.ts';
 import { type ConfigOptions, DEFAULT_POLL_MS } from './options.ts';
 import { Recent } from './recent.ts';
 import { percentAt, percentToServe, predecessorOf, standing, versionFor } from './rollout.ts';
 import type { Head, Version, VersionRef } from './rows.ts';
-import type { Steps } from './steps.ts';
 
 /** A version that the schema of this process accepts. */
 export interface Accepted<Output> extends VersionRef {
@@ -108,13 +108,13 @@ export class Replica<Output> implements Copy {
   }
 
   /** The version that this process should run but can't, because its schema refuses it. */
-  get rejected(): Rejected | undefined {
+  get rejectedHere(): Rejected | undefined {
     return this.#view?.rejected;
   }
 
   /** A version that the schema refuses, whether it is due for this process or for other units. */
-  get refused(): Rejected | undefined {
-    return this.#view?.sides.get(this.#view.head.id)?.rejected ?? this.rejected;
+  get rejectedForAnyUnit(): Rejected | undefined {
+    return this.#view?.sides.get(this.#view.head.id)?.rejected ?? this.rejectedHere;
   }
 
   /** Time since the table confirmed {@link applied}, freezes included. */
@@ -178,7 +178,7 @@ export class Replica<Output> implements Copy {
     const isAtHand = head !== undefined && head === this.#view?.head && head.rollout === undefined;
     if (isAtHand && options?.signal?.aborted !== true) return this.#apply();
     try {
-      await this.chain.call('read', options, (steps) => this.#fetch({ maxAgeMs, retries }, steps));
+      await this.chain.call('read', options, (call) => this.#fetch({ maxAgeMs, retries }, call));
     } catch (error) {
       // A caller's own timeout or signal says nothing about the table.
       const isOwn = options?.signal?.aborted || options?.timeoutMs !== undefined;
@@ -187,9 +187,9 @@ export class Replica<Output> implements Copy {
     }
   }
 
-  async #fetch({ maxAgeMs, retries }: Refresh, steps: Steps): Promise<void> {
+  async #fetch({ maxAgeMs, retries }: Refresh, call: DocumentCall): Promise<void> {
     const { title, runtime } = this.chain;
-    const { signal, timeoutMs } = steps.call;
+    const { signal, timeoutMs } = call;
     let throttling: RetryLoop | undefined;
     while (true) {
       try {
@@ -197,9 +197,9 @@ export class Replica<Output> implements Copy {
         if (sight.kind === 'failed') {
           signal.throwIfAborted();
           if (!retries) throw errorOf(title, sight.failure);
-          await this.chain.freshHead(steps);
+          await this.chain.freshHead(call);
         }
-        return await this.#apply(steps);
+        return await this.#apply(call);
       } catch (error) {
         const failure = failureOf(error);
         // Throttling is no outage. Many processes are starting, and each gets its turn.

@@ -154,12 +154,12 @@ export class RolloutControl {
   ): Promise<RolloutStatus | undefined> {
     checkWait(options, 'version');
     checkNumber('version', options.version, 0, Number.MAX_SAFE_INTEGER, true);
-    return this.#chain.call('read', options, async (steps) => {
-      const head = await this.#chain.freshHead(steps);
+    return this.#chain.call('read', options, async (call) => {
+      const head = await this.#chain.freshHead(call);
       const { version: to = head.version } = options;
       if (to === 0) return undefined;
-      const from = await this.#oldVersion(to, head, steps);
-      const state = await this.#chain.rolloutOf(to, head, steps);
+      const from = await this.#oldVersion(to, head, call);
+      const state = await this.#chain.rolloutOf(to, head, call);
       return state && { ...state, from, to };
     });
   }
@@ -228,8 +228,8 @@ export class RolloutControl {
     checkWait(options, 'expectedVersion', 'note');
     const { expectedVersion: version, note } = options;
     if (note !== undefined) checkLength('note', note, NOTE_LENGTH_MAX);
-    return this.#chain.change('write', this.#copy, options, (steps) =>
-      this.#change({ order, cause: 'request', note }, { version }, steps),
+    return this.#chain.change('write', this.#copy, options, (call) =>
+      this.#change({ order, cause: 'request', note }, { version }, call),
     );
   }
 

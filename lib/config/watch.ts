@@ -80,7 +80,7 @@ export async function* watchLatest<Output>(
   for await (const end of polls(replica, signal)) {
     await raceAbort(replica.applyPoll(), end).catch(() => undefined);
     if (end.aborted) return;
-    const { applied, rejected } = replica;
+    const { applied, rejectedHere: rejected } = replica;
     if (applied !== undefined && applied.id !== told?.id) {
       const before = told;
       told = applied;
@@ -143,7 +143,7 @@ async function* polls(
   try {
     if (end.signal.aborted) return;
     const firstRead = awaitFirstResponse(runtime.client, end.signal, () =>
-      chain.call('read', { signal: end.signal }, (steps) => chain.freshHead(steps)),
+      chain.call('read', { signal: end.signal }, (call) => chain.freshHead(call)),
     );
     await firstRead.catch((error) => end.signal.aborted || ignorePassing(chain, error));
     const following = { pollMs: intervalMs, signal: end.signal, keepsProcessAlive: true };

@@ -11,8 +11,8 @@ import { HoldfastError } from '../util/errors.ts';
 const BACKOFF = { firstMs: 40, longestMs: 1_000 };
 
 /** The requests and turns of one call of a document, which may have to wait for other publishers. */
-export class Steps {
-  readonly call: Call;
+export class DocumentCall {
+  readonly #call: Call;
   readonly #title: string;
   readonly #table: RetryingClient;
   readonly #races: RetryLoop;
@@ -21,15 +21,28 @@ export class Steps {
     { runtime, title }: { readonly runtime: Runtime; readonly title: string },
     call: Call,
   ) {
-    this.call = call;
+    this.#call = call;
     this.#title = title;
     this.#table = runtime.retrying(title, { outageMaxMs: OUTAGE_MAX_MS.try, signal: call.signal });
     this.#races = this.#table.loop();
   }
 
+  get signal(): AbortSignal {
+    return this.#call.signal;
+  }
+
+  get timeoutMs(): number {
+    return this.#call.timeoutMs;
+  }
+
+  /** See {@link Call.untimed}. */
+  untimed<Result>(step: Promise<Result>): Promise<Result> {
+    return this.#call.untimed(step);
+  }
+
   /** Runs `work` after the earlier calls in a queue, or never if the caller has given up by then. */
   inTurn<Result>(queue: SharedCalls, work: () => Promise<Result>): Promise<Result> {
-    const { call } = this;
+    const call = this.#call;
     // Work that has started reports its own outcome, so only the wait for the turn can end here.
     const caller = { waitSignal: call.expired, outageMaxMs: OUTAGE_MAX_MS.try };
     let hasStarted = false;
@@ -47,8 +60,8 @@ export class Steps {
   async send<Reply extends object>(request: () => Promise<Reply>): Promise<Responded<Reply>> {
     let failure: Failure | undefined;
     const giveUpIfLate = () => {
-      if (failure === undefined || this.call.leftMs > 0) return;
-      throw this.call.signal.reason ?? errorOf(this.#title, failure);
+      if (failure === undefined || this.#call.leftMs > 0) return;
+      throw this.#call.signal.reason ?? errorOf(this.#title, failure);
     };
     const reply = await this.#table.send(async () => {
       giveUpIfLate();
@@ -58,13 +71,13 @@ export class Steps {
       return reply;
     });
     // A publication takes several requests, and even the shortest timeout gets all of them.
-    this.call.prolong();
+    this.#call.prolong();
     return reply;
   }
 
   /** Waits after losing a race to another publisher. Throws if the time is up. */
   async pauseAfterRace(): Promise<void> {
-    const { leftMs, signal } = this.call;
+    const { leftMs, signal } = this.#call;
     const longestMs = Math.min(BACKOFF.longestMs, leftMs);
     const hasPaused = leftMs > 0 && (await this.#races.pause({ ...BACKOFF, longestMs }));
     signal.throwIfAborted();
