@@ -25,7 +25,7 @@ const FIELD_DEPTH = CAUSES_MAX + 3;
 export function describeError(thrown: unknown, causesMax = CAUSES_MAX): StoredError {
   try {
     const isError = thrown instanceof Error || hasTag(thrown, 'Error');
-    const error = isError ? (thrown as Error) : new Error(String(thrown));
+    const error = isError ? (thrown as Error) : errorLike(thrown);
     // Some errors have an object as their message.
     const [name = '', message = ''] = [error.name, error.message].map(shorten);
     const code = storableCode((thrown as { readonly code?: unknown } | undefined)?.code);
@@ -46,6 +46,13 @@ export function restoreError({ name, message, code, fields, cause }: StoredError
   const options = cause && { cause: restoreError(cause) };
   const error = new HoldfastError(code as HoldfastErrorCode, message, options);
   return Object.assign(error, fields, { name });
+}
+
+/** Some clients throw plain objects with the fields of an error. */
+function errorLike(thrown: unknown): Error {
+  const { name, message } = Object(thrown) as Record<string, unknown>;
+  if (typeof message !== 'string') return { name: 'Error', message: String(thrown) };
+  return { name: typeof name === 'string' ? name : 'Error', message };
 }
 
 function shorten(text: unknown): string {
