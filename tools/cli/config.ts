@@ -142,7 +142,10 @@ export async function rollback(
   // Fails if the document doesn't exist.
   await newestOf(document);
   const to = version ?? (await document.rollbackTarget());
-  if (to === 0) throw new HoldfastError('version-missing', `${title(name)} has no older version`);
+  if (to === 0) {
+    const advice = 'To return its readers to their fallback, use `holdfast config delete`';
+    throw new HoldfastError('version-missing', `${title(name)} has no older version. ${advice}`);
+  }
   if (isSure) return published(await document.rollback({ to }));
   const { version: shown } = await baseOf(holdfast, name);
   console.error((await differences(document, shown, to)).text);

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { tolerateClosedPipes } from './output.ts';
 import { runProgram } from './program.ts';
-import { reportError } from './report-error.ts';
+import { reportError, reportWarning } from './report-error.ts';
 import { endWithNpm } from './signals.ts';
 
 /** The command line, `npx holdfast`. `docs/command-line.md` has examples. */
@@ -11,8 +11,7 @@ const { version } = JSON.parse(
   readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'),
 ) as { readonly version: string };
 
-// Hides the SDK's warnings about Node versions, which are meant for developers.
-process.removeAllListeners('warning');
+process.removeAllListeners('warning').on('warning', reportWarning);
 tolerateClosedPipes();
 endWithNpm();
 try {

@@ -22,6 +22,11 @@ const ADVICE: Partial<Record<HoldfastErrorCode, string>> = {
   'store-unavailable': '`npx holdfast doctor` helps to find the reason.',
 };
 
+/** Prints Holdfast's own warnings. Those of the SDK, as about Node versions, are for developers. */
+export function reportWarning({ name, message }: Error): void {
+  if (name === 'HoldfastWarning') console.error(`holdfast: warning: ${escaped(message)}`);
+}
+
 /** Prints an error and returns the exit code. */
 export function reportError(error: unknown): number {
   // commander has printed it already. `--help` also ends this way, with exit code 0.

@@ -82,7 +82,9 @@ test('a document begins in the editor, and its first version can be compared', a
   expect(await edit(holdfast, 'new')).toMatchObject({ data: { version: 1 } });
   vi.unstubAllEnvs();
   expect((await diff(holdfast, 'new', newest)).text).toBe('+ the document: {"a":"\\u009b"}');
-  await expect(rollback(holdfast, 'new', undefined, true)).rejects.toThrow('no older version');
+  await expect(rollback(holdfast, 'new', undefined, true)).rejects.toThrow(
+    /no older version.*config delete/,
+  );
   expect((await get(holdfast, 'new')).text).toBe('{\n  "a": "\\u009b"\n}');
 });
 
