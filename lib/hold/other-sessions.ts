@@ -1,5 +1,5 @@
 import type { TableClient } from '../table/client.ts';
-import type { Failure } from '../table/engine.ts';
+import type { Failure, Sight } from '../table/engine.ts';
 import { NO_TIME } from '../table/retry-loop.ts';
 import { thinOut } from '../util/thin-out.ts';
 import type { SessionSight } from './decide.ts';
@@ -24,17 +24,38 @@ export class OtherSessions {
 
   /** Ends a session if it has expired. Returns the failure if the table did not respond. */
   expire(id: string): Promise<Failure | undefined> {
-    const expiring =
-      this.#expiring.get(id) ?? this.#expire(id).finally(() => this.#expiring.delete(id));
+    return this.#expiring.get(id) ?? this.#share(id, this.#expire(id));
+  }
+
+  /** Like {@link expire}, with one request for every 100 sessions that are alive. */
+  async expireAll(ids: readonly string[]): Promise<void> {
+    const client = this.#client;
+    const unasked = [...new Set(ids)].filter((id) => !this.#expiring.has(id));
+    if (unasked.length > 1) {
+      const addresses = unasked.map((id) => client.sessionAddressOf(id));
+      const reading = client.readTogether(addresses, false);
+      for (const [at, id] of unasked.entries()) {
+        void this.#share(
+          id,
+          reading.then((sights) => this.#expire(id, sights[at])),
+        );
+      }
+    }
+    await Promise.all(ids.map((id) => this.expire(id)));
+  }
+
+  #share(id: string, work: Promise<Failure | undefined>): Promise<Failure | undefined> {
+    const expiring = work.finally(() => this.#expiring.delete(id));
     this.#expiring.set(id, expiring);
     return expiring;
   }
 
-  async #expire(id: string): Promise<Failure | undefined> {
+  /** @param sight the row from a batch, which DynamoDB may have left unprocessed */
+  async #expire(id: string, sight?: Sight): Promise<Failure | undefined> {
     const { time } = this.#client;
     const address = this.#client.sessionAddressOf(id);
     // A read is cheap, and nearly always shows that the session is alive.
-    const seen = await this.#client.read(address, false, sessionRowOf);
+    const seen = parseSight(sight) ?? (await this.#client.read(address, false, sessionRowOf));
     if ('failure' in seen) return seen.failure;
     if (this.#note(id, seen.row)) return undefined;
     // An outdated read does no harm: the write checks again that the session has expired.
@@ -75,5 +96,15 @@ export class OtherSessions {
     }
     this.#known.set(id, { kind: 'alive', expiresAt });
     return expiresAt > this.#client.time.now().earliest;
+  }
+}
+
+/** Returns `undefined` if the row needs a read of its own, which also reports an invalid row. */
+function parseSight(sight: Sight | undefined): { row: SessionRow | undefined } | undefined {
+  if (sight === undefined || sight.kind === 'failed') return undefined;
+  try {
+    return { row: sight.kind === 'found' ? sessionRowOf(sight.item) : undefined };
+  } catch {
+    return undefined;
   }
 }

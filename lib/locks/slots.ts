@@ -1,5 +1,4 @@
 import { findDead } from '../hold/decide.ts';
-import { READS_AT_ONCE } from '../hold/held-row.ts';
 import { Hold, type HoldParts } from '../hold/hold.ts';
 import { type Row, rowOf } from '../hold/rows.ts';
 import type { AcquireOptions } from '../holdable/holdable.ts';
@@ -75,6 +74,8 @@ const READS_MAX = 4;
 const RACE = { backoff: { firstMs: 10, longestMs: 4_000 }, outageMaxMs: OUTAGE_MAX_MS.wait };
 /** Slots that differ only in this many last digits are queried together after a lost race. */
 const BLOCK_DIGITS = 2;
+/** As many as DynamoDB reads with one request. */
+const SESSIONS_AT_ONCE = 100;
 
 /**
  * Small numbers, each of which belongs to one process at a time: shards, ports or worker numbers.
@@ -240,11 +241,14 @@ export class Slots {
     const numbers = Array.from({ length: this.size }, (_, number) => number);
     const isFree = (number: number) => this.#isFree(rows.get(number));
     const taken = numbers.slice(0, numbers.find(isFree));
-    // Some holders may have died with their session. Checking that costs a read for each session.
-    for (let from = 0; from < taken.length; from += READS_AT_ONCE) {
+    // Some holders may have died with their session.
+    for (let from = 0; from < taken.length; from += SESSIONS_AT_ONCE) {
       signal.throwIfAborted();
-      const some = taken.slice(from, from + READS_AT_ONCE);
-      await Promise.all(some.map((number) => held.findDead(rows.get(number) as Row)));
+      const some = taken.slice(from, from + SESSIONS_AT_ONCE);
+      const { known, others } = held;
+      await others.expireAll(
+        some.flatMap((number) => findDead(rows.get(number) as Row, known).suspects),
+      );
       if (some.some(isFree)) break;
     }
     return numbers.filter(isFree);

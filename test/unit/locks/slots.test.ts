@@ -26,6 +26,18 @@ describe('slots', () => {
     expect(a.sent).toEqual(['query', 'taken']);
   });
 
+  test('read the sessions of smaller numbers with one request, which callers share', async () => {
+    const stage = new HoldStage();
+    for (const label of ['a', 'b', 'c', 'd'])
+      await stage.run(slotsOf(stage.process(label), 8).acquire());
+    await stage.advance(30_000);
+    const late = stage.process('late');
+    const taken = await stage.run(Promise.all([1, 2].map(() => slotsOf(late, 8).acquire())));
+    expect(taken.map(({ number }) => number)).toEqual([4, 5]);
+    // A query and a write for each caller, and the batch.
+    expect(late.sent).toHaveLength(5);
+  });
+
   test('name all holders if none is free', async () => {
     const stage = new HoldStage();
     const [a, b, c] = [stage.process('a'), stage.process('b'), stage.process('c')];
