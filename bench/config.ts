@@ -9,6 +9,7 @@
  * Exits with 1 if a target is missed; with --quick, only if a count is wrong.
  */
 import { runBenchmark } from './common/run-benchmark.ts';
+import { cachedReads } from './config/cached-reads.ts';
 import { firstGet, secondConnection } from './config/first-get.ts';
 import { runReader } from './config/reader.ts';
 import { costs, hints, publishers, spread, versions } from './config/sections.ts';
@@ -16,6 +17,15 @@ import { costs, hints, publishers, spread, versions } from './config/sections.ts
 const [, , role, work] = process.argv;
 if (role === '--worker') await runReader(JSON.parse(work ?? '{}'));
 else {
-  const sections = [costs, spread, hints, publishers, versions, firstGet, secondConnection];
+  const sections = [
+    costs,
+    spread,
+    hints,
+    publishers,
+    versions,
+    firstGet,
+    secondConnection,
+    cachedReads,
+  ];
   await runBenchmark('config', sections);
 }

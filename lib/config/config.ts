@@ -2,6 +2,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { Failure } from '../table/engine.ts';
 import { failureOf } from '../table/failure.ts';
 import type { JoiningStep } from '../table/joining.ts';
+import { HoldfastError } from '../util/errors.ts';
 import {
   checkKnown,
   checkNumber,
@@ -302,10 +303,11 @@ export class Config<Output, Input = Output> {
     return this.#chain.change('wait', this.#replica, options, async (call) => {
       const head = await this.#chain.freshHead(call);
       const target = to ?? (await this.rollbackTarget(head, call));
+      if (target === 0) throw this.#noOlderVersion(head);
       const { version: repeats, document } = await this.#find(target, head, call);
-      if (document !== undefined) await call.untimed(this.#check(document));
+      const checked = document === undefined ? {} : await call.untimed(this.#check(document));
       const expectedVersion = options.expectedVersion ?? standing(head).version;
-      const draft = this.#draft({ document, repeats }, { ...rest, expectedVersion });
+      const draft = this.#draft({ document, repeats, ...checked }, { ...rest, expectedVersion });
       return publish(this.#chain, draft, call);
     });
   }
@@ -453,24 +455,36 @@ export class Config<Output, Input = Output> {
     return chain.compact(head, this.#versions ?? (await chain.retention.read(chain.table)));
   }
 
+  #noOlderVersion({ version }: Head): HoldfastError {
+    const reason =
+      version === 0
+        ? 'nothing has been published, so there is nothing to roll back'
+        : 'there is no older version to roll back to. To return to the fallback, call delete()';
+    return new HoldfastError('version-missing', `${this.#chain.title}: ${reason}`);
+  }
+
   async #find(version: number, head: Head, sender: Sender): Promise<Version> {
     const found = await this.#chain.find(version, head, sender);
     if (found === undefined) throw this.#chain.missing(version);
     return found;
   }
 
-  async #check(document: string): Promise<void> {
-    const { issues } = await validate(this.#options.schema, JSON.parse(document));
-    if (issues !== undefined) throw new ConfigInvalidError(this.name, issues);
+  /** Runs the schema, and returns the part of a draft that spares `current` a second run. */
+  async #check(document: string): Promise<Pick<Draft, 'onVersion'>> {
+    const result = await validate(this.#options.schema, JSON.parse(document));
+    if (result.issues !== undefined) throw new ConfigInvalidError(this.name, result.issues);
+    return { onVersion: (version) => this.#replica.accept(version, result.value) };
   }
 
   async #draftOf(value: Input, options: AnyPublishOptions): Promise<Draft> {
     const document = textOf(this.name, value);
-    await this.#check(document);
-    return this.#draft({ document }, options);
+    return this.#draft({ document, ...(await this.#check(document)) }, options);
   }
 
-  #draft(content: Pick<Draft, 'document' | 'repeats'>, options: AnyPublishOptions): Draft {
+  #draft(
+    content: Pick<Draft, 'document' | 'repeats' | 'onVersion'>,
+    options: AnyPublishOptions,
+  ): Draft {
     const {
       by = this.#runtime.client.label,
       rollout,

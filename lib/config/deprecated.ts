@@ -80,7 +80,9 @@ export async function acknowledgeVersion(
   const veto = message === undefined ? undefined : { version, id, issues: [{ message }] };
   vetoesOf(replica).set(replica, veto);
   await report(withVeto(replica));
-  if (veto !== undefined) await rollout.abortRejected(veto);
+  if (veto === undefined) return;
+  await rollout.abortRejected(veto);
+  await replica.chain.showOwnWrite(replica, replica.chain.table);
 }
 
 /** Keeps the next poll from reporting a version as applied after the program has rejected it. */

@@ -27,6 +27,8 @@ export interface Draft extends Pick<Version, 'document' | 'by' | 'note' | 'repea
   readonly supersede: boolean;
   /** Number of versions to keep, if the publisher names one. */
   readonly versions: number | undefined;
+  /** Gets the version before any reader can see it. Called again after a lost race. */
+  readonly onVersion?: (version: Version) => void;
 }
 
 /**
@@ -107,6 +109,7 @@ async function publishNow(chain: Chain, draft: Draft, call: DocumentCall): Promi
       if (objection !== undefined) throw objection;
     }
     const next = successorOf(chain, draft, head);
+    draft.onVersion?.(next.version);
     // Both run beside the write of the version, so that publishing takes no longer for them.
     const keep = chain.retention.dueAfter(next.version, draft.versions);
     await Promise.all([
@@ -147,6 +150,7 @@ export function publicationOf(chain: Chain, draft: Draft, writer: Copy): Joining
         also: { address: addressOf(address, version), statement: writeVersion(address, version) },
         ifRoom: retention.plan(version, draft.versions),
         announce: ({ hadRoom }) => {
+          draft.onVersion?.(version);
           chain.remember(version);
           chain.learn(move.item, sentMs);
           return Promise.all([

@@ -122,12 +122,15 @@ export class Reader<Output> {
   async valueFor(unit: string | undefined, options?: WaitOptions): Promise<UnitReading<Output>> {
     options?.signal?.throwIfAborted();
     const { replica } = this;
-    const { failed, pollMs, chain } = replica;
     const isPolled = this.#stopFollowing !== undefined;
     if (unit !== undefined) replica.servesUnits = true;
-    // A read that ends with its caller, such as an invocation, leaves no failure in the replica.
+    if (replica.isNewInOutage) await replica.inherit();
+    const { failed, pollMs, chain } = replica;
+    // A read that `close()` ends leaves no failure in the replica.
     let isCutShort = false;
-    if (failed === undefined) {
+    // Another caller's timeout must not become the error of a caller that would wait longer.
+    const hasValue = replica.applied !== undefined || this.#fallback !== undefined;
+    if (failed === undefined || (failed.hadTimeout && !hasValue)) {
       const isKept = isPolled && (replica.ageMs ?? 0) < pollMs + POLL_LATE_MS;
       const usualMs = isKept ? Infinity : pollMs;
       // All processes take a step at the same time, or a unit's side would depend on which one asks.

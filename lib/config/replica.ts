@@ -1,7 +1,7 @@
 import { SharedCalls } from '../runtime/shared-calls.ts';
 import { errorOf, failureOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS, type RetryLoop } from '../table/retry-loop.ts';
-import { type Instant, instantOf } from '../table/table-clock.ts';
+import { instantOf } from '../table/table-clock.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { deepFreeze } from '../util/freeze.ts';
 import { host } from '../util/host.ts';
@@ -18,6 +18,7 @@ import { ageOf } from '../watch/freshness.ts';
 import type { PollResult } from '../watch/head-poller.ts';
 import type { Chain, Copy, Sender } from './chain.ts';
 import type { DocumentCall } from './document-call.ts';
+import { type Due, type FailedRead, LastReads } from './last-reads.ts';
 import { type ConfigOptions, DEFAULT_POLL_MS } from './options.ts';
 import { Recent } from './recent.ts';
 import { percentAt, percentToServe, predecessorOf, standing, versionFor } from './rollout.ts';
@@ -42,12 +43,7 @@ export interface Choice<Output> {
 }
 
 /** A head, with the versions that it calls for. */
-interface View<Output> extends Choice<Output> {
-  readonly head: Head;
-  /** Moment at which the table last confirmed the head. */
-  readonly asOf: Instant | undefined;
-  /** Share of the units that get the newest version. */
-  readonly percent: number;
+interface View<Output> extends Due, Choice<Output> {
   /** Choices by the id of the version that is due. Two during a rollout that units take part in. */
   readonly sides: ReadonlyMap<string, Choice<Output>>;
   /** Orders views that were loaded at the same time. */
@@ -61,6 +57,8 @@ export interface Refresh {
   readonly retries: boolean;
 }
 
+/** Longest wait for an asynchronous schema after a read has failed, or has run out of time. */
+const INHERIT_MS = 100;
 const NO_DOCUMENT = { version: 0, id: '', value: undefined };
 /** Limits a step to the versions that this process has at hand. */
 const NO_REQUESTS: Sender = { send: () => Promise.reject(new Error('the version is not at hand')) };
@@ -78,9 +76,9 @@ export class Replica<Output> implements Copy {
   readonly #polls: SharedCalls<void>;
   #newest: { readonly view: View<Output>; readonly resets: number } | undefined;
   #views = 0;
-  /** False while the program has only published. Then it pays for no read, and reports nothing. */
+  /** False while the program has only published. Then it reports nothing. */
   #isRead = false;
-  #failed: { readonly error: Error; readonly at: Instant } | undefined;
+  #failed: { readonly read: FailedRead; readonly resets: number } | undefined;
   /** Share of the units that get the newest version from this process. */
   #served: { readonly id: string; readonly percent: number } | undefined;
 
@@ -123,8 +121,33 @@ export class Replica<Output> implements Copy {
   }
 
   /** The last attempt to read the table, if it failed. */
-  get failed(): { readonly error: Error; readonly at: Instant } | undefined {
-    return this.#failed;
+  get failed(): FailedRead | undefined {
+    return this.#failed?.resets === this.chain.runtime.resets() ? this.#failed.read : undefined;
+  }
+
+  /** True if this copy has read nothing, and another has a value and has since met an outage. */
+  get isNewInOutage(): boolean {
+    if (this.#view !== undefined || this.failed !== undefined) return false;
+    const { view, failed } = LastReads.of(this.chain);
+    return view !== undefined && failed !== undefined;
+  }
+
+  /**
+   * Takes over the version that this process last ran, and the failure since, unless this copy has a
+   * version already. Programs may call `config()` for each request. Sends no requests, and never rejects.
+   */
+  async inherit(): Promise<void> {
+    const { runtime } = this.chain;
+    const { view, failed } = LastReads.of(this.chain);
+    if (this.#view !== undefined || view === undefined) return;
+    const loading = this.#loadView(view, NO_REQUESTS).catch(() => undefined);
+    const loaded = await runtime.awaitCleanup(loading, { atMostMs: INHERIT_MS, keepsAlive: true });
+    if (loaded === undefined || 'missing' in loaded || this.#view !== undefined) return;
+    const resets = runtime.resets();
+    // Any read that is under way has a newer head.
+    this.#newest = { view: { ...loaded, number: 0 }, resets };
+    this.#served ??= { id: view.head.id, percent: view.percent };
+    if (failed !== undefined) this.#failed = { read: failed, resets };
   }
 
   /** Interval for the poller. Its jitter can make that longer, but never longer than `pollMs`. */
@@ -162,7 +185,8 @@ export class Replica<Output> implements Copy {
 
   applyOwnWrite(sender: Sender): Promise<void> {
     // The write has succeeded even if this fails, and the next read tries again.
-    return this.#apply(this.#isRead ? sender : NO_REQUESTS).catch(() => undefined);
+    const hasValueToReplace = this.#isRead || this.#view !== undefined;
+    return this.#apply(hasValueToReplace ? sender : NO_REQUESTS).catch(() => undefined);
   }
 
   /**
@@ -173,16 +197,16 @@ export class Replica<Output> implements Copy {
   async refresh({ maxAgeMs, retries }: Refresh, options?: WaitOptions): Promise<void> {
     const { poller } = this.chain;
     this.#isRead = true;
-    const head = poller.isRecent(maxAgeMs) ? poller.state?.head : undefined;
     // Most reads need no request, and so have nothing to wait for.
-    const isAtHand = head !== undefined && head === this.#view?.head && head.rollout === undefined;
-    if (isAtHand && options?.signal?.aborted !== true) return this.#apply();
+    const isAtHand = poller.isRecent(maxAgeMs) && this.#isUpToDate;
+    if (isAtHand && options?.signal?.aborted !== true) return this.#notify();
     try {
       await this.chain.call('read', options, (call) => this.#fetch({ maxAgeMs, retries }, call));
     } catch (error) {
-      // A caller's own timeout or signal says nothing about the table.
-      const isOwn = options?.signal?.aborted || options?.timeoutMs !== undefined;
-      if (!isOwn) this.#fail(error as Error);
+      // A caller's signal says nothing about the table. A timeout has given it a whole request.
+      if (options?.signal?.aborted || isHoldfastError(error, 'invalid-argument')) throw error;
+      await this.inherit();
+      this.#fail(error as Error, options);
       throw error;
     }
   }
@@ -193,9 +217,11 @@ export class Replica<Output> implements Copy {
     let throttling: RetryLoop | undefined;
     while (true) {
       try {
-        const sight = await this.#readHead(maxAgeMs);
+        const sight = await this.#readHead(maxAgeMs, signal);
         if (sight.kind === 'failed') {
           signal.throwIfAborted();
+          await this.inherit();
+          retries &&= this.#view === undefined;
           if (!retries) throw errorOf(title, sight.failure);
           await this.chain.freshHead(call);
         }
@@ -204,13 +230,25 @@ export class Replica<Output> implements Copy {
         const failure = failureOf(error);
         // Throttling is no outage. Many processes are starting, and each gets its turn.
         if (!retries || failure?.reason !== 'throttled') throw error;
-        const outageMaxMs =
-          timeoutMs < Infinity ? Infinity : OUTAGE_MAX_MS.wait - 2 * OUTAGE_MAX_MS.try;
+        const usualMs = OUTAGE_MAX_MS.wait - 2 * OUTAGE_MAX_MS.try;
+        const outageMaxMs = timeoutMs < Infinity ? Math.max(timeoutMs, usualMs) : usualMs;
         throttling ??= runtime.retrying(title, { outageMaxMs, signal }).loop();
         if (!(await throttling.backOff(failure))) throw error;
         signal.throwIfAborted();
       }
     }
+  }
+
+  /** True if applying the known head again would change nothing. */
+  get #isUpToDate(): boolean {
+    const { state, asOf } = this.chain.poller;
+    const view = this.#view;
+    if (view === undefined || view.head !== state?.head || view.asOf !== asOf) return false;
+    const { head, percent, sides } = view;
+    if (head.rollout === undefined) return true;
+    if (this.#serve(head) !== percent) return false;
+    const { own, all } = this.#dueVersions(head, percent);
+    return sides.size === all.length && sides.get(own.id)?.applied === view.applied;
   }
 
   /** True if the rollout has reached another step since the table confirmed the head. */
@@ -245,40 +283,69 @@ export class Replica<Output> implements Copy {
     });
   }
 
-  /** A socket that died during a freeze is no outage, so a function tries a new one at once. */
-  async #readHead(maxAgeMs: number): Promise<PollResult<Head>> {
+  /** Keeps what the schema has made of a version that this process publishes. */
+  accept({ version, id }: VersionRef, value: Output): void {
+    void this.#read.get(id, async () => ({ version, id, value: deepFreeze(value) }));
+  }
+
+  /** A request or a socket that died during a freeze is no outage, so a function tries again at once. */
+  async #readHead(maxAgeMs: number, signal: AbortSignal): Promise<PollResult<Head>> {
     const { poller, runtime } = this.chain;
-    const result = await poller.recent(this.#needsTime ? 0 : maxAgeMs);
-    const mayBeReset = result.kind === 'failed' && result.failure.reason === 'unavailable';
-    return mayBeReset && !runtime.renews && this.#failed === undefined ? poller.fresh() : result;
+    const { awakeClock } = runtime.platform;
+    let mayBeReset = !runtime.renews;
+    let reading = poller.recent(this.#needsTime ? 0 : maxAgeMs);
+    while (true) {
+      const { frozenMs } = awakeClock;
+      const result = await reading;
+      if (result.kind === 'head' || signal.aborted) return result;
+      if (awakeClock.frozenMs === frozenMs) {
+        if (!mayBeReset || result.failure.reason !== 'unavailable' || this.failed) return result;
+        mayBeReset = false;
+      }
+      reading = poller.fresh();
+    }
   }
 
   async #apply(sender?: Sender): Promise<void> {
     const { chain } = this;
     const head = chain.poller.state?.head ?? (await chain.freshHead(sender));
     const { asOf } = chain.poller;
-    this.#views += 1;
-    const number = this.#views;
-    const percent = this.#serve(head);
-    const own = versionFor(head, this.#unit ?? this.chain.runtime.client.label, percent);
-    const isSplit = this.servesUnits && head.rollout?.state !== 'aborted' && percent < 100;
-    const sides = new Map<string, Choice<Output>>();
-    for (const wanted of isSplit && head.rollout ? [head.rollout.from, head] : [own]) {
-      // Callers can compare values by identity: the object changes only with the version.
-      const choice = this.#view?.sides.get(wanted.id) ?? (await this.#choose(wanted, head, sender));
-      if (choice === undefined) {
-        // The version was compacted, so there should be a newer head.
-        if ((await chain.freshHead(sender)).revision !== head.revision) return this.#apply(sender);
-        throw chain.missing(wanted.version);
-      }
-      sides.set(wanted.id, choice);
+    const view = await this.#loadView({ head, asOf, percent: this.#serve(head) }, sender);
+    if ('missing' in view) {
+      // The version was compacted, so there should be a newer head.
+      if ((await chain.freshHead(sender)).revision !== head.revision) return this.#apply(sender);
+      throw chain.missing(view.missing.version);
     }
-    if (number < (this.#view?.number ?? 0)) return;
+    if (view.number < (this.#view?.number ?? 0)) return;
     // A head from the cache doesn't show that the table is back.
     if (asOf !== this.#view?.asOf) this.#failed = undefined;
-    const view = { head, asOf, percent, sides, number, ...(sides.get(own.id) as Choice<Output>) };
     this.#newest = { view, resets: chain.runtime.resets() };
+    LastReads.of(chain).noteView(view);
     if (this.#isRead) this.#notify();
+  }
+
+  async #loadView(
+    { head, asOf, percent }: Due,
+    sender: Sender | undefined,
+  ): Promise<View<Output> | { readonly missing: VersionRef }> {
+    this.#views += 1;
+    const number = this.#views;
+    const { own, all } = this.#dueVersions(head, percent);
+    const sides = new Map<string, Choice<Output>>();
+    for (const wanted of all) {
+      // Callers can compare values by identity: the object changes only with the version.
+      const choice = this.#view?.sides.get(wanted.id) ?? (await this.#choose(wanted, head, sender));
+      if (choice === undefined) return { missing: wanted };
+      sides.set(wanted.id, choice);
+    }
+    return { head, asOf, percent, sides, number, ...(sides.get(own.id) as Choice<Output>) };
+  }
+
+  /** Returns the version for this process, and those for all of its units. */
+  #dueVersions(head: Head, percent: number): { own: VersionRef; all: readonly VersionRef[] } {
+    const own = versionFor(head, this.#unit ?? this.chain.runtime.client.label, percent);
+    const isSplit = this.servesUnits && head.rollout?.state !== 'aborted' && percent < 100;
+    return { own, all: isSplit && head.rollout ? [head.rollout.from, head] : [own] };
   }
 
   /**
@@ -331,10 +398,17 @@ export class Replica<Output> implements Copy {
     return isNew && runtime.client.time.known() === undefined;
   }
 
-  #fail(error: Error): void {
+  #fail(error: Error, options?: WaitOptions): void {
     // The end of one caller says nothing about the table.
     if (isHoldfastError(error, 'closed')) return;
-    this.#failed = { error, at: instantOf(this.chain.runtime.client.clock) };
+    const { client, resets } = this.chain.runtime;
+    const read = {
+      error,
+      at: instantOf(client.clock),
+      hadTimeout: options?.timeoutMs !== undefined,
+    };
+    this.#failed = { read, resets: resets() };
+    LastReads.of(this.chain).failed = read;
     this.#notify();
   }
 

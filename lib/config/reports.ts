@@ -36,7 +36,8 @@ export async function report(replica: Reported): Promise<void> {
   const { version = 0 } = rejected ?? applied ?? {};
   const issues = summarizeIssues(rejected?.issues ?? []);
   const runningVersion = applied?.version === version ? undefined : applied?.version;
-  const content = JSON.stringify([version, issues, runningVersion]);
+  // A test that empties the table removes the report, too.
+  const content = JSON.stringify([version, issues, runningVersion, runtime.resets()]);
   const reporter = reporterOf(chain);
   if (content === reporter.content && ageOf(clock, reporter.sentAt) < REPORT_EVERY_MS) return;
   reporter.content = content;

@@ -103,6 +103,7 @@ export class Invocations extends Scopes {
     if (known !== undefined) return;
     if (leftMs > (this.#longest?.remainingMs() ?? 0)) this.#longest = invocation;
     this.#begun.set(context, { invocation, leftMs });
+    if (this.#fallback?.isWrapped === false && !this.#overlaps) this.#announceEnd();
     this.#fallback = invocation;
     if (!this.#overlaps && !this.isAwake) this.#thaw();
   }
@@ -170,6 +171,7 @@ export class Invocations extends Scopes {
     const all = [invocation, ...this.#lingering];
     // First, so that no hold is passed on to a waiter of these invocations.
     for (const each of all) each.stop();
+    if (this.#isLambda) this.#announceEnd();
     for (const each of all) {
       each.exit ??= invocation.exit;
       void each.cleanUp();
@@ -215,6 +217,10 @@ export class Invocations extends Scopes {
   #create(leftMs: number, { isWrapped }: Pick<Invocation, 'isWrapped'>): Invocation {
     this.#count += 1;
     return new Invocation(this.clock, leftMs, { number: this.#count, isWrapped });
+  }
+
+  #announceEnd(): void {
+    for (const listener of this.handlerEndListeners) listener();
   }
 
   #thaw(): void {

@@ -23,7 +23,7 @@ export class AwakeClock {
 
   /** Total length of the freezes during {@link watch}. */
   get frozenMs(): number {
-    this.#look();
+    if (this.#watchers > 0) this.#look();
     return this.#frozenMs;
   }
 
@@ -39,6 +39,19 @@ export class AwakeClock {
       this.#watchers -= 1;
       if (this.#watchers === 0) this.#timer?.cancel();
     };
+  }
+
+  /**
+   * Starts the timeout of a request. If it ends in a freeze, the response may be waiting unread in
+   * its socket, and gets a moment after the thaw. Otherwise short handlers would never finish a read.
+   */
+  startTimeout(delayMs: number, timeOut: () => void): Timer {
+    const { frozenMs } = this;
+    let timer = this.#clock.startTimer(delayMs, () => {
+      if (this.frozenMs === frozenMs) timeOut();
+      else timer = this.#clock.startTimer(1, timeOut);
+    });
+    return { cancel: () => timer.cancel() };
   }
 
   #tick(): void {

@@ -41,27 +41,29 @@ export interface CallTerms<Result = never> {
 type Cause = 'caller' | 'timeout' | 'close' | 'handler';
 
 /**
- * One public call, with one signal and one remaining time. It finds its scopes once, at its start,
- * and ends as {@link KINDS} says.
+ * One public call, with one signal and one remaining time. It finds its scopes at its start, and
+ * ends as {@link KINDS} says.
  */
 export class Call {
-  /** The invocation that it belongs to, or else the instance. */
-  readonly scope: Scope;
-  /** The caller's `timeoutMs`, shortened to the scope's deadline. `Infinity` if there is neither. */
-  readonly timeoutMs: number;
   readonly #host: CallHost;
   readonly #terms: CallTerms;
   readonly #ending: Ending;
   readonly #startMs: number;
+  /** The caller's `timeoutMs`. */
+  readonly #wantedMs: number;
   readonly #mayFreeze: boolean;
   readonly #isInCallback = Callback.around().length > 0;
   readonly #listeners = new Set<(reason: unknown, cause: Cause) => void>();
   readonly #disposers: (() => void)[] = [];
+  #scope: Scope;
+  #timeoutMs: number;
   #stop: { readonly reason: unknown; readonly cause: Cause } | undefined;
   #signal: AbortController | undefined;
   #expired: AbortController | undefined;
   /** Time at which it gives up on the table. */
   #giveUpAtMs: number;
+  /** The same without the scope's deadline. */
+  #ownLimitAtMs: number;
   #timer: Timer | undefined;
   /** Number of steps under way that no time limit applies to. */
   #untimed = 0;
@@ -75,24 +77,37 @@ export class Call {
     if (options?.timeoutMs !== undefined || signal !== undefined) {
       checkWait({ timeoutMs: options?.timeoutMs, signal });
     }
-    const { scopes, clock, requestTimeoutMs } = host;
+    const { scopes, requestTimeoutMs } = host;
     this.#host = host;
     this.#terms = terms;
     this.#ending = KINDS[terms.kind];
-    this.#startMs = clock.monotonicMs();
-    this.scope = scopes.current;
+    this.#startMs = this.#nowMs();
+    this.#scope = scopes.current;
     this.#mayFreeze = host.mayFreeze();
     const isWait = this.#ending.timeout === 'bounds the wait';
-    this.timeoutMs = isWait
+    this.#wantedMs = timeoutMs;
+    this.#timeoutMs = isWait
       ? scopes.allowedMs(timeoutMs, RESERVE_MS.wait, this.scope)
       : this.#allowedMs(timeoutMs);
     // Allow one request, so that `timeoutMs: 0` can take a free lock.
     const mostMs = isWait ? timeoutMs + requestTimeoutMs : Math.max(timeoutMs, requestTimeoutMs);
     this.#giveUpAtMs = this.#startMs + this.#allowedMs(mostMs);
+    this.#ownLimitAtMs = this.#startMs + mostMs;
     this.#stopWith(signal, 'caller');
     this.#followInstance();
-    if (this.scope !== scopes.instance) this.#followInvocation();
+    if (this.#outlivesHandler) this.#followFreezes();
+    else if (this.scope !== scopes.instance) this.#followInvocation();
     this.#startTimer();
+  }
+
+  /** The invocation that it belongs to, or else the instance. Only a read changes its scope. */
+  get scope(): Scope {
+    return this.#scope;
+  }
+
+  /** The caller's `timeoutMs`, shortened to the scope's deadline. `Infinity` if there is neither. */
+  get timeoutMs(): number {
+    return this.#timeoutMs;
   }
 
   /** Aborts when the call must start nothing more: by its caller, its scopes, or its time limit. */
@@ -113,7 +128,7 @@ export class Call {
 
   /** Time that is left to wait for others. */
   get leftMs(): number {
-    return Math.max(0, this.#startMs + this.timeoutMs - this.#host.clock.monotonicMs());
+    return Math.max(0, this.#startMs + this.timeoutMs - this.#nowMs());
   }
 
   /** Returns the error for the end of `timeoutMs`. */
@@ -142,8 +157,9 @@ export class Call {
 
   /** Leaves at least the time of one more request. For steps that follow a response. */
   prolong(): void {
-    const { clock, requestTimeoutMs } = this.#host;
-    const leastMs = clock.monotonicMs() + this.#allowedMs(requestTimeoutMs);
+    const { requestTimeoutMs } = this.#host;
+    this.#ownLimitAtMs = Math.max(this.#ownLimitAtMs, this.#nowMs() + requestTimeoutMs);
+    const leastMs = this.#nowMs() + this.#allowedMs(requestTimeoutMs);
     this.#giveUpAtMs = Math.max(this.#giveUpAtMs, leastMs);
     this.#startTimer();
   }
@@ -255,7 +271,7 @@ export class Call {
 
   /** Makes the wrapper wait for the kinds of call that it waits for. */
   #enrollInInvocation(work: Promise<unknown>): void {
-    const { scope } = this;
+    const scope = this.scope;
     const { handlerEnd } = this.#ending;
     if (handlerEnd === 'is awaited') {
       this.#disposers.push(scope.trackCommit(work));
@@ -280,9 +296,9 @@ export class Call {
   }
 
   #followInvocation(): void {
-    const { scope } = this;
+    const scope = this.scope;
     const { handlerEnd, goesOnInCallback } = this.#ending;
-    // Managed Instances let a handler read and write after its deadline.
+    // Managed Instances let a handler use the table after its deadline.
     if (this.#isForTableOnly && scope.remainingMs() === 0) return;
     const onStopping = (reason: unknown) => {
       const isSpared = this.#isInCallback && goesOnInCallback;
@@ -294,14 +310,54 @@ export class Call {
     this.#disposers.push(onAbort([scope.stopping], onStopping));
   }
 
+  /** Lets a read go on after its handler, because a stream or a later invocation may await it. */
+  #followFreezes(): void {
+    const { scopes } = this.#host;
+    const watchForFreezes = () => this.#disposers.push(scopes.awakeClock.watch());
+    // Without the wrapper, nothing tells when the handler ends.
+    if (this.#mayFreeze) watchForFreezes();
+    if (this.scope === scopes.instance) return;
+    const leave = () => {
+      watchForFreezes();
+      this.#moveTo(scopes.instance);
+    };
+    const leaveAtEnd = () => this.#disposers.push(onAbort([this.scope.stopping], leave));
+    // In an outage, a later handler that awaits the read must still be able to respond.
+    const enter = () => {
+      this.#moveTo(scopes.current);
+      leaveAtEnd();
+    };
+    scopes.thawListeners.add(enter);
+    this.#disposers.push(() => scopes.thawListeners.delete(enter));
+    leaveAtEnd();
+  }
+
+  /** Replaces the deadline with that of `scope`. The caller's own `timeoutMs` stays. */
+  #moveTo(scope: Scope): void {
+    this.#scope = scope;
+    const deadlineMs = this.#nowMs() + this.#allowedMs(Infinity);
+    this.#timeoutMs = Math.min(this.#wantedMs, deadlineMs - this.#startMs);
+    this.#giveUpAtMs = Math.min(this.#ownLimitAtMs, deadlineMs);
+    this.#startTimer();
+  }
+
+  get #outlivesHandler(): boolean {
+    return this.#ending.handlerEnd === 'lets it go on';
+  }
+
+  #nowMs(): number {
+    const { scopes, clock } = this.#host;
+    return (this.#outlivesHandler ? scopes.awakeClock : clock).monotonicMs();
+  }
+
   get #isForTableOnly(): boolean {
     const { kind } = this.#terms;
-    return kind === 'read' || kind === 'attempt' || kind === 'write';
+    return kind === 'attempt' || kind === 'write';
   }
 
   #settleSoon(): void {
-    const { clock, requestTimeoutMs } = this.#host;
-    this.#giveUpAtMs = Math.min(this.#giveUpAtMs, clock.monotonicMs() + requestTimeoutMs);
+    const { requestTimeoutMs } = this.#host;
+    this.#giveUpAtMs = Math.min(this.#giveUpAtMs, this.#nowMs() + requestTimeoutMs);
     this.#startTimer();
   }
 
@@ -314,15 +370,18 @@ export class Call {
   }
 
   #startTimer(): void {
-    const { clock } = this.#host;
+    const { clock, scopes } = this.#host;
     this.#timer?.cancel();
     if (this.#giveUpAtMs === Infinity || this.#untimed > 0 || this.#isOver) return;
+    const { frozenMs } = scopes.awakeClock;
     const giveUp = () => {
+      const wasFrozen = scopes.awakeClock.frozenMs > frozenMs;
+      if (wasFrozen && this.#outlivesHandler) return this.#moveTo(this.scope);
       // Just before an invocation's deadline, the time to wait for others ends at the same moment.
       this.#expire();
       this.#stopFor(this.#terms.unanswered?.(this.timeoutMs) ?? this.timedOut(), 'timeout');
     };
-    const leftMs = this.#giveUpAtMs - clock.monotonicMs();
+    const leftMs = this.#giveUpAtMs - this.#nowMs();
     this.#timer = clock.startTimer(leftMs, giveUp, { keepsProcessAlive: true });
   }
 

@@ -11,18 +11,35 @@ export interface Ending {
    */
   readonly close: 'stops' | 'withdraws' | 'is awaited';
   /**
+   * `lets it go on`: the wrapper doesn't wait for it, and a freeze doesn't count toward its timeout.
    * `ends`: with `closed`, at once. `settles`: the wrapper gives it the time of one more request.
    * `withdraws`: as above, and also on Managed Instances. `is awaited`: it stops, and the wrapper
    * waits until it knows its outcome.
    */
-  readonly handlerEnd: 'ends' | 'settles' | 'withdraws' | 'is awaited';
+  readonly handlerEnd: 'lets it go on' | 'ends' | 'settles' | 'withdraws' | 'is awaited';
   /** True if the handler's end spares it inside a function that still runs under a hold. */
   readonly goesOnInCallback: boolean;
 }
 
-/** How each kind of call ends. `docs/calls.md` prints this table. */
+/**
+ * How each kind of call ends. `docs/calls.md` prints this table.
+ *
+ * Choose a kind by what should become of the call if nobody awaits it, and not by its timing:
+ *
+ * - `read`: it changes nothing, so it may finish at any later time.
+ * - `attempt`: it gets something for its caller, such as a unit, which would be wasted later.
+ * - `write`: the program wants its effect, also without its result.
+ * - `wait`: it depends on other processes, so the wrapper can't wait for it.
+ * - `acquisition`: it leaves a hold or a place in a queue, which must be given back.
+ * - `commit`: its caller must learn whether it took effect.
+ */
 export const KINDS = {
-  read: { timeout: 'bounds the call', close: 'stops', handlerEnd: 'ends', goesOnInCallback: true },
+  read: {
+    timeout: 'bounds the call',
+    close: 'stops',
+    handlerEnd: 'lets it go on',
+    goesOnInCallback: true,
+  },
   attempt: {
     timeout: 'bounds the call',
     close: 'stops',

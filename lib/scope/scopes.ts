@@ -44,6 +44,8 @@ export interface PlatformState {
   readonly awakeClock: AwakeClock;
   /** Called after {@link thaws} and {@link restores} have changed, before the handler runs. */
   readonly thawListeners: Set<() => void>;
+  /** Called when the last handler has ended. Without the wrapper, only the next one shows that. */
+  readonly handlerEndListeners: Set<() => void>;
 }
 
 export interface CleanupOptions {
@@ -66,6 +68,7 @@ export class Scopes implements PlatformState {
   hasSnapshots = false;
   longestTimeoutMs = Number.POSITIVE_INFINITY;
   readonly thawListeners = new Set<() => void>();
+  readonly handlerEndListeners = new Set<() => void>();
   readonly awakeClock: AwakeClock;
   protected readonly clock: Clock;
 

@@ -242,6 +242,8 @@ export class TableClient {
     signal?: AbortSignal,
   ): Promise<Result> {
     const { clock, requestTimeoutMs } = this;
+    const { awakeClock } = this.scopes;
+    const { frozenMs } = awakeClock;
     const sent = instantOf(clock);
     const late = this.#idle.pop() ?? new AbortController();
     const timeoutMs = this.scopes.allowedMs(requestTimeoutMs, RESERVE_MS.request);
@@ -251,7 +253,7 @@ export class TableClient {
         resolve(giveUp(failure));
         late.abort(failure.message);
       };
-      const timer = clock.startTimer(timeoutMs, () => {
+      const timer = awakeClock.startTimeout(timeoutMs, () => {
         stopListening();
         abandon({
           reason: 'timeout',
@@ -278,6 +280,9 @@ export class TableClient {
           // Anything longer was a pause of this process, which must not raise its leases.
           requestTimeoutMs,
         );
+        // By the present time, leases in a row from before a freeze would seem to have ended.
+        const isOld = awakeClock.frozenMs - frozenMs > requestTimeoutMs && !late.signal.aborted;
+        if (isOld) this.#tableClock.reset();
         const { dateMs } = response;
         if (dateMs !== undefined) this.#tableClock.observe({ sent, received, dateMs });
         resolve(response);

@@ -108,7 +108,7 @@ export class HoldfastProvider implements Provider {
     this.#flags.reader.replica.servesUnits = true;
     this.#status = undefined;
     this.#stopListening ??= this.#flags.listen(() => this.#announce());
-    const ready = this.#flags.ready();
+    const ready = this.#awaitFirstRead();
     // OpenFeature sets READY or ERROR as `ready` settles, which would overwrite an earlier event.
     // So a start on the fallback turns STALE one step later.
     void ready
@@ -153,6 +153,21 @@ export class HoldfastProvider implements Provider {
     context: EvaluationContext,
   ) {
     return this.#resolve<Shape>(key, fallback, 'object', context);
+  }
+
+  /**
+   * Waits for the flags, but not beyond the end of a handler. OpenFeature asks no provider that isn't
+   * ready, so later handlers would return their defaults at once, and never leave time for the read.
+   */
+  #awaitFirstRead(): Promise<void> {
+    const { handlerEndListeners } = this.#flags.reader.replica.chain.runtime.platform;
+    return new Promise((resolve, reject) => {
+      handlerEndListeners.add(resolve);
+      void this.#flags
+        .ready()
+        .then(resolve, reject)
+        .then(() => handlerEndListeners.delete(resolve));
+    });
   }
 
   async #resolve<Flag extends JsonValue>(
@@ -211,6 +226,9 @@ export class HoldfastProvider implements Provider {
   /** Emits events for a change of the status, and of the flags. */
   #announce(): void {
     if (this.#status === undefined) return;
+    const { applied, failed } = this.#flags.reader.replica;
+    // The first read is still under way.
+    if (applied === undefined && failed === undefined) return;
     const all = this.#all();
     const [status, message] = this.#diagnose(all);
     if (status !== this.#status) {

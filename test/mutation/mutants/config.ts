@@ -162,7 +162,7 @@ export const CONFIG_MUTANTS = [
   },
   {
     name: 'config-unfinished-read-counts-as-fresh',
-    realBug: 'valueFor returns an old value without `stale` if its invocation ends during the read',
+    realBug: 'valueFor returns an old value without `stale` if the instance closes during the read',
     file: 'lib/config/reader.ts',
     find: 'isCutShort || replica.failed',
     replace: 'replica.failed',
@@ -264,5 +264,19 @@ export const CONFIG_MUTANTS = [
     file: 'lib/config/lineage.ts',
     find: 'this.#undoing.add(version.version);',
     replace: 'continue;',
+  },
+  {
+    name: 'config-frozen-answer-counts-as-fresh',
+    realBug: 'an answer that was frozen on its way is dated by its arrival',
+    file: 'lib/watch/head-poller.ts',
+    find: '{ monotonicMs: sentMs, wallMs: sentMs + this.#wallOffsetMs }',
+    replace: '{ monotonicMs: receivedMs, wallMs: this.#runtime.client.clock.wallMs() }',
+  },
+  {
+    name: 'config-kept-only-by-its-object',
+    realBug: 'in an outage, a new config() object serves the fallback instead of the last value',
+    file: 'lib/config/replica.ts',
+    find: 'LastReads.of(chain).noteView(view);',
+    replace: '',
   },
 ] as const satisfies readonly Mutant[];

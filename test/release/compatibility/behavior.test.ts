@@ -38,7 +38,7 @@ const SHOWN: Readonly<Record<string, readonly Evidence[]>> = {
     ['using: works for 3 s | free, lambda handler returns', 'outcome', 'hold-ended', 'returned'],
   ],
   'More calls that a handler leaves running': [
-    ['Config.get | free, lambda handler returns', 'outcome', 'returned', 'closed'],
+    ['Config.publish | free, lambda handler returns', 'outcome', 'returned', 'closed'],
     ['Sequence.next | free, lambda handler returns', 'outcome', 'returned', 'closed'],
   ],
   'A handler that returns on Managed Instances': [

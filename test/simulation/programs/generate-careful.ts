@@ -1,6 +1,6 @@
 import fc, { type Arbitrary } from 'fast-check';
 import { kind, record } from './generate.ts';
-import type { Body, Program, Resource, Step } from './program.ts';
+import { type Body, type Program, READS, type Resource, type Step, VARIANTS } from './program.ts';
 
 /**
  * All code takes what it needs in this order, background work included. So it never deadlocks, and
@@ -21,8 +21,43 @@ const DEPTH_MAX = 4;
 const of = fc.constantFrom;
 const bodies = new Map<string, Arbitrary<Body>>();
 
-/** Services that follow the manual, on a healthy table. */
+/** Programs that follow the manual, on a healthy table. */
 export function carefulPrograms(): Arbitrary<Program> {
+  return fc.oneof({ weight: 2, arbitrary: services() }, { weight: 1, arbitrary: handlers() });
+}
+
+/** A function whose handlers prefetch, memoize, refresh in the background, and return early. */
+function handlers(): Arbitrary<Program> {
+  const work = record({ kind: kind('work'), ms: of(0, 3, 15, 100), onAbort: of('ignores') });
+  const exit = of<Step>({ kind: 'return' }, { kind: 'throw' });
+  const read = record({
+    kind: of('prefetch', 'memoize', 'refresh'),
+    read: of(...READS),
+    timeoutMs: of(undefined, undefined, 0, 2_000),
+    body: fc.array(fc.oneof(work, exit), { maxLength: 2 }),
+  });
+  // Freezes around the timeouts of a request, a call, an invocation, and the retries.
+  const gapMs = of(10, 60, 300, 990, 1_990, 2_600, 8_000, 60_000);
+  const task = record({ gapMs, body: fc.array(read, { minLength: 1, maxLength: 2 }) });
+  const tasks = fc.array(task, { minLength: 2, maxLength: 8 }).map((all) => {
+    let atMs = 0;
+    return all.map(({ gapMs, body }) => {
+      atMs += gapMs;
+      return { atMs, body };
+    });
+  });
+  const platform = record({
+    kind: of('function'),
+    variant: of(...VARIANTS),
+    isWrapped: of(true, true, false),
+    timeoutMs: of(3_000, 30_000),
+    killLateMs: of(0),
+  });
+  const actor = record({ platform, leaseMs: of(undefined), isFlaky: of(false), tasks });
+  return record({ isCareful: of(true), actors: fc.tuple(actor) });
+}
+
+function services(): Arbitrary<Program> {
   const task = record({
     atMs: of(0, 0, 10, 100, 1_000),
     body: bodyAt({ depth: 0, rank: 0, isRepeated: false }),

@@ -6,6 +6,7 @@ import { runOnce, runSchedule } from './job-steps.ts';
 import { NEVER } from './lifetimes.ts';
 import { runPoll } from './poll-step.ts';
 import type { Body, Fault, Step } from './program.ts';
+import { runRead } from './read-step.ts';
 import { runTransact } from './transact-step.ts';
 import type { Scope } from './world.ts';
 
@@ -47,6 +48,10 @@ function runStep(step: Exclude<Step, { kind: 'return' | 'catch' }>, scope: Scope
       return timebox(step, scope);
     case 'poll':
       return runPoll(step, scope);
+    case 'prefetch':
+    case 'memoize':
+    case 'refresh':
+      return runRead(step, scope);
     case 'batch':
       return Promise.all([1, 2].map(() => interpret(step.body, scope)));
     case 'all':

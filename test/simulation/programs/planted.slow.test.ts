@@ -37,6 +37,9 @@ const CAREFUL_BUGS: readonly (readonly [MutantName, Check, RegExp])[] = [
   ['background-call-keeps-the-lock', 'handover', /still has/],
   ['waiter-sleeps-beside-a-free-lock', 'handover', /still waits/],
   ['background-call-keeps-the-lock', 'warning', /is still in use/],
+  ['read-ends-with-its-handler', 'answer', /the invocation is over|stale/],
+  ['freeze-counts-as-an-outage', 'answer', /no response|stale/],
+  ['response-waits-for-a-read', 'promptness', /has not responded/],
   ['round-keeps-the-round-before', 'memory', /keeps 16 of its 16 rounds/],
 ];
 

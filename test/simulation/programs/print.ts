@@ -12,6 +12,7 @@ import {
   PERMITS,
   type Poll,
   type Program,
+  type ReadStep,
   type Resource,
   ROUNDS,
   SLOTS,
@@ -87,6 +88,7 @@ function indent(lines: Lines): Lines {
 }
 
 function printStep(step: Step): Lines {
+  if ('read' in step) return printRead(step);
   switch (step.kind) {
     case 'work': {
       const sleep = `await sleep(${step.ms}${step.onAbort === 'ignores' ? '' : ', hold?.signal'});`;
@@ -160,13 +162,20 @@ function printStep(step: Step): Lines {
   }
 }
 
-function printHabit(step: Habit): Lines {
+function printHabit(step: Exclude<Habit, ReadStep>): Lines {
   if (step.kind === 'poll') return printPoll(step);
   if (step.kind === 'emit') {
     return block("events.once('changed', async () => {", step.body, "}).emit('changed');");
   }
   const timer = `sleep(${step.ms})${step.throws ? '.then(fail)' : ''}`;
   return block(`await Promise.race([${timer}, (async () => {`, step.body, '})()]);');
+}
+
+function printRead({ kind, read, timeoutMs, body }: ReadStep): Lines {
+  const call = `read('${read}'${printOptions(timeoutMs !== undefined && `timeoutMs: ${timeoutMs}`)})`;
+  const promise = kind === 'memoize' ? `memo.${read} ??= ${call}` : call;
+  const end = kind === 'refresh' ? '' : 'await reading; ';
+  return block('await (async (reading) => {', body, `${end}})(${promise});`);
 }
 
 function printPoll({ resource, ms, body }: Poll): Lines {

@@ -74,13 +74,25 @@ export type Control =
   | { readonly kind: 'detach' | 'enqueue' | 'batch'; readonly body: Body }
   | { readonly kind: 'all' | 'race' | 'allSettled'; readonly branches: readonly Body[] };
 
-/** What services do besides awaiting their work. Only careful programs have these steps. */
+/** What services and handlers do besides awaiting their work. Only careful programs have these steps. */
 export type Habit =
   /** Emits an event, whose listener runs the body. */
   | { readonly kind: 'emit'; readonly body: Body }
   /** Races optional work against a timer. */
   | { readonly kind: 'timebox'; readonly ms: number; readonly throws: boolean; readonly body: Body }
-  | Poll;
+  | Poll
+  | ReadStep;
+
+export const READS = ['resolve', 'get', 'valueFor', 'history', 'view', 'leader', 'items'] as const;
+
+/** Starts a read, runs the body, and awaits the read unless the body returns or throws. */
+export interface ReadStep {
+  /** `memoize` keeps the promise for later invocations, and `refresh` never awaits it. */
+  readonly kind: 'prefetch' | 'memoize' | 'refresh';
+  readonly read: (typeof READS)[number];
+  readonly timeoutMs: number | undefined;
+  readonly body: Body;
+}
 
 /** Runs the body under a hold {@link ROUNDS} times, with a pause of `ms`. */
 export interface Poll {

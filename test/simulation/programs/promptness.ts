@@ -1,7 +1,7 @@
 import type { Holdfast } from '../../../lib/index.ts';
 import type { Library } from '../../mutation/load.ts';
 import type { Call } from './calls.ts';
-import { CLOSE_TIMEOUT_MS, NEVER, type Span } from './lifetimes.ts';
+import { CLOSE_TIMEOUT_MS, type Invocation, NEVER, type Span } from './lifetimes.ts';
 import type { Resource } from './program.ts';
 import { claimsAwaited, open } from './resources.ts';
 import type { Tenure } from './tenures.ts';
@@ -57,6 +57,13 @@ export class Promptness {
 
   noteRequest(call: Span, resource: Resource): void {
     this.#waiting.set(call, resource);
+  }
+
+  /** Careful handlers only read, so they end in time, and their wrapper has nothing to wait for. */
+  checkResponse(label: string, { endedAtMs }: Invocation): void {
+    const { verdict } = this.#world;
+    if (endedAtMs === verdict.nowMs) return;
+    verdict.fail('promptness', `${label} has not responded at the end of its handler`);
   }
 
   /** Runs the function of a call, and checks what follows its end. */

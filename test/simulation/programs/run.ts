@@ -4,6 +4,7 @@ import { checkEntries, checkProgress } from './leftovers.ts';
 import { checkMemory } from './memory.ts';
 import { deploy } from './platforms.ts';
 import { labelAt, type Program } from './program.ts';
+import { storeAnswers } from './read-step.ts';
 import { readStored } from './transact-step.ts';
 import type { Check, Verdict } from './verdict.ts';
 import { watchWarnings } from './warnings.ts';
@@ -37,6 +38,7 @@ export async function runProgram(
   process.on('unhandledRejection', onRejection);
   try {
     watchWarnings(world);
+    if (program.isCareful) await storeAnswers(world);
     for (const [at, actor] of program.actors.entries()) deploy(world, actor, labelAt(at));
     await play(world);
     if (verdict.violation === undefined) await checkAftermath(world);

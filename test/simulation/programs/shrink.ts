@@ -69,6 +69,7 @@ const USUAL_OPTIONS = {
   overlap: false,
   throws: false,
   afterMs: 0,
+  timeoutMs: undefined,
 };
 
 function* smallerSteps(step: Step): Generator<Body> {

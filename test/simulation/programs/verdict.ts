@@ -15,12 +15,14 @@ export type Check =
   | 'truth'
   /** An entry stayed in the table, or kept others out. */
   | 'leftovers'
-  /** A call of a careful program settled long after its function. */
+  /** A call of a careful program settled long after its function, or a response came late. */
   | 'promptness'
   /** A function of a careful program ended, and the next process did not get its lock in time. */
   | 'handover'
   /** A careful program got a warning, although none of its functions had thrown. */
   | 'warning'
+  /** A read of a careful handler failed, or had a wrong or stale result. */
+  | 'answer'
   /** The finished rounds of a careful poller stayed in memory. */
   | 'memory';
 

@@ -152,32 +152,71 @@ test('publications that a handler has not awaited fail, and do not start after a
 });
 
 guarantee(
-  'a read that its invocation has left behind does not pass an old value for a fresh one',
+  'a read that close() cuts short does not pass an old value for a fresh one',
   { without: 'config-unfinished-read-counts-as-fresh' },
   async (library) => {
-    const table = new library.VirtualTable();
-    const { clock } = table;
-    const admin = library.config(table.process('admin').holdfast, 'it');
-    const readings: Promise<UnitReading<unknown>>[] = [];
-    const fn = table.function('fn', async ({ holdfast, sleep }) => {
-      const document = library.config(holdfast, 'it', { fallback: 0 });
-      await document.ready();
-      return holdfast.handler(async (patienceMs: number) => {
-        const reading = document.valueFor('user');
-        readings.push(reading);
-        await Promise.race([reading, sleep(patienceMs)]);
-      });
-    });
-    for (let patienceMs = 0; patienceMs < 40; patienceMs += 2) {
-      await clock.run(admin.publish(patienceMs));
-      await clock.advance(60_000);
-      await clock.run(fn.invoke(patienceMs));
-      await clock.run(fn.invoke(1_000));
-    }
-    const all = await Promise.all(readings);
-    return all.every(({ stale, version }, at) => stale || version === 1 + Math.floor(at / 2));
+    const stage = new Stage(library);
+    const { holdfast } = stage.process('fn', { mode: 'lambda' });
+    const document = library.config(holdfast, 'it', { fallback: 0 });
+    await stage.run(document.ready());
+    await stage.run(library.config(stage.process('admin').holdfast, 'it').publish(1));
+    await stage.advance(60_000);
+    const [{ value, stale }] = await stage.run(
+      Promise.all([document.valueFor('user'), holdfast.close()]),
+    );
+    return value === 0 && stale === true;
   },
 );
+
+for (const frozenClock of ['runs', 'stops'] as const) {
+  guarantee(
+    `an answer that was frozen on its way is not fresh, if the frozen clock ${frozenClock}`,
+    { without: 'config-frozen-answer-counts-as-fresh' },
+    async (library) => {
+      let left: Promise<unknown> | undefined;
+      const read: Read = async (flags) => {
+        if (left !== undefined) return left.then(async () => (await flags.get()).value.is);
+        left = flags.get();
+        return undefined;
+      };
+      const { clock, admin, invoke } = await deploy(read, frozenClock, library);
+      await invoke();
+      await clock.advance(60_000);
+      await clock.run(admin.publish({ is: 'new' }));
+      return (await invoke()) === 'new';
+    },
+  );
+}
+
+guarantee(
+  'handlers that only refresh in the background get the document',
+  { without: 'frozen-answer-dropped' },
+  async (library) => {
+    const read: Read = async (flags) => {
+      void flags.get();
+      return flags.current.is;
+    };
+    const { clock, invoke } = await deploy(read, 'runs', library);
+    for (let count = 0; count < 4; count += 1) {
+      await invoke();
+      await clock.advance(60_000);
+    }
+    return (await invoke()) === 'old';
+  },
+);
+
+test('a refresh whose request dies in a freeze reports no outage', async () => {
+  const readings: Promise<UnitReading<unknown>>[] = [];
+  const { clock, network, invoke } = await deploy(async (flags) => {
+    if (readings.length > 0) return readings[0];
+    await flags.ready();
+    network.onNextRead({ kind: 'drop' });
+    return readings.push(flags.get({ maxAgeMs: 0 }));
+  }, 'runs');
+  await invoke();
+  await clock.advance(60_000);
+  expect(await invoke()).toMatchObject({ stale: false });
+});
 
 test('the first get() of a function takes two round trips, and reads one version', async () => {
   const stage = new Stage();

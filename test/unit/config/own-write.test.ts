@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { config } from '../../../lib/config/index.ts';
+import { z } from 'zod';
+import { type Config, config } from '../../../lib/config/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
 import { Stage } from '../../support/stage.ts';
 
@@ -78,4 +79,45 @@ test('a callback of onCommit sees a version that the transaction published after
   });
   await stage.run(committing);
   expect(seen).toEqual([1]);
+});
+
+test.each<[string, (limits: Config<unknown>) => Promise<unknown>]>([
+  ['abort', (limits) => limits.rollout.abort()],
+  ['acknowledge', (limits) => limits.acknowledge({ reject: 'no' })],
+  ['supersede', (limits) => limits.publish(3, { rollout, supersede: true })],
+])('a process that only publishes leaves its version after %s', async (_, undo) => {
+  const stage = new Stage();
+  const [a, b] = await stage.processes('a', 'b');
+  await stage.run(config(b.holdfast, 'it').publish(1));
+  const limits = config(a.holdfast, 'it');
+  const steps = [{ percent: 99.9, forMs: 60_000 }];
+  await stage.run(limits.publish(2, { rollout: { steps, abortOnReject: true } }));
+  expect(limits.current).toBe(2);
+  expect(await stage.run(undo(limits).then(() => limits.current))).toBe(1);
+});
+
+test('each way to publish runs the schema once, and current has its output', async () => {
+  const stage = new Stage();
+  const { holdfast } = stage.process('a');
+  const checked: number[] = [];
+  const schema = z.number().transform((value) => ({ value, run: checked.push(value) }));
+  const limits = config(holdfast, 'it', { schema });
+  await stage.run(limits.publish(1));
+  await stage.run(limits.update(() => 2));
+  await stage.run(limits.rollback());
+  await stage.run(transactions(holdfast, { tables: {} }).transact((tx) => tx.publish(limits, 3)));
+  expect(checked).toEqual([1, 2, 1, 3]);
+  expect(limits.current).toEqual({ value: 3, run: 4 });
+  expect(Object.isFrozen(limits.current)).toBe(true);
+});
+
+test('a rollback of the first version points to deletion', async () => {
+  const stage = new Stage();
+  const limits = config(stage.process('a').holdfast, 'it');
+  await expect(stage.run(limits.rollback())).rejects.toThrow('nothing has been published');
+  await stage.run(limits.publish(1));
+  await expect(stage.run(limits.rollback())).rejects.toMatchObject({
+    code: 'version-missing',
+    message: expect.stringContaining('call delete()'),
+  });
 });

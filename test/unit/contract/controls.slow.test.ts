@@ -56,9 +56,13 @@ const CONTROLS: Record<keyof typeof RULES, readonly [bug: MutantName, call: stri
     'wait-ignores-closing',
     'Latch.wait',
   ],
-  'a call that a handler leaves in an outage ends within one request timeout': [
-    'call-outlives-its-handler',
+  'a read that a handler leaves gets its answer, also after a freeze': [
+    'read-ends-with-its-handler',
     'Names.resolve',
+  ],
+  'another call that a handler leaves in an outage ends within one request timeout': [
+    'call-outlives-its-handler',
+    'Sequence.next',
   ],
   "a call ends before its invocation's deadline, whatever its timeoutMs": [
     'retries-ignore-the-invocation',

@@ -5,7 +5,7 @@ import type { Failure } from '../../../lib/table/engine.ts';
 import { OUTAGE_MAX_MS } from '../../../lib/table/retry-loop.ts';
 import { type Library, loadChanged } from '../../mutation/load.ts';
 import type { Subject } from './subject.ts';
-import { STORES } from './subjects.ts';
+import { STORES, SUBJECTS } from './subjects.ts';
 import { type Outcome, REASON, Trial } from './trial.ts';
 
 /** One sentence of `docs/calls.md`. `check` throws an `AssertionError` if a call breaks it. */
@@ -33,6 +33,12 @@ const AFTER_SIGNAL = {
   releases: { how: /^(returned|ended)$/, withinMs: OUTAGE_MAX_MS.try },
 };
 
+/** The calls of the kind `read`. */
+const READS =
+  /^endings$|^Config\.(ready|get|valueFor|diff|readers)$|\.(isHeld|explain|holders|leader|remaining|waiting|resolve|list|history|status|view|follow|read|peek)$/;
+
+const isRead = (subject: Subject) =>
+  Object.entries(SUBJECTS).some(([name, each]) => each === subject && READS.test(name));
 const always = () => true;
 const givesUp = ({ awaitsTable }: Subject) => awaitsTable !== 'always';
 const canWait = ({ occupy, supply }: Subject) => (occupy ?? supply) !== undefined;
@@ -315,8 +321,29 @@ export const RULES = {
     },
   },
 
-  'a call that a handler leaves in an outage ends within one request timeout': {
-    appliesTo: (subject) => hasSignal(subject) && !(subject.isLongRunning || subject.needsService),
+  'a read that a handler leaves gets its answer, also after a freeze': {
+    appliesTo: isRead,
+    async check(lib, subject) {
+      for (const atMs of [0, 12]) {
+        const trial = await new Trial(lib).free(subject);
+        const { process, stage, context } = trial;
+        const left: Promise<Outcome>[] = [];
+        const handler = process.holdfast.handler(() => {
+          left.push(trial.call(hasTimeout(subject) ? { timeoutMs: 2_000 } : {}));
+          return context.sleep(atMs);
+        });
+        await stage.run(handler(undefined, { getRemainingTimeInMillis: () => 3_000 }));
+        process.clock.pause();
+        await stage.advance(60_000);
+        process.clock.resume();
+        ends(await trial.end(left[0] as Promise<Outcome>), /^returned$/);
+      }
+    },
+  },
+
+  'another call that a handler leaves in an outage ends within one request timeout': {
+    appliesTo: (subject) =>
+      hasSignal(subject) && !(isRead(subject) || subject.isLongRunning || subject.needsService),
     async check(lib, subject) {
       const trial = await new Trial(lib).blocked(subject);
       const left: Promise<Outcome>[] = [];

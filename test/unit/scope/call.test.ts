@@ -31,7 +31,7 @@ function setUp() {
 
 /** By kind: the end after `timeoutMs: 2000`, and after `close()` or a handler's end at 100 ms. */
 const ENDS: Record<CallKind, readonly [timeout: string, close: string, handler: string]> = {
-  read: ['store-unavailable after 2000', 'closed after 400', 'closed after 100'],
+  read: ['store-unavailable after 2000', 'closed after 400', 'store-unavailable after 9000'],
   attempt: ['store-unavailable after 2000', 'closed after 400', 'closed after 100'],
   write: ['store-unavailable after 2000', 'closed after 400', 'store-unavailable after 1100'],
   wait: ['store-unavailable after 3000', 'closed after 400', 'closed after 100'],
@@ -56,7 +56,7 @@ describe.each(Object.keys(KINDS) as CallKind[])('a call of the kind %s', (kind) 
   test('ends after its handler', async () => {
     const { stage, start, wait, invoke } = setUp();
     const left: Promise<unknown>[] = [];
-    await stage.run(invoke(() => wait(100 * left.push(start(kind)))));
+    await stage.run(invoke(() => wait(100 * left.push(start(kind, { timeoutMs: 9_000 })))));
     expect(await stage.run(Promise.all(left))).toEqual([afterHandler]);
   });
 

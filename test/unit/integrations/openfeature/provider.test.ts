@@ -8,6 +8,7 @@ import {
   type HoldfastProviderOptions,
   toFlagdJson,
 } from '../../../../lib/integrations/openfeature/index.ts';
+import type { VirtualContext } from '../../../../lib/testing/index.ts';
 import type { Process } from '../../../support/simulated-process.ts';
 import { Stage } from '../../../support/stage.ts';
 import { captureWarnings } from '../../../support/warnings.ts';
@@ -273,3 +274,27 @@ function evaluator(flags: HoldfastFlags): FlagdCore {
   core.setConfigurations(toFlagdJson(flags));
   return core;
 }
+
+test.each([
+  ['the wrapper', true, 1],
+  ['beginInvocation', false, 2],
+])(
+  'with %s, a provider that nobody awaits serves later invocations',
+  async (_, isWrapped, missed) => {
+    const { stage, writer, client } = new Flags();
+    await stage.run(writer.publish({ isOn: true }));
+    const fn = stage.function('fn', ({ holdfast }) => {
+      let provider: HoldfastProvider | undefined;
+      const handler = (_: unknown, context: VirtualContext) => {
+        holdfast.beginInvocation(context);
+        provider ??= new HoldfastProvider(config<HoldfastFlags>(holdfast, 'flags'));
+        OpenFeature.setProvider('flags', provider);
+        return client.getBooleanValue('isOn', false);
+      };
+      return isWrapped ? holdfast.handler(handler) : handler;
+    });
+    const seen: boolean[] = [];
+    while (seen.length < missed + 2) seen.push(await stage.run(fn.invoke({})));
+    expect([...seen.slice(missed), client.providerStatus]).toEqual([true, true, 'READY']);
+  },
+);

@@ -1,0 +1,43 @@
+import type { Instant } from '../table/table-clock.ts';
+import type { Chain } from './chain.ts';
+import type { Head } from './rows.ts';
+
+/** A head, and how far its rollout had come. */
+export interface Due {
+  readonly head: Head;
+  /** Moment at which the table last confirmed the head. */
+  readonly asOf: Instant | undefined;
+  /** Share of the units that get the newest version. */
+  readonly percent: number;
+}
+
+/** A read of the table that has failed. */
+export interface FailedRead {
+  readonly error: Error;
+  readonly at: Instant;
+  /** True if the read had a `timeoutMs`, and so may have given up sooner than others would. */
+  readonly hadTimeout: boolean;
+}
+
+/** What this process has last found out about a document, through any of its `config()` objects. */
+export class LastReads {
+  /** The newest head whose versions were loaded. The poller may know a newer one. */
+  view: Due | undefined;
+  /** The last read, if it has failed. */
+  failed: FailedRead | undefined;
+
+  static of(chain: Chain): LastReads {
+    const all = chain.runtime.cached('config reads', () => new WeakMap<Chain, LastReads>());
+    const reads = all.get(chain) ?? new LastReads();
+    all.set(chain, reads);
+    return reads;
+  }
+
+  noteView({ head, asOf, percent }: Due): void {
+    const before = this.view?.asOf;
+    // An object with a faster schema may have loaded a newer head already.
+    if (asOf && before && asOf.monotonicMs < before.monotonicMs) return;
+    if (asOf !== before) this.failed = undefined;
+    this.view = { head, asOf, percent };
+  }
+}
