@@ -4,8 +4,8 @@ import { type Backoff, backoffMs } from '../util/backoff.ts';
 import { type Clock, sleep } from '../util/clock.ts';
 import type { HoldfastError } from '../util/errors.ts';
 import type { Random } from '../util/random.ts';
-import type { Failure } from './engine.ts';
-import { errorOf } from './failure.ts';
+import type { Engine, Failure } from './engine.ts';
+import { errorOf, MOCKED } from './failure.ts';
 
 /**
  * Limit for missing credentials: a metadata service that has just started may have them a moment
@@ -60,6 +60,7 @@ export type Round<Value> =
 
 /** Surroundings of a retry loop, usually a `TableClient`. */
 interface RetryParts {
+  readonly engine?: Engine & { readonly isMocked?: boolean };
   readonly clock: Clock;
   readonly random: Random;
   readonly scopes?: Scopes;
@@ -203,6 +204,7 @@ export class RetryLoop {
 
   /** Like {@link backOff}, but throws the error of the failure instead of returning false. */
   async backOffOrThrow(failure: Failure, signal = this.#signal): Promise<void> {
+    if (failure === NO_TIME && this.#parts.engine?.isMocked) throw errorOf(this.#name, MOCKED);
     if (!(await this.backOff(failure, signal))) throw errorOf(this.#name, failure);
   }
 

@@ -10,7 +10,7 @@ import {
 } from '@openfeature/server-sdk';
 import type { Config } from '../../config/index.ts';
 import { isOutage } from '../../table/failure.ts';
-import { InvalidArgumentError, isHoldfastError } from '../../util/errors.ts';
+import { HoldfastError, InvalidArgumentError, isHoldfastError } from '../../util/errors.ts';
 import { checkKnown } from '../../util/option-checks.ts';
 import { createFrom, definitionsIn, isFlagdFile } from './flagd-file.ts';
 
@@ -86,6 +86,13 @@ export class HoldfastProvider implements Provider {
    * @param flags document with the flags; give it a `fallback`, in case there is none yet
    */
   constructor(flags: Config<HoldfastFlags>, options: HoldfastProviderOptions = {}) {
+    // Older versions, which lack this code, never call `initialize`, so no event would be emitted.
+    if (!('PROVIDER_FATAL' in ErrorCode)) {
+      const message =
+        'holdfast/openfeature needs @openfeature/server-sdk 1.13 or newer: ' +
+        'npm install @openfeature/server-sdk@1';
+      throw new HoldfastError('peer-missing', message);
+    }
     checkKnown(options, ['evaluator']);
     const { evaluator } = options;
     if (evaluator !== undefined && typeof evaluator !== 'function') {

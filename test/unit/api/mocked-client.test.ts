@@ -22,7 +22,7 @@ function open(library = { Holdfast }) {
   return { mock: mockClient(client), holdfast: new library.Holdfast({ table: 'locks', client }) };
 }
 
-describe.each([undefined])('with a mocked client that returns %j', (output) => {
+describe.each([undefined, {}])('with a mocked client that returns %j', (output) => {
   test.each(Object.entries(CALLS))('%s fails at once, and names the remedy', async (_, call) => {
     const { mock, holdfast } = open();
     if (output !== undefined) mock.resolves(output);
