@@ -125,7 +125,7 @@ function targetOf(path: string, specifier: string): string | undefined {
   return specifier.startsWith('.') ? posix.join(posix.dirname(path), specifier) : undefined;
 }
 
-/** True for a file of the library or of its tools. */
+/** True for a file of the library or of the tools in its package. */
 export function isProduct(path: string): boolean {
-  return /^(lib|tools)\//.test(path);
+  return /^(lib|tools)\/(?!verify-aws\/)/.test(path);
 }

@@ -13,6 +13,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { Lambda } from '@aws-sdk/client-lambda';
 import { SQS } from '@aws-sdk/client-sqs';
+import { TemporaryStack } from '../../../tools/verify-aws/temporary-stack.ts';
 import { resultOf, startProcess } from '../../support/processes.ts';
 import type { DeployedStack } from '../deploy/deployed-stack.ts';
 import { Gateway } from '../deploy/gateway.ts';
@@ -20,7 +21,6 @@ import { EVALUATOR, loadEvaluator } from '../deploy/permissions.ts';
 import { ACCOUNT, loopbackEnvironment, Project, REGION } from '../deploy/project.ts';
 import { startMoto } from '../moto/moto.ts';
 import { LoopbackAccount } from './loopback-account.ts';
-import { TemporaryStack } from './temporary-stack.ts';
 
 interface Run {
   readonly args?: readonly string[];
@@ -40,29 +40,66 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
     assert.deepEqual(await listStacks(), before);
   },
 
+  /**
+   * Comes before a run has made the usual bootstrap. Also a negative control: the policy of
+   * `connect` has no limit to its namespace.
+   */
+  async company() {
+    // `cdk bootstrap` uses a change set, after which moto shows no outputs.
+    await new CloudFormation(clientConfig).createStack({
+      StackName: 'Platform',
+      TemplateBody: readFileSync(BOOTSTRAP_TEMPLATE, 'utf8'),
+      Parameters: [{ ParameterKey: 'Qualifier', ParameterValue: 'company' }],
+      Capabilities: ['CAPABILITY_NAMED_IAM'],
+    });
+    const title = 'Forbidden transaction in Lambda';
+    const { titlesOf, report } = await run({
+      args: ['--keep', '--only', title],
+      onOpen(stack) {
+        const Statement = [{ Effect: 'Allow', Action: 'dynamodb:*', Resource: '*' }];
+        gateway.policies.set(stack.function('Probe').role, [{ Version: '2012-10-17', Statement }]);
+      },
+    });
+    assert.deepEqual(titlesOf('FAILED'), [title]);
+    assert.match(report, /Missing expected rejection/);
+    assert.deepEqual(await listStacks(), ['Platform']);
+    await new CloudFormation(clientConfig).deleteStack({ StackName: 'Platform' });
+  },
+
   async whole() {
     const { code, titlesOf } = await run({});
     assert.deepEqual(titlesOf('FAILED'), []);
     // The manual lists these.
     assert.deepEqual(titlesOf('not shown'), ['Cold lock', 'Sender', 'Throttling']);
-    assert.equal(titlesOf('passed').length, 28);
+    assert.equal(titlesOf('passed').length, 33);
     assert.equal(code, 0);
     for (const denial of gateway.denied.splice(0)) assert.match(denial, /"other#/);
   },
 
-  /** Negative control: the policy of `connect` lacks one action. */
+  /** Negative control: the policy of `connect` lacks one action, and a change was lost. */
   async denied() {
     const { code, titlesOf, report } = await run({
-      args: ['--only', 'Locks in Lambda', '--only', 'Transactions in Lambda'],
+      args: [
+        '--only',
+        'Locks in Lambda',
+        '--only',
+        'Transactions in Lambda',
+        '--only',
+        'Failure queues',
+      ],
       onOpen(stack) {
+        const QueueUrl = stack.nameOf('SQS::Queue', 'HoldfastFanOutFailures');
+        void new SQS(clientConfig).sendMessage({ QueueUrl, MessageBody: 'a lost change' });
         const { role } = stack.function('Probe');
         const granted = JSON.stringify(gateway.policies.get(role));
         gateway.policies.set(role, JSON.parse(granted.replaceAll(':ConditionCheck', ':Get')));
       },
     });
-    assert.deepEqual(titlesOf('FAILED'), ['Transactions in Lambda']);
-    assert.deepEqual(titlesOf('passed'), ['Deploy', 'Locks in Lambda', 'Destroy']);
+    assert.deepEqual(titlesOf('FAILED'), ['Transactions in Lambda', 'Failure queues']);
+    assert.deepEqual(titlesOf('passed'), ['Deploy', 'Locks in Lambda', 'Logs', 'Destroy']);
     assert.match(report, /dynamodb:ConditionCheckItem/);
+    assert.match(report, /a lost change/);
+    assert.match(readFileSync(join(root, 'report.log'), 'utf8'), /dynamodb:ConditionCheckItem/);
     assert.equal(code, 1);
     gateway.denied.length = 0;
   },
@@ -98,6 +135,7 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
   },
 };
 
+const BOOTSTRAP_TEMPLATE = 'node_modules/aws-cdk/lib/api/bootstrap/bootstrap-template.yaml';
 const OWN_QUEUE = /\/holdfast-verify-(?![0-9a-f]{8}-)[^/]+$/;
 const isTemporary = (name: string): boolean => name.startsWith('holdfast-verify-');
 
@@ -145,6 +183,12 @@ async function run({ args = [], answer = 'y\n', onOpen, interruptsWhen }: Run) {
   }
   const { code, stderr } = await ending;
   console.log(stderr);
+  if (args.includes('--keep')) {
+    const [, StackName] = /delete-stack .* --stack-name (\S+)/.exec(output) ?? [];
+    assert.deepEqual((await listStacks()).filter(isTemporary), [StackName]);
+    await account.stopFunctions();
+    await new CloudFormation(clientConfig).deleteStack({ StackName });
+  }
   assert.deepEqual((await listStacks()).filter(isTemporary), []);
   assert.deepEqual(await listResources(), []);
   const report = readFileSync(path, 'utf8');

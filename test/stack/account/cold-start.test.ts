@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { FirstLock } from './app/holder.ts';
-import { judgeColdLock, judgeSender } from './cold-start.ts';
+import type { FirstLock } from '../../../tools/verify-aws/app/holder.ts';
+import { judgeColdLock, judgeSender } from '../../../tools/verify-aws/cold-start.ts';
 
 /** What only a real function can answer. */
 const IN_LAMBDA: FirstLock = {

@@ -5,18 +5,24 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CloudFormation } from '@aws-sdk/client-cloudformation';
+import { CloudWatchLogs } from '@aws-sdk/client-cloudwatch-logs';
 import { DeployedStack } from '../deploy/deployed-stack.ts';
 import { ADMINISTRATOR, type Gateway } from '../deploy/gateway.ts';
 import { loopbackEnvironment } from '../deploy/project.ts';
+import { describeAlarms, getMetricStatistics } from './cloudwatch.ts';
+
+/** More than the SDK's attempts at one request. */
+const THROTTLED_INVOCATIONS = 4;
 
 interface Reply {
+  readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body: unknown;
 }
 
 /**
  * An AWS account for one run of the program: moto, with the deployment check's runner behind
- * Lambda's `Invoke` and CloudWatch's `SetAlarmState`.
+ * Lambda's `Invoke` and CloudWatch. Like a busy new account, it throttles the first invocations.
  */
 export class LoopbackAccount implements AsyncDisposable {
   readonly #gateway: Gateway;
@@ -24,12 +30,13 @@ export class LoopbackAccount implements AsyncDisposable {
   readonly #onOpen: (stack: DeployedStack) => void;
   readonly #server = createServer((request, response) => {
     // A fault of the runner ends the check at once. The program would wait for minutes.
-    void this.#serve(request).then(({ headers, body }) =>
-      response.writeHead(200, headers).end(JSON.stringify(body)),
+    void this.#serve(request).then(({ status = 200, headers, body }) =>
+      response.writeHead(status, headers).end(JSON.stringify(body)),
     );
   });
   #stack: Promise<DeployedStack> | undefined;
   #delivering: Promise<unknown> | undefined;
+  #invocations = 0;
   #isClosed = false;
 
   /**
@@ -80,22 +87,40 @@ export class LoopbackAccount implements AsyncDisposable {
     const input = (await json(request)) as Record<string, string>;
     this.#stack ??= this.#open();
     const stack = await this.#stack;
-    if (`${request.headers['x-amz-target']}`.endsWith('.SetAlarmState')) {
+    const [, operation] = `${request.headers['x-amz-target']}`.split('.');
+    if (operation === 'DescribeAlarms') return { body: describeAlarms(stack) };
+    if (operation === 'GetMetricStatistics') return { body: getMetricStatistics(stack, input) };
+    if (operation === 'SetAlarmState') {
       await stack.announceAlarm(`${input.AlarmName}`, input.StateValue);
       return { body: {} };
     }
     const [, name] = /functions\/([^/]+)\/invocations/.exec(`${request.url}`) ?? [];
     assert(name, `this account has no ${request.url}`);
-    return stack
-      .functionAt(name)
-      .invoke(input)
-      .then(
-        (body) => ({ body }),
-        ({ message }: Error) => ({
-          headers: { 'x-amz-function-error': 'Unhandled' },
-          body: { errorMessage: message.split('\n    at ')[0] },
-        }),
-      );
+    this.#invocations += 1;
+    if (this.#invocations <= THROTTLED_INVOCATIONS) {
+      return { status: 429, headers: { 'x-amzn-errortype': 'TooManyRequestsException' }, body: {} };
+    }
+    try {
+      return { body: await stack.functionAt(name).invoke(input) };
+    } catch (error) {
+      const { message } = error as Error;
+      await this.#log(stack, name, message);
+      const body = { errorMessage: message.split('\n    at ')[0] };
+      return { headers: { 'x-amz-function-error': 'Unhandled' }, body };
+    }
+  }
+
+  /** Writes an error to the log group of its function, as Lambda does. */
+  async #log(stack: DeployedStack, functionName: string, message: string): Promise<void> {
+    const resource = stack.all('Lambda::Function').find(({ name }) => name === functionName);
+    const logGroupName: string = resource?.Properties.LoggingConfig.LogGroup;
+    const stream = { logGroupName, logStreamName: crypto.randomUUID() };
+    const logs = new CloudWatchLogs({
+      ...this.#gateway.clientConfig(),
+      endpoint: this.#gateway.moto,
+    });
+    await logs.createLogStream(stream);
+    await logs.putLogEvents({ ...stream, logEvents: [{ timestamp: Date.now(), message }] });
   }
 
   async #open(): Promise<DeployedStack> {

@@ -52,7 +52,7 @@ export class DeployedStack implements AsyncDisposable {
     const resources: Resource[] = [];
     for (const name of names) resources.push(...(await describeStack(gateway.moto, name, folder)));
     const stack = new DeployedStack(resources, gateway, folder);
-    for (const mapping of stack.#all('Lambda::EventSourceMapping')) {
+    for (const mapping of stack.all('Lambda::EventSourceMapping')) {
       if (mapping.Properties.EventSourceArn.includes(':sqs:')) stack.#mapQueue(mapping);
       else await stack.#mapStream(mapping);
     }
@@ -62,8 +62,8 @@ export class DeployedStack implements AsyncDisposable {
   private constructor(resources: readonly Resource[], gateway: Gateway, folder: string) {
     this.#resources = resources;
     this.gateway = gateway;
-    const policies = this.#all('IAM::Policy').map(({ Properties }) => Properties);
-    for (const resource of this.#all('Lambda::Function')) {
+    const policies = this.all('IAM::Policy').map(({ Properties }) => Properties);
+    for (const resource of this.all('Lambda::Function')) {
       const fn = new DeployedFunction(resource.name, resource, join(folder, resource.id), gateway);
       this.#functions.set(resource.name, fn);
       const attached = policies.filter(({ Roles }) => Roles.includes(fn.role));
@@ -76,7 +76,7 @@ export class DeployedStack implements AsyncDisposable {
 
   /** Returns the physical id of the resource whose logical id starts with `prefix`. */
   nameOf(type: string, prefix: string): string {
-    const found = this.#all(type).find(({ id }) => id.startsWith(prefix));
+    const found = this.all(type).find(({ id }) => id.startsWith(prefix));
     return found?.name ?? assert.fail(`the stack has no ${type} ${prefix}`);
   }
 
@@ -105,7 +105,7 @@ export class DeployedStack implements AsyncDisposable {
   /** Invokes the targets of all scheduled rules. */
   async fireSchedules(): Promise<void> {
     const event = { source: 'aws.events', 'detail-type': 'Scheduled Event', detail: {} };
-    for (const { Properties } of this.#all('Events::Rule')) {
+    for (const { Properties } of this.all('Events::Rule')) {
       if (Properties.ScheduleExpression) await this.#invokeTarget(Properties.Targets[0].Arn, event);
     }
   }
@@ -132,7 +132,8 @@ export class DeployedStack implements AsyncDisposable {
     for (const fn of this.#functions.values()) fn.stop();
   }
 
-  #all(type: string): Resource[] {
+  /** Lists the resources of a type, such as `SQS::Queue`. */
+  all(type: string): Resource[] {
     return this.#resources.filter(({ Type }) => Type === `AWS::${type}`);
   }
 
@@ -183,7 +184,7 @@ export class DeployedStack implements AsyncDisposable {
   }
 
   async #invokeTarget(arn: string, event: object): Promise<void> {
-    const isPermitted = this.#all('Lambda::Permission').some(
+    const isPermitted = this.all('Lambda::Permission').some(
       ({ Properties }) =>
         Properties.FunctionName === arn && Properties.Principal === 'events.amazonaws.com',
     );

@@ -35,12 +35,9 @@ export function loopbackEnvironment(endpoint: string, accessKeyId?: string): Nod
 export class Project {
   readonly folder: string;
   readonly #env: NodeJS.ProcessEnv;
-  readonly #signal: AbortSignal | undefined;
 
-  /** @param signal kills the command that runs */
-  constructor(folder: string, environment: NodeJS.ProcessEnv, signal?: AbortSignal) {
+  constructor(folder: string, environment: NodeJS.ProcessEnv) {
     this.folder = folder;
-    this.#signal = signal;
     this.#env = {
       ...environment,
       PATH: join(folder, 'node_modules/.bin') + delimiter + process.env.PATH,
@@ -51,7 +48,7 @@ export class Project {
 
   /** Returns the command's output, or throws with it. */
   async run(file: string, ...args: readonly string[]): Promise<string> {
-    const options = { cwd: this.folder, env: this.#env, signal: this.#signal };
+    const options = { cwd: this.folder, env: this.#env };
     const { stdout } = await runOrThrow(file, args, options);
     return stdout.trim();
   }

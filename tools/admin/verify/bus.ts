@@ -2,8 +2,8 @@ import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { broken, type Finding, holds, INTERRUPTED, skipped } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
-/** EventBridge takes up to a minute to apply a new rule. */
-const WAIT_MS_MAX = 90_000;
+/** Lambda can take several minutes before it reads the stream of a new stack. */
+export const FIRST_EVENT_MS_MAX = 600_000;
 const FORGET = () => undefined;
 
 /** Releases a lock again and again, until the stack's event bus delivers an event about it. */
@@ -22,7 +22,7 @@ export async function checkBus(
   await using holdfast = fixture.open('announced');
   const beganMs = clock.monotonicMs();
   try {
-    while (clock.monotonicMs() - beganMs < WAIT_MS_MAX) {
+    while (clock.monotonicMs() - beganMs < FIRST_EVENT_MS_MAX) {
       if (signal?.aborted) return INTERRUPTED;
       const changedMs = clock.monotonicMs();
       await holdfast.lock(name).using(async () => {});
@@ -30,7 +30,7 @@ export async function checkBus(
       const tookMs = Math.round(clock.monotonicMs() - changedMs);
       return holds(`the release of a lock was announced after ${tookMs} ms`);
     }
-    const seconds = WAIT_MS_MAX / 1_000;
+    const seconds = FIRST_EVENT_MS_MAX / 1_000;
     return broken(`no event from ${bus} for ${seconds} s: look at the log of the fan-out function`);
   } finally {
     await subscription.close();

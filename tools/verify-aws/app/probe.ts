@@ -1,12 +1,14 @@
 /** The checks that run inside Lambda, under the policy of `connect`. */
 import assert from 'node:assert/strict';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { Holdfast } from 'holdfast';
 import { config } from 'holdfast/config';
 import { group } from 'holdfast/group';
 import { names, sequence } from 'holdfast/naming';
 import { transactions } from 'holdfast/transaction';
-import { client } from '../../deploy/app/functions.ts';
-import { PROBE_MEMORY_MB } from './names.ts';
+import { client } from './client.ts';
+import { NAMESPACE, PROBE_MEMORY_MB } from './names.ts';
+import { BUYERS, RUSHES, type Rush, type RushName } from './rush.ts';
 
 const { STOCK = '', ORDERS = '' } = process.env;
 const ROUNDS = 20;
@@ -120,6 +122,27 @@ const PROBES = {
     return 'a write and a read are denied';
   },
 
+  /** By hand, because the library never mixes namespaces. IAM must look at each item. */
+  async 'Forbidden transaction'() {
+    const dynamo = new DynamoDB({});
+    const TableName = process.env.HOLDFAST_TABLE;
+    const keyIn = (namespace: string, name: string) => ({
+      pk: { S: `${namespace}#probe#${name}` },
+      sk: { S: 'probe' },
+    });
+    const write = (...keys: readonly ReturnType<typeof keyIn>[]) =>
+      dynamo.transactWriteItems({
+        TransactItems: keys.map((Item) => ({ Put: { TableName, Item } })),
+      });
+    // A function that may send no transaction at all would be refused too.
+    await write(keyIn(NAMESPACE, 'a'), keyIn(NAMESPACE, 'b'));
+    const Key = keyIn(NAMESPACE, 'c');
+    await assert.rejects(write(Key, keyIn('other', 'c')), { name: 'AccessDeniedException' });
+    const { Item } = await dynamo.getItem({ TableName, Key, ConsistentRead: true });
+    assert.equal(Item, undefined, 'a part of the denied transaction was written');
+    return 'a transaction with one row of another namespace is denied, and writes nothing';
+  },
+
   async Latency() {
     const calls: Record<string, (n: number) => Promise<unknown>> = {
       'lock and release': () => holdfast.lock('timed').using(nothing),
@@ -138,9 +161,25 @@ const PROBES = {
 
 export type ProbeName = keyof typeof PROBES;
 
-export const handler = holdfast.handler(({ probe }: { probe: ProbeName }, context: object) =>
-  PROBES[probe](context),
+type ProbeEvent = { readonly probe: ProbeName } | { readonly rush: RushName };
+
+export const handler = holdfast.handler(async (event: ProbeEvent, context: object) =>
+  'rush' in event ? runRush(event.rush) : PROBES[event.probe](context),
 );
+
+async function runRush(name: RushName): Promise<Rush> {
+  // A request that is sent again would distort the rate.
+  const instances = Array.from(
+    { length: BUYERS },
+    () => new Holdfast({ requestTimeoutMs: 10_000 }),
+  );
+  try {
+    const id = `${name}/${crypto.randomUUID()}`;
+    return await RUSHES[name]({ instances, table: STOCK, id, nowMs: () => performance.now() });
+  } finally {
+    await Promise.all(instances.map((each) => each.close()));
+  }
+}
 
 async function time(call: (round: number) => Promise<unknown>): Promise<string> {
   const timesMs: number[] = [];

@@ -1,15 +1,18 @@
 /** The checks of a deployed stack, beyond those of its table. */
-import { DETAIL_TYPES, type DetailType } from '../../../functions/events.ts';
-import { config } from '../../../lib/config/index.ts';
-import { group } from '../../../lib/group/index.ts';
-import { ClientClock } from '../../../lib/testing/client-clock.ts';
-import { systemClock } from '../../../lib/util/clock.ts';
-import { broken, type Finding, holds, skipped } from '../../../tools/admin/verify/finding.ts';
+import { DETAIL_TYPES, type DetailType } from '../../functions/events.ts';
+import { config } from '../../lib/config/index.ts';
+import { group } from '../../lib/group/index.ts';
+import { ClientClock } from '../../lib/testing/client-clock.ts';
+import { systemClock } from '../../lib/util/clock.ts';
+import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
 import type { FirstLock } from './app/holder.ts';
-import { ABANDONED, GUARDED } from './app/names.ts';
+import { ABANDONED, GUARDED, WATCHED } from './app/names.ts';
 import type { ProbeName } from './app/probe.ts';
+import { BUYERS, type Rush } from './app/rush.ts';
 import { judgeColdLock, judgeSender } from './cold-start.ts';
 import type { Deployment } from './deployment.ts';
+import { checkFailureQueues, checkMetrics } from './monitoring.ts';
+import { fitReservation, RESERVATION_MS } from './reservation.ts';
 
 /** Checks by their titles. */
 export type Checks = Readonly<Record<string, (deployment: Deployment) => Promise<Finding>>>;
@@ -30,6 +33,7 @@ const PROBES: readonly ProbeName[] = [
   'Two tables',
   'Other primitives',
   'Another namespace',
+  'Forbidden transaction',
   'Latency',
 ];
 
@@ -49,20 +53,24 @@ export const WAITING: Checks = {
   Timeout: checkTimeout,
 };
 
+/** These run last, one at a time: they need a quiet table, or judge what the others have left. */
+export const AFTERWARDS: Checks = {
+  Rush: checkRush,
+  Reservation: checkReservation,
+  Metrics: checkMetrics,
+  'Failure queues': checkFailureQueues,
+};
+
 /** Makes one change at a time, because a later event can replace an earlier one. */
 async function checkEvents(deployment: Deployment): Promise<Finding> {
   await using holdfast = deployment.open();
-  const name = 'announced';
-  // A new rule may miss the first events.
-  const release = async (lock: string) => holdfast.lock(lock).using(async () => {});
-  const isReady = () =>
-    release('ready').then(() => deployment.hasReceived('lock.released', 'ready'));
-  await deployment.until('the first event', isReady, 2_000);
+  const name = WATCHED.everyType;
+  await deployment.untilEventsFlow();
 
   const timesMs = new Map<DetailType, number>();
   const expect = async (type: DetailType) =>
     timesMs.set(type, await deployment.untilReceived(type, name));
-  await release(name);
+  await holdfast.lock(name).using(async () => {});
   await expect('lock.released');
   await config(holdfast, name).publish({ n: 1 });
   await expect('config.changed');
@@ -83,7 +91,8 @@ async function checkEvents(deployment: Deployment): Promise<Finding> {
 /** No process follows the group, so only the sentinel can find the dead member. */
 async function checkSentinel(deployment: Deployment): Promise<Finding> {
   const clock = new ClientClock(systemClock);
-  const name = 'unwatched';
+  const name = WATCHED.deadMember;
+  await deployment.untilEventsFlow();
   try {
     await group(deployment.open({ clock }), name).join({ leaseMs: 10_000 });
     await deployment.untilReceived('group.member-joined', name);
@@ -135,4 +144,26 @@ async function checkTimeout(deployment: Deployment): Promise<Finding> {
   if (takenMs < atMs) return broken('the lock was taken while the function still ran');
   const detail = `a waiter had the lock ${seconds(takenMs - atMs)} after its holder timed out`;
   return takenMs - atMs > TAKEOVER_MS_MAX ? broken(detail) : holds(detail);
+}
+
+async function checkRush(deployment: Deployment): Promise<Finding> {
+  const rush = await deployment.invoke<Rush>('Probe', { rush: 'plain' });
+  return holds(`${BUYERS} callers that read and write one item: ${describeRush(rush)}`);
+}
+
+async function checkReservation(deployment: Deployment): Promise<Finding> {
+  const rush = await deployment.invoke<Rush>('Probe', { rush: 'blind' });
+  const fittedMs = await fitReservation(rush);
+  const fit =
+    fittedMs === undefined
+      ? `no reservationMs from ${RESERVATION_MS.least} to ${RESERVATION_MS.most}`
+      : `reservationMs: ${Number(fittedMs.toPrecision(2))}`;
+  return holds(
+    `${BUYERS} callers that add to one item: ${describeRush(rush)}. ` +
+      `At ${rush.readMs.toFixed(1)} ms a read, VirtualTable has that rate with ${fit}`,
+  );
+}
+
+function describeRush({ perSecond, commits, givenUp }: Rush): string {
+  return `${perSecond.toFixed(1)} commits a second (${commits} in all, ${givenUp} given up)`;
 }

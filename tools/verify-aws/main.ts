@@ -3,23 +3,19 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
-import {
-  broken,
-  type Finding,
-  holds,
-  INTERRUPTED,
-  skipped,
-} from '../../../tools/admin/verify/finding.ts';
-import { lineOf, reportOf, VERDICTS } from '../../../tools/admin/verify/report.ts';
-import { type Result, runCheck, verify } from '../../../tools/admin/verify/verify.ts';
-import { applyAwsOptions, connectProxy } from '../../../tools/cli/aws-options.ts';
-import { IN_FUNCTIONS, WAITING } from './checks.ts';
+import { broken, type Finding, holds, INTERRUPTED, skipped } from '../admin/verify/finding.ts';
+import { lineOf, reportOf, VERDICTS } from '../admin/verify/report.ts';
+import { type Result, runCheck, verify } from '../admin/verify/verify.ts';
+import { applyAwsOptions, connectProxy } from '../cli/aws-options.ts';
+import { BOOTSTRAP_STACK } from './bootstrap.ts';
+import { AFTERWARDS, IN_FUNCTIONS, WAITING } from './checks.ts';
 import { Deployment } from './deployment.ts';
-import { BOOTSTRAP_STACK, TemporaryStack } from './temporary-stack.ts';
+import { saveLogs } from './logs.ts';
+import { TemporaryStack } from './temporary-stack.ts';
 
 /** Stands for all checks of `holdfast verify`. */
 const TABLE = 'Table';
-const TITLES = [...Object.keys(IN_FUNCTIONS), TABLE, ...Object.keys(WAITING)];
+const TITLES = [...Object.keys(IN_FUNCTIONS), TABLE, ...Object.keys({ ...WAITING, ...AFTERWARDS })];
 const USAGE = `Deploys a temporary stack to your AWS account, checks Holdfast there, and deletes it.
 
   npm run verify:aws -- [options]
@@ -27,6 +23,8 @@ const USAGE = `Deploys a temporary stack to your AWS account, checks Holdfast th
   --region <region>  default: the one that the AWS SDK finds
   --profile <name>   default: the credentials that the AWS SDK finds
   --yes              doesn't ask before it begins
+  --keep             doesn't delete the stack
+  --qualifier <id>   of the CDK's bootstrap; default: the one that the region has
   --report <file>    default: .build/verify-aws.md
   --only <check>     runs this check alone; can be repeated. The checks are:
                      ${TITLES.join(', ')}`;
@@ -35,7 +33,8 @@ const options = readOptions();
 applyAwsOptions(options, process.env);
 const clientConfig = (await connectProxy(process.env))?.clientConfig ?? {};
 const stack = await TemporaryStack.plan(clientConfig).catch(refuseAccount);
-const isBootstrapped = await stack.isBootstrapped().catch(refuseAccount);
+const bootstrap = await stack.findBootstrap(options.qualifier).catch(refuseAccount);
+const howToDelete = `Delete it with: aws cloudformation delete-stack --region ${stack.region} --stack-name ${stack.name}`;
 await askToBegin();
 
 const signal = surviveInterruptions();
@@ -45,7 +44,8 @@ await check('Deploy', deploy);
 for (const [title, run] of Object.entries(IN_FUNCTIONS)) await checkDeployed(title, run);
 await checkTable();
 await Promise.all(Object.entries(WAITING).map(([title, run]) => checkDeployed(title, run)));
-console.log(`Deleting the stack ${stack.name}.`);
+for (const [title, run] of Object.entries(AFTERWARDS)) await checkDeployed(title, run);
+if (deployment !== undefined && countOf('broken') > 0) record(await runCheck('Logs', keepLogs));
 record(await runCheck('Destroy', destroy));
 writeReport();
 // Ends the connections and timers of checks that were interrupted.
@@ -57,6 +57,8 @@ function readOptions() {
       options: {
         region: { type: 'string' },
         profile: { type: 'string' },
+        keep: { type: 'boolean' },
+        qualifier: { type: 'string' },
         yes: { type: 'boolean' },
         report: { type: 'string', default: '.build/verify-aws.md' },
         only: { type: 'string', multiple: true, default: TITLES },
@@ -66,6 +68,9 @@ function readOptions() {
     if (values.help) exit(0, USAGE);
     const unknown = values.only.find((title) => !TITLES.includes(title));
     if (unknown !== undefined) throw new Error(`There is no check '${unknown}'.`);
+    if (values.qualifier !== undefined && !/^[\w-]{1,10}$/.test(values.qualifier)) {
+      throw new Error('A qualifier has 1 to 10 letters, digits, "_" and "-".');
+    }
     // Fails now, and not after the run, if the report can't be written.
     mkdirSync(dirname(values.report), { recursive: true });
     appendFileSync(values.report, '');
@@ -88,9 +93,9 @@ function refuseAccount({ message }: Error): never {
 async function askToBegin(): Promise<void> {
   console.log(`Account  ${stack.account}
 Region   ${stack.region}
-Stack    ${stack.name}, which is deleted at the end
-Cost     an estimated 10 cents or less, and 15 minutes`);
-  if (!isBootstrapped) {
+Stack    ${stack.name}, which ${options.keep ? 'stays, for about $7 a month' : 'is deleted at the end'}
+Cost     an estimated 15 cents or less, and 20 to 35 minutes`);
+  if (bootstrap === undefined) {
     console.log(`The CDK is not set up in this region, so "cdk bootstrap" runs first. Its stack
 ${BOOTSTRAP_STACK} stays, with a bucket, and roles that can deploy as an administrator.`);
   }
@@ -155,15 +160,22 @@ function checkTable(): Promise<void> {
 
 async function deploy(): Promise<Finding> {
   console.log('Deploying, which takes some minutes.');
-  if (!isBootstrapped) await stack.bootstrap(signal);
-  deployment = new Deployment(await stack.deploy(signal), clientConfig, signal);
+  const outputs = await stack.deploy(bootstrap ?? (await stack.bootstrap(signal)), signal);
+  deployment = new Deployment(outputs, clientConfig, signal);
   return holds('CloudFormation has created the stack');
 }
 
+async function keepLogs(): Promise<Finding> {
+  const path = `${options.report.replace(/\.md$/, '')}.log`;
+  console.log(`Saving the logs of the functions to ${path}.`);
+  return saveLogs(await stack.listLogGroups(), path, clientConfig);
+}
+
 async function destroy(): Promise<Finding> {
-  const advice = `Delete it with: aws cloudformation delete-stack --region ${stack.region} --stack-name ${stack.name}`;
+  if (options.keep) return skipped(`the stack stays because of --keep. ${howToDelete}`);
+  console.log(`Deleting the stack ${stack.name}.`);
   const left = await stack.destroy().catch((error) => {
-    throw new Error(`the stack may be left: ${error}. ${advice}`);
+    throw new Error(`the stack may be left: ${error}. ${howToDelete}`);
   });
   if (left === undefined) return skipped('no stack was created');
   if (left.length > 0) return broken(`left for you to delete: ${left.join('; ')}`);
@@ -181,7 +193,7 @@ function writeReport(): void {
   writeFileSync(options.report, reportOf('npm run verify:aws', about, results));
   console.log(`
 Outside the stack, these stay if the run has created them:
-- the stack ${BOOTSTRAP_STACK}, with the functions' code and the template in its bucket;
+- the CDK's bootstrap stack, with the functions' code and the template in its bucket;
 - the backup that DynamoDB makes of a deleted table, metrics, and traces, which all expire.
 
 ${summary}. The report is in ${options.report}.`);

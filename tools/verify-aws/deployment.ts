@@ -1,14 +1,13 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
-import { Lambda } from '@aws-sdk/client-lambda';
-import type { DetailType } from '../../../functions/events.ts';
-import { Holdfast, type HoldfastOptions } from '../../../lib/index.ts';
-import { NAMESPACE, type Outputs, receivedKey } from './app/names.ts';
+import { type InvokeCommandOutput, Lambda } from '@aws-sdk/client-lambda';
+import type { DetailType } from '../../functions/events.ts';
+import { Holdfast, type HoldfastOptions } from '../../lib/index.ts';
+import { FIRST_EVENT_MS_MAX } from '../admin/verify/bus.ts';
+import { NAMESPACE, type Outputs, receivedKey, WATCHED } from './app/names.ts';
 import type { ClientConfig } from './temporary-stack.ts';
 
-/** Lambda can take minutes before it reads a new stream. */
-const WAIT_SECONDS_MAX = 240;
 /** Longer than the timeout of any function of the stack. */
 const INVOKE_MS_MAX = 150_000;
 
@@ -36,10 +35,19 @@ export class Deployment {
 
   /** @throws the function's error */
   async invoke<Result>(name: 'Probe' | 'Holder', event: object): Promise<Result> {
-    const { Payload, FunctionError } = await this.#lambda.invoke(
-      { FunctionName: this.outputs[name], Payload: JSON.stringify(event) },
-      { abortSignal: this.signal, requestTimeout: INVOKE_MS_MAX },
-    );
+    const input = { FunctionName: this.outputs[name], Payload: JSON.stringify(event) };
+    const options = { abortSignal: this.signal, requestTimeout: INVOKE_MS_MAX };
+    let response: InvokeCommandOutput | undefined;
+    const attempt = async () => {
+      response = await this.#lambda.invoke(input, options).catch((error: Error) => {
+        // All functions of a new account share 10 concurrent invocations.
+        if (error.name === 'TooManyRequestsException') return undefined;
+        throw error;
+      });
+      return response !== undefined;
+    };
+    await this.until('Lambda to have concurrency left', attempt, 2_000);
+    const { Payload, FunctionError } = response ?? {};
     const result = JSON.parse(Payload?.transformToString() || 'null');
     if (FunctionError !== undefined) throw new Error(result?.errorMessage ?? FunctionError);
     return result;
@@ -63,12 +71,22 @@ export class Deployment {
     return this.until(`the event ${type}`, () => this.hasReceived(type, name));
   }
 
+  /** Releases a lock until the subscriber hears of it: a new rule may miss the first events. */
+  async untilEventsFlow(): Promise<void> {
+    await using holdfast = this.open();
+    const attempt = async () => {
+      await holdfast.lock(WATCHED.first).using(async () => {});
+      return this.hasReceived('lock.released', WATCHED.first);
+    };
+    await this.until('the first event', attempt, 2_000);
+  }
+
   /** Polls, and returns the time that it took, in milliseconds. @throws if that is too long */
   async until(what: string, isThere: () => Promise<boolean>, pollMs = 250): Promise<number> {
     const beganMs = performance.now();
     while (!(await isThere())) {
-      if (performance.now() - beganMs > WAIT_SECONDS_MAX * 1_000) {
-        throw new Error(`waited ${WAIT_SECONDS_MAX} s in vain for ${what}`);
+      if (performance.now() - beganMs > FIRST_EVENT_MS_MAX) {
+        throw new Error(`waited ${FIRST_EVENT_MS_MAX / 1_000} s in vain for ${what}`);
       }
       await delay(pollMs, undefined, { signal: this.signal });
     }

@@ -1,13 +1,17 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
-import { CloudFormation, type Stack } from '@aws-sdk/client-cloudformation';
+import {
+  CloudFormation,
+  paginateDescribeStacks,
+  type Stack,
+  type StackResourceSummary,
+} from '@aws-sdk/client-cloudformation';
 import { STS } from '@aws-sdk/client-sts';
-import { Project } from '../deploy/project.ts';
 import type { Outputs } from './app/names.ts';
+import { BOOTSTRAP_STACK, type Bootstrap, bootstrapOf, DEFAULT_QUALIFIER } from './bootstrap.ts';
+import { runCdk } from './cdk.ts';
 
-/** The name that `cdk bootstrap` gives its stack. */
-export const BOOTSTRAP_STACK = 'CDKToolkit';
 const POLL_MS = 3_000;
 const DELETE_MS_MAX = 30 * 60_000;
 
@@ -38,21 +42,44 @@ export class TemporaryStack {
     this.#cloudFormation = cloudFormation;
   }
 
-  async isBootstrapped(): Promise<boolean> {
-    const status = (await this.#describe(BOOTSTRAP_STACK))?.StackStatus;
-    // What an interrupted or a failed `cdk bootstrap` leaves has no resources.
-    return ![undefined, 'REVIEW_IN_PROGRESS', 'ROLLBACK_COMPLETE'].includes(status);
+  /**
+   * Finds the region's bootstrap, whatever its qualifier and the name of its stack.
+   *
+   * @param qualifier chooses one, and is trusted if its stack can't be seen
+   */
+  async findBootstrap(qualifier: string | undefined): Promise<Bootstrap | undefined> {
+    const fits = (found: Bootstrap | undefined) =>
+      found !== undefined && found.qualifier === (qualifier ?? found.qualifier);
+    const usual = await this.#describe(BOOTSTRAP_STACK);
+    if (fits(bootstrapOf(usual))) return bootstrapOf(usual);
+    const other = (await this.#listStacks()).map((stack) => bootstrapOf(stack)).find(fits);
+    if (other !== undefined) return other;
+    if (qualifier !== undefined) return { qualifier };
+    // What an interrupted or a failed `cdk bootstrap` leaves has no resources. Any other stack of
+    // that name is somebody's own variant, which another `cdk bootstrap` would overwrite.
+    const isFree = [undefined, 'REVIEW_IN_PROGRESS', 'ROLLBACK_COMPLETE'].includes(
+      usual?.StackStatus,
+    );
+    return isFree ? undefined : { qualifier: DEFAULT_QUALIFIER };
   }
 
-  async bootstrap(signal: AbortSignal): Promise<void> {
+  async bootstrap(signal: AbortSignal): Promise<Bootstrap> {
+    const { account, region } = this;
     // In a folder without `cdk.json`, or it would synthesize an app first.
     mkdirSync(this.#folder, { recursive: true });
-    const place = `aws://${this.account}/${this.region}`;
-    await this.#project(this.#folder, signal).cdk('bootstrap', place);
+    await runCdk(['bootstrap', `aws://${account}/${region}`], {
+      cwd: this.#folder,
+      region,
+      signal,
+    });
+    return { qualifier: DEFAULT_QUALIFIER };
   }
 
-  async deploy(signal: AbortSignal): Promise<Outputs> {
-    await this.#project(process.cwd(), signal).deploy(...this.#appOptions());
+  async deploy(bootstrap: Bootstrap, signal: AbortSignal): Promise<Outputs> {
+    // Without a change set, which the CDK would poll for seconds.
+    const command = ['deploy', '--method=direct', '--require-approval=never'];
+    const options = { cwd: process.cwd(), region: this.region, signal };
+    await runCdk([...command, ...this.#appOptions(bootstrap)], options);
     const { Outputs = [] } = (await this.#describe(this.name)) ?? {};
     return Object.fromEntries(Outputs.map((each) => [each.OutputKey, each.OutputValue]));
   }
@@ -67,14 +94,40 @@ export class TemporaryStack {
     const StackName = stack?.StackId;
     if (StackName === undefined) return undefined;
     const status = await this.#delete(StackName);
-    // A page has up to 1 MB, which is far more than this stack needs.
-    const { StackResourceSummaries = [] } = await this.#cloudFormation.listStackResources({
-      StackName,
-    });
-    const left = StackResourceSummaries.filter(
-      ({ PhysicalResourceId: id, ResourceStatus }) => id && ResourceStatus !== 'DELETE_COMPLETE',
-    ).map((each) => `${each.ResourceType} ${each.PhysicalResourceId} (${each.ResourceStatus})`);
+    const left = (await this.#listResources(StackName))
+      .filter(
+        ({ PhysicalResourceId: id, ResourceStatus }) => id && ResourceStatus !== 'DELETE_COMPLETE',
+      )
+      .map((each) => `${each.ResourceType} ${each.PhysicalResourceId} (${each.ResourceStatus})`);
     return status === 'DELETE_COMPLETE' ? left : [`the stack ${this.name} (${status})`, ...left];
+  }
+
+  async listLogGroups(): Promise<string[]> {
+    const resources = await this.#listResources(this.name);
+    const groups = resources.filter(({ ResourceType }) => ResourceType === 'AWS::Logs::LogGroup');
+    return groups.flatMap(({ PhysicalResourceId }) => PhysicalResourceId ?? []);
+  }
+
+  async #listResources(StackName: string): Promise<StackResourceSummary[]> {
+    // A page has up to 1 MB, which is far more than this stack needs.
+    const page = await this.#cloudFormation.listStackResources({ StackName });
+    return page.StackResourceSummaries ?? [];
+  }
+
+  /** Finds none without the permission, which only unusual bootstraps need. */
+  async #listStacks(): Promise<Stack[]> {
+    const stacks: Stack[] = [];
+    try {
+      for await (const { Stacks = [] } of paginateDescribeStacks(
+        { client: this.#cloudFormation },
+        {},
+      )) {
+        stacks.push(...Stacks);
+      }
+    } catch (error) {
+      if (!(error as Error).name.startsWith('AccessDenied')) throw error;
+    }
+    return stacks;
   }
 
   /** Returns the last status of the stack. */
@@ -111,17 +164,21 @@ export class TemporaryStack {
     }
   }
 
-  #project(folder: string, signal: AbortSignal): Project {
-    return new Project(folder, { ...process.env, AWS_REGION: this.region }, signal);
-  }
-
-  #appOptions(): string[] {
+  #appOptions({ qualifier, bucket }: Bootstrap): string[] {
     const { name: stack, account, region } = this;
     const folder = this.#folder;
-    const context = { stack, account, region, folder, 'holdfast:handlers': `${folder}/handlers` };
+    const context = {
+      stack,
+      account,
+      region,
+      folder,
+      qualifier,
+      ...(bucket && { bucket }),
+      'holdfast:handlers': `${folder}/handlers`,
+    };
     const app =
       `node scripts/build-functions.mjs ${folder}/handlers && ` +
-      'node scripts/run.mjs test/stack/account/app/stack.ts';
+      'node scripts/run.mjs tools/verify-aws/app/stack.ts';
     return [
       ...['--app', app, '--output', `${folder}/cdk.out`],
       ...Object.entries(context).flatMap(([key, value]) => ['--context', `${key}=${value}`]),

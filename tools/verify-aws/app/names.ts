@@ -5,12 +5,17 @@ export const NAMESPACE = 'verify';
 export const GUARDED = 'guarded';
 /** The lock that the function `Holder` has when it times out. */
 export const ABANDONED = 'abandoned';
+/** The names whose events the subscriber gets. */
+export const WATCHED = { first: 'ready', everyType: 'announced', deadMember: 'unwatched' } as const;
 export const HOLDER_MEMORY_MB = 128;
 export const PROBE_MEMORY_MB = 1_024;
 
-/** The outputs of the stack: physical names of its resources. */
+/** The outputs of the stack: physical names of its resources. Lists have spaces between them. */
 export type Outputs = Readonly<
-  Record<'Table' | 'Bus' | 'Alarm' | 'Probe' | 'Holder' | 'Received', string>
+  Record<
+    'Table' | 'Bus' | 'Alarm' | 'Probe' | 'Holder' | 'Received' | 'Alarms' | 'FailureQueues',
+    string
+  >
 >;
 
 /** Key of the row in which the subscriber notes an event. */

@@ -1,13 +1,28 @@
 /** The temporary stack of `npm run verify:aws`, which passes the context. */
-import { App, CfnOutput, Duration, RemovalPolicy, Stack } from 'aws-cdk-lib';
+import {
+  App,
+  CfnOutput,
+  DefaultStackSynthesizer,
+  Duration,
+  type IStackSynthesizer,
+  RemovalPolicy,
+  Stack,
+} from 'aws-cdk-lib';
 import { Alarm, Metric, TreatMissingData } from 'aws-cdk-lib/aws-cloudwatch';
 import { AttributeType, TableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import { Role, ServicePrincipal } from 'aws-cdk-lib/aws-iam';
 import { Code, Function as LambdaFunction, Runtime } from 'aws-cdk-lib/aws-lambda';
 import { LogGroup, RetentionDays } from 'aws-cdk-lib/aws-logs';
 import { buildSync } from 'esbuild';
-import { COMPLETE, Holdfast } from '../../../../infra/index.ts';
-import { GUARDED, HOLDER_MEMORY_MB, NAMESPACE, type Outputs, PROBE_MEMORY_MB } from './names.ts';
+import { COMPLETE, Holdfast } from '../../../infra/index.ts';
+import {
+  GUARDED,
+  HOLDER_MEMORY_MB,
+  NAMESPACE,
+  type Outputs,
+  PROBE_MEMORY_MB,
+  WATCHED,
+} from './names.ts';
 
 const app = new App();
 const context = (name: string): string => app.node.getContext(name);
@@ -15,6 +30,10 @@ const stack = new Stack(app, context('stack'), {
   description: 'Temporary: created and deleted by "npm run verify:aws" of Holdfast',
   // With these, the CDK refuses to deploy anywhere but where the user has agreed to.
   env: { account: context('account'), region: context('region') },
+  synthesizer: new DefaultStackSynthesizer({
+    qualifier: context('qualifier'),
+    fileAssetsBucketName: app.node.tryGetContext('bucket'),
+  }) as IStackSynthesizer,
 });
 const removalPolicy = RemovalPolicy.DESTROY;
 
@@ -49,7 +68,20 @@ const subscriber = createFunction('Subscriber', 256, Duration.seconds(30));
 const received = createTable('Received');
 received.grantWriteData(subscriber);
 subscriber.addEnvironment('RECEIVED', received.tableName);
-coordination.subscribe(subscriber);
+// The other checks release hundreds of locks. Their events would use up the 10 concurrent
+// invocations of a new account.
+const { deadLetters } = coordination.subscribe(subscriber, { names: Object.values(WATCHED) });
+
+const { fanOut, sentinel, rolloutGuard } = coordination;
+const failureQueues = [
+  fanOut?.failures,
+  sentinel?.deadLetters,
+  rolloutGuard?.failures,
+  deadLetters,
+];
+const alarms = stack.node
+  .findAll()
+  .filter((each): each is Alarm => each instanceof Alarm && each !== alarm);
 
 const outputs: Outputs = {
   Table: coordination.table.tableName,
@@ -58,6 +90,8 @@ const outputs: Outputs = {
   Probe: probe.functionName,
   Holder: holder.functionName,
   Received: received.tableName,
+  Alarms: alarms.map(({ alarmName }) => alarmName).join(' '),
+  FailureQueues: failureQueues.map((queue) => queue?.queueUrl).join(' '),
 };
 for (const [key, value] of Object.entries(outputs)) {
   new CfnOutput(stack, `${key}Name`, { key, value });
@@ -73,7 +107,7 @@ function createFunction(id: string, memorySize: number, timeout: Duration): Lamb
   const folder = `${context('folder')}/${id}`;
   // As in the README: CommonJS, without the SDK.
   buildSync({
-    entryPoints: [`test/stack/account/app/${id.toLowerCase()}.ts`],
+    entryPoints: [`tools/verify-aws/app/${id.toLowerCase()}.ts`],
     outfile: `${folder}/index.js`,
     bundle: true,
     platform: 'node',

@@ -1,4 +1,4 @@
-import { broken, type Finding, holds, skipped } from '../../../tools/admin/verify/finding.ts';
+import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
 import type { FirstLock } from './app/holder.ts';
 import { HOLDER_MEMORY_MB } from './app/names.ts';
 

@@ -1,0 +1,37 @@
+/** What CloudWatch would know of a stack in moto, which has neither its alarms nor its metrics. */
+import type { GetMetricStatisticsInput } from '@aws-sdk/client-cloudwatch';
+import type { DeployedStack } from '../deploy/deployed-stack.ts';
+
+/** The type of resource that each dimension of AWS's own metrics names. */
+const TYPES: Readonly<Record<string, string>> = {
+  TableName: 'DynamoDB::GlobalTable',
+  FunctionName: 'Lambda::Function',
+  EventSourceMappingUUID: 'Lambda::EventSourceMapping',
+  QueueName: 'SQS::Queue',
+};
+
+/** moto gives all alarms one name, so this returns all but the one that guards the rollout. */
+export function describeAlarms(stack: DeployedStack): object {
+  const alarms = stack.all('CloudWatch::Alarm').filter(({ id }) => !id.startsWith('Errors'));
+  return { MetricAlarms: alarms.map(({ Properties }) => Properties) };
+}
+
+/** AWS's metrics have data if their resource exists, and ours if the fan-out has logged them. */
+export function getMetricStatistics(
+  stack: DeployedStack,
+  input: Partial<GetMetricStatisticsInput>,
+): object {
+  const { Namespace = '', MetricName = '', Dimensions = [] } = input;
+  const exists = Dimensions.every(({ Name = '', Value }) =>
+    stack.all(TYPES[Name] ?? '').some(({ name }) => name.split('/').at(-1) === Value),
+  );
+  const parts = [
+    `"Namespace":"${Namespace}"`,
+    `"Name":"${MetricName}"`,
+    ...Dimensions.map(({ Name, Value }) => `"${Name}":"${Value}"`),
+  ];
+  const hasData = Namespace.startsWith('AWS/')
+    ? exists && !MetricName.includes('Throttle')
+    : parts.every((part) => stack.function('HoldfastFanOut').log.includes(part));
+  return { Datapoints: hasData ? [{ Minimum: 0 }] : [] };
+}

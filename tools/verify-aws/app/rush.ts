@@ -1,0 +1,104 @@
+/** A short rush on one item. It runs in Lambda, and again on `VirtualTable` for comparison. */
+import assert from 'node:assert/strict';
+import { type Holdfast, isHoldfastError } from 'holdfast';
+import { type Transaction, type Transactions, transactions } from 'holdfast/transaction';
+
+/** All in one function, because a new account can run only 10 at once. */
+export const BUYERS = 8;
+/** No order begins after either limit, which bounds the price too. */
+const LIMITS = { orders: 300, ms: 10_000 };
+const TIMEOUT_MS = 15_000;
+const READS = 11;
+
+export interface RushPlace {
+  /** One for each buyer, as if they were separate processes. */
+  readonly instances: readonly Holdfast[];
+  /** Has the partition key `id`. */
+  readonly table: string;
+  /** Names the item and the orders. Another run needs another. */
+  readonly id: string;
+  readonly nowMs: () => number;
+}
+
+export interface Rush {
+  readonly commits: number;
+  /** Calls that ended after too many conflicts, or at their timeout. */
+  readonly givenUp: number;
+  readonly perSecond: number;
+  /** Median time of a read before the rush. */
+  readonly readMs: number;
+}
+
+/** Commits some orders, given their keys. */
+type Commit = (shop: Transactions, keys: readonly string[]) => Promise<unknown>;
+
+export const RUSHES = {
+  /** Each transaction reads the item, and writes it. */
+  plain: (place: RushPlace): Promise<Rush> =>
+    rush(place, 1, (shop, [key]) =>
+      shop.transact((tx) => sell(tx, place), { key, timeoutMs: TIMEOUT_MS }),
+    ),
+  /** Without a read nothing gets outdated, so only reservations limit the rate. */
+  blind: (place: RushPlace): Promise<Rush> =>
+    rush(place, 1, (shop, [key]) =>
+      shop.transact(async (tx) => count(tx, place), { key, timeoutMs: TIMEOUT_MS }),
+    ),
+};
+
+export type RushName = keyof typeof RUSHES;
+
+function count(tx: Transaction, { table, id }: RushPlace): void {
+  const addition = { UpdateExpression: 'ADD sold :one', ExpressionAttributeValues: { ':one': 1 } };
+  tx.add({ Update: { TableName: table, Key: { id }, ...addition } });
+}
+
+async function sell(tx: Transaction, { table, id }: RushPlace): Promise<void> {
+  const item = await tx.get(table, { id });
+  tx.put(table, { id, sold: Number(item?.sold ?? 0) + 1 });
+}
+
+/** @throws if the item has missed a commit, or counted one twice */
+async function rush(place: RushPlace, batchSize: number, commit: Commit): Promise<Rush> {
+  const { instances, table, id, nowMs } = place;
+  const shops = instances.map((each) => transactions(each, { tables: { [table]: ['id'] } }));
+  let readMs = 0;
+  // Also opens each buyer's connection. By the last buyer, the code is warm.
+  for (const shop of shops) readMs = await timeRead(shop, place);
+
+  const beganMs = nowMs();
+  let begun = 0;
+  let commits = 0;
+  let lastCommitMs = beganMs;
+  const buy = async (shop: Transactions) => {
+    while (begun < LIMITS.orders && nowMs() - beganMs < LIMITS.ms) {
+      const keys = Array.from({ length: batchSize }, (_, index) => `${id}/${begun + index}`);
+      begun += batchSize;
+      try {
+        await commit(shop, keys);
+        commits += batchSize;
+        lastCommitMs = nowMs();
+      } catch (error) {
+        const isCrowdedOut =
+          isHoldfastError(error, 'transaction-conflict') ||
+          isHoldfastError(error, 'transaction-timeout');
+        if (!isCrowdedOut) throw error;
+      }
+    }
+  };
+  await Promise.all(shops.map(buy));
+
+  const [item] = (await shops[0]?.read([[table, { id }]])) ?? [];
+  assert.equal(item?.sold, commits, `the item has counted ${item?.sold} of ${commits} commits`);
+  const perSecond = (1_000 * commits) / (lastCommitMs - beganMs);
+  return { commits, givenUp: begun - commits, perSecond, readMs };
+}
+
+async function timeRead(shop: Transactions, { table, id, nowMs }: RushPlace): Promise<number> {
+  const timesMs: number[] = [];
+  for (let read = 0; read < READS; read += 1) {
+    const beganMs = nowMs();
+    await shop.read([[table, { id }]]);
+    timesMs.push(nowMs() - beganMs);
+  }
+  return timesMs.sort((one, other) => one - other)[Math.floor(READS / 2)] ?? 0;
+}
