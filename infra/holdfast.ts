@@ -19,6 +19,7 @@ import { DEFAULT_NAMESPACE } from '../lib/runtime/options.ts';
 import { checkKnown } from '../lib/util/option-checks.ts';
 import { Alarms } from './alarms.ts';
 import { createBus } from './bus.ts';
+import { checkCdkVersion } from './cdk-version.ts';
 import { Dashboard } from './dashboard.ts';
 import { currentProps, type DeprecatedProps } from './deprecated.ts';
 import { FanOut } from './fan-out.ts';
@@ -132,6 +133,7 @@ export class Holdfast extends Construct {
     existing?: TableAttributesV2 | ITableV2,
   ) {
     super(scope, id);
+    checkCdkVersion();
     const props = currentProps(this, given);
     checkTableProps(props, existing !== undefined);
     checkPartsProps(props);

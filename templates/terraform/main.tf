@@ -24,10 +24,16 @@ variable "bus_name" {
   description = "With complete.json: name of the event bus. Each stack in a region needs its own"
 }
 
+variable "preview" {
+  type        = bool
+  default     = false
+  description = "If true, the table and all its data are deleted with the stack"
+}
+
 resource "aws_cloudformation_stack" "holdfast" {
   name          = var.name
   template_body = file(coalesce(var.template, "${path.module}/../table.json"))
-  parameters    = { for name, value in { Namespace = var.namespace, BusName = var.bus_name } : name => value if value != null }
+  parameters    = { for name, value in { Namespace = var.namespace, BusName = var.bus_name, Preview = tostring(var.preview) } : name => value if value != null }
   capabilities  = ["CAPABILITY_IAM"]
 }
 

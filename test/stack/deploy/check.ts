@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { build } from 'esbuild';
+import { OLDEST_PEERS } from '../../../infra/cdk-version.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { startMoto } from '../moto/moto.ts';
 import { DeployedStack, describeStack } from './deployed-stack.ts';
@@ -127,7 +128,7 @@ async function destroy(
 }
 
 function oldest(peer: 'aws-cdk-lib' | 'constructs'): string {
-  return manifest.peerDependencies[peer].replace('^', '');
+  return OLDEST_PEERS[peer];
 }
 
 async function synthesizeWith(versionOf: typeof oldest): Promise<void> {

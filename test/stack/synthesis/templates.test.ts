@@ -1,9 +1,13 @@
+import { readFileSync } from 'node:fs';
 import {
   App,
+  CfnCondition,
+  CfnDeletionPolicy,
   CfnOutput,
   CfnParameter,
-  type CfnResource,
+  CfnResource,
   DefaultStackSynthesizer,
+  Fn,
   type IStackSynthesizer,
   Stack,
 } from 'aws-cdk-lib';
@@ -30,6 +34,22 @@ test.each<readonly [string, PartsProps, string]>([
   await expect(text).toMatchFileSnapshot(`../../../templates/${name}.json`);
   // CloudFormation's limit for a template without a bucket.
   expect(text.length).toBeLessThan(51_200);
+});
+
+test.each(['table', 'complete'])('only a preview of %s.json leaves nothing behind', (name) => {
+  const text = readFileSync(`templates/${name}.json`, 'utf8');
+  const { Parameters, Conditions } = JSON.parse(text);
+  expect(Parameters.Preview.Default).toBe('false');
+  expect(Conditions.IsPreview).toEqual({ 'Fn::Equals': [{ Ref: 'Preview' }, 'true'] });
+  const [preview, lasting] = [1, 2].map(
+    (branch) => JSON.parse(text, (_, value) => value?.['Fn::If']?.[branch] ?? value).Resources,
+  );
+  expect(JSON.stringify(preview)).not.toMatch(/"Retain"|"DeletionProtectionEnabled":true/);
+  expect(lasting.Table).toMatchObject({
+    DeletionPolicy: 'Retain',
+    UpdateReplacePolicy: 'Retain',
+    Properties: { Replicas: [{ DeletionProtectionEnabled: true }] },
+  });
 });
 
 async function templateOf(parts: PartsProps, description: string): Promise<object> {
@@ -71,5 +91,24 @@ async function templateOf(parts: PartsProps, description: string): Promise<objec
     const folder = each.node.path.includes('/FanOut/') ? 'fanout' : 'sentinel';
     each.addPropertyOverride('Code', `../dist/handlers/${folder}`);
   }
+  addPreviewParameter(stack, holdfast.table.node.defaultChild as CfnResource);
   return app.synth().getStackByName('Template').template;
+}
+
+/** Does at deployment what `removalPolicy: DESTROY` does at synthesis. */
+function addPreviewParameter(stack: Stack, table: CfnResource): void {
+  const preview = new CfnParameter(stack, 'Preview', {
+    default: 'false',
+    allowedValues: ['false', 'true'],
+    description: 'If true, the table and all its data are deleted with the stack',
+  });
+  new CfnCondition(stack, 'IsPreview', { expression: Fn.conditionEquals(preview.value, 'true') });
+  const isProtected = Fn.conditionIf('IsPreview', false, true);
+  table.addPropertyOverride('Replicas.0.DeletionProtectionEnabled', isProtected);
+  for (const each of stack.node.findAll().filter(CfnResource.isCfnResource)) {
+    if (each.cfnOptions.deletionPolicy !== CfnDeletionPolicy.RETAIN) continue;
+    for (const policy of ['DeletionPolicy', 'UpdateReplacePolicy']) {
+      each.addOverride(policy, Fn.conditionIf('IsPreview', 'Delete', 'Retain'));
+    }
+  }
 }
