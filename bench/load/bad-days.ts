@@ -78,6 +78,7 @@ async function startFleet(world: LoadWorld): Promise<() => Measured> {
 function slowCalls(call: CallName, roundTripMs: number): Scenario {
   return {
     name: `responses of ${roundTripMs} ms, ${call}`,
+    promises: { errors: roundTripMs <= 1_500 ? 0 : 10 },
     async run(world) {
       const traffic = trafficOf(world, call);
       await traffic.offer({ seconds: 5, rate: 2 });
@@ -92,6 +93,7 @@ function slowCalls(call: CallName, roundTripMs: number): Scenario {
 function slowFleet(roundTripMs: number): Scenario {
   return {
     name: `responses of ${roundTripMs} ms, leaders and members`,
+    promises: { terms: 0, departures: 0 },
     async run(world) {
       const measure = await startFleet(world);
       world.setRoundTrip(roundTripMs);
@@ -115,6 +117,7 @@ const CAP_UNITS = 15;
 function capped(call: CallName, unitsPerCall: number): Scenario {
   return {
     name: `capped table, ${call}`,
+    promises: call === 'once' ? { unrecorded: 2 } : undefined,
     async run(world) {
       const measureFleet = await startFleet(world);
       for (const table of ['memory', DATA])

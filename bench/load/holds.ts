@@ -84,6 +84,7 @@ export const overload: Section = sectionOf('overload', 'Holds of 50 ms, with a t
 function lateJoin(way: Way, permits: number): Scenario {
   return {
     name: `${way} for ${permits}, joins 1.5 s late`,
+    promises: { stall: 2_000 },
     async run(world) {
       const contest = new Contest(world, way, permits, 25_000);
       const { traffic, grantsMs } = contest;

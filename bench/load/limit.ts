@@ -34,7 +34,8 @@ const LIMITERS = {
 
 function flood(way: keyof typeof LIMITERS, limit: number, rate: number, services = 0): Scenario {
   return {
-    name: `limit of ${limit}/s, ${way}, ${rate}/s${services ? `, ${services} services` : ''}`,
+    name: `limit of ${limit}/s, ${way}, ${rate}/s${services ? `, ${services} ${services > 1 ? 'services' : 'service'}` : ''}`,
+    promises: way === 'tryTake' ? { p99: 50, errors: 0 } : undefined,
     async run(world) {
       const init = (host: Host) => {
         const isAllowed = LIMITERS[way](world, host, limit);
@@ -47,12 +48,16 @@ function flood(way: keyof typeof LIMITERS, limit: number, rate: number, services
       };
       const traffic = new Traffic(world, world.deploy(init, { services, coldStartMs: 200 }));
       await traffic.offer({ seconds: 1, rate: rate / 4 });
-      await traffic.offer({ seconds: 3, rate });
-      const steady = await traffic.offer({ seconds: 3, rate });
+      const onset = await traffic.offer({ seconds: 2, rate });
+      const steady = await traffic.offer({ seconds: 2, rate });
       await traffic.drain();
       const allowed = traffic.answers.filter(({ outcome }) => outcome === 'served').length;
       const allowance = limit * (1 + Math.ceil(world.nowMs / 1_000));
-      return { ...traffic.measure(steady), faults: Math.max(0, allowed - allowance) };
+      return {
+        ...traffic.measure(steady),
+        errorsAtOnset: traffic.measure(onset).errors,
+        faults: Math.max(0, allowed - allowance),
+      };
     },
   };
 }
@@ -66,5 +71,10 @@ export const limit: Section = sectionOf(
     flood('tryTake', 300, 1_000),
     flood('by hand', 300, 1_000),
     flood('tryTake', 300, 1_000, 4),
+    flood('tryTake', 650, 800),
+    flood('tryTake', 650, 5_000),
+    flood('tryTake', 650, 5_000, 20),
+    flood('tryTake', 650, 5_000, 1),
+    flood('tryTake', 650, 2_000, 100),
   ],
 );

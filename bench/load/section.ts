@@ -27,6 +27,7 @@ const METRICS = {
   p99: { label: 'p99', unit: 'ms' },
   longest: { label: 'longest wait', unit: 'ms' },
   errors: { label: 'errors', unit: '%' },
+  errorsAtOnset: { label: 'errors in the first 2 s', unit: '%' },
   price: { label: 'price', unit: '$ a million' },
   backlog: { label: 'backlog', unit: 's' },
   commits: { label: 'commit requests', unit: 'a success' },

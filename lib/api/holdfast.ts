@@ -18,6 +18,7 @@ import { TableClient } from '../table/client.ts';
 import { DynamoConnection } from '../table/dynamo/connection.ts';
 import { DynamoEngine } from '../table/dynamo/engine.ts';
 import type { Engine } from '../table/engine.ts';
+import { SLOWEST_RESPONSE_MS } from '../table/request-timeout.ts';
 import { leaseLasting } from '../table/time.ts';
 import { systemClock } from '../util/clock.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
@@ -75,6 +76,7 @@ export class Holdfast implements AsyncDisposable {
       clock,
       random,
       requestTimeoutMs,
+      slowestResponseMs: options.requestTimeoutMs ?? SLOWEST_RESPONSE_MS,
       scopes: invocations,
     });
     this.#runtime = createRuntime({

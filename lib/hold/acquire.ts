@@ -19,7 +19,7 @@ import { handOverTerms } from './hand-over.ts';
 import type { HeldRow } from './held-row.ts';
 import { accepts, type Entry, type Row, sizesOf } from './rows.ts';
 import { amend, checkIn, join, take, takeFromQueue } from './statements.ts';
-import { TOKENS_PER_MS } from './tokens.ts';
+import { proposeToken, TOKENS_PER_MS } from './tokens.ts';
 import { Waiting } from './waiting.ts';
 
 type Acquired =
@@ -222,17 +222,24 @@ export class Acquisition {
     switch (step.kind) {
       case 'take':
         return this.#take();
-      case 'take-turn':
-        return row.write(takeFromQueue(address, claim, this.#propose(), step, now));
+      case 'take-turn': {
+        const turn = { ...step, isInDoubt: this.#takeInDoubt };
+        return row.write(takeFromQueue(address, claim, this.#propose(), turn, now));
+      }
       case 'clear': {
         const hold = { ...this.#propose(), id: claim.id };
         return row.replace(step.row, { event: 'taken', gone: step.gone, hold }, step.gone);
       }
       case 'complete':
         return row.write(amend(address, step.row, { event: 'taken', hold: step.hold }, now));
-      case 'join':
+      case 'join': {
         this.#mayBeQueued = true;
-        return row.write(join(address, claim, step.most, now, handOverTerms(claim), step.called));
+        const { time, timeout } = row.client;
+        // Each grant raises the revision to its time, so grants after our timeout exceed this.
+        const stale = proposeToken(time.forToken(), row.last) + TOKENS_PER_MS * timeout.currentMs;
+        const terms = handOverTerms(claim);
+        return row.write(join(address, claim, step.most, now, terms, step.called, stale));
+      }
       case 'draw':
         this.#hasDrawn = true;
         return this.#waiting.draw(step.row);

@@ -8,6 +8,8 @@ import { HoldfastError } from '../util/errors.ts';
 import { beat, sessionRowOf } from './session-rows.ts';
 
 const BEATS_PER_LEASE = 3;
+/** A throttled key serves those that ask most often, and a crowd of newcomers asks all the time. */
+export const AHEAD_OF_NEWCOMERS: Backoff = { firstMs: 8, longestMs: 8 };
 
 /**
  * Returns the pace of retries for a write that keeps or ends a hold. Conflicts and throttling pass
@@ -15,8 +17,7 @@ const BEATS_PER_LEASE = 3;
  */
 export function holderBackoff({ reason }: Failure): Backoff {
   if (reason === 'timeout') return { firstMs: 0, longestMs: 0 };
-  // A throttled key serves those that ask most often, and a crowd of newcomers asks all the time.
-  if (reason === 'throttled') return { firstMs: 8, longestMs: 8 };
+  if (reason === 'throttled') return AHEAD_OF_NEWCOMERS;
   return { firstMs: 20, longestMs: reason === 'conflict' ? 40 : 750 };
 }
 

@@ -83,15 +83,22 @@ const TAKE_SHARE = updateText(
   '#wait < :behind AND #free >= :need',
 );
 
+interface Turn {
+  readonly need: number;
+  readonly order: number;
+  /** True if an earlier take or join may still arrive. Only a raised revision refuses those. */
+  readonly isInDoubt?: boolean;
+}
+
 /** Takes from the queue if `need` units are free, enough for us and everyone ahead of us. */
 export function takeFromQueue(
   row: ItemAddress,
   claim: Claim,
   entry: Entry,
-  { need, order }: { readonly need: number; readonly order: number },
+  { need, order, isInDoubt }: Turn,
   now: number,
 ): WriteStatement {
-  const text = isWhole(claim) ? TAKE_TURN : TAKE_SHARE;
+  const text = isInDoubt || isWhole(claim) ? TAKE_TURN : TAKE_SHARE;
   return updateOf(row, text, namesOf(claim), {
     ...granting(entry, now),
     ':need': need,
@@ -180,15 +187,19 @@ export function correct(
  *
  * - no `#wait`: a second copy would count twice.
  * - no `#held`: we may have been granted the units in the meantime.
+ * - `revision < :stale`: our retry may have been served and released. A late copy would then be
+ *   handed the lock, and block everybody for a lease.
  */
-const MAY_JOIN = 'waiting < :most AND attribute_not_exists(#wait) AND attribute_not_exists(#held)';
+const MAY_JOIN =
+  'revision < :stale AND ' +
+  'waiting < :most AND attribute_not_exists(#wait) AND attribute_not_exists(#held)';
 const JOINING =
   'SET #wait = revision + :presence, waiting = waiting + :one, revision = revision + :one, ' +
   'event = :event';
 const JOIN = updateText(JOINING, MAY_JOIN);
 const JOIN_WITH_TICKET = updateText(`${JOINING}, #called = :called, calledAt = revision`, MAY_JOIN);
 
-/** Joins the queue if it has fewer than `most` waiters. */
+/** Joins the queue if it has fewer than `most` waiters, and its revision is below `stale`. */
 export function join(
   row: ItemAddress,
   claim: Claim,
@@ -196,10 +207,12 @@ export function join(
   now: number,
   terms: HandOverTerms = NO_HAND_OVER,
   called?: number,
+  stale: number = Number.MAX_SAFE_INTEGER,
 ): WriteStatement {
   return updateOf(row, called === undefined ? JOIN : JOIN_WITH_TICKET, namesOf(claim), {
     ...common(now),
     ':most': most,
+    ':stale': stale,
     ':presence': encodePresence(0, { ...terms, seenAt: now }),
     ':called': called ?? 0,
     ':event': 'joined',

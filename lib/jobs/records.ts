@@ -1,10 +1,14 @@
+import { AHEAD_OF_NEWCOMERS } from '../hold/session.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Resource } from '../table/client.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 
 export interface OutageLimit {
-  /** Length of an outage to sit out, if that is more than the usual 30 seconds. */
+  /**
+   * Set for the record of finished work: the length of an outage to sit out, if that is more than
+   * the usual 30 seconds.
+   */
   readonly outlastsMs?: number;
 }
 
@@ -23,8 +27,15 @@ interface RecordOptions extends OutageLimit {
 export function recordClient(
   runtime: Runtime,
   { kind, name }: Resource,
-  { signal = runtime.scope.abandoned, outlastsMs = 0 }: RecordOptions = {},
+  { signal = runtime.scope.abandoned, outlastsMs }: RecordOptions = {},
 ): RetryingClient {
-  const outageMaxMs = Math.max(OUTAGE_MAX_MS.wait, outlastsMs);
-  return runtime.retrying(`${kind} '${name}'`, { outageMaxMs, needsTime: true, signal });
+  const outageMaxMs = Math.max(OUTAGE_MAX_MS.wait, outlastsMs ?? 0);
+  // Otherwise a throttled table spends its capacity on starting work that it can't record.
+  const throttledBackoff = outlastsMs === undefined ? undefined : AHEAD_OF_NEWCOMERS;
+  return runtime.retrying(`${kind} '${name}'`, {
+    outageMaxMs,
+    throttledBackoff,
+    needsTime: true,
+    signal,
+  });
 }

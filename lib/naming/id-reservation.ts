@@ -13,7 +13,12 @@ import {
   releaseSlot,
   reserve,
   storedLayoutOf,
+  unusedSlot,
 } from './rows.ts';
+
+/** Guesses stop before they have cost as much as the list of all slots would. */
+const SLOTS_PER_READ_UNIT = 40;
+const GUESSES_MAX = 6;
 
 interface ReservationTerms {
   readonly name: string;
@@ -61,6 +66,7 @@ export class IdReservation {
     if (this.#slot !== undefined && (await this.#take(this.#slot, retry))) return;
     if (this.#issuer.isSuspended) this.#issuer.stop();
     const size = 2 ** this.#terms.layout.slot;
+    if (await this.#takeGuessed(size, retry)) return;
     const { items } = await retry.send(() => client.list(this.#address('layout'), ID_SLOT));
     const slots = items.map(idSlotOf);
     const free = freeSlots(slots, size, client.time.latest());
@@ -100,6 +106,22 @@ export class IdReservation {
       throw new HoldfastError('layout-mismatch', message);
     }
     this.#hasLayout = true;
+  }
+
+  /**
+   * Tries a few random slots. A list pays for every slot that was used in the last day, so a crowd
+   * of cold starts that all list would throttle the key.
+   */
+  async #takeGuessed(size: number, retry: RetryLoop): Promise<boolean> {
+    const { client } = this.#runtime;
+    const guesses = Math.min(GUESSES_MAX, Math.floor(size / SLOTS_PER_READ_UNIT));
+    for (let guess = 0; guess < guesses; guess += 1) {
+      const unused = unusedSlot(Math.floor(client.random.fraction() * size));
+      const read = () => client.read(this.#addressOf(unused), true, idSlotOf);
+      const { row = unused } = await retry.send(read);
+      if (row.until <= client.time.latest() && (await this.#take(row, retry))) return true;
+    }
+    return false;
   }
 
   /** Reserves timestamps in a slot. Returns false if another process was faster. */

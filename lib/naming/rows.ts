@@ -96,9 +96,14 @@ export function idSlotOf(item: Attributes): IdSlot {
 export function freeSlots(rows: readonly IdSlot[], size: number, latest: number): IdSlot[] {
   const known = new Map(rows.map((slot) => [slot.number, slot]));
   const slots = Array.from({ length: size }, (_, number) => {
-    return known.get(number) ?? { number, until: 0, id: '', label: '' };
+    return known.get(number) ?? unusedSlot(number);
   });
   return slots.filter(({ until }) => until <= latest);
+}
+
+/** A slot without a row. */
+export function unusedSlot(number: number): IdSlot {
+  return { number, until: 0, id: '', label: '' };
 }
 
 /** Reserves the timestamps up to `next.until`, if `seen` was the last reservation. */

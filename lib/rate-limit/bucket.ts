@@ -95,7 +95,8 @@ export class Bucket {
   /** Takes the units, or finds out when they are available. Throws the signal's reason. */
   take(request: BucketRequest): Promise<BucketOutcome> {
     const caller = { signal: request.signal, outageMaxMs: OUTAGE_MAX_MS.wait };
-    return this.#calls.queue(caller, () => this.#take(request));
+    const arrivalMs = this.#runtime.client.clock.monotonicMs();
+    return this.#calls.queue(caller, () => this.#take(request, arrivalMs));
   }
 
   /** Lines up waiters that want the same, so that a free unit doesn't wake all of them. */
@@ -134,7 +135,7 @@ export class Bucket {
     return this.#learnFrom(() => this.#runtime.client.write(statement, bucketRowOf));
   }
 
-  #take(request: BucketRequest): Promise<BucketOutcome> {
+  #take(request: BucketRequest, arrivalMs: number): Promise<BucketOutcome> {
     const { costUs: cost, size, reserveUntilMs, retry, signal } = request;
     const { refillUs } = size;
     const { clock, random } = this.#runtime.client;
@@ -143,6 +144,9 @@ export class Bucket {
     const losses = this.#losses;
     let last: Reply<BucketRow>['kind'] | undefined;
     let isRefreshed = false;
+    let isFlooded = false;
+    let refusals = 0;
+    let askedMs = startMs;
     /** `fullAt` as this call's write has left it. */
     let written: number | undefined;
     /** After a write, an unconfirmed estimate is no longer enough. */
@@ -150,10 +154,17 @@ export class Bucket {
       const time = this.time.now();
       return written !== undefined && time?.earliestMs === undefined ? undefined : time;
     };
+    const deny = (dueAt: number, dueInUs: number) => {
+      // Concurrent calls of this process count as one loss.
+      if (last !== undefined && this.#losses === losses) this.#noteLoss();
+      this.known.noteDrained();
+      return done({ isTaken: false, dueAt, dueInUs, retryInUs: dueInUs + this.#cooldownUs });
+    };
     return retry.repeat(async (): Promise<Round<BucketOutcome>> => {
       signal.throwIfAborted();
       const time = usableTime();
-      const elapsedMs = clock.monotonicMs() - startMs;
+      const nowMs = clock.monotonicMs();
+      const elapsedMs = nowMs - startMs;
       let debit: Debit | undefined;
       if (time !== undefined) {
         const now = microseconds(time.nowMs);
@@ -166,7 +177,11 @@ export class Bucket {
         }
         const aheadUs = microseconds(Math.max(0, reserveUntilMs - clock.monotonicMs()));
         const dueAt = this.known.fullAt + cost - refillUs;
-        const dueInUs = dueAt - now;
+        // If units come faster than responses, another one is always due by now, and a call would
+        // keep asking instead of being denied. So it is judged as of an earlier moment.
+        isFlooded = request.coolsDown && this.known.isDrainedAt(now);
+        const refusedMs = last === 'refused' && refusals > 1 ? askedMs : nowMs;
+        const dueInUs = dueAt - now + microseconds(nowMs - (isFlooded ? arrivalMs : refusedMs));
         // The row may show this call's own units, or hide that it has got them.
         const isSettled = written === undefined && last !== 'unknown';
         const isCoolingDown = last === undefined && request.coolsDown;
@@ -176,17 +191,21 @@ export class Bucket {
             await this.#refresh();
             return { kind: 'read-back' };
           }
-          // Concurrent calls of this process count as one loss.
-          if (last !== undefined && this.#losses === losses) this.#noteLoss();
-          return done({ isTaken: false, dueAt, dueInUs, retryInUs: dueInUs + this.#cooldownUs });
+          return deny(dueAt, dueInUs);
         }
         const since = now - microseconds(elapsedMs);
         debit = { id, size, cost, since, now, ceiling: now + refillUs + aheadUs };
       }
+      askedMs = nowMs;
       const reply = await (debit ? this.#send(debit, last, written !== undefined) : this.read());
       if (debit !== undefined) written = undefined;
       last = reply.kind;
-      if ('failure' in reply) return failed(reply.failure);
+      if (last === 'refused') refusals += 1;
+      if ('failure' in reply) {
+        // The excess itself throttles a fast key, and retries would keep it throttled.
+        const isExcess = isFlooded && cost < ROUND_TRIP_US && reply.failure.reason === 'throttled';
+        return isExcess && debit ? deny(debit.now + cost, cost) : failed(reply.failure);
+      }
       if (reply.row?.by === id) written = reply.row.fullAt;
       else if (reply.kind === 'refused') return { kind: 'refused' };
       const lacksTime = reply.kind === 'read' && usableTime() === undefined;

@@ -10,6 +10,8 @@ export class KnownRow {
   readonly #clock: Clock;
   #row: BucketRow | undefined;
   #asked: Instant | undefined;
+  /** The row by which a call was last denied. */
+  #drained: BucketRow | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -47,6 +49,16 @@ export class KnownRow {
     if (newerBy < 0 && this.trustedForMs > 0) return;
     this.#row = row;
     this.#asked = asked;
+  }
+
+  noteDrained(): void {
+    this.#drained = this.#row;
+  }
+
+  /** True if a call was denied, and the bucket can't have been full since. */
+  isDrainedAt(now: number): boolean {
+    const drained = this.#drained;
+    return drained !== undefined && drained.resets === this.resets && now < drained.fullAt;
   }
 
   /** Goes on trusting it, so that an outage doesn't turn denials into errors. */

@@ -79,7 +79,7 @@ const CALLS_PER_SECOND_MAX = 650;
  *
  * Calls for one key that start and end within any `t` milliseconds get at most
  * `burst + (t + 2e) * limit / perMs` units. `e` is the error of the callers' clocks, and at most
- * 2 s plus `requestTimeoutMs` however wrong they are. Each {@link RateLimit.reset} starts
+ * 2 s plus the request timeout however wrong they are. Each {@link RateLimit.reset} starts
  * that count again, and each {@link RateLimit.refund} adds its units.
  *
  * @param name any string of 1 to 1,024 bytes
@@ -263,7 +263,9 @@ export class RateLimit {
       timeoutMs: timeoutMs ?? longestTryMs(client),
       signal,
     };
-    return this.#runtime.call({ kind, name, timedOut }, options, (call) => {
+    // A call may need a read and three writes.
+    const graceMs = timeoutMs === undefined ? () => 4 * client.timeout.addedMs : undefined;
+    return this.#runtime.call({ kind, name, timedOut, graceMs }, options, (call) => {
       retry = new RetryLoop(client, name, OUTAGE_MAX_MS.try, call.signal);
       return send(retry, call.signal);
     });

@@ -30,12 +30,11 @@ export class TimeEstimator {
 
   /** Returns `undefined` if it needs a response first. */
   now(): Estimate | undefined {
-    // biome-ignore lint/nursery/noJsRestrictedProperties: bounds the error of a clock, not a call
-    const { clock, time, requestTimeoutMs } = this.#runtime.client;
+    const { clock, time, timeout } = this.#runtime.client;
     const instant = instantOf(clock);
     const guessMs = instant.wallMs + this.#offsetMs;
     const bounds = time.known();
-    if (bounds === undefined || bounds.latest - bounds.earliest > BOUNDS_MS + requestTimeoutMs) {
+    if (bounds === undefined || bounds.latest - bounds.earliest > BOUNDS_MS + timeout.currentMs) {
       // Every Lambda invocation starts here, and should not need a read before its write.
       return this.#isSteady(instant) ? { nowMs: guessMs, earliestMs: undefined } : undefined;
     }

@@ -49,7 +49,7 @@ export interface HoldfastOptions {
 
   /**
    * Time limit for a single request to the table, in milliseconds, from 10 to 60,000.
-   * @default 1000
+   * @default 1000, and up to 5000 while the table responds slowly
    */
   readonly requestTimeoutMs?: number | undefined;
 

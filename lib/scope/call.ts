@@ -31,6 +31,8 @@ export interface CallTerms<Result = never> {
   readonly unanswered?: ((limitMs: number) => Error) | undefined;
   /** Set for an acquisition that may join a wait queue, and needs time to leave it again. */
   readonly mayQueue?: boolean | undefined;
+  /** Returns further time at the end of `timeoutMs`, once. For a limit that isn't the caller's. */
+  readonly graceMs?: (() => number) | undefined;
   /** Set for a call that works while the instance closes, or also afterwards. */
   readonly worksWhile?: 'closing' | 'closed' | undefined;
   /** Gives back a result that has come after the end of the call. */
@@ -69,6 +71,7 @@ export class Call {
   #untimed = 0;
   /** Settles when {@link finish} knows the outcome, or has given up. */
   #outcome: Promise<unknown> | undefined;
+  #hasHadGrace = false;
   #isOver = false;
 
   /** Use {@link run}, or call {@link dispose} at the end. @throws `invalid-argument` */
@@ -156,10 +159,9 @@ export class Call {
   }
 
   /** Leaves at least the time of one more request. For steps that follow a response. */
-  prolong(): void {
-    const { requestTimeoutMs } = this.#host;
-    this.#ownLimitAtMs = Math.max(this.#ownLimitAtMs, this.#nowMs() + requestTimeoutMs);
-    const leastMs = this.#nowMs() + this.#allowedMs(requestTimeoutMs);
+  prolong(durationMs: number = this.#host.requestTimeoutMs): void {
+    this.#ownLimitAtMs = Math.max(this.#ownLimitAtMs, this.#nowMs() + durationMs);
+    const leastMs = this.#nowMs() + this.#allowedMs(durationMs);
     this.#giveUpAtMs = Math.max(this.#giveUpAtMs, leastMs);
     this.#startTimer();
   }
@@ -377,6 +379,10 @@ export class Call {
     const giveUp = () => {
       const wasFrozen = scopes.awakeClock.frozenMs > frozenMs;
       if (wasFrozen && this.#outlivesHandler) return this.#moveTo(this.scope);
+      const isFinal = this.#hasHadGrace || this.#giveUpAtMs < this.#ownLimitAtMs;
+      const graceMs = isFinal ? 0 : (this.#terms.graceMs?.() ?? 0);
+      this.#hasHadGrace = true;
+      if (graceMs > 0) return this.prolong(graceMs);
       // Just before an invocation's deadline, the time to wait for others ends at the same moment.
       this.#expire();
       this.#stopFor(this.#terms.unanswered?.(this.timeoutMs) ?? this.timedOut(), 'timeout');

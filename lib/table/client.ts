@@ -1,6 +1,6 @@
 import { RESERVE_MS, Scopes } from '../scope/scopes.ts';
 import { onAbort } from '../util/abort.ts';
-import type { Clock } from '../util/clock.ts';
+import type { Clock, Timer } from '../util/clock.ts';
 import type { Random } from '../util/random.ts';
 import type { Attribute, Attributes } from './attribute.ts';
 import type {
@@ -20,6 +20,7 @@ import type {
   WriteStatement,
 } from './engine.ts';
 import { paginate } from './pages.ts';
+import { RequestTimeout } from './request-timeout.ts';
 import { holdSortKey, placeInGroup, SHARD } from './schema.ts';
 import { instantOf, TableClock } from './table-clock.ts';
 import { TimeKeeper } from './time.ts';
@@ -50,6 +51,8 @@ export interface TableClientOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly requestTimeoutMs: number;
+  /** The timeout grows up to this while the table is slow. @default `requestTimeoutMs` */
+  readonly slowestResponseMs?: number;
   /** @default only that of the instance, as in a long-running process */
   readonly scopes?: Scopes;
 }
@@ -70,7 +73,9 @@ export class TableClient {
   /** Name of the library's own table. */
   readonly table: string;
   readonly namespace: string;
+  /** Timeout of a request while the table is quick, or silent. */
   readonly requestTimeoutMs: number;
+  readonly timeout: RequestTimeout;
   readonly #label: string | (() => string);
   readonly #tableClock: TableClock;
   /** Reused unless they have aborted: creating one takes longer than signing a request. */
@@ -93,6 +98,12 @@ export class TableClient {
     this.scopes = options.scopes ?? new Scopes(options.clock);
     this.scopes.thawListeners.add(() => this.#tableClock.reset());
     this.#roundTripMs = options.requestTimeoutMs;
+    const { requestTimeoutMs: leastMs, slowestResponseMs: mostMs = leastMs } = options;
+    this.timeout = new RequestTimeout(
+      this.clock,
+      { leastMs, mostMs },
+      this.scopes.instance.abandoned,
+    );
   }
 
   /** Don't keep it: a copy of a snapshot gets a label of its own. */
@@ -233,7 +244,7 @@ export class TableClient {
   }
 
   /**
-   * Sends any request once. Stops waiting after `requestTimeoutMs`, shortly before the deadline of
+   * Sends any request once. Stops waiting at the {@link timeout}, shortly before the deadline of
    * the invocation, or when `signal` aborts, and returns the result of `giveUp` then.
    */
   request<Result extends Answer>(
@@ -241,35 +252,37 @@ export class TableClient {
     giveUp: (failure: Failure) => Result,
     signal?: AbortSignal,
   ): Promise<Result> {
-    const { clock, requestTimeoutMs } = this;
+    const { clock, requestTimeoutMs, timeout } = this;
     const { awakeClock } = this.scopes;
     const { frozenMs } = awakeClock;
     const sent = instantOf(clock);
     const late = this.#idle.pop() ?? new AbortController();
-    const timeoutMs = this.scopes.allowedMs(requestTimeoutMs, RESERVE_MS.request);
+    const allowedMs = this.scopes.allowedMs(Infinity, RESERVE_MS.request);
+    let isProbe = false;
     return new Promise((resolve, reject) => {
-      const abandon = (failure: Failure) => {
-        // Resolve first, because the engine responds to the abort with 'the caller gave up'.
-        resolve(giveUp(failure));
-        late.abort(failure.message);
-      };
-      const timer = awakeClock.startTimeout(timeoutMs, () => {
+      const timer = this.#startTimeout(allowedMs, (afterMs) => {
         stopListening();
-        abandon({
-          reason: 'timeout',
-          retryable: true,
-          message: `no response within ${timeoutMs} ms`,
-        });
+        const message = `no response within ${afterMs} ms`;
+        // Resolve first, because the engine responds to the abort with 'the caller gave up'.
+        resolve(giveUp({ reason: 'timeout', retryable: true, message }));
+        // Neither a deadline nor a pause of this process says anything about the table.
+        isProbe = afterMs < allowedMs && clock.monotonicMs() - sent.monotonicMs < 1.5 * afterMs;
+        if (isProbe) timeout.timedOut(afterMs, () => late.abort(message));
+        else late.abort(message);
       });
       const stopListening = onAbort([signal], (cause) => {
         timer.cancel();
-        abandon({ reason: 'aborted', retryable: false, message: 'the caller gave up', cause });
+        const message = 'the caller gave up';
+        resolve(giveUp({ reason: 'aborted', retryable: false, message, cause }));
+        late.abort(message);
       });
       send(late.signal).then((response) => {
         timer.cancel();
         stopListening();
-        if (!late.signal.aborted) this.#idle.push(late);
+        if (!isProbe && !late.signal.aborted) this.#idle.push(late);
         const received = instantOf(clock);
+        if (isFromTable(response))
+          timeout.responded(received.monotonicMs - sent.monotonicMs, { isProbe });
         this.#isMeasured = true;
         if ('failure' in response) this.#host = (response.failure as Failure).host ?? this.#host;
         else this.#hasResponded = true;
@@ -289,6 +302,23 @@ export class TableClient {
       }, reject);
     });
   }
+
+  /** A request that is under way when the table proves slow gets the longer timeout too. */
+  #startTimeout(allowedMs: number, timeOut: (afterMs: number) => void): Timer {
+    const limitMs = () => Math.min(allowedMs, this.timeout.currentMs);
+    const waitFrom = (fromMs: number, untilMs = limitMs()): Timer =>
+      this.scopes.awakeClock.startTimeout(untilMs - fromMs, () => {
+        if (limitMs() > untilMs) timer = waitFrom(untilMs);
+        else timeOut(untilMs);
+      });
+    let timer = waitFrom(0);
+    return { cancel: () => timer.cancel() };
+  }
+}
+
+/** False if the network or the caller has ended the request. */
+function isFromTable({ failure }: Answer & { readonly failure?: Failure }): boolean {
+  return failure === undefined || failure.reason === 'throttled' || failure.reason === 'conflict';
 }
 
 function replyOf<Row>(

@@ -79,6 +79,8 @@ export interface RetryPolicy {
   readonly readBackOutageMaxMs?: number;
   /** @default from 50 ms to 1 s */
   readonly backoff?: Backoff;
+  /** The same after a throttled request. @default `backoff` */
+  readonly throttledBackoff?: Backoff | undefined;
   /** No caller waits: pauses don't keep the process alive, and no invocation's deadline applies. */
   readonly isBackground?: boolean;
 }
@@ -217,12 +219,14 @@ export class RetryLoop {
     this.#failingSinceMs ??= nowMs;
     this.#lastFailure = failure;
     // Throttling is no outage: a crowd that starts together is served one after the other.
-    const usualMs = OUTAGE_MAX_MS[failure.reason === 'throttled' ? 'wait' : 'try'];
+    const isThrottled = failure.reason === 'throttled';
+    const usualMs = OUTAGE_MAX_MS[isThrottled ? 'wait' : 'try'];
     const { isBackground, outageMaxMs = isBackground ? Infinity : usualMs } = this.#policy;
     const hasWorked = this.#hasResponse || this.#parts.hasResponded === true;
     const isDenied = failure.reason === 'access-denied' && !hasWorked && !isBackground;
     const isOver = nowMs - this.#failingSinceMs > (isDenied ? CREDENTIALS_MAX_MS : outageMaxMs);
-    return failure.retryable && !isOver && this.pause(undefined, signal);
+    const backoff = isThrottled ? this.#policy.throttledBackoff : undefined;
+    return failure.retryable && !isOver && this.pause(backoff, signal);
   }
 
   /**

@@ -20,6 +20,7 @@ import type { Fences } from './fences.ts';
 import { checkCount } from './limits.ts';
 import { Marker } from './marker.ts';
 import { readTogether, writeTogether } from './native.ts';
+import { Pace } from './pace.ts';
 import { PendingCalls } from './pending-calls.ts';
 import type { Releases } from './releases.ts';
 import { isContention, newId, readItem, send, throwFailure, writeAlone } from './requests.ts';
@@ -71,6 +72,7 @@ export class Attempts<Value> {
   readonly #parts: AttemptsParts<Value> & { readonly signal: AbortSignal };
   readonly #id: string;
   readonly #marker: Marker;
+  readonly #pace: Pace;
   /** True if requests with the marker may be under way. From then on, every request needs it. */
   #isOpen: boolean;
   /** True once the marker is known to refuse those that are still to come. */
@@ -89,6 +91,7 @@ export class Attempts<Value> {
     const { runtime, key } = parts;
     this.#parts = { ...parts, signal: parts.call.signal };
     this.#id = newId(runtime);
+    this.#pace = new Pace(runtime, parts.maxAttempts);
     this.#marker = new Marker(runtime, key ?? this.#id);
     // With a key, a request of another process may be under way from the start.
     this.#isOpen = key !== undefined;
@@ -146,12 +149,12 @@ export class Attempts<Value> {
         ? run()
         : retryInTurn(runtime, this.#obstacle, signal, run));
       if (typeof result === 'object') return result;
+      if (this.#pace.isSpent) throw new TransactionConflictError(attempt, this.#obstacle);
       if (attempt < maxAttempts) this.#parts.onRetry?.({ attempts: attempt, item: this.#obstacle });
       if (result === 'conflict' && attempt < maxAttempts) {
         conflicts += 1;
         if (conflicts === 1) this.#endAtTimeout();
-        // Pauses get shorter, so that old transactions get ahead of new ones.
-        const longestMs = Math.max(50, 400 / conflicts);
+        const longestMs = this.#pace.nextPauseMs(conflicts);
         await retry.pause({ firstMs: longestMs, longestMs });
       }
       signal.throwIfAborted();
@@ -263,7 +266,10 @@ export class Attempts<Value> {
       }
       await this.#throwIfFatal(response, rows);
       const corrected = rows.filter((row, index) => this.#correct(row, reasons[index]));
-      if (corrected.length === 0) return this.#afterRefusal(rows, reasons);
+      if (corrected.length > 0) continue;
+      const next = this.#afterRefusal(rows, reasons);
+      if (next === 'conflict') this.#pace.learn(rows, response);
+      return next;
     }
     return 'conflict';
   }
@@ -296,7 +302,13 @@ export class Attempts<Value> {
   /** Sends a request with a marker. */
   #send(statements: readonly Statement[], rows: readonly Row[]) {
     const { runtime, signal } = this.#parts;
-    return writeTogether(runtime, statements, this.#addressesWithMarker(rows), signal);
+    return writeTogether(
+      runtime,
+      statements,
+      this.#addressesWithMarker(rows),
+      signal,
+      this.#pace.copiesOf(rows),
+    );
   }
 
   #addressesWithMarker(rows: readonly Row[]): Row['address'][] {

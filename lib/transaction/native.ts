@@ -6,7 +6,7 @@ import type { TransactionRuntime } from './runtime.ts';
 /** DynamoDB's transactions, and how to tell that a table has none. */
 
 /**
- * Writes items together. Repeats the request up to three times if other transactions are busy.
+ * Writes items together. Sends the request up to `busyMax` times if other transactions are busy.
  *
  * @param items addresses of the statements
  */
@@ -15,8 +15,14 @@ export async function writeTogether(
   statements: readonly Statement[],
   items: readonly ItemAddress[],
   signal: AbortSignal,
+  busyMax: number,
 ): Promise<TransactionResult & { readonly isInDoubt: boolean }> {
-  const result = await send(runtime, (to, how) => to.transactWrite(statements, how), signal, 3);
+  const result = await send(
+    runtime,
+    (to, how) => to.transactWrite(statements, how),
+    signal,
+    busyMax,
+  );
   if (result.kind !== 'failed') return result;
   return { ...result, failure: await diagnose(runtime, result.failure, items, signal) };
 }

@@ -10,6 +10,7 @@ import { FENCING_MUTANTS } from './mutants/fencing.ts';
 import { GROUP_MUTANTS } from './mutants/group.ts';
 import { HOLD_MUTANTS } from './mutants/hold.ts';
 import { LAMBDA_MUTANTS } from './mutants/lambda.ts';
+import { LOAD_MUTANTS } from './mutants/load.ts';
 import { MEETING_MUTANTS } from './mutants/meeting.ts';
 import { NAMING_MUTANTS } from './mutants/naming.ts';
 import { ONCE_MUTANTS } from './mutants/once.ts';
@@ -53,6 +54,7 @@ export const MUTANTS = [
   ...TRANSACTION_MUTANTS,
   ...ONCE_MUTANTS,
   ...SHARING_MUTANTS,
+  ...LOAD_MUTANTS,
 ] as const;
 
 export type MutantName = (typeof MUTANTS)[number]['name'];

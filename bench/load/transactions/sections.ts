@@ -30,8 +30,8 @@ export const TRANSACTION_SECTIONS: readonly Section[] = [
     [BOTH, { rate: 20, seconds: 20 }],
     [['transact'], { clients: 20, seconds: 10 }],
     [['transact'], { clients: 20, seconds: 20, kilobytes: 2 }],
-    [BOTH, { rate: 20, burst: 100, seconds: 40 }],
-    [BOTH, { burst: 300, seconds: 1 }],
+    [BOTH, { rate: 20, burst: 100, seconds: 40 }, { backlog: 20, errors: 0 }],
+    [BOTH, { burst: 300, seconds: 1 }, { commits: 20, errors: 0 }],
     [['transact'], { rate: 200, seconds: 3, services: 1 }],
   ]),
   section('numbered-seat', 'Different seats, with numbers without gaps', numberedSeat, [

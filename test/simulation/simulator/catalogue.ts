@@ -1,3 +1,4 @@
+import type { FaultProfile } from './faults.ts';
 import { TransactionsWorkload } from './transactions/workload.ts';
 import type { WorkloadFactory } from './workload.ts';
 import { longHolds, quickTurns, variedCalls } from './workloads/careless-callers/styles.ts';
@@ -48,6 +49,17 @@ export const WORKLOADS = {
   footprint: (random) => new FootprintWorkload(random),
   crowd: (random) => new CrowdWorkload(random),
   schedule: (random) => new ScheduleWorkload(random),
+  'slow-table': (random) => {
+    const Chosen = random.pick([
+      LockWorkload,
+      ElectionWorkload,
+      PermitsWorkload,
+      OnceWorkload,
+      NamingWorkload,
+    ]);
+    const adjustFaultProfile = (drawn: FaultProfile) => ({ ...drawn, hasSlowPeriods: true });
+    return Object.assign(new Chosen(random), { adjustFaultProfile });
+  },
   transactions: (random) => new TransactionsWorkload(random),
 } satisfies Readonly<Record<string, WorkloadFactory>>;
 

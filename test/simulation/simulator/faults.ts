@@ -39,6 +39,8 @@ export interface FaultProfile {
   readonly wallOffsetMsMax: number;
   /** Maximum clock error of a front end. */
   readonly frontEndSkewMs: number;
+  /** True if responses take seconds now and then. Clients keep the default timeout, which adapts. */
+  readonly hasSlowPeriods?: boolean;
 }
 
 /** Maximum drift of a client's clock that the library allows for. */

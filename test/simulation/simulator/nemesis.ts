@@ -42,7 +42,7 @@ export class Nemesis {
   readonly incidents: Incident[] = [];
   readonly #world: Target;
   readonly #random: SeededRandom;
-  readonly #timers = new Map<NemesisName, Timer>();
+  readonly #timers = new Map<NemesisName | 'slow-period', Timer>();
   /** Fates of the next requests of clients. */
   readonly #sendFates = new Map<SimulatedClient, SendFate>();
 
@@ -96,6 +96,26 @@ export class Nemesis {
 
   #begin(): void {
     for (const [name, everyMs] of this.#world.faultProfile.nemeses) this.#schedule(name, everyMs);
+    if (this.#world.faultProfile.hasSlowPeriods) this.#scheduleSlowPeriod();
+  }
+
+  /** Makes the table slow for all clients, for some, or for none, until the next change. */
+  #scheduleSlowPeriod(): void {
+    const { clock, faultProfile } = this.#world;
+    const change = () => {
+      const share = this.#random.pick([0, 0.5, 1]);
+      const toMs = this.#random.between(400, 3_000);
+      const slow = { fromMs: this.#random.pick([0, 0.8 * toMs]), toMs };
+      this.#world.note(`the table is up to ${toMs} ms away for ${share} of the clients`);
+      for (const { network } of this.#world.clients) {
+        network.setLatency(this.#random.chance(share) ? slow : faultProfile.latency);
+      }
+      this.#scheduleSlowPeriod();
+    };
+    this.#timers.set(
+      'slow-period',
+      clock.startTimer(logUniform(this.#random, 1_000, 60_000), change),
+    );
   }
 
   #schedule(name: NemesisName, everyMs: number): void {

@@ -57,6 +57,7 @@ const PLANS: Readonly<Record<string, Plan>> = {
   quota: { seeds: 4, operations: 600, traffic: { uses: 10 } },
   holdings: { seeds: 5, operations: 400, traffic: { grants: 20, adopted: 1, atOnce: 1 } },
   once: { seeds: 4, operations: 600, traffic: { runs: 8, results: 30, unstored: 1 } },
+  'slow-table': { seeds: 4, operations: 400, traffic: { grants: 3 } },
   schedule: { seeds: 4, operations: 600, traffic: { runs: 10, ended: 10, manual: 1 } },
 };
 

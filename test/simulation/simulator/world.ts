@@ -139,6 +139,7 @@ export class World {
     this.nemesis.stop();
     for (const client of this.clients) {
       client.network.setRates({});
+      client.network.setLatency(this.faultProfile.latency);
       client.network.heal();
       client.resume();
       if (!client.isAlive) this.start(client.name);

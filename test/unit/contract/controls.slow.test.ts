@@ -68,6 +68,7 @@ const CONTROLS: Record<keyof typeof RULES, readonly [bug: MutantName, call: stri
     'retries-ignore-the-invocation',
     'Latch.remaining',
   ],
+  'a call succeeds on a table that has become slow': ['slow-table-counts-as-dead', 'once'],
   'an instance works with the calls of a second copy of the package': [
     'instance-of-one-copy',
     'once',

@@ -132,6 +132,19 @@ export const RULES = {
     },
   },
 
+  'a call succeeds on a table that has become slow': {
+    appliesTo: always,
+    async check(lib, subject) {
+      for (const roundTripMs of [1_500, 3_000]) {
+        const trial = await new Trial(lib).free(subject);
+        trial.stage.travelMs = roundTripMs / 2;
+        // Overrides a subject's own timeout.
+        const call = trial.call(hasTimeout(subject) ? { timeoutMs: undefined } : {});
+        ends(await trial.end(call), /^returned$/, Infinity, `at ${roundTripMs} ms`);
+      }
+    },
+  },
+
   'an aborted signal starts nothing': {
     appliesTo: hasSignal,
     async check(lib, subject) {

@@ -47,6 +47,7 @@ describe.each([
     const table = new library.VirtualTable();
     const { clock, holdfast, network } = table.process('a');
     for (let query = 0; query < 1_000; query += 1) {
+      network.onNextRead({ kind: 'reject', reason }, () => clock.monotonicMs() < forMs);
       network.onNextQuery({ kind: 'reject', reason }, () => clock.monotonicMs() < forMs);
     }
     return table.clock.run(

@@ -89,7 +89,7 @@ export async function runSession(
     label,
     namespace: NAMESPACE,
     mode: 'service',
-    requestTimeoutMs: habits.requestTimeoutMs,
+    requestTimeoutMs: world.faultProfile.hasSlowPeriods ? undefined : habits.requestTimeoutMs,
     hints: habits.hints,
   });
   const holds = new Set<() => void>();

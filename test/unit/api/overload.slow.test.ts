@@ -1,0 +1,142 @@
+/** Small forms of the overloads of `npm run bench -- load`. */
+import { expect, test } from 'vitest';
+import { guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { Stage } from '../../support/stage.ts';
+
+const tables = { stock: ['sku'] } as const;
+const latency = { fromMs: 2, toMs: 3 };
+
+/** Starts calls at an even rate, and returns their results. */
+async function offer<Result>(
+  { clock }: Pick<Stage, 'clock'>,
+  { count, perSecond }: { count: number; perSecond: number },
+  call: (number: number) => Promise<Result>,
+): Promise<(Result | 'failed')[]> {
+  const calls = [];
+  for (let number = 0; number < count; number += 1) {
+    calls.push(call(number).catch(() => 'failed' as const));
+    await clock.advance(1_000 / perSecond);
+  }
+  return clock.run(Promise.all(calls));
+}
+
+guarantee('a fast key denies a flood at once', { without: 'rate-refusal-retried' }, async (lib) => {
+  const table = new lib.VirtualTable({ latency });
+  const limit = lib.rateLimit(table.process('api').holdfast, 'api', {
+    limit: 600,
+    perMs: 1_000,
+    burst: 20,
+  });
+  let longestMs = 0;
+  const results = await offer(table, { count: 400, perSecond: 2_000 }, async () => {
+    const startMs = table.clock.monotonicMs();
+    const { allowed, retryAfterMs } = await limit.tryTake();
+    longestMs = Math.max(longestMs, table.clock.monotonicMs() - startMs);
+    return allowed || (retryAfterMs > 0 ? false : 'failed');
+  });
+  expect(results).not.toContain('failed');
+  expect(results.filter(Boolean).length).toBeGreaterThan(50);
+  return longestMs < 100;
+});
+
+/** Drains a key, waits, and makes a call whose first write is throttled. */
+async function isAllowedIfThrottled(lib: Library, perSecond: number, afterMs: number) {
+  const stage = new Stage(lib);
+  const { holdfast, network } = stage.process('api');
+  const limit = lib.rateLimit(holdfast, 'api', { limit: perSecond, perMs: 1_000 });
+  await stage.run(limit.tryTake('', { units: perSecond }));
+  expect(await stage.run(limit.tryTake('', { units: perSecond }))).toMatchObject({
+    allowed: false,
+  });
+  await stage.advance(afterMs);
+  network.onNextWrite({ kind: 'reject', reason: 'throttled' });
+  return (await stage.run(limit.tryTake())).allowed;
+}
+
+guarantee(
+  'a fast key that is drained and throttled denies',
+  { without: 'rate-excess-retried' },
+  async (lib) => !(await isAllowedIfThrottled(lib, 500, 5)),
+);
+
+test('a throttled call is retried on a slow key, and on one that has refilled', async () => {
+  expect(await isAllowedIfThrottled(await loadLibrary(), 10, 200)).toBe(true);
+  expect(await isAllowedIfThrottled(await loadLibrary(), 500, 1_100)).toBe(true);
+});
+
+guarantee(
+  'a throttled table records finished work first',
+  { without: 'record-behind-newcomers' },
+  async (lib) => {
+    const table = new lib.VirtualTable({ latency });
+    table.capacity.capTable({ writeUnitsPerSecond: 15 });
+    let runs = 0;
+    const pay = table.function(
+      'pay',
+      ({ holdfast }) => holdfast.handler((id) => lib.once(holdfast, `${id}`, () => (runs += 1))),
+      { timeoutMs: 5_000 },
+    );
+    const results = await offer(table, { count: 60, perSecond: 12 }, (id) => pay.invoke(id));
+    return runs - results.filter((each) => each !== 'failed').length <= 2;
+  },
+);
+
+guarantee(
+  "a cold start of ids doesn't pay for earlier ones",
+  { without: 'cold-starts-all-list' },
+  async (lib) => {
+    const stage = new Stage(lib);
+    const start = async (number: number) => {
+      const process = stage.process(`worker-${number}`);
+      await lib.ids(process.holdfast, 'parcels').ready();
+      process.die();
+    };
+    await offer(stage, { count: 60, perSecond: 100 }, start);
+    await stage.advance(600_000);
+    stage.capacity.reset();
+    await stage.run(start(60));
+    return stage.capacity.bill().readUnits === 1;
+  },
+);
+
+guarantee(
+  'a crowd on a throttled item slows down',
+  { without: 'crowd-retries-faster' },
+  async (lib) => {
+    let commits = 0;
+    const onRequest = ({ operation }: { operation: string }) =>
+      (commits += Number(operation === 'transact-write'));
+    const table = new lib.VirtualTable({ tables, latency, reservationMs: 12, onRequest });
+    table.capacity.capTable({ table: 'stock', writeUnitsPerSecond: 100 });
+    const results = await offer(table, { count: 40, perSecond: 200 }, (number) =>
+      lib.transactions(table.process(`${number}`).holdfast, { tables }).transact(async (tx) => {
+        const item = await tx.get<{ sold: number }>('stock', { sku: 'tea' });
+        tx.put('stock', { sku: 'tea', sold: (item?.sold ?? 0) + 1 });
+      }),
+    );
+    expect(results).not.toContain('failed');
+    return commits < 8 * results.length;
+  },
+);
+
+guarantee(
+  'a call in an endless crowd gives up within a minute',
+  { without: 'crowd-never-given-up' },
+  async (lib) => {
+    const stage = new Stage(lib, tables);
+    const failed = (reason: 'conflict' | 'throttled') =>
+      ({ kind: 'failed', failure: { reason, retryable: true, message: reason } }) as const;
+    const { holdfast } = stage.process('shop', {
+      atTable: async ({ operation }, next) =>
+        operation === 'transactWrite'
+          ? { kind: 'cancelled', reasons: [failed('conflict'), failed('throttled')] }
+          : next(),
+    });
+    const call = lib
+      .transactions(holdfast, { tables })
+      .transact((tx) => tx.put('stock', { sku: 'tea' }));
+    await expect(stage.run(call)).rejects.toMatchObject({ code: 'transaction-conflict' });
+    return stage.clock.monotonicMs() < 60_000;
+  },
+);
