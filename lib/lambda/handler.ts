@@ -7,16 +7,16 @@ import { invocationsOf } from './invocations.ts';
 import { explainSuspension } from './suspension-advice.ts';
 
 /** A handler that `holdfast.handler` has wrapped. */
-export interface WrappedHandler<Event, Result, Context, Rest extends unknown[]> {
+export type WrappedHandler<Event, Result, Context, Rest extends unknown[]> = {
+  // A method, so that a function which requires its context can still be assigned to this type.
   /** As a unit test calls it: without a context, or with a part of one. */
-  (
+  call(
     ...args: undefined extends Event
       ? [event?: Event, context?: Partial<Context>]
       : [event: Event, context?: Partial<Context>]
   ): Promise<Awaited<Result>>;
-  /** As Lambda calls it. */
-  (event: Event, context: Context, ...rest: Rest): Promise<Awaited<Result>>;
-}
+}['call'] &
+  ((event: Event, context: Context, ...rest: Rest) => Promise<Awaited<Result>>);
 
 /** Makes each call of a Lambda handler an invocation of the instance. */
 export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(

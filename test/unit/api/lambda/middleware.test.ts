@@ -86,6 +86,14 @@ describe('the handler wrapper', () => {
     expect(await handler({ Records: [] }, CONTEXT, () => {})).toEqual({ batchItemFailures: [] });
   });
 
+  test('has a type that a decorator with a required context fits', async () => {
+    const inner = open().holdfast.handler((_: string, context: Context) => context.awsRequestId);
+    const typed: typeof inner = (event: string, context: Context) => inner(event, context);
+    const inferred: typeof inner = (event, context) => typed(event, context);
+    expectTypeOf<Parameters<typeof inner>>().toEqualTypeOf<[string, Context]>();
+    expect(await inferred('event', CONTEXT)).toBe('request-1');
+  });
+
   test('refuses anything but a function, and a call without a context', async () => {
     const { holdfast } = open();
     expect(() => holdfast.handler({} as never)).toThrow(/handler/);
