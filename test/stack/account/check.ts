@@ -199,9 +199,12 @@ async function run({ args = [], answer = 'y\n', onOpen, interruptsWhen }: Run) {
   return { code, output, report, titlesOf };
 }
 
+/** Not by `DescribeStacks`: for the outputs of an unfinished stack, moto creates resources twice. */
 async function listStacks(status?: string): Promise<string[]> {
-  const { Stacks = [] } = await new CloudFormation(clientConfig).describeStacks({});
-  const wanted = Stacks.filter(({ StackStatus }) => status === undefined || StackStatus === status);
+  const { StackSummaries = [] } = await new CloudFormation(clientConfig).listStacks({});
+  const wanted = StackSummaries.filter(({ StackStatus }) =>
+    status === undefined ? StackStatus !== 'DELETE_COMPLETE' : StackStatus === status,
+  );
   return wanted.map(({ StackName = '' }) => StackName);
 }
 
