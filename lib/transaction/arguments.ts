@@ -1,9 +1,35 @@
-/** Refuses the arguments that a step would otherwise drop, and then commit without. */
-import { fieldsOf } from '../table/value.ts';
-import { InvalidArgumentError } from '../util/errors.ts';
+/** Checks and encodes the arguments of steps, and refuses what a step would otherwise drop. */
+import { type Attributes, sameAttribute } from '../table/attribute.ts';
+import { encodeArgument, type PlainItem } from '../table/codec.ts';
+import { VERSION } from '../table/schema.ts';
+import { fieldsOf, isPlainObject } from '../table/value.ts';
+import { describeValue, InvalidArgumentError } from '../util/errors.ts';
+import { warn } from '../util/warn.ts';
+import type { Update } from './rows.ts';
+
+/** Changes for `tx.update`. They apply to top-level attributes. */
+export interface Changes<Item extends object = PlainItem> {
+  /** Attributes to set. May repeat the item's key. Those that are `undefined` are left alone. */
+  readonly set?: Item | undefined;
+  /** Names of attributes to remove. */
+  readonly remove?: readonly string[] | undefined;
+}
 
 /** @throws `invalid-argument` */
-export function checkChanges(changes: unknown): void {
+export function parseChanges(changes: Changes<object>, key: Attributes): Update {
+  checkChanges(changes);
+  const { set = {}, remove = [] } = changes;
+  const removed = Object.fromEntries(remove.map((name) => [name, undefined]));
+  const attributes = { ...encodeWritten('set', set), ...removed };
+  for (const [name, value] of Object.entries(key)) {
+    if (!Object.hasOwn(attributes, name) || sameAttribute(attributes[name], value)) continue;
+    const expected = 'an unchanged key (to move an item, delete it and put a new one)';
+    throw new InvalidArgumentError(`set.${name}`, expected, (set as PlainItem)[name]);
+  }
+  return { kind: 'update', attributes };
+}
+
+function checkChanges(changes: unknown): void {
   const { set: _, remove = [], ...others } = fieldsOf('changes', changes);
   for (const [name, value] of Object.entries(others)) {
     if (value === undefined) continue;
@@ -30,4 +56,32 @@ const ADVICE = {
 export function checkNoMore(step: string, extra: unknown, advice: keyof typeof ADVICE): void {
   if (typeof extra !== 'object' || Object.keys(extra ?? {}).length === 0) return;
   throw new InvalidArgumentError(`tx.${step}()`, `no further argument (${ADVICE[advice]})`, extra);
+}
+
+/** Encodes the attributes of a put or an update, and reports those that wouldn't come back. */
+export function encodeWritten(argument: string, item: object): Attributes {
+  const attributes = encodeArgument(argument, item);
+  const version = attributes[VERSION];
+  // A string is a version that was copied with the item.
+  if (version !== undefined && !('S' in version)) {
+    const expected = 'no such attribute (transactions keep their version in it, so rename yours)';
+    throw new InvalidArgumentError(
+      `${argument}.${VERSION}`,
+      expected,
+      (item as PlainItem)[VERSION],
+    );
+  }
+  // Private fields may be data or only a cache, so they are no reason to refuse the item.
+  if (usesPrivateFields(item)) {
+    const message = `${argument} is ${describeValue(item)}: its private fields are not stored`;
+    warn('HOLDFAST_INSTANCE_AS_DATA', message);
+  }
+  return attributes;
+}
+
+/** Only the source text of a class shows its private fields. */
+function usesPrivateFields(item: object): boolean {
+  if (isPlainObject(item)) return false;
+  const prototype: object = Object.getPrototypeOf(item);
+  return /this\.#\w+\b(?!\()/.test(`${prototype.constructor}`) || usesPrivateFields(prototype);
 }

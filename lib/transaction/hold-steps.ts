@@ -5,8 +5,14 @@ import { withConditionOf } from './conditions.ts';
 /** The guards and releases of one row, such as those of two permits of a semaphore. */
 export class HoldSteps {
   /** By their text, so that a repeated guard adds nothing. */
-  readonly #guards = new Map<string, Statement>();
+  readonly #guards: Map<string, Statement>;
   #release: { readonly ending: TransactionalRelease; readonly statement: Statement } | undefined;
+
+  /** Continues the steps of `earlier`, which stays as it is. */
+  constructor(earlier?: HoldSteps) {
+    this.#guards = new Map(earlier && earlier.#guards);
+    this.#release = earlier && earlier.#release;
+  }
 
   guard(check: Statement): void {
     this.#guards.set(JSON.stringify([check.condition, check.names, check.values]), check);

@@ -17,6 +17,7 @@ import { Transactions } from './transactions.ts';
 
 export { ExactNumber, type PlainItem, type PlainValue } from '../table/codec.ts';
 export type { JoiningStep, KeyedStatement } from '../table/joining.ts';
+export type { Changes } from './arguments.ts';
 export {
   type Fence,
   ItemTooLargeError,
@@ -30,10 +31,10 @@ export {
   TransactionConflictError,
   TransactionTooLargeError,
 } from './errors.ts';
-export type { Committed } from './rows.ts';
+export type { Committed } from './marker-rows.ts';
 export type { KeyNames } from './tables.ts';
 export type { TransactInput, TransactItem } from './transact-item.ts';
-export type { Changes, ItemKey, Transaction } from './transaction.ts';
+export type { ItemKey, Transaction } from './transaction.ts';
 export type { Transactions, TransactOptions } from './transactions.ts';
 
 /** Options of {@link transactions}. */
@@ -69,9 +70,9 @@ export interface TransactionsOptions {
  * ```ts
  * const shop = transactions(holdfast, { tables: { stock: ['sku'] } });
  * await shop.transact(async (tx) => {
- *   const item = await tx.get('stock', { sku });
- *   if (Number(item?.left) < 1) throw new Error('sold out');
- *   tx.update('stock', { sku }, { set: { left: Number(item?.left) - 1 } });
+ *   const item = await tx.get<Stock>('stock', { sku });
+ *   if (!item || item.left < 1) throw new Error('sold out');
+ *   tx.update('stock', { sku }, { set: { left: item.left - 1 } });
  * });
  * ```
  */

@@ -3,7 +3,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { type Attributes, stringOf } from '../table/attribute.ts';
 import { decodeItem } from '../table/codec.ts';
 import { TTL_ATTRIBUTE } from '../table/schema.ts';
-import { DAY_SECONDS, markerAddress } from './rows.ts';
+import { DAY_SECONDS, markerAddress } from './marker-rows.ts';
 
 /** What has happened under the key of a transaction. Times are epoch milliseconds. */
 export interface TransactionKeyStatus {

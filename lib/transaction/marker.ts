@@ -2,14 +2,14 @@ import { type Attributes, sameAttributes, stringOf } from '../table/attribute.ts
 import type { ItemAddress } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { OutcomeUnknownError } from './errors.ts';
-import { newId, readItem, send } from './requests.ts';
 import {
   type Committed,
   type MarkerContent,
   markerAddress,
   markerPut,
   parseMarker,
-} from './rows.ts';
+} from './marker-rows.ts';
+import { newId, readItem, send } from './requests.ts';
 import type { TransactionRuntime } from './runtime.ts';
 
 /**
@@ -21,10 +21,8 @@ export class Marker {
   readonly #runtime: TransactionRuntime;
   readonly #name: string;
   readonly address: ItemAddress;
-  /** Fingerprint of the commit that was last seen, if its call had one. */
-  fingerprint: string | undefined;
-  /** Closed marker of an earlier call. The next request replaces it. */
-  #closed: Attributes | undefined;
+  /** The row as it was last seen. The next request replaces a closed one. */
+  #item: Attributes | undefined;
   /** True once this call has seen the row, or that there is none. */
   #isKnown = false;
 
@@ -35,9 +33,19 @@ export class Marker {
     this.address = markerAddress(runtime.client.table, runtime.client.namespace, name);
   }
 
-  /** Reads the commit with this name, if there is one. */
-  async read(signal: AbortSignal): Promise<Committed<unknown> | undefined> {
-    return this.learn(await readItem(this.#runtime, this.address, signal));
+  /** The commit that was last seen, if there is one. */
+  get commit(): Committed<unknown> | undefined {
+    return this.#item && parseMarker(this.#item);
+  }
+
+  /** Fingerprint of that commit, if its call had one. */
+  get fingerprint(): string | undefined {
+    return this.#item?.fingerprint && stringOf(this.#item.fingerprint);
+  }
+
+  /** Reads the row, unless it has been seen already. */
+  async read(signal: AbortSignal): Promise<void> {
+    if (!this.#isKnown) this.learn(await readItem(this.#runtime, this.address, signal));
   }
 
   /** Makes the statement that every request of the transaction contains. */
@@ -45,20 +53,17 @@ export class Marker {
     const { clock, time } = this.#runtime.client;
     // If this clock were days behind, DynamoDB would delete the row while copies can still arrive.
     const nowMs = Math.max(clock.wallMs(), time.known()?.latest ?? 0);
-    return markerPut(this.address, this.#closed, {
+    const closed = this.commit === undefined ? this.#item : undefined;
+    return markerPut(this.address, closed, {
       version: newId(this.#runtime),
       nowMs,
       ...ending,
     });
   }
 
-  /** Returns the commit in a marker row. Remembers a closed one, to replace it. */
-  learn(item: Attributes | undefined): Committed<unknown> | undefined {
+  learn(item: Attributes | undefined): void {
     this.#isKnown = true;
-    const committed = item && parseMarker(item);
-    if (committed === undefined) this.#closed = item;
-    else this.fingerprint = item?.fingerprint && stringOf(item.fingerprint);
-    return committed;
+    this.#item = item;
   }
 
   /**
@@ -89,11 +94,12 @@ export class Marker {
       // Earlier requests expect the row as this call saw it, or an older one. So any newer row
       // refuses them, no matter who wrote it, and duplicates that fail together need one write each.
       const isReplaced = this.#isKnown && result.item !== undefined;
-      const faster = this.learn(result.item);
+      this.learn(result.item);
+      const winningCommit = this.commit;
       // If the row is what this call wrote, an unconfirmed copy of it was applied. If it is the
       // first that this call sees, repeat: a request that replaces it may be under way.
       const isClosed = isReplaced || sameAttributes(result.item, statement.item);
-      if (faster !== undefined || isClosed) return faster;
+      if (winningCommit !== undefined || isClosed) return winningCommit;
     }
   }
 }

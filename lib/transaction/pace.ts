@@ -1,7 +1,7 @@
 import type { TransactionResult } from '../table/engine.ts';
 import type { Clock } from '../util/clock.ts';
 import { nameOf } from './errors.ts';
-import type { Row } from './rows.ts';
+import { hasStatement, type Row, seenOf } from './rows.ts';
 import type { TransactionRuntime } from './runtime.ts';
 
 /** Pauses get shorter, so that old calls get ahead of new ones. */
@@ -108,7 +108,7 @@ export class Pace {
     const isRefused = causes.includes('refused');
     this.#hasRivals ||= isRefused || busy.length > 0;
     this.#busy = isRefused ? 0 : this.#busy + this.copiesOf(rows);
-    const isRewriting = busy.some((row) => row.seen && (row.change ?? row.joined));
+    const isRewriting = busy.some((row) => seenOf(row) && hasStatement(row));
     const quietMax = BUSY_MAX[isRewriting ? 'rewriting' : 'other'];
     const busyMax = Math.max(BUSY_MAX.least, quietMax / (1 + this.#pressureOn(rows) ** 4));
     // It takes two items for commits to cancel each other.

@@ -5,6 +5,7 @@ import { VERSION } from '../table/schema.ts';
 import { withConditionOf } from './conditions.ts';
 import { nameOf, TransactionTooLargeError } from './errors.ts';
 import type { Fences } from './fences.ts';
+import { imageOf } from './item.ts';
 import {
   bytesOf,
   COMPARISONS_MAX,
@@ -13,7 +14,7 @@ import {
   ITEM_BYTES_MAX,
   TOTAL_BYTES_MAX,
 } from './limits.ts';
-import { imageOf, partitionKeyOf, type Row } from './rows.ts';
+import { fencesAtRisk, type ItemRow, partitionKeyOf, type Row } from './rows.ts';
 
 /** Settings for the statements of a commit. */
 interface Commit {
@@ -27,29 +28,32 @@ interface Commit {
 /** Values by attribute name. `undefined` stands for an attribute that is absent, or removed. */
 type Values = ReadonlyMap<string, Attribute | undefined>;
 
-/** Makes the statements of a commit: one for each row, and then the marker. */
-export function statementsOf(rows: readonly Row[], marker: Statement, commit: Commit): Statement[] {
-  const statements = [...rows.map((row) => statementOf(row, commit)), marker];
+/** Makes the statements of a commit: one for each row, and then the markers. */
+export function statementsOf(
+  rows: readonly Row[],
+  markers: readonly Statement[],
+  commit: Commit,
+): Statement[] {
+  const statements = [...rows.map((row) => statementOf(row, commit)), ...markers];
   const bytes = bytesOf(statements);
   if (bytes <= ITEM_BYTES_MAX) return statements;
   // The values that were read must not make a transaction too large.
   const bare = [
     ...rows.map((row) => statementOf(row, { ...commit, comparesValues: false })),
-    marker,
+    ...markers,
   ];
   checkBytes(bare);
   return bytes <= TOTAL_BYTES_MAX ? statements : bare;
 }
 
-/** Names the fences that the write of a row replaces, unless it keeps them. */
-export function fencesAtRisk({ change, added }: Row, { names }: Fences): readonly string[] {
-  if ((change ?? added?.statement)?.kind === 'put') return names;
-  return change?.kind === 'update' ? names.filter((name) => change.attributes[name]) : [];
+function statementOf(row: Row, commit: Commit): Statement {
+  if (row.usedBy === 'items') return statementOfItem(row, commit);
+  // A row whose plan has thrown is checked like an item that was only read.
+  return row.joined?.statement ?? statementOfItem({ ...row, usedBy: 'items' }, commit);
 }
 
-function statementOf(row: Row, commit: Commit): Statement {
-  const { address, seen, change, joined, added } = row;
-  if (joined !== undefined) return joined.statement;
+function statementOfItem(row: ItemRow, commit: Commit): Statement {
+  const { address, seen, change, added } = row;
   const replaced = change && added?.statement;
   const checked = (statement: Statement, written: Iterable<string> = []) =>
     withExpected(withConditionOf(statement, replaced), expectedOf(row, written, commit));
@@ -85,7 +89,7 @@ function statementOf(row: Row, commit: Commit): Statement {
 }
 
 /** Leaves out what the item has already, and adds the removals that a put implies. */
-function differencesOf({ address, seen, change }: Row, written: Partial<Attributes>): Values {
+function differencesOf({ address, seen, change }: ItemRow, written: Partial<Attributes>): Values {
   const differences = new Map(Object.entries(written));
   for (const [name, before] of Object.entries(seen?.item ?? {})) {
     if (!differences.has(name)) {
@@ -102,7 +106,7 @@ function differencesOf({ address, seen, change }: Row, written: Partial<Attribut
  * Lists what the item must still contain, most important first. The version shows every write by a
  * transaction, and a fence every new holder. The other values show writes by other programs.
  */
-function expectedOf(row: Row, written: Iterable<string>, commit: Commit): Values {
+function expectedOf(row: ItemRow, written: Iterable<string>, commit: Commit): Values {
   const { address, seen, refusedBy } = row;
   const fences = fencesAtRisk(row, commit.fences);
   if (seen === undefined) return new Map(fences.map((name) => [name, refusedBy?.[name]]));

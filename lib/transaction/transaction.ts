@@ -1,36 +1,16 @@
 import type { Guard, SharedHold } from '../hold/hold.ts';
-import { type Attributes, sameAttribute } from '../table/attribute.ts';
-import { encodeArgument, type PlainItem } from '../table/codec.ts';
-import type { ItemAddress } from '../table/engine.ts';
-import type {
-  JoiningStatement,
-  JoiningStep,
-  KeyedStatement,
-  TransactionalRelease,
-} from '../table/joining.ts';
-import { VERSION } from '../table/schema.ts';
-import { isPlainObject } from '../table/value.ts';
-import { describeValue, InvalidArgumentError } from '../util/errors.ts';
-import { Queue } from '../util/queue.ts';
-import { warn } from '../util/warn.ts';
-import { addStatement, applyAdded } from './added.ts';
-import { checkChanges, checkNoMore } from './arguments.ts';
-import { CheckFailedError, conflictOfSteps, FenceLostError, nameOf } from './errors.ts';
-import { HoldSteps } from './hold-steps.ts';
-import { ROWS_MAX } from './limits.ts';
+import type { PlainItem } from '../table/codec.ts';
+import type { JoiningStatement, JoiningStep, KeyedStatement } from '../table/joining.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
+import { type Changes, checkNoMore, encodeWritten, parseChanges } from './arguments.ts';
+import type { Draft } from './draft.ts';
+import { CheckFailedError } from './errors.ts';
+import { imageOf, needsRead, noteRead, replaceChange } from './item.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Releases } from './releases.ts';
-import { changed, imageOf, type Row, shown } from './rows.ts';
+import { type ItemRow, shown } from './rows.ts';
 import type { Tables } from './tables.ts';
 import { parseTransactItem, type TransactItem } from './transact-item.ts';
-
-/** Changes for {@link Transaction.update}. They apply to top-level attributes. */
-export interface Changes<Item extends object = PlainItem> {
-  /** Attributes to set. May repeat the item's key. Those that are `undefined` are left alone. */
-  readonly set?: Item | undefined;
-  /** Names of attributes to remove. */
-  readonly remove?: readonly string[] | undefined;
-}
 
 /** Table and key of an item to read. */
 export type ItemKey<Key extends object = PlainItem> = readonly [table: string, key: Key];
@@ -41,19 +21,9 @@ interface TransactionParts {
   readonly tables: Tables;
   readonly calls: PendingCalls;
   readonly releases: Releases;
-  readonly read: (address: ItemAddress) => Promise<Attributes | undefined>;
+  readonly draft: Draft;
   /** Lets inserts assume that the item does not exist. Saves a read, or costs another attempt. */
   readonly assumesAbsence: boolean;
-}
-
-/** Everything that the function did with its transaction. */
-export interface Draft {
-  readonly rows: readonly Row[];
-  /** Holds to release with the commit. */
-  readonly endings: readonly TransactionalRelease[];
-  /** Those of them that the statements of the commit release. The others follow it. */
-  readonly released: readonly TransactionalRelease[];
-  readonly afterCommit: readonly (() => unknown)[];
 }
 
 /**
@@ -65,19 +35,12 @@ export interface Draft {
  */
 export class Transaction {
   readonly #parts: TransactionParts;
-  readonly #rows = new Map<string, Row>();
-  readonly #endings: TransactionalRelease[] = [];
-  readonly #released: TransactionalRelease[] = [];
-  readonly #holdSteps = new Map<Row, HoldSteps>();
-  readonly #ifRoom = new Map<string, Row>();
-  readonly #announcements: ((commit: { readonly hadRoom: boolean }) => unknown)[] = [];
-  readonly #afterCommit: (() => unknown)[] = [];
-  /** Steps on one row, such as the release and the claim of a name, build on each other. */
-  readonly #steps = new Map<string, Queue>();
+  readonly #draft: Draft;
 
   /** @internal */
   constructor(parts: TransactionParts) {
     this.#parts = parts;
+    this.#draft = parts.draft;
   }
 
   /**
@@ -122,8 +85,7 @@ export class Transaction {
   put(table: string, item: object, extra?: unknown): void {
     this.#parts.calls.write(() => {
       checkNoMore('put', extra, 'write');
-      const row = this.#row(this.#parts.tables.addressOf(table, item));
-      row.change = { kind: 'put', item: encodeWritten('item', item) };
+      this.#draft.put(this.#parts.tables.addressOf(table, item), encodeWritten('item', item));
     });
   }
 
@@ -141,14 +103,14 @@ export class Transaction {
       const before = row.change;
       // Written at once, so that the calls after it build on it even if it is not awaited.
       const change = { kind: 'put', item: encodeWritten('item', item) } as const;
-      row.change = change;
-      if (this.#parts.assumesAbsence) row.seen ??= { item: undefined, isAssumed: true };
+      replaceChange(row, change);
+      if (this.#parts.assumesAbsence) noteRead(row, { item: undefined, isAssumed: true });
       try {
-        if (needsRead(before)) await this.#read(row);
+        if (needsRead(before)) await this.#draft.read(row);
         if (imageOf({ ...row, change: before }) === undefined) return;
         throw new CheckFailedError(row.address, 'the item exists already');
       } catch (error) {
-        if (row.change === change) row.change = before;
+        if (row.change === change) replaceChange(row, before);
         else this.#parts.calls.fail(error);
         throw error;
       }
@@ -164,26 +126,9 @@ export class Transaction {
   update(table: string, key: object, changes: Changes<object>, extra?: unknown): void {
     this.#parts.calls.write(() => {
       checkNoMore('update', extra, 'write');
-      this.#update(table, key, changes);
+      const address = this.#parts.tables.addressOf(table, key);
+      this.#draft.update(address, parseChanges(changes, address.key));
     });
-  }
-
-  #update(table: string, key: object, changes: Changes<object>): void {
-    checkChanges(changes);
-    const { set = {}, remove = [] } = changes;
-    const row = this.#current(table, key);
-    const removed = Object.fromEntries(remove.map((name) => [name, undefined]));
-    const attributes = { ...encodeWritten('set', set), ...removed };
-    const { change, address } = row;
-    for (const [name, value] of Object.entries(address.key)) {
-      if (!Object.hasOwn(attributes, name) || sameAttribute(attributes[name], value)) continue;
-      const expected = 'an unchanged key (to move an item, delete it and put a new one)';
-      throw new InvalidArgumentError(`set.${name}`, expected, (set as PlainItem)[name]);
-    }
-    row.change =
-      change === undefined || change.kind === 'update'
-        ? { kind: 'update', attributes: { ...change?.attributes, ...attributes } }
-        : { kind: 'put', item: changed(imageOf(row), attributes, address.key) };
   }
 
   /**
@@ -195,34 +140,34 @@ export class Transaction {
   delete(table: string, key: object, extra?: unknown): void {
     this.#parts.calls.write(() => {
       checkNoMore('delete', extra, 'write');
-      this.#row(this.#parts.tables.addressOf(table, key)).change = { kind: 'delete' };
+      this.#draft.delete(this.#parts.tables.addressOf(table, key));
     });
   }
 
   /**
-   * Reads an item, and ends the transaction if `holds` returns false for it.
+   * Reads an item, and ends the transaction if `predicate` returns false for it.
    *
-   * @param statement text for the error, such as `'the account is open'`
+   * @param message text for the error, such as `'the account is open'`
    * @throws {@link CheckFailedError}, and the same errors as {@link get}
    */
   check<Item extends object = PlainItem>(
     table: string,
     key: object,
-    holds: (item: Item | undefined) => boolean | Promise<boolean>,
-    statement = 'a condition of the transaction does not hold',
+    predicate: (item: Item | undefined) => boolean | Promise<boolean>,
+    message = 'a condition of the transaction does not hold',
   ): Promise<void> {
     return this.#parts.calls.track('write', async () => {
       const row = this.#current(table, key);
       const before = row.change;
-      const reading = needsRead(before) ? this.#read(row) : undefined;
+      const reading = needsRead(before) ? this.#draft.read(row) : undefined;
       await undefined;
       // An unawaited check is about the item before the write that follows it.
       const isOvertaken = row.change !== before;
       await reading;
       const item = shown(imageOf(isOvertaken ? { ...row, change: before } : row));
       // The promise of an async function would pass for true.
-      const isTrue = await holds(item as Item | undefined);
-      if (!isTrue) throw new CheckFailedError(row.address, statement);
+      const isTrue = await predicate(item as Item | undefined);
+      if (!isTrue) throw new CheckFailedError(row.address, message);
     });
   }
 
@@ -240,7 +185,7 @@ export class Transaction {
       const { address, statement } = stopped
         ? { address: stopped, statement: stopped }
         : parseTransactItem(hold.guard(), this.#parts.tables);
-      this.#joinHold(address, (steps) => steps.guard(statement));
+      this.#draft.guard(address, statement);
     });
   }
 
@@ -258,21 +203,8 @@ export class Transaction {
       if (typeof hold?.ending !== 'function')
         throw new InvalidArgumentError('hold', ONE_HOLD, hold);
       checkNoMore('release', extra, 'one');
-      const ending = hold.ending();
-      this.#endings.push(ending);
-      const statement = ending.statement();
-      this.#joinHold(statement, (steps) => {
-        if (steps.release(ending, statement)) this.#released.push(ending);
-      });
+      this.#draft.release(hold.ending());
     });
-  }
-
-  #joinHold({ table, key }: ItemAddress, step: (steps: HoldSteps) => void): void {
-    const row = this.#row({ table, key }, 'holds');
-    const steps = this.#holdSteps.get(row) ?? new HoldSteps();
-    this.#holdSteps.set(row, steps);
-    step(steps);
-    row.joined = { statement: steps.statement, refused: () => new FenceLostError(row.address) };
   }
 
   /**
@@ -287,7 +219,7 @@ export class Transaction {
   next(sequence: { joining(): JoiningStep<number> }, extra?: unknown): Promise<number> {
     return this.#parts.calls.track('write', () => {
       checkNoMore('next', extra, 'one');
-      return this.#join(sequence.joining());
+      return this.#draft.join(sequence.joining());
     });
   }
 
@@ -308,7 +240,7 @@ export class Transaction {
     name: string,
     options: Options,
   ): Promise<Entry> {
-    return this.#parts.calls.track('write', () => this.#join(names.joining(name, options)));
+    return this.#parts.calls.track('write', () => this.#draft.join(names.joining(name, options)));
   }
 
   /**
@@ -323,7 +255,7 @@ export class Transaction {
     name: string,
     options: Options,
   ): Promise<boolean> {
-    return this.#parts.calls.track('write', () => this.#join(names.releasing(name, options)));
+    return this.#parts.calls.track('write', () => this.#draft.join(names.releasing(name, options)));
   }
 
   /**
@@ -340,7 +272,7 @@ export class Transaction {
     options?: Options,
   ): Promise<number> {
     return this.#parts.calls.track('write', async () =>
-      this.#join(await document.joining(value, options)),
+      this.#draft.join(await document.joining(value, options)),
     );
   }
 
@@ -364,14 +296,11 @@ export class Transaction {
 
   #add(given: TransactItem | KeyedStatement, refused: JoiningStatement['refused']): void {
     if (isStatement(given)) {
-      this.#row({ table: given.table, key: given.key }, 'statement').joined = {
-        statement: given,
-        refused,
-      };
+      this.#draft.addRaw(given, refused);
       return;
     }
     const { address, statement } = parseTransactItem(given, this.#parts.tables);
-    addStatement(this.#row(address), statement, refused);
+    this.#draft.add(address, statement, refused);
   }
 
   /**
@@ -382,25 +311,7 @@ export class Transaction {
    * `onCommitErrors` of the result, and cause a warning.
    */
   onCommit(callback: () => unknown): void {
-    this.#parts.calls.write(() => this.#afterCommit.push(callback));
-  }
-
-  /**
-   * Returns what the function did.
-   *
-   * @internal
-   */
-  end(): Draft {
-    // Leaves out items whose only call failed.
-    const rows = [...this.#rows.values()].filter(
-      (row) => row.seen ?? row.change ?? row.joined ?? row.added,
-    );
-    const [endings, released] = [this.#endings, this.#released];
-    const hadRoom = rows.length + this.#ifRoom.size <= ROWS_MAX;
-    if (hadRoom) rows.push(...this.#ifRoom.values());
-    // Announcements come first, so that the program's callbacks see what the commit has published.
-    const announcements = this.#announcements.map((announce) => () => announce({ hadRoom }));
-    return { rows, endings, released, afterCommit: [...announcements, ...this.#afterCommit] };
+    this.#parts.calls.write(() => this.#draft.onCommit(callback));
   }
 
   /** @deprecated Use {@link getAll}, or `Transactions.read`. */
@@ -408,96 +319,15 @@ export class Transaction {
     return this.getAll(keys);
   }
 
-  #row(address: ItemAddress, usedBy: Row['usedBy'] = 'items'): Row {
-    const name = nameOf(address);
-    const row = this.#rows.get(name) ?? { address, usedBy };
-    if (row.usedBy !== usedBy || (usedBy === 'statement' && row.joined !== undefined)) {
-      throw conflictOfSteps(address, 'the statement of add() must be the only step on this row');
-    }
-    this.#rows.set(name, row);
-    return row;
-  }
-
-  /** Returns the row of an item, for a step that builds on the earlier ones. */
-  #current(table: string, key: object): Row {
-    const row = this.#row(this.#parts.tables.addressOf(table, key));
-    applyAdded(row);
-    return row;
-  }
-
-  /** Adds the write of another primitive that depends on its row. */
-  #join<Value>(step: JoiningStep<Value>): Promise<Value> {
-    const name = nameOf(step.address);
-    const queue = this.#steps.get(name) ?? new Queue();
-    this.#steps.set(name, queue);
-    return queue.run(() => this.#plan(step));
-  }
-
-  async #plan<Value>(step: JoiningStep<Value>): Promise<Value> {
-    const row = this.#row(step.address, 'plans');
-    if (row.joined !== undefined && !step.isRepeatable) {
-      throw conflictOfSteps(step.address, 'this step must be the only one on its row');
-    }
-    await this.#read(row);
-    const { value, also, ifRoom, announce, ...joined } = await step.plan(
-      row.seen?.item,
-      row.joined?.statement,
-    );
-    row.joined = joined;
-    if (also !== undefined) this.#row(also.address, 'plans').joined = { statement: also.statement };
-    if (ifRoom !== undefined) {
-      const { address, statement } = ifRoom;
-      this.#ifRoom.set(nameOf(address), { address, usedBy: 'plans', joined: { statement } });
-    }
-    if (announce !== undefined) this.#announcements.push(announce);
-    return value;
+  #current(table: string, key: object): ItemRow {
+    return this.#draft.current(this.#parts.tables.addressOf(table, key));
   }
 
   async #get(table: string, key: object): Promise<PlainItem | undefined> {
     const row = this.#current(table, key);
-    if (needsRead(row.change)) await this.#read(row);
+    if (needsRead(row.change)) await this.#draft.read(row);
     return shown(imageOf(row));
   }
-
-  async #read(row: Row): Promise<void> {
-    if (row.seen !== undefined) return;
-    const item = await this.#parts.read(row.address);
-    // If two reads run at once, the first response counts, so that both show the same state.
-    row.seen ??= { item };
-  }
-}
-
-/** True if the item after a change depends on the stored one. */
-function needsRead(change: Row['change']): boolean {
-  return change === undefined || change.kind === 'update';
-}
-
-/** Encodes the attributes of a put or an update, and reports those that wouldn't come back. */
-function encodeWritten(argument: string, item: object): Attributes {
-  const attributes = encodeArgument(argument, item);
-  const version = attributes[VERSION];
-  // A string is a version that was copied with the item.
-  if (version !== undefined && !('S' in version)) {
-    const expected = 'no such attribute (transactions keep their version in it, so rename yours)';
-    throw new InvalidArgumentError(
-      `${argument}.${VERSION}`,
-      expected,
-      (item as PlainItem)[VERSION],
-    );
-  }
-  // Private fields may be data or only a cache, so they are no reason to refuse the item.
-  if (usesPrivateFields(item)) {
-    const message = `${argument} is ${describeValue(item)}: its private fields are not stored`;
-    warn('HOLDFAST_INSTANCE_AS_DATA', message);
-  }
-  return attributes;
-}
-
-/** Only the source text of a class shows its private fields. */
-function usesPrivateFields(item: object): boolean {
-  if (isPlainObject(item)) return false;
-  const prototype: object = Object.getPrototypeOf(item);
-  return /this\.#\w+\b(?!\()/.test(`${prototype.constructor}`) || usesPrivateFields(prototype);
 }
 
 function isStatement(given: TransactItem | KeyedStatement): given is KeyedStatement {

@@ -19,12 +19,14 @@ import { Attempts } from './attempts.ts';
 import { DEPRECATED_OPTIONS, type DeprecatedTransactOptions, fenced } from './deprecated.ts';
 import { nameOf, OutcomeUnknownError } from './errors.ts';
 import type { Fences } from './fences.ts';
+import { Intent } from './intent.ts';
 import { Marker } from './marker.ts';
+import type { Committed } from './marker-rows.ts';
 import { readTogether } from './native.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { Releases } from './releases.ts';
 import { newId } from './requests.ts';
-import { type Committed, shown } from './rows.ts';
+import { shown } from './rows.ts';
 import type { TransactionRuntime } from './runtime.ts';
 import type { Tables } from './tables.ts';
 import type { ItemKey, Transaction } from './transaction.ts';
@@ -118,10 +120,10 @@ export class Transactions {
    * @example
    * ```ts
    * const { value } = await shop.transact(async (tx) => {
-   *   const item = await tx.get('stock', { sku: 'tea' });
-   *   if (Number(item?.left) < 1) throw new Error('sold out');
-   *   tx.update('stock', { sku: 'tea' }, { set: { left: Number(item?.left) - 1 } });
-   *   return Number(item?.left) - 1;
+   *   const item = await tx.get<Stock>('stock', { sku: 'tea' });
+   *   if (!item || item.left < 1) throw new Error('sold out');
+   *   tx.update('stock', { sku: 'tea' }, { set: { left: item.left - 1 } });
+   *   return item.left - 1;
    * });
    * ```
    */
@@ -146,10 +148,10 @@ export class Transactions {
     const caller = releases.follow(signal);
     const parts = { runtime: this.#runtime, tables: this.#tables, fences: this.#fences, releases };
     const commit = (call: Call) => {
-      const given = { body: guarded, onRetry, key, fingerprint, maxAttempts };
-      const attempts = new Attempts({ ...parts, ...given, call });
+      const shared = { ...parts, onRetry, maxAttempts, call };
+      const intent = new Intent(shared, { body: guarded, key, fingerprint });
       const run = async (callback: Callback<unknown>) =>
-        attempts.announce(await attempts.run(callback));
+        intent.announce(await new Attempts(shared, intent).run(callback));
       return Callback.nest(run, { isTransaction: true });
     };
     try {

@@ -1,0 +1,217 @@
+import { retryInTurn } from '../runtime/retry-turns.ts';
+import { sameAttributes } from '../table/attribute.ts';
+import type { ItemAddress, Statement, TransactionResult, WriteStatement } from '../table/engine.ts';
+import { isSetupMistake } from '../table/failure.ts';
+import { RetryLoop } from '../table/retry-loop.ts';
+import { warn } from '../util/warn.ts';
+import { type Cancellation, decide } from './decide.ts';
+import { nameOf, TransactionConflictError } from './errors.ts';
+import type { CallParts, Intent } from './intent.ts';
+import { noteRefusal, noteStamp } from './item.ts';
+import { Marker } from './marker.ts';
+import type { MarkerContent } from './marker-rows.ts';
+import { readTogether, writeTogether } from './native.ts';
+import { Pace } from './pace.ts';
+import { isContention, newId, readItem, send, throwFailure, writeAlone } from './requests.ts';
+import { contentOf, isLoneWrite, lacksVersion, type Row, seenOf, versionStamp } from './rows.ts';
+import { statementsOf } from './statements.ts';
+
+/**
+ * Why an attempt has to be repeated. After a `conflict` the next one waits a moment. After `again`
+ * it doesn't, because no other transaction was in the way.
+ */
+export type Repeat = 'again' | 'conflict';
+
+/** Rows to write together, and the transactions whose markers record that. */
+export interface Commit {
+  readonly rows: readonly Row[];
+  readonly endings: ReadonlyMap<Intent<unknown>, MarkerContent>;
+  /** New version of the written items. */
+  readonly version: string;
+}
+
+export type CommitResult =
+  | { readonly kind: 'applied' }
+  /** Another request has written a marker first. The `Marker` knows the new row. */
+  | { readonly kind: 'preempted' }
+  | { readonly kind: 'conflict' }
+  | Cancellation;
+
+/** Number of times that a commit is corrected and sent again without running the function. */
+const CORRECTIONS_MAX = 3;
+
+/** Gets one commit through: sends its requests, and repeats attempts that others have spoiled. */
+export class Committer {
+  readonly #parts: CallParts & { readonly signal: AbortSignal };
+  readonly #pace: Pace;
+  /** Reason why the last attempt failed, for the error message. */
+  #obstacle = '';
+  #comparesValues = true;
+
+  constructor(parts: CallParts) {
+    this.#parts = { ...parts, signal: parts.call.signal };
+    this.#pace = new Pace(parts.runtime, parts.maxAttempts);
+  }
+
+  /** Calls `run` until it has a result. @throws {@link TransactionConflictError} */
+  async repeat<Result extends object>(run: () => Promise<Result | Repeat>): Promise<Result> {
+    const { runtime, signal, maxAttempts } = this.#parts;
+    const retry = new RetryLoop(runtime.client, 'transaction', {}, signal);
+    let conflicts = 0;
+    for (let attempt = 1; attempt <= maxAttempts; attempt += 1) {
+      const result = await (conflicts === 0
+        ? run()
+        : retryInTurn(runtime, this.#obstacle, signal, run));
+      if (typeof result === 'object') return result;
+      if (this.#pace.isSpent) throw new TransactionConflictError(attempt, this.#obstacle);
+      if (attempt < maxAttempts) this.#parts.onRetry?.({ attempts: attempt, item: this.#obstacle });
+      if (result === 'conflict' && attempt < maxAttempts) {
+        conflicts += 1;
+        if (conflicts === 1) this.#endAtTimeout();
+        const longestMs = this.#pace.nextPauseMs(conflicts);
+        await retry.pause({ firstMs: longestMs, longestMs });
+      }
+      signal.throwIfAborted();
+    }
+    throw new TransactionConflictError(maxAttempts, this.#obstacle);
+  }
+
+  /**
+   * True if everything that was read existed at the same moment. Even a single item is read again,
+   * because a plain read can miss a transaction that DynamoDB is still applying.
+   */
+  async isConsistentSnapshot(rows: readonly Row[]): Promise<boolean> {
+    const read = rows.filter(seenOf);
+    if (read.length === 0) return true;
+    const addresses = read.map(({ address }) => address);
+    const items = await readTogether(this.#parts.runtime, addresses, this.#parts.signal);
+    const changed = read.find((row, index) => !sameAttributes(seenOf(row)?.item, items[index]));
+    if (changed !== undefined) this.#obstacle = nameOf(changed.address);
+    return changed === undefined;
+  }
+
+  async commit(commit: Commit): Promise<CommitResult> {
+    const { rows, endings } = commit;
+    const { fences } = this.#parts;
+    if (rows.some(lacksVersion) && !(await this.#stampVersions(commit)))
+      return { kind: 'conflict' };
+    for (let corrections = 0; corrections <= CORRECTIONS_MAX; corrections += 1) {
+      const response = await this.#sendCommit(commit);
+      if (response.kind === 'applied') return response;
+      const reasons = response.kind === 'cancelled' ? response.reasons : [];
+      const ofMarkers = reasons.slice(rows.length);
+      for (const [index, { marker }] of [...endings.keys()].entries()) {
+        const reason = ofMarkers[index];
+        if (reason?.kind === 'refused') marker.learn(reason.item);
+      }
+      if (ofMarkers.some(({ kind }) => kind === 'refused')) return { kind: 'preempted' };
+      await this.#throwIfFatal(response, commit);
+      const step = decide(rows, reasons, { fences, comparesValues: this.#comparesValues });
+      if (step.kind === 'cancelled') {
+        if (step.obstacle !== undefined) this.#obstacle = nameOf(step.obstacle.address);
+        this.#pace.learn(rows, response);
+        return step;
+      }
+      for (const { row, item } of step.fenced) noteRefusal(row, item);
+      this.#comparesValues = step.comparesValues;
+    }
+    return { kind: 'conflict' };
+  }
+
+  /** Once others are in the way, `timeoutMs` applies in full, without the time for a first attempt. */
+  #endAtTimeout(): void {
+    const { call } = this.#parts;
+    const timeOut = () => call.abort(call.timedOut());
+    if (call.leftMs === 0) timeOut();
+    else call.onExpiry(timeOut);
+  }
+
+  /**
+   * Gives a version to the items that have none, and reads them again. Returns false if one has
+   * changed. That can't be part of the commit: no condition notices an attribute that was added.
+   */
+  async #stampVersions(commit: Commit): Promise<boolean> {
+    const { runtime, signal } = this.#parts;
+    const rows = commit.rows.filter(lacksVersion);
+    const stamping = { ...commit, rows };
+    const statements = rows.map(({ address }) => versionStamp(address, newId(runtime)));
+    // The marker keeps a late copy from bringing back a version that others have removed.
+    const marker = new Marker(runtime, newId(runtime)).put({ run: commit.version, attempt: 1 });
+    const response = await this.#send([...statements, marker], stamping);
+    if (isRejected(response) && isLoneWrite(commit.rows)) {
+      const statement = statements[0] as WriteStatement;
+      const alone = await send(runtime, (engine, how) => engine.write(statement, how), signal);
+      if ('failure' in alone) await this.#throwIfFatal(alone, stamping);
+    } else {
+      await this.#throwIfFatal(response, stamping);
+    }
+    const items = await Promise.all(rows.map(({ address }) => readItem(runtime, address, signal)));
+    return rows.every((row, index) => {
+      const item = items[index];
+      const isSame = sameAttributes(item && contentOf(item), row.seen?.item);
+      noteStamp(row, item);
+      this.#obstacle = nameOf(row.address);
+      return isSame && !lacksVersion(row);
+    });
+  }
+
+  async #sendCommit(commit: Commit): Promise<TransactionResult> {
+    const { runtime, fences, releases } = this.#parts;
+    const { rows, endings, version } = commit;
+    const intents = [...endings.keys()];
+    const markers = Array.from(endings, ([{ marker }, ending]) => marker.put(ending));
+    const statements = statementsOf(rows, markers, {
+      version,
+      fences,
+      comparesValues: this.#comparesValues,
+    });
+    releases.stop();
+    const wasOpen = intents.some(({ isOpen }) => isOpen);
+    for (const intent of intents) intent.isOpen = true;
+    const response = await this.#send(statements, commit);
+    if (wasOpen || !isRejected(response)) return response;
+    for (const intent of intents) intent.isOpen = false;
+    if (!isLoneWrite(rows)) return response;
+    const alone = await writeAlone(runtime, statements[0] as WriteStatement, version);
+    if (alone.kind === 'applied' && !isUnsupported(response)) {
+      const message =
+        `table '${runtime.client.table}' is missing or denies access, so a one-item transaction ` +
+        'can count twice if its request is repeated: create the table and allow PutItem on it';
+      warn('HOLDFAST_NO_MARKER', message);
+    }
+    return alone;
+  }
+
+  /** Sends a request with a marker. */
+  #send(statements: readonly Statement[], commit: Commit): ReturnType<typeof writeTogether> {
+    const { runtime, signal } = this.#parts;
+    const copies = this.#pace.copiesOf(commit.rows);
+    return writeTogether(runtime, statements, addressesOf(commit), signal, copies);
+  }
+
+  /** Throws if a request failed for a reason that another attempt can't overcome. */
+  async #throwIfFatal(response: TransactionResult, commit: Commit): Promise<void> {
+    const { runtime, signal } = this.#parts;
+    for (const part of response.kind === 'cancelled' ? response.reasons : [response]) {
+      if (!('failure' in part)) continue;
+      this.#obstacle = part.failure.message;
+      if (isContention(part.failure)) continue;
+      await throwFailure(runtime, part.failure, addressesOf(commit), signal);
+    }
+  }
+}
+
+function addressesOf({ rows, endings }: Commit): ItemAddress[] {
+  const markers = Array.from(endings.keys(), ({ marker }) => marker);
+  return [...rows, ...markers].map(({ address }) => address);
+}
+
+/** True if the table rejects all such requests, so that no copy of this one can be applied. */
+function isRejected(response: TransactionResult & { readonly isInDoubt: boolean }): boolean {
+  if (isUnsupported(response)) return true;
+  return response.kind === 'failed' && isSetupMistake(response.failure) && !response.isInDoubt;
+}
+
+function isUnsupported(response: TransactionResult): boolean {
+  return response.kind === 'failed' && response.failure.reason === 'unsupported';
+}

@@ -1,0 +1,85 @@
+import { type Attributes, sameAttribute, sameAttributes } from '../table/attribute.ts';
+import type { CancellationReason } from '../table/engine.ts';
+import type { JoiningStatement } from '../table/joining.ts';
+import type { Fences } from './fences.ts';
+import { fencesAtRisk, type ItemRow, type Row, seenOf } from './rows.ts';
+
+/** A row whose condition was false, and the item that was stored. */
+export interface Refusal<Refused extends Row = Row> {
+  readonly row: Refused;
+  readonly item: Attributes | undefined;
+}
+
+/** The refusals have nothing to do with the function: send its commit again, corrected. */
+export interface Correction {
+  readonly kind: 'correct';
+  /** Items that were not read, and have a fence that the commit must keep. */
+  readonly fenced: readonly Refusal<ItemRow>[];
+  readonly comparesValues: boolean;
+}
+
+/** The function has to run again, unless a false condition has an error for the caller. */
+export interface Cancellation {
+  readonly kind: 'cancelled';
+  /** Conditions of steps, as opposed to the comparisons with what was read. */
+  readonly falseConditions: readonly (Refusal & Pick<JoiningStatement, 'refused'>)[];
+  /** Items that an insert took for absent. */
+  readonly existing: readonly Row[];
+  /** True if another transaction was in the way, or has changed something that was read. */
+  readonly hasRival: boolean;
+  /** For messages, and for the turns of this process's retries. */
+  readonly obstacle: Row | undefined;
+}
+
+/** Finds the next step after a commit that its markers did not refuse. */
+export function decide(
+  rows: readonly Row[],
+  reasons: readonly CancellationReason[],
+  { fences, comparesValues }: { readonly fences: Fences; readonly comparesValues: boolean },
+): Correction | Cancellation {
+  const refusals = rows.flatMap((row, index): Refusal[] => {
+    const reason = reasons[index];
+    return reason?.kind === 'refused' ? [{ row, item: reason.item }] : [];
+  });
+  const fenced = refusals.filter((refusal) => showsNewFence(refusal, fences));
+  // Some emulators refuse an unchanged item, because they never find two lists or maps equal.
+  const isMiscompared = comparesValues && refusals.some(isGroundless);
+  if (fenced.length > 0 || isMiscompared) {
+    return { kind: 'correct', fenced, comparesValues: comparesValues && !isMiscompared };
+  }
+  const existing = refusals.map(({ row }) => row).filter((row) => seenOf(row)?.isAssumed);
+  const isBusy = reasons.some(({ kind }) => kind === 'failed');
+  const outdated = refusals.filter(isOutdated);
+  const falseConditions = refusals.flatMap(({ row, item }) => {
+    // The function may have built an added statement from a read that is out of date.
+    if (row.usedBy === 'items' && (isBusy || outdated.length > 0)) return [];
+    const refused = ownConditionOf(row)?.refused;
+    return refused === undefined ? [] : [{ row, item, refused }];
+  });
+  const hasRival = isBusy || outdated.some(({ row }) => !existing.includes(row));
+  const obstacle = rows.findLast((_, index) => (reasons[index]?.kind ?? 'none') !== 'none');
+  return { kind: 'cancelled', falseConditions, existing, hasRival, obstacle };
+}
+
+function showsNewFence(refusal: Refusal, fences: Fences): refusal is Refusal<ItemRow> {
+  const { row, item } = refusal;
+  if (row.usedBy !== 'items' || row.seen !== undefined) return false;
+  return fencesAtRisk(row, fences).some(
+    (name) => !sameAttribute(row.refusedBy?.[name], item?.[name]),
+  );
+}
+
+function isGroundless({ row, item }: Refusal): boolean {
+  const read = seenOf(row)?.item;
+  return ownConditionOf(row) === undefined && read !== undefined && sameAttributes(read, item);
+}
+
+function isOutdated({ row, item }: Refusal): boolean {
+  const seen = seenOf(row);
+  return seen !== undefined && !sameAttributes(seen.item, item);
+}
+
+function ownConditionOf(row: Row): JoiningStatement | undefined {
+  if (row.usedBy !== 'items') return row.joined;
+  return row.added?.statement.condition ? row.added : undefined;
+}

@@ -1,0 +1,172 @@
+import type { Attributes } from '../table/attribute.ts';
+import type { ItemAddress, Statement } from '../table/engine.ts';
+import type {
+  JoiningStatement,
+  JoiningStep,
+  KeyedStatement,
+  TransactionalRelease,
+} from '../table/joining.ts';
+import { Queue } from '../util/queue.ts';
+import { conflictOfSteps, FenceLostError, nameOf } from './errors.ts';
+import { HoldSteps } from './hold-steps.ts';
+import { addStatement, applyAdded, applyUpdate, noteRead, replaceChange } from './item.ts';
+import { ROWS_MAX } from './limits.ts';
+import {
+  hasStatement,
+  type ItemRow,
+  type PlannedRow,
+  type Row,
+  seenOf,
+  type Update,
+} from './rows.ts';
+
+/** Everything that one run of the function did with its transaction. */
+export interface Effects {
+  readonly rows: readonly Row[];
+  /** Holds to release with the commit. */
+  readonly endings: readonly TransactionalRelease[];
+  /** Those of them that the statements of the commit release. The others follow it. */
+  readonly released: readonly TransactionalRelease[];
+  readonly afterCommit: readonly (() => unknown)[];
+}
+
+export type ReadItem = (address: ItemAddress) => Promise<Attributes | undefined>;
+
+/** The read set and the write set of one run of a transaction's function. */
+export class Draft {
+  readonly #readItem: ReadItem;
+  readonly #rows = new Map<string, Row>();
+  readonly #ifRoom = new Map<string, Row>();
+  readonly #endings: TransactionalRelease[] = [];
+  readonly #released: TransactionalRelease[] = [];
+  readonly #announcements: ((commit: { readonly hadRoom: boolean }) => unknown)[] = [];
+  readonly #afterCommit: (() => unknown)[] = [];
+  /** Steps on one row, such as the release and the claim of a name, build on each other. */
+  readonly #steps = new Map<string, Queue>();
+
+  constructor(readItem: ReadItem) {
+    this.#readItem = readItem;
+  }
+
+  /** Returns the row of an item, for a step that builds on the earlier ones. */
+  current(address: ItemAddress): ItemRow {
+    const row = this.#item(address);
+    applyAdded(row);
+    return row;
+  }
+
+  async read(row: ItemRow | PlannedRow): Promise<void> {
+    if (row.seen === undefined) noteRead(row, { item: await this.#readItem(row.address) });
+  }
+
+  put(address: ItemAddress, item: Attributes): void {
+    replaceChange(this.#item(address), { kind: 'put', item });
+  }
+
+  update(address: ItemAddress, update: Update): void {
+    applyUpdate(this.current(address), update);
+  }
+
+  delete(address: ItemAddress): void {
+    replaceChange(this.#item(address), { kind: 'delete' });
+  }
+
+  add(address: ItemAddress, statement: Statement, refused: JoiningStatement['refused']): void {
+    addStatement(this.#item(address), statement, refused);
+  }
+
+  /** Adds a statement in the engine's notation. */
+  addRaw(statement: KeyedStatement, refused: JoiningStatement['refused']): void {
+    const address = { table: statement.table, key: statement.key };
+    this.#find(address, 'statement');
+    this.#keep({ usedBy: 'statement', address, joined: { statement, refused } });
+  }
+
+  guard(address: ItemAddress, check: Statement): void {
+    this.#joinHold(address, (steps) => steps.guard(check));
+  }
+
+  release(ending: TransactionalRelease): void {
+    this.#endings.push(ending);
+    const statement = ending.statement();
+    this.#joinHold(statement, (steps) => {
+      if (steps.release(ending, statement)) this.#released.push(ending);
+    });
+  }
+
+  /** Adds the write of another primitive that depends on its row. */
+  join<Value>(step: JoiningStep<Value>): Promise<Value> {
+    const name = nameOf(step.address);
+    const queue = this.#steps.get(name) ?? new Queue();
+    this.#steps.set(name, queue);
+    return queue.run(() => this.#plan(step));
+  }
+
+  onCommit(callback: () => unknown): void {
+    this.#afterCommit.push(callback);
+  }
+
+  effects(): Effects {
+    // Leaves out items whose only call failed.
+    const rows = [...this.#rows.values()].filter((row) => seenOf(row) ?? hasStatement(row));
+    const [endings, released] = [this.#endings, this.#released];
+    const hadRoom = rows.length + this.#ifRoom.size <= ROWS_MAX;
+    if (hadRoom) rows.push(...this.#ifRoom.values());
+    // Announcements come first, so that the program's callbacks see what the commit has published.
+    const announcements = this.#announcements.map((announce) => () => announce({ hadRoom }));
+    return { rows, endings, released, afterCommit: [...announcements, ...this.#afterCommit] };
+  }
+
+  #joinHold({ table, key }: ItemAddress, step: (steps: HoldSteps) => void): void {
+    const address = { table, key };
+    const steps = new HoldSteps(this.#find(address, 'holds')?.steps);
+    step(steps);
+    const joined = { statement: steps.statement, refused: () => new FenceLostError(address) };
+    this.#keep({ usedBy: 'holds', address, steps, joined });
+  }
+
+  async #plan<Value>(step: JoiningStep<Value>): Promise<Value> {
+    const row = this.#planned(step.address);
+    if (row.joined !== undefined && !step.isRepeatable) {
+      throw conflictOfSteps(step.address, 'this step must be the only one on its row');
+    }
+    await this.read(row);
+    const { value, also, ifRoom, announce, ...joined } = await step.plan(
+      row.seen?.item,
+      row.joined?.statement,
+    );
+    row.joined = joined;
+    if (also !== undefined) this.#planned(also.address).joined = { statement: also.statement };
+    if (ifRoom !== undefined) {
+      const { address, statement } = ifRoom;
+      this.#ifRoom.set(nameOf(address), { address, usedBy: 'plans', joined: { statement } });
+    }
+    if (announce !== undefined) this.#announcements.push(announce);
+    return value;
+  }
+
+  #item(address: ItemAddress): ItemRow {
+    return this.#find(address, 'items') ?? this.#keep({ usedBy: 'items', address });
+  }
+
+  #planned(address: ItemAddress): PlannedRow {
+    return this.#find(address, 'plans') ?? this.#keep({ usedBy: 'plans', address });
+  }
+
+  /** @throws `invalid-argument` if the row has steps that those of this kind can't follow */
+  #find<Kind extends Row['usedBy']>(
+    address: ItemAddress,
+    usedBy: Kind,
+  ): Extract<Row, { usedBy: Kind }> | undefined {
+    const row = this.#rows.get(nameOf(address));
+    if (row !== undefined && (row.usedBy !== usedBy || usedBy === 'statement')) {
+      throw conflictOfSteps(address, 'the statement of add() must be the only step on this row');
+    }
+    return row as Extract<Row, { usedBy: Kind }> | undefined;
+  }
+
+  #keep<Kept extends Row>(row: Kept): Kept {
+    this.#rows.set(nameOf(row.address), row);
+    return row;
+  }
+}

@@ -1,0 +1,173 @@
+import type { Call } from '../scope/call.ts';
+import { raceAbort } from '../util/abort.ts';
+import { describeValue, HoldfastError } from '../util/errors.ts';
+import { invariant } from '../util/invariant.ts';
+import { warn } from '../util/warn.ts';
+import type { DeprecatedTransactOptions } from './deprecated.ts';
+import type { Draft, Effects } from './draft.ts';
+import type { Fences } from './fences.ts';
+import { Marker } from './marker.ts';
+import type { Committed, MarkerContent } from './marker-rows.ts';
+import { PendingCalls } from './pending-calls.ts';
+import type { Releases } from './releases.ts';
+import { newId } from './requests.ts';
+import { encodeResult } from './result.ts';
+import type { TransactionRuntime } from './runtime.ts';
+import type { Tables } from './tables.ts';
+import { type Body, Transaction } from './transaction.ts';
+
+/** What all transactions of one public call share. */
+export interface CallParts extends Pick<DeprecatedTransactOptions, 'onRetry'> {
+  readonly runtime: TransactionRuntime;
+  readonly tables: Tables;
+  readonly fences: Fences;
+  readonly releases: Releases;
+  readonly call: Call;
+  readonly maxAttempts: number;
+}
+
+export interface IntentTerms<Value> {
+  readonly body: Body<Value>;
+  readonly key: string | undefined;
+  /** Hash of the payload that the key stands for. */
+  readonly fingerprint: string | undefined;
+}
+
+/** How one run of the function has ended. */
+export type Run =
+  | { readonly kind: 'returned'; readonly attempt: number; readonly effects: Effects }
+  | { readonly kind: 'threw'; readonly error: unknown; readonly effects: Effects };
+
+type Returned<Value> = Omit<Effects, 'rows'> & { readonly value: Value };
+
+/** A transaction that a caller wants: its function, its marker, and which of its runs counts. */
+export class Intent<Value> {
+  readonly id: string;
+  readonly key: string | undefined;
+  readonly marker: Marker;
+  /** True if requests with the marker may be under way. From then on, every request needs it. */
+  isOpen: boolean;
+  /** Lets inserts assume that their item does not exist. */
+  assumesAbsence: boolean;
+  /** Set while the function runs, which may be longer than the call if its signal aborts. */
+  running: Promise<unknown> | undefined;
+  /** The run that was committed. */
+  applied: Returned<Value> | undefined;
+  readonly #parts: CallParts;
+  readonly #terms: IntentTerms<Value>;
+  /** Runs by number. Any of them may turn out to be the one that was applied. */
+  readonly #returned = new Map<number, Returned<Value>>();
+  #runs = 0;
+  /** True once the marker is known to refuse the requests that are still to come. */
+  #isClosed = false;
+
+  constructor(parts: CallParts, terms: IntentTerms<Value>) {
+    const { key } = terms;
+    this.#parts = parts;
+    this.#terms = terms;
+    this.id = newId(parts.runtime);
+    this.key = key;
+    this.marker = new Marker(parts.runtime, key ?? this.id);
+    // With a key, a request of another process may be under way from the start.
+    this.isOpen = key !== undefined;
+    this.assumesAbsence = parts.maxAttempts > 1;
+  }
+
+  /** True while a request may still commit it. */
+  get isInDoubt(): boolean {
+    return this.isOpen && !this.#isClosed && this.applied === undefined;
+  }
+
+  /** Runs the function once. If the call's signal aborts first, that counts as a throw. */
+  async run(draft: Draft): Promise<Run> {
+    const { runtime, tables, releases, call } = this.#parts;
+    const { assumesAbsence } = this;
+    const { body } = this.#terms;
+    this.#runs += 1;
+    const attempt = this.#runs;
+    const calls = new PendingCalls(runtime.client.clock, call.signal);
+    const tx = new Transaction({ tables, calls, releases, draft, assumesAbsence });
+    const running = calls.run(() => body(tx));
+    this.running = Promise.allSettled([running]).then(() => {
+      this.running = undefined;
+    });
+    try {
+      const value = await raceAbort(running, call.signal);
+      const effects = draft.effects();
+      const { rows: _, ...lasting } = effects;
+      this.#returned.set(attempt, { value, ...lasting });
+      return { kind: 'returned', attempt, effects };
+    } catch (error) {
+      return { kind: 'threw', error, effects: draft.effects() };
+    }
+  }
+
+  /** Returns what the marker records for a run. @throws `invalid-argument` for its result */
+  endingOf(attempt: number): MarkerContent {
+    const value = this.#returned.get(attempt)?.value;
+    const result = this.key === undefined ? undefined : encodeResult(value, warnOfMethods);
+    return { run: this.id, attempt, result, fingerprint: this.#terms.fingerprint };
+  }
+
+  /** Returns the result of the run that was applied. */
+  committed(attempts: number): Committed<Value> {
+    this.applied = this.#returned.get(attempts);
+    invariant(this.applied !== undefined, 'an attempt is sent after its function has returned');
+    return { value: this.applied.value, id: this.id, attempts, isReplay: false };
+  }
+
+  /** Returns the commit that the marker has shown: its own or, with a key, that of another call. */
+  found(): Committed<Value> | undefined {
+    const { commit } = this.marker;
+    if (commit === undefined) return undefined;
+    if (commit.id === this.id) return this.committed(commit.attempts);
+    // The marker of that commit refuses every request of this call.
+    this.isOpen = false;
+    const [own, stored] = [this.#terms.fingerprint, this.marker.fingerprint];
+    if (own === undefined || stored === undefined || own === stored)
+      return commit as Committed<Value>;
+    const message =
+      `transaction '${this.key}': the key was already used with another fingerprint. ` +
+      'Use a new key for a new payload';
+    throw new HoldfastError('fingerprint-mismatch', message);
+  }
+
+  /** Stops all requests that are under way. Returns the commit, if one of them was applied. */
+  async close(cause?: unknown, late?: AbortSignal): Promise<Committed<Value> | undefined> {
+    if (!this.isOpen) return undefined;
+    await this.marker.close(this.id, cause, late);
+    this.#isClosed = true;
+    return this.found();
+  }
+
+  /** Runs the callbacks of the run that was applied. */
+  async announce(committed: Committed<Value>): Promise<Committed<Value>> {
+    const onCommitErrors = await runCallbacks(this.applied?.afterCommit ?? []);
+    return onCommitErrors.length === 0 ? committed : { ...committed, onCommitErrors };
+  }
+}
+
+/** Runs the callbacks of a commit in order, and returns their errors. */
+async function runCallbacks(callbacks: Effects['afterCommit']): Promise<unknown[]> {
+  const errors: unknown[] = [];
+  for (const callback of callbacks) {
+    try {
+      await callback();
+    } catch (error) {
+      errors.push(error);
+      const text = (error as Partial<Error> | undefined)?.message ?? describeValue(error);
+      warn(
+        'HOLDFAST_ON_COMMIT_FAILED',
+        `a transaction is committed, but its onCommit failed: ${text}`,
+      );
+    }
+  }
+  return errors;
+}
+
+function warnOfMethods(value: unknown): void {
+  const message =
+    `the result of a transaction with a key contains ${describeValue(value)}: a repeated call ` +
+    'returns its data without its methods, so return plain data';
+  warn('HOLDFAST_INSTANCE_AS_DATA', message);
+}

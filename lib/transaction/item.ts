@@ -1,0 +1,110 @@
+/** Every transition of an item in a transaction: how each step combines with the earlier ones. */
+import type { Attribute, Attributes } from '../table/attribute.ts';
+import type { Statement } from '../table/engine.ts';
+import type { JoiningStatement } from '../table/joining.ts';
+import { withConditionOf } from './conditions.ts';
+import { CheckFailedError, conflictOfSteps } from './errors.ts';
+import type { Change, ItemRow, Seen, Update } from './rows.ts';
+
+/** Returns the item as it is after the transaction. */
+export function imageOf({ address, seen, change }: ItemRow): Attributes | undefined {
+  if (change?.kind === 'put') return change.item;
+  if (change?.kind === 'delete') return undefined;
+  if (change === undefined) return seen?.item;
+  return updated(seen?.item, change, address.key);
+}
+
+/** True if the item after a change depends on the stored one. */
+export function needsRead(change: Change | undefined): change is Update | undefined {
+  return change === undefined || change.kind === 'update';
+}
+
+/** If two reads run at once, the first response counts, so that both show the same state. */
+export function noteRead(row: Pick<ItemRow, 'seen'>, seen: Seen): void {
+  row.seen ??= seen;
+}
+
+/** Notes the item as it is after it has been given a version. */
+export function noteStamp(row: ItemRow, item: Attributes | undefined): void {
+  row.seen = { item };
+}
+
+export function noteRefusal(row: ItemRow, item: Attributes | undefined): void {
+  row.refusedBy = item;
+}
+
+/** Replaces whatever the earlier steps have written. */
+export function replaceChange(row: ItemRow, change: Change | undefined): void {
+  row.change = change;
+}
+
+export function applyUpdate(row: ItemRow, update: Update): void {
+  const { change, address } = row;
+  row.change = needsRead(change)
+    ? { kind: 'update', attributes: { ...change?.attributes, ...update.attributes } }
+    : { kind: 'put', item: updated(imageOf(row), update, address.key) };
+}
+
+/**
+ * Adds a statement of `tx.add`. Only DynamoDB evaluates its expressions, on the stored item.
+ *
+ * @throws `invalid-argument` if the statement can't follow the earlier steps on the row
+ */
+export function addStatement(
+  row: ItemRow,
+  given: Statement,
+  refused: JoiningStatement['refused'],
+): void {
+  const { address, added: earlier } = row;
+  if (row.change !== undefined || (earlier !== undefined && earlier.statement.kind !== 'check')) {
+    const change = changeOf(given);
+    if (change === undefined || given.condition) {
+      const why =
+        "the expressions of add() can't see an earlier write of their item. Combine the two, or " +
+        'use get(), check() and update()';
+      throw conflictOfSteps(address, why);
+    }
+    row.change = change;
+    return;
+  }
+  if (earlier !== undefined && given.condition && (earlier.hasOwnError || refused !== undefined)) {
+    const why =
+      "DynamoDB doesn't tell which of two conditions is false, so add() can't choose their " +
+      '`refused`. Combine the two, or use check()';
+    throw conflictOfSteps(address, why);
+  }
+  const statement = withConditionOf(given, earlier?.statement);
+  const fail = () => new CheckFailedError(address, `this is false: ${statement.condition}`);
+  row.added =
+    earlier === undefined || given.condition
+      ? { statement, refused: refused ?? fail, hasOwnError: refused !== undefined }
+      : { ...earlier, statement };
+}
+
+/**
+ * Makes the write of an added statement the row's change, so that the next step can build on it.
+ *
+ * @throws `invalid-argument` after an added update
+ */
+export function applyAdded(row: ItemRow): void {
+  const statement = row.added?.statement;
+  if (row.change !== undefined || statement === undefined) return;
+  if (statement.kind === 'update') {
+    const why =
+      'only DynamoDB knows the item after an Update of add(). Read the item before it, or use ' +
+      'get() and update() instead';
+    throw conflictOfSteps(row.address, why);
+  }
+  row.change = changeOf(statement);
+}
+
+function changeOf(statement: Statement): Change | undefined {
+  if (statement.kind === 'put') return { kind: 'put', item: statement.item };
+  return statement.kind === 'delete' ? { kind: 'delete' } : undefined;
+}
+
+/** Sets attributes, and removes those that are `undefined`. The key stays. */
+function updated(item: Attributes | undefined, update: Update, key: Attributes): Attributes {
+  const all = Object.entries({ ...item, ...update.attributes, ...key });
+  return Object.fromEntries(all.filter((entry): entry is [string, Attribute] => !!entry[1]));
+}

@@ -1,0 +1,78 @@
+import { type Attributes, stringOf } from '../table/attribute.ts';
+import { decodeItem } from '../table/codec.ts';
+import type { ItemAddress } from '../table/engine.ts';
+import { PARTITION_KEY, SORT_KEY, TTL_ATTRIBUTE, VERSION } from '../table/schema.ts';
+import { decodeResult, type StoredResult } from './result.ts';
+import { partitionKeyOf } from './rows.ts';
+
+export const DAY_SECONDS = 86_400;
+
+/** Result of a committed transaction. */
+export interface Committed<Value> {
+  /** Return value of the function. */
+  readonly value: Value;
+  /** Random id of the call. The attribute `_v` of each written item contains it. */
+  readonly id: string;
+  /** Number of times that the function ran. */
+  readonly attempts: number;
+  /** True if an earlier call with the same `key` committed it, so that this one did nothing. */
+  readonly isReplay: boolean;
+  /** Errors of `onCommit` callbacks, if any failed. The transaction is committed all the same. */
+  readonly onCommitErrors?: readonly unknown[];
+}
+
+/** Outcome of a call, as its marker records it. */
+export interface MarkerContent {
+  /** Id of the call. */
+  readonly run: string;
+  /**
+   * Number of the attempt that is applied. `undefined` closes the marker: no attempt ever will be.
+   */
+  readonly attempt?: number | undefined;
+  /** The function's return value, if the call has an idempotency key. */
+  readonly result?: StoredResult | undefined;
+  /** Hash of the payload that the key stands for. */
+  readonly fingerprint?: string | undefined;
+}
+
+export function markerAddress(table: string, namespace: string, name: string): ItemAddress {
+  const pk = { S: `${namespace}#transaction#${name}` };
+  return { table, key: { [PARTITION_KEY]: pk, [SORT_KEY]: { S: 'transaction' } } };
+}
+
+/** Creates the marker, or replaces the closed one that was seen. */
+export function markerPut(
+  { table, key }: ItemAddress,
+  seen: Attributes | undefined,
+  content: MarkerContent & { version: string; nowMs: number },
+) {
+  const { run, attempt, result, fingerprint, version, nowMs } = content;
+  const item = {
+    run: { S: run },
+    ...(attempt === undefined ? { closed: { BOOL: true } } : { attempt: { N: `${attempt}` } }),
+    ...(result?.json !== undefined && { result: { S: result.json } }),
+    ...(result?.exact !== undefined && { exact: { S: result.exact } }),
+    ...(fingerprint !== undefined && { fingerprint: { S: fingerprint } }),
+    [VERSION]: { S: version },
+    // Much longer than a copy of a request can take to arrive.
+    [TTL_ATTRIBUTE]: { N: `${Math.ceil(nowMs / 1_000) + DAY_SECONDS}` },
+    ...key,
+  };
+  return { kind: 'put', table, item, ...isStill(seen, key) } as const;
+}
+
+/** Makes the condition that a marker has not changed, or still does not exist. */
+function isStill(item: Attributes | undefined, key: Attributes) {
+  const seen = item?.[VERSION];
+  return seen === undefined
+    ? { condition: 'attribute_not_exists(#name)', names: { '#name': partitionKeyOf(key) } }
+    : { condition: '#name = :seen', names: { '#name': VERSION }, values: { ':seen': seen } };
+}
+
+/** Returns the commit in a marker row. `undefined` if the marker is closed. */
+export function parseMarker(item: Attributes): Committed<unknown> | undefined {
+  const { run, attempt } = decodeItem(item);
+  if (typeof run !== 'string' || typeof attempt !== 'number') return undefined;
+  const value = decodeResult({ json: stringOf(item.result), exact: stringOf(item.exact) });
+  return { value, id: run, attempts: attempt, isReplay: true };
+}
