@@ -1,3 +1,4 @@
+import { attributesBytes } from '../table/attribute.ts';
 import type { TransactionResult } from '../table/engine.ts';
 import type { Clock } from '../util/clock.ts';
 import { nameOf } from './errors.ts';
@@ -9,7 +10,7 @@ const PAUSE_MS = { first: 400, shortest: 50 };
 /** Times that a commit is sent while its items are busy, outside a crowd. */
 const COPIES = 3;
 /**
- * Each sign of a crowd raises the pressure by 1, and each conflict takes a part off again. Pauses
+ * Each sign of a crowd raises the pressure, and each conflict takes a part off again. Pauses
  * grow with its square, so that a few clients on a large item hardly slow down.
  */
 const PRESSURE = { decay: 0.95, least: 0.01, pauseMs: 300, pauseMsMax: 8_000 };
@@ -18,6 +19,8 @@ const PRESSURE = { decay: 0.95, least: 0.01, pauseMs: 300, pauseMsMax: 8_000 };
  * would leave no capacity for the heartbeats of leaders and members.
  */
 const THROTTLED_ALONE = 0.1;
+/** For an item of 1 KB. A larger one is throttled by fewer rivals, so that counts for less. */
+const THROTTLED_BY_RIVALS = 2;
 /** With its age, a call uses less of the longer pause, down to this part. */
 const SENIORITY = { fullAtMs: 12_000, leastPart: 0.25 };
 /** The next call takes over the pace, or it would starve those that have slowed down. */
@@ -117,7 +120,8 @@ export class Pace {
       return 1;
     }
     if (!causes.includes('throttled')) return 0;
-    return this.#hasRivals ? 1 : THROTTLED_ALONE;
+    const kilobytes = rows.map((row) => Math.ceil(attributesBytes(seenOf(row)?.item) / 1_024));
+    return this.#hasRivals ? THROTTLED_BY_RIVALS / Math.max(1, ...kilobytes) : THROTTLED_ALONE;
   }
 
   #pressureOn(rows: readonly Row[]): number {
