@@ -1,6 +1,6 @@
 import type { Attribute, Attributes } from '../table/attribute.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import type { Comparator, Condition, Operand, Path } from './expression.ts';
-import { InvalidRequest } from './invalid-request.ts';
 import { ITEM_BYTES_MAX, itemTooLarge } from './limits.ts';
 import { attributeNamed, hexOf, isSame, orderOf, typeOf } from './value.ts';
 

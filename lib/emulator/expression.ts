@@ -1,4 +1,4 @@
-import { InvalidRequest } from './invalid-request.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import { isReserved } from './reserved-words.ts';
 import { findGroups, tokenize } from './tokens.ts';
 import { DEPTH_MAX } from './value.ts';

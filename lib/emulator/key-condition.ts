@@ -1,8 +1,8 @@
 import type { Attribute, Attributes } from '../table/attribute.ts';
 import type { Query } from '../table/engine.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import { holds, nameOf, type Scope, scopeOf } from './condition.ts';
 import { type Comparator, type Condition, type Operand, parseKeyCondition } from './expression.ts';
-import { InvalidRequest } from './invalid-request.ts';
 import { checkKeyLength } from './limits.ts';
 import { checkCondition } from './operands.ts';
 import { checkPlaceholders } from './placeholders.ts';

@@ -1,5 +1,5 @@
 import type { Attribute } from '../table/attribute.ts';
-import { InvalidRequest, invalidValue } from './invalid-request.ts';
+import { InvalidRequest, invalidValue } from '../table/invalid-request.ts';
 
 /** DynamoDB's limits on items and requests. Texts count by their bytes in UTF-8. */
 

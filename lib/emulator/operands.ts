@@ -1,7 +1,7 @@
 import type { Attribute } from '../table/attribute.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import type { Scope } from './condition.ts';
 import type { Condition, Operand, Parsed, Update } from './expression.ts';
-import { InvalidRequest } from './invalid-request.ts';
 import { formatPath, resolvePath } from './paths.ts';
 import { orderOf, type Type, typeOf } from './value.ts';
 

@@ -1,6 +1,6 @@
 import type { CancellationReason, Failed, TransactionResult } from '../table/engine.ts';
 import { type Change, evaluate, type Parsed, parse } from './change.ts';
-import { failureOf } from './invalid-request.ts';
+import { failureOf } from './failure.ts';
 
 export const CONFLICT: Failed = {
   kind: 'failed',

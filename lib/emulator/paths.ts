@@ -1,6 +1,6 @@
+import { InvalidRequest } from '../table/invalid-request.ts';
 import { nameOf, type Scope } from './condition.ts';
 import type { Path } from './expression.ts';
-import { InvalidRequest } from './invalid-request.ts';
 
 /** A path with its placeholders replaced. */
 export type Steps = readonly (string | number)[];

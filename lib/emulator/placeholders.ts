@@ -1,6 +1,6 @@
 import { type Attribute, type Attributes, attributesBytes } from '../table/attribute.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import type { Parsed } from './expression.ts';
-import { InvalidRequest } from './invalid-request.ts';
 import { checkName } from './value.ts';
 
 const SUBSTITUTIONS_BYTES_MAX = 2 * 1_024 * 1_024;

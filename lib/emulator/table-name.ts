@@ -1,4 +1,4 @@
-import { InvalidRequest } from './invalid-request.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 
 const ARN = /^arn:aws[a-z-]*:dynamodb:[a-z0-9-]+:\d{12}:table\/([^/]+)$/;
 

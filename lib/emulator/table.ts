@@ -1,6 +1,6 @@
 import type { Attribute, Attributes } from '../table/attribute.ts';
-import { canonicalNumber } from './decimal.ts';
-import { InvalidRequest } from './invalid-request.ts';
+import { canonicalNumber } from '../table/decimal.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import { checkKeyLength, type KeyRole } from './limits.ts';
 import { attributeNamed, hexOf, orderOf } from './value.ts';
 

@@ -18,11 +18,12 @@ import type {
   WriteResult,
   WriteStatement,
 } from '../table/engine.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import type { ObservedRequest, RequestObserver } from '../table/request-observer.ts';
 import { type Clock, systemClock } from '../util/clock.ts';
 import { type Capacity, type CapacityKind, readUnits, THROTTLED, writeUnits } from './capacity.ts';
 import { bytesOf, type Change, evaluate, type Parsed, parse } from './change.ts';
-import { failureOf, InvalidRequest, MissingTable } from './invalid-request.ts';
+import { failureOf, MissingTable } from './failure.ts';
 import { readKeyCondition } from './key-condition.ts';
 import { BATCH_BYTES_MAX, PAGE_BYTES_MAX, TRANSACTION_BYTES_MAX } from './limits.ts';
 import { CONFLICT, Participant } from './participant.ts';

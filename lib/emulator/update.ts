@@ -1,8 +1,8 @@
 import type { Attribute, Attributes } from '../table/attribute.ts';
+import { negated, sumOf } from '../table/decimal.ts';
+import { InvalidRequest, invalidValue } from '../table/invalid-request.ts';
 import { operandIn, type Scope, wrongType } from './condition.ts';
-import { negated, sumOf } from './decimal.ts';
 import type { Assignment, Update } from './expression.ts';
-import { InvalidRequest, invalidValue } from './invalid-request.ts';
 import { checkApart, resolvePath, type Steps } from './paths.ts';
 import { attributeNamed, hexOf, setAttribute, storedAttribute } from './value.ts';
 

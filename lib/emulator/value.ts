@@ -1,6 +1,6 @@
 import { type Attribute, type Attributes, textOfAttributes } from '../table/attribute.ts';
-import { canonicalNumber, orderOfNumbers } from './decimal.ts';
-import { InvalidRequest, invalidValue } from './invalid-request.ts';
+import { canonicalNumber, orderOfNumbers } from '../table/decimal.ts';
+import { InvalidRequest, invalidValue } from '../table/invalid-request.ts';
 import { isLonger, NAME_BYTES_MAX } from './limits.ts';
 
 export type Type = 'S' | 'N' | 'B' | 'BOOL' | 'NULL' | 'SS' | 'NS' | 'BS' | 'L' | 'M';

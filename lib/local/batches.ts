@@ -1,6 +1,6 @@
-import { InvalidRequest } from '../emulator/invalid-request.ts';
 import { BATCH_BYTES_MAX } from '../emulator/limits.ts';
 import { checkTableName, resolveTableName } from '../emulator/table-name.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import { reportCapacity, reportCollections } from './consumed.ts';
 import { Draft, shareAnItem } from './draft.ts';
 import type { Dynalite, Message } from './dynalite.ts';

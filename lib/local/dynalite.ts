@@ -1,4 +1,4 @@
-import { InvalidRequest } from '../emulator/invalid-request.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { completeCopy } from './json.ts';
 import { correctKeyOrder } from './key-order.ts';

@@ -9,13 +9,13 @@ import {
   parseUpdate,
   type Update,
 } from '../emulator/expression.ts';
-import { InvalidRequest } from '../emulator/invalid-request.ts';
 import { type KeyTest, listKeyTests } from '../emulator/key-condition.ts';
 import { checkCondition, checkUpdate } from '../emulator/operands.ts';
 import { checkApart, resolvePath, type Steps } from '../emulator/paths.ts';
 import { checkPlaceholders } from '../emulator/placeholders.ts';
 import { targetsOf } from '../emulator/update.ts';
 import { stored } from '../emulator/value.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import type { Dynalite, Item, Message } from './dynalite.ts';
 import { type Entries, LegacyTranslator } from './legacy.ts';
 import { decodeItem } from './wire.ts';

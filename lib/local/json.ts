@@ -1,5 +1,5 @@
-import { InvalidRequest } from '../emulator/invalid-request.ts';
 import { DEPTH_MAX, setAttribute, tooDeep } from '../emulator/value.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 
 /** Adapts the JSON of a request to what dynalite's validation can take, and back. */
 

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { InvalidRequest } from '../emulator/invalid-request.ts';
+import { InvalidRequest } from '../table/invalid-request.ts';
 import { type Clock, systemClock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { Queue } from '../util/queue.ts';

@@ -1,9 +1,9 @@
-import { InvalidRequest, invalidValue } from '../emulator/invalid-request.ts';
 import type { KeyTest } from '../emulator/key-condition.ts';
 import { ITEM_BYTES_MAX, isLonger, itemTooLarge } from '../emulator/limits.ts';
 import { resolveTableName } from '../emulator/table-name.ts';
 import { stored } from '../emulator/value.ts';
 import { attributesBytes } from '../table/attribute.ts';
+import { InvalidRequest, invalidValue } from '../table/invalid-request.ts';
 import {
   type Dynalite,
   EXPRESSION_PARAMETERS,

@@ -55,7 +55,7 @@ export function defined(item: object): PlainItem {
   return mapValues(item as PlainItem, (value) => value);
 }
 
-const DEPTH_MAX = 32;
+export const DEPTH_MAX = 32;
 
 /**
  * Converts an item to DynamoDB's notation. Leaves out fields that are `undefined`.
@@ -176,7 +176,7 @@ export function decodeValue(attribute: Attribute, decodeNumber: typeof exactNumb
   return decodeItem(attribute.M, decodeNumber);
 }
 
-function exactNumber(text: string): number | bigint | ExactNumber {
+export function exactNumber(text: string): number | bigint | ExactNumber {
   const number = Number(text);
   if (/^-?\d+$/.test(text) && !Number.isSafeInteger(number)) return BigInt(text);
   const isExact = text === `${number}` || digitsOf(text) === digitsOf(`${number}`);

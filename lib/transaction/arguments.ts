@@ -1,6 +1,6 @@
 /** Checks and encodes the arguments of steps, and refuses what a step would otherwise drop. */
 import { type Attributes, sameAttribute } from '../table/attribute.ts';
-import { encodeArgument, type PlainItem } from '../table/codec.ts';
+import { type ExactNumber, encodeArgument, type PlainItem } from '../table/codec.ts';
 import { VERSION } from '../table/schema.ts';
 import { fieldsOf, isPlainObject } from '../table/value.ts';
 import { describeValue, InvalidArgumentError } from '../util/errors.ts';
@@ -13,12 +13,17 @@ export interface Changes<Item extends object = PlainItem> {
   readonly set?: Item | undefined;
   /** Names of attributes to remove. */
   readonly remove?: readonly string[] | undefined;
+  /**
+   * Numbers to add, after `set`: exactly, from 0 if the attribute is missing, and without a read.
+   * Those that are `undefined` are left out.
+   */
+  readonly add?: Readonly<Record<string, number | bigint | ExactNumber | undefined>> | undefined;
 }
 
 /** @throws `invalid-argument` */
 export function parseChanges(changes: Changes<object>, key: Attributes): Update {
   checkChanges(changes);
-  const { set = {}, remove = [] } = changes;
+  const { set = {}, remove = [], add = {} } = changes;
   const removed = Object.fromEntries(remove.map((name) => [name, undefined]));
   const attributes = { ...encodeWritten('set', set), ...removed };
   for (const [name, value] of Object.entries(key)) {
@@ -26,16 +31,25 @@ export function parseChanges(changes: Changes<object>, key: Attributes): Update 
     const expected = 'an unchanged key (to move an item, delete it and put a new one)';
     throw new InvalidArgumentError(`set.${name}`, expected, (set as PlainItem)[name]);
   }
-  return { kind: 'update', attributes };
+  const increments = new Map(Object.entries(encodeArgument('add', add)));
+  for (const [name, amount] of increments) {
+    if (name === VERSION || Object.hasOwn(key, name)) {
+      throw new InvalidArgumentError('add', `an attribute other than the key and ${VERSION}`, name);
+    }
+    if ('N' in amount) continue;
+    const expected = 'a number (to add to a set, pass an update expression to tx.add())';
+    throw new InvalidArgumentError(`add.${name}`, expected, add[name]);
+  }
+  for (const name of remove) increments.delete(name);
+  return { kind: 'update', attributes, increments };
 }
 
 function checkChanges(changes: unknown): void {
-  const { set: _, remove = [], ...others } = fieldsOf('changes', changes);
+  const { set: _, add: __, remove = [], ...others } = fieldsOf('changes', changes);
   for (const [name, value] of Object.entries(others)) {
     if (value === undefined) continue;
     const expected =
-      'only `set` and `remove` (to count, get() the item and set the sum, or pass an update ' +
-      'expression to tx.add())';
+      'only `set`, `remove` and `add` (pass any other update expression to tx.add())';
     throw new InvalidArgumentError('changes', expected, name);
   }
   if (Array.isArray(remove) && remove.every((name) => typeof name === 'string')) return;

@@ -185,7 +185,8 @@ export class Committer {
   /** Sends a request with a marker. */
   #send(statements: readonly Statement[], commit: Commit): ReturnType<typeof writeTogether> {
     const { runtime, signal } = this.#parts;
-    const copies = this.#pace.copiesOf(commit.rows);
+    // A busy item is about to change, and a copy would be billed for all transactions again.
+    const copies = commit.endings.size > 1 ? 1 : this.#pace.copiesOf(commit.rows);
     return writeTogether(runtime, statements, addressesOf(commit), signal, copies);
   }
 

@@ -1,4 +1,5 @@
 import type { Attributes } from '../table/attribute.ts';
+import type { PlainItem } from '../table/codec.ts';
 import type { ItemAddress, Statement } from '../table/engine.ts';
 import type {
   JoiningStatement,
@@ -9,14 +10,17 @@ import type {
 import { Queue } from '../util/queue.ts';
 import { conflictOfSteps, FenceLostError, nameOf } from './errors.ts';
 import { HoldSteps } from './hold-steps.ts';
-import { addStatement, applyAdded, applyUpdate, noteRead, replaceChange } from './item.ts';
+import { addStatement, applyAdded, applyUpdate, imageOf, noteRead, replaceChange } from './item.ts';
 import { ROWS_MAX } from './limits.ts';
+import { pathsOf, ShownNumbers, warnOfPath } from './mistakes.ts';
 import {
+  type Change,
   hasStatement,
   type ItemRow,
   type PlannedRow,
   type Row,
   seenOf,
+  shown,
   type Update,
 } from './rows.ts';
 
@@ -34,6 +38,11 @@ export type ReadItem = (address: ItemAddress) => Promise<Attributes | undefined>
 
 /** The read set and the write set of one run of a transaction's function. */
 export class Draft {
+  /** True if a step could not follow another, even if the function has caught that error. */
+  hasClash = false;
+  readonly #earlier: ReadonlyMap<string, Row> | undefined;
+  readonly #numbers = new ShownNumbers();
+  readonly #paths: (readonly [ItemRow, string])[] = [];
   readonly #readItem: ReadItem;
   readonly #rows = new Map<string, Row>();
   readonly #ifRoom = new Map<string, Row>();
@@ -44,14 +53,16 @@ export class Draft {
   /** Steps on one row, such as the release and the claim of a name, build on each other. */
   readonly #steps = new Map<string, Queue>();
 
-  constructor(readItem: ReadItem) {
+  /** @param earlier rows that other transactions of the same commit have left. They aren't changed. */
+  constructor(readItem: ReadItem, earlier?: ReadonlyMap<string, Row>) {
     this.#readItem = readItem;
+    this.#earlier = earlier;
   }
 
   /** Returns the row of an item, for a step that builds on the earlier ones. */
   current(address: ItemAddress): ItemRow {
     const row = this.#item(address);
-    applyAdded(row);
+    this.#combine(() => applyAdded(row));
     return row;
   }
 
@@ -59,12 +70,24 @@ export class Draft {
     if (row.seen === undefined) noteRead(row, { item: await this.#readItem(row.address) });
   }
 
+  /** Returns an item for the function, as it is after `change`. */
+  show(row: ItemRow, change: Change | undefined): PlainItem | undefined {
+    const item = this.#combine(() => imageOf({ ...row, change }));
+    this.#numbers.note(row, item);
+    return shown(item);
+  }
+
   put(address: ItemAddress, item: Attributes): void {
-    replaceChange(this.#item(address), { kind: 'put', item });
+    const row = this.#item(address);
+    this.#numbers.check(row, item);
+    replaceChange(row, { kind: 'put', item });
   }
 
   update(address: ItemAddress, update: Update): void {
-    applyUpdate(this.current(address), update);
+    const row = this.current(address);
+    this.#numbers.check(row, update.attributes);
+    this.#combine(() => applyUpdate(row, update));
+    for (const name of pathsOf(update)) this.#paths.push([row, name]);
   }
 
   delete(address: ItemAddress): void {
@@ -72,7 +95,9 @@ export class Draft {
   }
 
   add(address: ItemAddress, statement: Statement, refused: JoiningStatement['refused']): void {
-    addStatement(this.#item(address), statement, refused);
+    const row = this.#item(address);
+    this.#numbers.checkStatement(row, statement);
+    this.#combine(() => addStatement(row, statement, refused));
   }
 
   /** Adds a statement in the engine's notation. */
@@ -107,6 +132,8 @@ export class Draft {
   }
 
   effects(): Effects {
+    // Only now, because the function may read an item after its update.
+    for (const [row, name] of this.#paths) warnOfPath(row, name);
     // Leaves out items whose only call failed.
     const rows = [...this.#rows.values()].filter((row) => seenOf(row) ?? hasStatement(row));
     const [endings, released] = [this.#endings, this.#released];
@@ -128,6 +155,7 @@ export class Draft {
   async #plan<Value>(step: JoiningStep<Value>): Promise<Value> {
     const row = this.#planned(step.address);
     if (row.joined !== undefined && !step.isRepeatable) {
+      this.hasClash = true;
       throw conflictOfSteps(step.address, 'this step must be the only one on its row');
     }
     await this.read(row);
@@ -158,11 +186,23 @@ export class Draft {
     address: ItemAddress,
     usedBy: Kind,
   ): Extract<Row, { usedBy: Kind }> | undefined {
-    const row = this.#rows.get(nameOf(address));
+    const name = nameOf(address);
+    const earlier = this.#earlier?.get(name);
+    const row = this.#rows.get(name) ?? (earlier && this.#keep({ ...earlier }));
     if (row !== undefined && (row.usedBy !== usedBy || usedBy === 'statement')) {
+      this.hasClash = true;
       throw conflictOfSteps(address, 'the statement of add() must be the only step on this row');
     }
     return row as Extract<Row, { usedBy: Kind }> | undefined;
+  }
+
+  #combine<Result>(step: () => Result): Result {
+    try {
+      return step();
+    } catch (error) {
+      this.hasClash = true;
+      throw error;
+    }
   }
 
   #keep<Kept extends Row>(row: Kept): Kept {

@@ -1,19 +1,11 @@
-import {
-  DEFAULT_FENCE_ATTRIBUTE,
-  type FenceableInput,
-  usedFenceAttributes,
-  withAction,
-} from '../hold/fence.ts';
+import { DEFAULT_FENCE_ATTRIBUTE, usedFenceAttributes } from '../hold/fence.ts';
 import type { Attribute, Attributes } from '../table/attribute.ts';
-import { VERSION, VERSION_LENGTH } from '../table/schema.ts';
-import { fieldsOf, isPlainObject } from '../table/value.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { checkLength } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
 
 /** Tokens are microseconds since 1970. A smaller number is data that shares a fence's name. */
 const TOKEN_MIN = 1e14;
-const VERSION_NAME = '#holdfastVersion';
 
 /** The attributes in which `hold.fence()` keeps its tokens. A transaction never lowers them. */
 export class Fences {
@@ -35,7 +27,7 @@ export class Fences {
   /** Returns the tokens among `names` in a stored item that a write would erase or lower. */
   toKeep(
     names: readonly string[],
-    stored: Attributes | undefined,
+    stored: Partial<Attributes> | undefined,
     written: Partial<Attributes>,
   ): Attributes {
     const kept: Record<string, Attribute> = {};
@@ -56,26 +48,4 @@ export class Fences {
 function tokenOf(attribute: Attribute | undefined): number {
   const number = attribute !== undefined && 'N' in attribute ? Number(attribute.N) : 0;
   return number >= TOKEN_MIN ? number : 0;
-}
-
-/**
- * Makes a write remove the item's version, so that transactions that have read the item notice it.
- * A new version wouldn't do, because a late copy of the write could bring it back. Leaves a version
- * alone that the caller maintains.
- */
-export function removeVersion<Input extends FenceableInput>(input: Input): Input {
-  const { Item, UpdateExpression: update, ExpressionAttributeNames: names = {} } = input;
-  if (Item !== undefined) {
-    const { [VERSION]: version, ...rest } = fieldsOf('Item', Item);
-    const text = isPlainObject(version) ? version.S : version;
-    const isCopied = typeof text === 'string' && text.length === VERSION_LENGTH;
-    return isCopied ? { ...input, Item: rest } : input;
-  }
-  if (update === undefined) return input;
-  if (update.split(/[^#:\w.]/).some((word) => (names[word] ?? word) === VERSION)) return input;
-  return {
-    ...input,
-    UpdateExpression: withAction(update, 'REMOVE', VERSION_NAME),
-    ExpressionAttributeNames: { ...names, [VERSION_NAME]: VERSION },
-  };
 }

@@ -35,7 +35,7 @@ export type { Committed } from './marker-rows.ts';
 export type { KeyNames } from './tables.ts';
 export type { TransactInput, TransactItem } from './transact-item.ts';
 export type { ItemKey, Transaction } from './transaction.ts';
-export type { Transactions, TransactOptions } from './transactions.ts';
+export type { TransactAllOptions, Transactions, TransactOptions } from './transactions.ts';
 
 /** Options of {@link transactions}. */
 export interface TransactionsOptions {

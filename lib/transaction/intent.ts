@@ -86,7 +86,8 @@ export class Intent<Value> {
     this.#runs += 1;
     const attempt = this.#runs;
     const calls = new PendingCalls(runtime.client.clock, call.signal);
-    const tx = new Transaction({ tables, calls, releases, draft, assumesAbsence });
+    const marshalling = runtime.connection?.marshallOptions;
+    const tx = new Transaction({ tables, calls, releases, draft, marshalling, assumesAbsence });
     const running = calls.run(() => body(tx));
     this.running = Promise.allSettled([running]).then(() => {
       this.running = undefined;

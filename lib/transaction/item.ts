@@ -1,6 +1,7 @@
 /** Every transition of an item in a transaction: how each step combines with the earlier ones. */
 import type { Attribute, Attributes } from '../table/attribute.ts';
-import type { Statement } from '../table/engine.ts';
+import { canonicalNumber, sumOf } from '../table/decimal.ts';
+import type { ItemAddress, Statement } from '../table/engine.ts';
 import type { JoiningStatement } from '../table/joining.ts';
 import { withConditionOf } from './conditions.ts';
 import { CheckFailedError, conflictOfSteps } from './errors.ts';
@@ -11,7 +12,7 @@ export function imageOf({ address, seen, change }: ItemRow): Attributes | undefi
   if (change?.kind === 'put') return change.item;
   if (change?.kind === 'delete') return undefined;
   if (change === undefined) return seen?.item;
-  return updated(seen?.item, change, address.key);
+  return updated(seen?.item, change, address);
 }
 
 /** True if the item after a change depends on the stored one. */
@@ -41,8 +42,8 @@ export function replaceChange(row: ItemRow, change: Change | undefined): void {
 export function applyUpdate(row: ItemRow, update: Update): void {
   const { change, address } = row;
   row.change = needsRead(change)
-    ? { kind: 'update', attributes: { ...change?.attributes, ...update.attributes } }
-    : { kind: 'put', item: updated(imageOf(row), update, address.key) };
+    ? combined(change, update, address)
+    : { kind: 'put', item: updated(imageOf(row), update, address) };
 }
 
 /**
@@ -103,8 +104,40 @@ function changeOf(statement: Statement): Change | undefined {
   return statement.kind === 'delete' ? { kind: 'delete' } : undefined;
 }
 
-/** Sets attributes, and removes those that are `undefined`. The key stays. */
-function updated(item: Attributes | undefined, update: Update, key: Attributes): Attributes {
-  const all = Object.entries({ ...item, ...update.attributes, ...key });
-  return Object.fromEntries(all.filter((entry): entry is [string, Attribute] => !!entry[1]));
+/** Makes one update of two, because DynamoDB takes one action for each attribute. */
+function combined(first: Update | undefined, second: Update, address: ItemAddress): Update {
+  const attributes = { ...first?.attributes, ...second.attributes };
+  const increments = new Map(first?.increments);
+  for (const name of Object.keys(second.attributes)) increments.delete(name);
+  for (const [name, amount] of second.increments) {
+    if (Object.hasOwn(attributes, name))
+      attributes[name] = sum(attributes[name], amount, name, address);
+    else increments.set(name, sum(increments.get(name), amount, name, address));
+  }
+  return { kind: 'update', attributes, increments };
+}
+
+/** Applies an update to an item. The key stays. */
+function updated(item: Attributes | undefined, update: Update, address: ItemAddress): Attributes {
+  const all = new Map(Object.entries({ ...item, ...update.attributes, ...address.key }));
+  for (const [name, amount] of update.increments)
+    all.set(name, sum(all.get(name), amount, name, address));
+  return Object.fromEntries([...all].filter((entry): entry is [string, Attribute] => !!entry[1]));
+}
+
+/** Adds as DynamoDB does: exactly, and from 0. @throws `invalid-argument` where it would refuse */
+function sum(
+  before: Attribute | undefined,
+  amount: Attribute,
+  name: string,
+  address: ItemAddress,
+): Attribute {
+  const refusal = (why: string) => conflictOfSteps(address, `can't add to '${name}': ${why}`);
+  const left = before ?? { N: '0' };
+  if (!('N' in left && 'N' in amount)) throw refusal('it is no number. Replace it with `set`');
+  try {
+    return { N: sumOf(canonicalNumber(left.N), canonicalNumber(amount.N)) };
+  } catch (error) {
+    throw refusal((error as Error).message);
+  }
 }

@@ -9,8 +9,9 @@ export const EXPRESSION_BYTES_MAX = 4_096;
 export const COMPARISONS_MAX = 150;
 export const ITEM_BYTES_MAX = 400 * 1_024;
 export const TOTAL_BYTES_MAX = 4 * 1_024 * 1_024;
-/** DynamoDB takes 100 items, and one is the marker. */
-export const ROWS_MAX = 99;
+export const ITEMS_MAX = 100;
+/** One item is the marker. */
+export const ROWS_MAX = ITEMS_MAX - 1;
 
 const SPLIT = 'split the work into several transactions';
 

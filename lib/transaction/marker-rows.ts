@@ -11,7 +11,7 @@ export const DAY_SECONDS = 86_400;
 export interface Committed<Value> {
   /** Return value of the function. */
   readonly value: Value;
-  /** Random id of the call. The attribute `_v` of each written item contains it. */
+  /** Random id of the transaction. `transact` stores it in the `_v` of each written item. */
   readonly id: string;
   /** Number of times that the function ran. */
   readonly attempts: number;

@@ -9,7 +9,7 @@ import {
   markerPut,
   parseMarker,
 } from './marker-rows.ts';
-import { newId, readItem, send } from './requests.ts';
+import { newId, readItem, send, throwFailure } from './requests.ts';
 import type { TransactionRuntime } from './runtime.ts';
 
 /**
@@ -31,6 +31,27 @@ export class Marker {
     this.#runtime = runtime;
     this.#name = name;
     this.address = markerAddress(runtime.client.table, runtime.client.namespace, name);
+  }
+
+  /** Reads up to 100 markers with one request, also those that have been seen before. */
+  static async readAll(
+    runtime: TransactionRuntime,
+    markers: readonly Marker[],
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (markers.length === 0) return;
+    // DynamoDB refuses a request that names an item twice.
+    const keys = new Map(markers.map((marker) => [marker.#name, marker.address.key]));
+    const request = { table: runtime.client.table, keys: [...keys.values()], consistent: true };
+    const result = await send(runtime, (engine, how) => engine.batchGet(request, how), signal);
+    if ('failure' in result) return throwFailure(runtime, result.failure, [], signal);
+    const sights = new Map(Array.from(keys.keys(), (name, index) => [name, result.items[index]]));
+    const learn = async (marker: Marker) => {
+      const sight = sights.get(marker.#name);
+      if (sight?.kind === 'failed') marker.learn(await readItem(runtime, marker.address, signal));
+      else marker.learn(sight?.kind === 'found' ? sight.item : undefined);
+    };
+    await Promise.all(markers.map(learn));
   }
 
   /** The commit that was last seen, if there is one. */

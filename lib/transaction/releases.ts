@@ -62,6 +62,9 @@ export class Releases {
     const counting = applied?.endings ?? this.#ofLastAttempt;
     const ending = new Set(endsAll ? [...counting, ...this.#stopped] : counting);
     for (const release of this.#stopped) if (!ending.has(release)) release.resume();
+    // The next input of a group commit starts anew.
+    this.#stopped.clear();
+    this.#ofLastAttempt = [];
     const released = new Set(applied?.released);
     await Promise.all([...ending].map((each) => each.settle(released.has(each))));
   }

@@ -1,4 +1,4 @@
-import { type Attributes, stringOf } from '../table/attribute.ts';
+import { type Attribute, type Attributes, stringOf } from '../table/attribute.ts';
 import { decodeItem, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';
 import type { JoiningStatement } from '../table/joining.ts';
@@ -64,6 +64,8 @@ export interface Update {
   readonly kind: 'update';
   /** An attribute that is `undefined` is removed. */
   readonly attributes: Partial<Attributes>;
+  /** Numbers to add afterwards. In a row, only attributes that are neither set nor removed have one. */
+  readonly increments: ReadonlyMap<string, Attribute>;
 }
 
 export function seenOf(row: Row): Seen | undefined {
@@ -73,6 +75,13 @@ export function seenOf(row: Row): Seen | undefined {
 /** True if a step has done more with the row than to read it. */
 export function hasStatement(row: Row): boolean {
   return (row.usedBy === 'items' ? (row.change ?? row.added) : row.joined) !== undefined;
+}
+
+/** The attributes that the steps on an item are known to set. */
+export function writtenBy({ change, added }: ItemRow): Partial<Attributes> {
+  if (change?.kind === 'update') return change.attributes;
+  const write = change ?? added?.statement;
+  return write?.kind === 'put' ? write.item : {};
 }
 
 /** Names the fences that the write of a row replaces, unless it keeps them. */
@@ -102,6 +111,14 @@ export function isWrittenBy(item: Attributes | undefined, id: string): boolean {
   return stringOf(item?.[VERSION]) === id;
 }
 
+/** Begins the versions that items get only to be compared. No id has this character. */
+const STAMPED = '~';
+
+/** True if the item has a version that came with a write of the program. */
+export function hasWrittenVersion(item: Attributes | undefined): boolean {
+  return item?.[VERSION] !== undefined && !stringOf(item[VERSION]).startsWith(STAMPED);
+}
+
 /** Gives an item a version, so that the commit can compare it. */
 export function versionStamp({ table, key }: ItemAddress, version: string): WriteStatement {
   return {
@@ -111,7 +128,7 @@ export function versionStamp({ table, key }: ItemAddress, version: string): Writ
     update: 'SET #version = :version',
     condition: 'attribute_exists(#key) AND attribute_not_exists(#version)',
     names: { '#version': VERSION, '#key': partitionKeyOf(key) },
-    values: { ':version': { S: version } },
+    values: { ':version': { S: STAMPED + version.slice(1) } },
   };
 }
 

@@ -14,7 +14,15 @@ import {
   ITEM_BYTES_MAX,
   TOTAL_BYTES_MAX,
 } from './limits.ts';
-import { fencesAtRisk, type ItemRow, partitionKeyOf, type Row } from './rows.ts';
+import {
+  fencesAtRisk,
+  hasWrittenVersion,
+  type ItemRow,
+  partitionKeyOf,
+  type Row,
+  type Update,
+} from './rows.ts';
+import { withVersion } from './versions.ts';
 
 /** Settings for the statements of a commit. */
 interface Commit {
@@ -65,7 +73,9 @@ function statementOfItem(row: ItemRow, commit: Commit): Statement {
     );
   if (added !== undefined && change === undefined) {
     const { statement } = added;
-    if (statement.kind !== 'put') return checked(statement);
+    // Strict schemas refuse a version, so an item without one must not gain it.
+    const version = hasWrittenVersion(seen?.item) ? commit.version : undefined;
+    if (statement.kind !== 'put') return checked(withVersion(statement, version));
     return checked({ ...statement, item: { ...statement.item, ...keep(statement.item) } });
   }
   if (change === undefined) return checked({ kind: 'check', ...address, condition: '' });
@@ -73,11 +83,13 @@ function statementOfItem(row: ItemRow, commit: Commit): Statement {
   const given = change.kind === 'put' ? change.item : change.attributes;
   const stamp = { ...keep(given), [VERSION]: { S: commit.version } };
   const differences = differencesOf(row, { ...given, ...stamp });
+  const increments = change.kind === 'update' ? change.increments : new Map();
+  const written = [...differences.keys(), ...increments.keys()];
   // Unlike a put, an update leaves attributes alone that another program has added since the read.
   if (change.kind === 'update' || seen?.item !== undefined) {
-    const update = updateOf(address, differences);
+    const update = updateOf(address, differences, increments);
     const { length } = update.update;
-    if (length <= EXPRESSION_BYTES_MAX) return checked(update, differences.keys());
+    if (length <= EXPRESSION_BYTES_MAX) return checked(update, written);
     if (seen === undefined) {
       const what = `${nameOf(address)}: bytes of the update expression`;
       const advice = 'read the item first, or replace it with put()';
@@ -85,7 +97,7 @@ function statementOfItem(row: ItemRow, commit: Commit): Statement {
     }
   }
   const item = { ...imageOf(row), ...stamp };
-  return checked({ kind: 'put', table: address.table, item }, differences.keys());
+  return checked({ kind: 'put', table: address.table, item }, written);
 }
 
 /** Leaves out what the item has already, and adds the removals that a put implies. */
@@ -140,7 +152,11 @@ function withExpected(statement: Statement, expected: Values): Statement {
   return { ...statement, condition, names, ...(Object.keys(values).length > 0 && { values }) };
 }
 
-function updateOf({ table, key }: ItemAddress, attributes: Values) {
+function updateOf(
+  { table, key }: ItemAddress,
+  attributes: Values,
+  increments: Update['increments'],
+) {
   const set: string[] = [];
   const remove: string[] = [];
   const names: Record<string, string> = {};
@@ -154,12 +170,18 @@ function updateOf({ table, key }: ItemAddress, attributes: Values) {
       values[`:${index}`] = value;
     }
   }
+  const add = Array.from(increments, ([name, amount], index) => {
+    names[`#a${index}`] = name;
+    values[`:a${index}`] = amount;
+    return `#a${index} :a${index}`;
+  });
+  const addition = add.length === 0 ? '' : ` ADD ${add.join(', ')}`;
   const removal = remove.length === 0 ? '' : ` REMOVE ${remove.join(', ')}`;
   return {
     kind: 'update',
     table,
     key,
-    update: `SET ${set.join(', ')}${removal}`,
+    update: `SET ${set.join(', ')}${removal}${addition}`,
     names,
     values,
   } as const;

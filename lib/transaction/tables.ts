@@ -3,7 +3,7 @@ import { encodeValue, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { checkKeyNames } from '../table/key-names.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
-import { removeVersion } from './fences.ts';
+import { removeVersion } from './versions.ts';
 
 /** Names of a table's partition key and, if it has one, its sort key. */
 export type KeyNames = readonly [partition: string] | readonly [partition: string, sort: string];

@@ -1,9 +1,11 @@
 import { type FenceableInput, isMarshalled, withoutVersion } from '../hold/fence.ts';
 import type { Attributes } from '../table/attribute.ts';
-import { checkFieldNames, decodeItem, defined, encodeArgument } from '../table/codec.ts';
+import { checkFieldNames, decodeItem, defined } from '../table/codec.ts';
+import type { MarshallOptions } from '../table/dynamo/client.ts';
 import type { ItemAddress, Statement } from '../table/engine.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { unlessEmpty } from './conditions.ts';
+import { encodeDocument } from './document-values.ts';
 import type { Tables } from './tables.ts';
 
 /** Input of one action of a {@link TransactItem}. */
@@ -38,12 +40,15 @@ const ACTIONS = Object.keys(REQUIRED) as (keyof TransactItem)[];
 export function parseTransactItem(
   element: TransactItem,
   tables: Tables,
+  marshalling: MarshallOptions = {},
 ): { readonly address: ItemAddress; readonly statement: Statement } {
   const [action, another] = ACTIONS.filter((name) => element?.[name]);
   if (action === undefined || another !== undefined) {
     throw new InvalidArgumentError('statement', `exactly one of ${ACTIONS.join(', ')}`, element);
   }
-  const input = withoutVersion(element[action] as TransactInput);
+  const original = element[action] as TransactInput;
+  // The commit decides on the version of an update.
+  const input = action === 'Update' ? original : withoutVersion(original);
   for (const field of REQUIRED[action]) {
     if (!input[field])
       throw new InvalidArgumentError(`${action}.${field}`, 'a value', input[field]);
@@ -52,7 +57,7 @@ export function parseTransactItem(
   checkNothingDropped(action, input, [...new Set([...REQUIRED[action], ...OPTIONAL])]);
   const encode = (field: 'Item' | 'Key' | 'ExpressionAttributeValues') => {
     const given = input[field] ?? {};
-    if (!isMarshalled(input)) return encodeArgument(`${action}.${field}`, given);
+    if (!isMarshalled(input)) return encodeDocument(`${action}.${field}`, given, marshalling);
     checkFieldNames(`${action}.${field}`, { M: defined(given) as Attributes });
     return given as Attributes;
   };

@@ -1,5 +1,6 @@
 import type { Guard, SharedHold } from '../hold/hold.ts';
 import type { PlainItem } from '../table/codec.ts';
+import type { MarshallOptions } from '../table/dynamo/client.ts';
 import type { JoiningStatement, JoiningStep, KeyedStatement } from '../table/joining.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { type Changes, checkNoMore, encodeWritten, parseChanges } from './arguments.ts';
@@ -8,7 +9,7 @@ import { CheckFailedError } from './errors.ts';
 import { imageOf, needsRead, noteRead, replaceChange } from './item.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import type { Releases } from './releases.ts';
-import { type ItemRow, shown } from './rows.ts';
+import type { ItemRow } from './rows.ts';
 import type { Tables } from './tables.ts';
 import { parseTransactItem, type TransactItem } from './transact-item.ts';
 
@@ -22,6 +23,7 @@ interface TransactionParts {
   readonly calls: PendingCalls;
   readonly releases: Releases;
   readonly draft: Draft;
+  readonly marshalling: MarshallOptions | undefined;
   /** Lets inserts assume that the item does not exist. Saves a read, or costs another attempt. */
   readonly assumesAbsence: boolean;
 }
@@ -120,7 +122,7 @@ export class Transaction {
   /**
    * Changes some attributes of an item and keeps the others. Creates the item if it does not exist.
    *
-   * @throws `invalid-argument`, also for a change other than `set` and `remove`
+   * @throws `invalid-argument`, also for a change other than `set`, `remove` and `add`
    */
   update(table: string, key: object, changes: Changes<object>): void;
   update(table: string, key: object, changes: Changes<object>, extra?: unknown): void {
@@ -164,7 +166,7 @@ export class Transaction {
       // An unawaited check is about the item before the write that follows it.
       const isOvertaken = row.change !== before;
       await reading;
-      const item = shown(imageOf(isOvertaken ? { ...row, change: before } : row));
+      const item = this.#draft.show(row, isOvertaken ? before : row.change);
       // The promise of an async function would pass for true.
       const isTrue = await predicate(item as Item | undefined);
       if (!isTrue) throw new CheckFailedError(row.address, message);
@@ -276,6 +278,8 @@ export class Transaction {
     );
   }
 
+  /** For `items.forEach(tx.add, tx)`, which passes an index. */
+  add(given: TransactItem | KeyedStatement, index: number, all: readonly unknown[]): void;
   /**
    * Adds a `{ Put }`, `{ Update }`, `{ Delete }` or `{ ConditionCheck }` as you would pass it to a
    * `TransactWriteCommand`, for example from an entity library. Only DynamoDB evaluates its
@@ -290,7 +294,9 @@ export class Transaction {
    *   {@link CheckFailedError}.
    * @throws `invalid-argument`
    */
-  add(given: TransactItem | KeyedStatement, refused?: JoiningStatement['refused']): void {
+  add(given: TransactItem | KeyedStatement, refused?: JoiningStatement['refused']): void;
+  add(given: TransactItem | KeyedStatement, second?: JoiningStatement['refused'] | number): void {
+    const refused = typeof second === 'function' ? second : undefined;
     this.#parts.calls.write(() => this.#add(given, refused));
   }
 
@@ -299,7 +305,11 @@ export class Transaction {
       this.#draft.addRaw(given, refused);
       return;
     }
-    const { address, statement } = parseTransactItem(given, this.#parts.tables);
+    const { address, statement } = parseTransactItem(
+      given,
+      this.#parts.tables,
+      this.#parts.marshalling,
+    );
     this.#draft.add(address, statement, refused);
   }
 
@@ -326,7 +336,7 @@ export class Transaction {
   async #get(table: string, key: object): Promise<PlainItem | undefined> {
     const row = this.#current(table, key);
     if (needsRead(row.change)) await this.#draft.read(row);
-    return shown(imageOf(row));
+    return this.#draft.show(row, row.change);
   }
 }
 

@@ -8,6 +8,7 @@ import { digestOf } from '../table/fingerprint.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import {
+  checkLength,
   checkNumber,
   checkWait,
   WAIT_OPTIONS,
@@ -19,7 +20,8 @@ import { Attempts } from './attempts.ts';
 import { DEPRECATED_OPTIONS, type DeprecatedTransactOptions, fenced } from './deprecated.ts';
 import { nameOf, OutcomeUnknownError } from './errors.ts';
 import type { Fences } from './fences.ts';
-import { Intent } from './intent.ts';
+import { GroupCommit } from './group-commit.ts';
+import { type CallParts, Intent } from './intent.ts';
 import { Marker } from './marker.ts';
 import type { Committed } from './marker-rows.ts';
 import { readTogether } from './native.ts';
@@ -69,11 +71,30 @@ export interface TransactOptions extends DeprecatedTransactOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of {@link Transactions.transactAllSettled}. */
+export interface TransactAllOptions<Input> {
+  /** Returns the idempotency key of an input, as for `transact`. A repeated key is a replay. */
+  readonly key: (input: Input) => string;
+  /** Returns the payload that an input's key stands for. @default none: nothing is compared */
+  readonly fingerprint?: ((input: Input) => unknown) | undefined;
+  /** Number of times that each commit is tried because of conflicts: 1 to 10,000. @default 500 */
+  readonly maxAttempts?: number | undefined;
+  /**
+   * Longest time for the whole call, in milliseconds.
+   *
+   * @default no limit; in Lambda, until shortly before the deadline
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Ends the whole call with the signal's reason, unless all inputs are decided already. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 const NESTED =
   "transact() inside a transaction's function commits by itself, and again in each attempt of the " +
   'outer one: pass `tx` on instead';
 
 const DEFAULT_MAX_ATTEMPTS = 500;
+const KEY_LENGTH_MAX = 1_024;
 
 const TRANSACT: CallTerms<unknown> = {
   kind: 'commit',
@@ -133,33 +154,57 @@ export class Transactions {
   ): Promise<Committed<Value>> {
     const current = withoutDeprecated(options, ...DEPRECATED_OPTIONS);
     checkWait(current, 'key', 'fingerprint', 'maxAttempts');
-    const { key = options.idempotencyKey, onRetry } = options;
+    const { key = options.idempotencyKey } = options;
     const guarded = fenced(body, options.fence);
-    const { signal, timeoutMs, maxAttempts = DEFAULT_MAX_ATTEMPTS } = options;
     if (key !== undefined) checkName(key);
-    checkNumber('maxAttempts', maxAttempts, 1, 10_000, true);
-    const fingerprint =
-      options.fingerprint === undefined ? undefined : digestOf(options.fingerprint);
+    const fingerprint = fingerprintOf(options.fingerprint);
     if (fingerprint !== undefined && key === undefined) {
       throw new InvalidArgumentError('key', 'the key that the fingerprint belongs to', key);
     }
     if (key === undefined && PendingCalls.isInside) warn('HOLDFAST_NESTED_TRANSACTION', NESTED);
-    const releases = new Releases();
-    const caller = releases.follow(signal);
-    const parts = { runtime: this.#runtime, tables: this.#tables, fences: this.#fences, releases };
-    const commit = (call: Call) => {
-      const shared = { ...parts, onRetry, maxAttempts, call };
-      const intent = new Intent(shared, { body: guarded, key, fingerprint });
-      const run = async (callback: Callback<unknown>) =>
-        intent.announce(await new Attempts(shared, intent).run(callback));
-      return Callback.nest(run, { isTransaction: true });
+    return this.#call(options, async (parts, callback) => {
+      const intent = new Intent(parts, { body: guarded, key, fingerprint });
+      return intent.announce(await new Attempts(parts, intent).run(callback));
+    });
+  }
+
+  /**
+   * Runs a {@link transact} with a key for each input, in order, and commits as many together as
+   * fit into one request. So one writer can change a popular item hundreds of times a second.
+   *
+   * An input that throws, fails a check, or has the wrong fingerprint writes nothing, and doesn't
+   * fail the others. If the whole call throws, some inputs may be committed, and repeating it is
+   * safe. Each input costs one read unit and two write units, and an item that several inputs use
+   * is paid once for each commit.
+   *
+   * @returns what `Promise.allSettled` would return for those calls
+   * @throws {@link TransactionConflictError}; {@link OutcomeUnknownError}; `invalid-argument`;
+   *   `transaction-timeout`; the signal's reason; `store-unavailable`; `table-missing`;
+   *   `access-denied`; `closed`
+   * @example
+   * ```ts
+   * const results = await shop.transactAllSettled(event.Records, (tx, record) => sell(tx, record), {
+   *   key: (record) => `sell/${record.messageId}`,
+   * });
+   * ```
+   */
+  async transactAllSettled<Input, Value>(
+    inputs: Iterable<Input>,
+    body: (tx: Transaction, input: Input) => Promise<Value> | Value,
+    options: TransactAllOptions<Input>,
+  ): Promise<PromiseSettledResult<Committed<Value>>[]> {
+    checkGroup(inputs, body, options);
+    const all = [...inputs];
+    const termsOf = (input: Input) => {
+      const key = options.key(input);
+      checkLength('key', key, KEY_LENGTH_MAX);
+      checkName(key);
+      const fingerprint = fingerprintOf(options.fingerprint?.(input));
+      return { body: (tx: Transaction) => body(tx, input), key, fingerprint };
     };
-    try {
-      signal?.throwIfAborted();
-      return await this.#runtime.call(TRANSACT, { timeoutMs, signal: caller.signal }, commit);
-    } finally {
-      caller.dispose();
-    }
+    return this.#call(options, (parts, callback) =>
+      new GroupCommit<Value>(parts, callback).run(all, termsOf),
+    );
   }
 
   /**
@@ -219,4 +264,57 @@ export class Transactions {
   settled(): Promise<void> {
     return Promise.resolve();
   }
+
+  async #call<Result>(
+    options: Pick<TransactOptions, 'maxAttempts' | 'timeoutMs' | 'signal' | 'onRetry'>,
+    run: (parts: CallParts, callback: Callback<unknown>) => Promise<Result>,
+  ): Promise<Result> {
+    const { signal, timeoutMs, onRetry, maxAttempts = DEFAULT_MAX_ATTEMPTS } = options;
+    checkNumber('maxAttempts', maxAttempts, 1, 10_000, true);
+    const releases = new Releases();
+    const caller = releases.follow(signal);
+    const own = { runtime: this.#runtime, tables: this.#tables, fences: this.#fences };
+    const commit = (call: Call) => {
+      const parts = { ...own, releases, onRetry, maxAttempts, call };
+      return Callback.nest((callback) => run(parts, callback), { isTransaction: true });
+    };
+    try {
+      signal?.throwIfAborted();
+      return await this.#runtime.call(TRANSACT, { timeoutMs, signal: caller.signal }, commit);
+    } finally {
+      caller.dispose();
+    }
+  }
+}
+
+function fingerprintOf(payload: unknown): string | undefined {
+  return payload === undefined ? undefined : digestOf(payload);
+}
+
+/** @throws `invalid-argument` */
+function checkGroup<Input>(
+  inputs: Iterable<Input>,
+  body: unknown,
+  options: TransactAllOptions<Input>,
+): void {
+  if (typeof inputs !== 'object' || typeof inputs?.[Symbol.iterator] !== 'function') {
+    throw new InvalidArgumentError('inputs', 'an array, or another iterable', inputs);
+  }
+  if (typeof body !== 'function')
+    throw new InvalidArgumentError('body', 'a function of `tx` and an input', body);
+  if (typeof options?.key !== 'function') {
+    throw new InvalidArgumentError(
+      'key',
+      'a function that returns the key of an input',
+      options?.key,
+    );
+  }
+  checkWait(options, 'key', 'fingerprint', 'maxAttempts');
+  const { fingerprint } = options;
+  if (fingerprint === undefined || typeof fingerprint === 'function') return;
+  throw new InvalidArgumentError(
+    'fingerprint',
+    'a function that returns the payload of an input',
+    fingerprint,
+  );
 }

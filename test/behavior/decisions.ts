@@ -26,4 +26,10 @@ export const DECISIONS: readonly Decision[] = [
     rows: 50,
     upgrade: "A lock's `isHeld` and a rate limit's `refund` are new",
   },
+  {
+    calls: /^Transactions\.transactAllSettled$/,
+    situations: /./,
+    rows: 25,
+    upgrade: 'and so is `transactAllSettled`',
+  },
 ];

@@ -8,6 +8,7 @@ import { ELECTION_MUTANTS } from './mutants/election.ts';
 import { EXPORT_MUTANTS } from './mutants/exports.ts';
 import { FENCING_MUTANTS } from './mutants/fencing.ts';
 import { GROUP_MUTANTS } from './mutants/group.ts';
+import { GROUP_COMMIT_MUTANTS } from './mutants/group-commit.ts';
 import { HOLD_MUTANTS } from './mutants/hold.ts';
 import { LAMBDA_MUTANTS } from './mutants/lambda.ts';
 import { LOAD_MUTANTS } from './mutants/load.ts';
@@ -52,6 +53,7 @@ export const MUTANTS = [
   ...CONFIG_MUTANTS,
   ...CONTRACT_MUTANTS,
   ...TRANSACTION_MUTANTS,
+  ...GROUP_COMMIT_MUTANTS,
   ...ONCE_MUTANTS,
   ...SHARING_MUTANTS,
   ...LOAD_MUTANTS,

@@ -3,7 +3,7 @@ import type { Transaction } from '../../../lib/transaction/index.ts';
 import { rateLimit } from '../../../test/simulation/simulator/releases.ts';
 import { DATA } from '../world.ts';
 import { add, advance, batchedByHand, byHand, check, create } from './by-hand.ts';
-import { type Body, keyed } from './by-library.ts';
+import { type Body, collected, grouped, keyed } from './by-library.ts';
 import { HOT, NEXT, PAYERS, SHARDS, type Way } from './shop.ts';
 
 export interface Pattern<Name extends string = string> {
@@ -54,6 +54,8 @@ export const stock = {
   orders: 'by id',
   ways: {
     transact: keyed(sell),
+    add: keyed(withOrder((tx) => tx.update(DATA, { id: HOT }, { add: { n: -1 } }))),
+    'group commit': grouped(sell),
     'tx.add': keyed(withOrder((tx) => takeByExpression(tx, HOT))),
     // Leaves out the search for the last units.
     shards: keyed(
@@ -76,6 +78,7 @@ export const order = {
   orders: 'by number',
   ways: {
     transact: keyed(placeOrder),
+    'group commit': collected(placeOrder),
     'by hand': byHand(
       (_, number) => [advance(NEXT, number), add(HOT, -1), create(`order/${number}`)],
       NEXT,
@@ -84,6 +87,22 @@ export const order = {
 } satisfies Pattern;
 
 /** Every buyer wants another seat. The hand-written way has no rate limit. */
+export const seat = {
+  change: 0,
+  orders: 'by id',
+  ways: {
+    transact: withRateLimit(
+      keyed(async (tx, id) => {
+        if (await tx.get(DATA, { id: `seat/${id}` })) throw new Error('the seat is sold');
+        tx.put(DATA, { id: `seat/${id}`, order: id });
+        tx.put(DATA, { id: `order/${id}`, seat: id });
+      }),
+    ),
+    'by hand': byHand((id) => [create(`seat/${id}`), create(`order/${id}`)]),
+  },
+} satisfies Pattern;
+
+/** The same with order numbers. */
 export const numberedSeat = {
   change: 0,
   orders: 'by number',
@@ -148,6 +167,7 @@ export const total = {
   orders: 'none',
   ways: {
     transact: keyed((tx) => readAndSet(tx, HOT, 1)),
+    'group commit': grouped((tx) => tx.update(DATA, { id: HOT }, { add: { n: 1 } })),
     'by hand': byHand(() => [add(HOT, 1)]),
     'batched by hand': batchedByHand(1, () => []),
   },

@@ -7,6 +7,7 @@ import {
   type Pattern,
   price,
   puts,
+  seat,
   stock,
   total,
   transfer,
@@ -25,6 +26,8 @@ export const TRANSACTION_SECTIONS: readonly Section[] = [
   section('stock', 'Each sale lowers one stock', stock, [
     [BOTH, { rate: 20, seconds: 10 }],
     [[...BOTH, 'tx.add', 'shards'], BUSY],
+    // Nine tenths of what the hand-written code serves.
+    [['add'], BUSY, { served: 64 }],
   ]),
   section('order', 'Each order lowers one stock, and takes a number without gaps', order, [
     [BOTH, { rate: 20, seconds: 20 }],
@@ -33,6 +36,16 @@ export const TRANSACTION_SECTIONS: readonly Section[] = [
     [BOTH, { rate: 20, burst: 100, seconds: 40 }, { backlog: 20, errors: 0 }],
     [BOTH, { burst: 300, seconds: 1 }, { commits: 20, errors: 0 }],
     [['transact'], { rate: 200, seconds: 3, services: 1 }],
+    [['group commit'], { rate: 200, seconds: 4, services: 1 }, { p99: 200, errors: 0 }],
+    [
+      ['group commit'],
+      { rate: 200, seconds: 4, services: 1, declined: 0.3 },
+      { p99: 200, errors: 0 },
+    ],
+    [['group commit'], { rate: 200, seconds: 4, services: 2 }],
+  ]),
+  section('seat', 'Different seats, with ids that do not conflict', seat, [
+    [BOTH, { burst: 1_000, seconds: 1 }, { longest: 2_000, errors: 0 }],
   ]),
   section('numbered-seat', 'Different seats, with numbers without gaps', numberedSeat, [
     [BOTH, { rate: 50, seconds: 5 }],
@@ -45,12 +58,14 @@ export const TRANSACTION_SECTIONS: readonly Section[] = [
     [BOTH, { ...BUSY, services: 1 }],
   ]),
   section('stream', 'Each record of a stream raises one total', total, [
-    [[...BOTH, 'batched by hand'], { ...BUSY, records: 10 }],
+    [[...BOTH, 'group commit', 'batched by hand'], { ...BUSY, records: 10 }],
   ]),
   section('puts', '25 puts that share nothing', puts, [[BOTH, { rate: 100, seconds: 2 }]]),
   section('queue', "A queue's consumer lowers one stock for each record", stock, [
     [['transact', 'batched by hand'], { clients: 1, seconds: 4, records: 10 }],
     [['transact', 'batched by hand'], { clients: 1, seconds: 4, records: 100 }],
+    [['group commit'], { clients: 1, seconds: 2, records: 10 }, { served: 230, price: 3.5 }],
+    [['group commit'], { clients: 1, seconds: 2, records: 100 }, { served: 580, price: 3.5 }],
   ]),
 ];
 

@@ -7,7 +7,7 @@ import { host } from '../../util/host.ts';
 import { errorOf } from '../failure.ts';
 import type { RequestObserver } from '../request-observer.ts';
 import { Attempt, type Exchange } from './attempt.ts';
-import type { DynamoClient } from './client.ts';
+import { type DynamoClient, type MarshallOptions, marshallOptionsOf } from './client.ts';
 import { EnvironmentSender } from './environment.ts';
 import { failureOfRead, isCancelled, outcomeOfError } from './errors.ts';
 import type { Request, RequestMessage, Sender } from './request.ts';
@@ -81,6 +81,11 @@ export class DynamoConnection {
   /** True if the client has made up every response so far, without sending a request. */
   get isMocked(): boolean {
     return this.#responses > 0 && this.#mockedResponses === this.#responses;
+  }
+
+  /** Those of the user's document client, if that was given. */
+  get marshallOptions(): MarshallOptions | undefined {
+    return marshallOptionsOf(this.#client);
   }
 
   /** Returns the SDK's client with its retries, for requests that are safe to repeat. */

@@ -281,6 +281,15 @@ const TRANSACTIONS: Subjects = {
     (it, options) => it.transact(increment, options),
     SETTLING,
   ),
+  'Transactions.transactAllSettled': on(
+    transactions,
+    (it, options, number) =>
+      it.transactAllSettled([1, 2], increment, {
+        ...options,
+        key: (input) => `${number}/${input}`,
+      }),
+    SETTLING,
+  ),
   'Transactions.read': on(transactions, (it, options) => it.read([['items', KEY]], options), TIMED),
   'Transactions.outcome': on(transactions, (it, options) => it.outcome('key', options), TIMED),
   'Transaction.get': step((tx) => tx.get('items', KEY)),

@@ -82,9 +82,16 @@ const onItem = (id: string, n: number, note: unknown): Record<string, Omit<Step,
     },
     run: (tx) => tx.update('items', { id }, { remove: ['note'] }),
   },
+  count: {
+    expect: (draft) => {
+      const item = read(draft, id);
+      write(draft, id, { ...item, id, n: Number(item?.n ?? 0) + n });
+    },
+    run: (tx) => tx.update('items', { id }, { add: { n } }),
+  },
   unknownChange: {
     expect: () => fail('invalid-argument'),
-    run: (tx) => tx.update('items', { id }, { set: { note }, add: { n } } as never),
+    run: (tx) => tx.update('items', { id }, { set: { note }, increment: { n } } as never),
   },
   delete: {
     expect: (draft) => write(draft, id, undefined),

@@ -26,6 +26,14 @@ interface Call {
   readonly rival: readonly Step[] | undefined;
 }
 
+/** An input of a group commit. */
+interface Input {
+  readonly steps: readonly Step[];
+  readonly key: number;
+  readonly fingerprint: number;
+  readonly throws: boolean;
+}
+
 /** The function catches the error of each step, so that the next one follows it anyway. */
 async function outcomesOf(all: readonly Step[], take: (step: Step) => unknown) {
   const outcomes: unknown[] = [];
@@ -121,6 +129,42 @@ class Fleet {
     return { ending, released };
   }
 
+  /** Returns how each input has ended, and the inputs whose `onCommit` ran. */
+  async transactAll(inputs: readonly Input[], way: 'group' | 'loop') {
+    const { holdfast, shop, ...resources } = this.#open(0);
+    const name = `r${this.#count++}`;
+    const permits = this.#library.semaphore(holdfast, name, { permits: 2 });
+    const holds = await Promise.all(
+      [holdfast.lock(name), permits, permits].map((each) => each.acquire()),
+    );
+    const announced: number[] = [];
+    const body = async (tx: Transaction, input: Input) => {
+      tx.onCommit(() => announced.push(inputs.indexOf(input)));
+      const outcomes = await outcomesOf(input.steps, (step) =>
+        step.run(tx, { ...resources, holds }),
+      );
+      if (input.throws) throw new Error(JSON.stringify(outcomes, ['id', 'n', 'note']));
+      return outcomes;
+    };
+    const key = (input: Input) => `key-${input.key}`;
+    const fingerprint = (input: Input) => input.fingerprint;
+    const results =
+      way === 'group' ? await shop.transactAllSettled(inputs, body, { key, fingerprint }) : [];
+    for (const input of way === 'loop' ? inputs : []) {
+      const options = { key: key(input), fingerprint: fingerprint(input) };
+      results.push(
+        ...(await Promise.allSettled([shop.transact((tx) => body(tx, input), options)])),
+      );
+    }
+    const endings = results.map((each) =>
+      each.status === 'fulfilled'
+        ? [each.value.value, each.value.isReplay]
+        : (each.reason.code ?? each.reason.message),
+    );
+    const released = holds.map(({ signal }) => signal.aborted);
+    return { endings, announced, released, data: await this.read() };
+  }
+
   /** Reads everything in a process that has written nothing. */
   async read(): Promise<Data> {
     const { shop, numbers, users, limits } = this.#open(2);
@@ -193,3 +237,34 @@ test.each(['transaction-drops-a-condition', 'transaction-releases-one-permit'] a
     expect(errorInstance).toMatchObject({ name: 'AssertionError' });
   },
 );
+
+function groupProperty(library: Library) {
+  const input = fc.record<Input>({
+    steps: steps.map((all) => all.slice(0, 3)),
+    key: fc.nat(30),
+    fingerprint: fc.constantFrom(1, 1, 2),
+    throws: fc.constantFrom(false, false, false, true),
+  });
+  const inputs = fc.array(input, { maxLength: 10, size: 'max' });
+  return fc.asyncProperty(inputs, inputs, async (...calls) => {
+    const [grouped, looped] = [new Fleet(library), new Fleet(library)];
+    for (const all of calls) {
+      const expected = await looped.stage.run(looped.transactAll(all, 'loop'));
+      expect(await grouped.stage.run(grouped.transactAll(all, 'group'))).toEqual(expected);
+    }
+  });
+}
+
+test('a group commit does what a loop of transactions does', async () => {
+  await fc.assert(groupProperty(await loadLibrary()), { ...RUNS, numRuns: 30 });
+});
+
+test.each([
+  'batch-keeps-writes-of-an-error',
+  'batch-shares-rows',
+  'batch-reports-a-clash',
+] as const)('the loop of transactions finds the bug %s', async (mutant) => {
+  const options = { ...RUNS, endOnFailure: true };
+  const { errorInstance } = await fc.check(groupProperty(await loadLibrary(mutant)), options);
+  expect(errorInstance).toMatchObject({ name: 'AssertionError' });
+});

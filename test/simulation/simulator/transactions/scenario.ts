@@ -10,6 +10,7 @@ import type { Delays } from './faults.ts';
 import { Lists, type ListsOptions } from './lists.ts';
 import { Orders } from './orders.ts';
 import type { Client } from './process.ts';
+import { Sales } from './sales.ts';
 
 export const CLIENT_NAMES = Array.from({ length: 5 }, (_, index) => `client-${index + 1}`);
 
@@ -39,6 +40,7 @@ export class Scenario {
   readonly #accounts = new Accounts();
   readonly #orders = new Orders();
   readonly #albums = new Albums();
+  readonly #sales = new Sales();
   readonly #steps = new Map<object, number>();
   #restsUntilMs = 0;
 
@@ -54,7 +56,14 @@ export class Scenario {
   /** Runs one random piece of work. Throws only errors that faults don't explain. */
   async step(client: Client): Promise<void> {
     await this.#rest(client.clock, client.random, 20);
-    const works = [this.#lists, this.#lists, this.#accounts, this.#orders, this.#albums];
+    const works = [
+      this.#lists,
+      this.#lists,
+      this.#accounts,
+      this.#orders,
+      this.#albums,
+      this.#sales,
+    ];
     const work = client.random.pick(works);
     this.#steps.set(work, (this.#steps.get(work) ?? 0) + 1);
     try {
@@ -81,6 +90,7 @@ export class Scenario {
       accounts: this.#accounts,
       orders: this.#orders,
       albums: this.#albums,
+      sales: this.#sales,
     };
     const results: CheckResult[] = [];
     for (const [name, work] of Object.entries(works)) {

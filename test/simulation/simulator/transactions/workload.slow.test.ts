@@ -17,6 +17,8 @@ const FOUND: readonly MutantName[] = [
   'transaction-reads-not-validated',
   'transaction-values-not-compared',
   'transaction-erases-fence',
+  'batch-has-one-marker',
+  'batch-keeps-writes-of-an-error',
 ];
 
 describe('runs with random faults', { timeout: 120_000 }, () => {

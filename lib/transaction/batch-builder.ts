@@ -1,0 +1,116 @@
+import type { Callback } from '../scope/callback.ts';
+import type { ItemAddress } from '../table/engine.ts';
+import { isOutage } from '../table/failure.ts';
+import { Batch } from './batch.ts';
+import { Draft, type ReadItem } from './draft.ts';
+import { nameOf } from './errors.ts';
+import type { CallParts, Intent, Run } from './intent.ts';
+import { readItem } from './requests.ts';
+
+/** Slow functions get smaller commits, or a timeout or one conflict would cost all their work. */
+const RUNNING_MAX_MS = 250;
+/** For each run in the batch, this many further inputs may be read ahead. */
+const READ_AHEAD = 8;
+
+/** An input of a group commit that has no result yet. */
+export interface Candidate<Value> {
+  readonly intent: Intent<Value>;
+  /** True once it is known to need a commit of its own. */
+  isAlone: boolean;
+  /** What its last run has read. */
+  reads?: readonly ItemAddress[];
+}
+
+/** Runs the functions of one attempt at a group commit in turn, until its batch is full. */
+export class BatchBuilder<Value> {
+  readonly #parts: CallParts;
+  readonly #callback: Callback<unknown>;
+  readonly #batch: Batch<Value>;
+  readonly #reads = new Map<string, ReturnType<ReadItem>>();
+
+  constructor(parts: CallParts, callback: Callback<unknown>) {
+    this.#parts = parts;
+    this.#callback = callback;
+    this.#batch = new Batch(parts);
+  }
+
+  /** Returns a batch of the first candidates. It is empty if the very first must be alone. */
+  async build(candidates: readonly Candidate<Value>[]): Promise<Batch<Value>> {
+    const { clock } = this.#parts.runtime.client;
+    const batch = this.#batch;
+    const byKey = new Map<string | undefined, Run>();
+    let runningMs = 0;
+    for (const [index, candidate] of candidates.entries()) {
+      const { intent } = candidate;
+      const twin = byKey.get(intent.key);
+      // A key that comes twice is a replay. After an error, it runs again in the next commit.
+      if (twin?.kind === 'returned') continue;
+      if (twin !== undefined || candidate.isAlone) break;
+      const [startMs, readsBefore, roomBefore] = [
+        clock.monotonicMs(),
+        this.#reads.size,
+        batch.room,
+      ];
+      const { run, draft } = await this.#run(candidate);
+      const admission = draft.hasClash ? 'alone' : batch.add(intent, run);
+      candidate.isAlone = admission === 'alone';
+      if (admission !== 'added') break;
+      byKey.set(intent.key, run);
+      // The first run also reads and adds the items that all have in common.
+      if (batch.runs.size === 1) continue;
+      runningMs += clock.monotonicMs() - startMs;
+      const fitting = Math.floor(batch.room / (roomBefore - batch.room));
+      if (fitting === 0 || runningMs > RUNNING_MAX_MS) break;
+      if (this.#reads.size === readsBefore) continue;
+      const count = Math.min(fitting, READ_AHEAD * batch.runs.size);
+      await this.#readAhead(candidates.slice(index + 1, index + 1 + count), byKey.keys());
+    }
+    return batch;
+  }
+
+  /**
+   * Inputs that read items of their own would take a round trip each. So their functions first run
+   * side by side, only to fetch those items.
+   */
+  async #readAhead(
+    candidates: readonly Candidate<Value>[],
+    usedKeys: Iterable<string | undefined>,
+  ): Promise<void> {
+    const keys = new Set(usedKeys);
+    const fetches = candidates.flatMap<Promise<unknown>>((candidate) => {
+      if (candidate.isAlone || keys.has(candidate.intent.key)) return [];
+      keys.add(candidate.intent.key);
+      return candidate.reads?.map((address) => this.#read(address)) ?? this.#run(candidate);
+    });
+    // A failure is reported by the run that counts.
+    await Promise.allSettled(fetches);
+  }
+
+  /** @throws the signal's reason, or the error of an outage */
+  async #run(candidate: Candidate<Value>): Promise<{ run: Run; draft: Draft }> {
+    const { signal } = this.#parts.call;
+    const { intent } = candidate;
+    signal.throwIfAborted();
+    const reads: ItemAddress[] = [];
+    candidate.reads = reads;
+    const read: ReadItem = (address) => {
+      reads.push(address);
+      return this.#read(address);
+    };
+    const draft = new Draft(read, this.#batch.rows);
+    const run = await intent.run(draft);
+    // A function that outlives the call relies on the locks around it.
+    if (intent.running !== undefined) this.#callback.extendUntil(intent.running);
+    signal.throwIfAborted();
+    if (run.kind === 'threw' && isOutage(run.error)) throw run.error;
+    return { run, draft };
+  }
+
+  #read(address: ItemAddress): ReturnType<ReadItem> {
+    const { runtime, call } = this.#parts;
+    const name = nameOf(address);
+    const read = this.#reads.get(name) ?? readItem(runtime, address, call.signal);
+    this.#reads.set(name, read);
+    return read;
+  }
+}

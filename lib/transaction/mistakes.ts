@@ -1,0 +1,92 @@
+/** Writes that DynamoDB would accept, although they don't do what the program means. */
+import type { Attribute, Attributes } from '../table/attribute.ts';
+import { ExactNumber, exactNumber } from '../table/codec.ts';
+import type { Statement } from '../table/engine.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
+import { warn } from '../util/warn.ts';
+import { needsRead } from './item.ts';
+import { type ItemRow, type Update, writtenBy } from './rows.ts';
+
+/** Only what `+` makes of two numbers. A text such as `${balance} EUR` is meant to be one. */
+const JOINED_NUMBERS = /^[-+.\de]+$/;
+const ASSIGNMENT = /([#\w.[\]]+)\s*=\s*(:\w+)/g;
+const PATH = /^([^.[]+)(\.|\[\d+\])/;
+
+/** Notices `balance + 5` with an {@link ExactNumber}, which JavaScript joins to a text. */
+export class ShownNumbers {
+  /** Each item as the function has last seen it. */
+  readonly #items = new Map<ItemRow, Attributes | undefined>();
+
+  note(row: ItemRow, item: Attributes | undefined): void {
+    this.#items.set(row, item);
+  }
+
+  /** @throws `invalid-argument` if such a text replaces a number */
+  check(row: ItemRow, written: Partial<Attributes>): void {
+    const item = this.#items.get(row);
+    if (item === undefined) return;
+    for (const [name, value] of Object.entries(written)) this.#check(name, item[name], value);
+  }
+
+  /** The same for a statement of `tx.add`. */
+  checkStatement(row: ItemRow, statement: Statement): void {
+    if (statement.kind === 'put') this.check(row, statement.item);
+    const item = this.#items.get(row);
+    if (statement.kind !== 'update' || item === undefined) return;
+    for (const [, target = '', placeholder = ''] of statement.update.matchAll(ASSIGNMENT)) {
+      const path = Array.from(
+        target.matchAll(/[#\w]+/g),
+        ([part]) => statement.names?.[part] ?? part,
+      );
+      const before = path.reduce<Attribute | undefined>((outer, name) => membersOf(outer)[name], {
+        M: item,
+      });
+      this.#check(path.join('.'), before, statement.values?.[placeholder]);
+    }
+  }
+
+  #check(path: string, before: Attribute | undefined, after: Attribute | undefined): void {
+    if (before === undefined || after === undefined) return;
+    const earlier = membersOf(before);
+    for (const [name, member] of Object.entries(membersOf(after)))
+      this.#check(`${path}.${name}`, earlier[name], member);
+    if (!('N' in before && 'S' in after && JOINED_NUMBERS.test(after.S))) return;
+    const exact = [...this.#items.values()].flatMap((item) => exactNumbersIn({ M: item ?? {} }));
+    if (exact.includes(after.S) || !exact.some((text) => after.S.includes(text))) return;
+    const expected =
+      'a number (a read has returned an ExactNumber, which `+` joins to a text: count with the ' +
+      '`add` of tx.update(), or convert it with Number())';
+    throw new InvalidArgumentError(path, expected, after.S);
+  }
+}
+
+function membersOf(attribute: Attribute | undefined): Partial<Attributes> {
+  if (attribute === undefined) return {};
+  if ('L' in attribute) return Object.fromEntries(attribute.L.entries());
+  return 'M' in attribute ? attribute.M : {};
+}
+
+function exactNumbersIn(attribute: Attribute | undefined): string[] {
+  if (attribute === undefined || !('N' in attribute))
+    return Object.values(membersOf(attribute)).flatMap(exactNumbersIn);
+  return exactNumber(attribute.N) instanceof ExactNumber ? [attribute.N] : [];
+}
+
+/** Names of an update that look like `address.city` or `lines[0]`. */
+export function pathsOf({ attributes, increments }: Update): string[] {
+  return [...Object.keys(attributes), ...increments.keys()].filter((name) => PATH.test(name));
+}
+
+/** Warns of such a name, unless the item is known to have no map or list that it could mean. */
+export function warnOfPath(row: ItemRow, name: string): void {
+  const { address, seen, change } = row;
+  const [, outer = '', separator] = PATH.exec(name) ?? [];
+  const item = { ...(needsRead(change) && seen?.item), ...writtenBy(row) };
+  const isKnown = seen !== undefined || !needsRead(change);
+  if (isKnown && !((separator === '.' ? 'M' : 'L') in (item[outer] ?? {}))) return;
+  // Without the name, which may be an email address, and differ in each call.
+  const message =
+    `tx.update() on '${address.table}': a name such as 'address.city' is one top-level attribute, ` +
+    'not a path. To change a nested field, get() the item and set the whole map, or use tx.add()';
+  warn('HOLDFAST_DOTTED_NAME', message);
+}

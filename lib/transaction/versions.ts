@@ -1,0 +1,51 @@
+/** What a write with the user's own expressions does to the version of its item. */
+import { type FenceableInput, versionRemovers, withAction } from '../hold/fence.ts';
+import type { Statement } from '../table/engine.ts';
+import { VERSION, VERSION_LENGTH } from '../table/schema.ts';
+import { fieldsOf, isPlainObject } from '../table/value.ts';
+
+const VERSION_NAME = '#holdfastVersion';
+const VERSION_VALUE = ':holdfastVersion';
+
+/**
+ * Makes a write remove the item's version, so that transactions that have read the item notice it.
+ * A new version wouldn't do, because a late copy of the write could bring it back. Leaves a version
+ * alone that the caller maintains.
+ */
+export function removeVersion<Input extends FenceableInput>(input: Input): Input {
+  const { Item, UpdateExpression: update, ExpressionAttributeNames: names = {} } = input;
+  if (Item !== undefined) {
+    const { [VERSION]: version, ...rest } = fieldsOf('Item', Item);
+    const text = isPlainObject(version) ? version.S : version;
+    const isCopied = typeof text === 'string' && text.length === VERSION_LENGTH;
+    return isCopied ? { ...input, Item: rest } : input;
+  }
+  if (update === undefined || mentionsVersion(update, names)) return input;
+  return {
+    ...input,
+    UpdateExpression: withAction(update, 'REMOVE', VERSION_NAME),
+    ExpressionAttributeNames: { ...names, [VERSION_NAME]: VERSION },
+  };
+}
+
+/**
+ * Makes an update of `tx.add` set the item's version, or without one remove it. No late copy can
+ * bring this version back, because the commit has a marker.
+ */
+export function withVersion(statement: Statement, version: string | undefined): Statement {
+  if (statement.kind !== 'update' || !versionRemovers.has(statement.table)) return statement;
+  const { update, names = {}, values } = statement;
+  if (mentionsVersion(update, names)) return statement;
+  const named = { ...statement, names: { ...names, [VERSION_NAME]: VERSION } };
+  if (version === undefined)
+    return { ...named, update: withAction(update, 'REMOVE', VERSION_NAME) };
+  return {
+    ...named,
+    update: withAction(update, 'SET', `${VERSION_NAME} = ${VERSION_VALUE}`),
+    values: { ...values, [VERSION_VALUE]: { S: version } },
+  };
+}
+
+function mentionsVersion(update: string, names: Readonly<Record<string, string>>): boolean {
+  return update.split(/[^#:\w.]/).some((word) => (names[word] ?? word) === VERSION);
+}

@@ -1,0 +1,118 @@
+import { expect, test } from 'vitest';
+import { type Changes, ExactNumber, type Transaction } from '../../../lib/transaction/index.ts';
+import { keyOf, TransactionStage } from '../../support/transactions.ts';
+
+const KEY = { id: 'a' };
+
+test('add counts exactly from 0, without a read', async () => {
+  const stage = new TransactionStage();
+  for (const value of [0.1, 0.2, 10n ** 20n, new ExactNumber('1e-10'), undefined]) {
+    await stage.client().transact((tx) => tx.update('items', KEY, { add: { value } }));
+  }
+  expect(stage.storedValue('a')).toBe('100000000000000000000.3000000001');
+  expect(stage.capacity.bill().readUnits).toBe(0);
+});
+
+test.each<[Changes[], number | undefined]>([
+  [[{ add: { value: 0.1 } }, { add: { value: 0.2 } }], 5.3],
+  [[{ add: { value: 1e-7 } }], 5.0000001],
+  [[{ set: { value: 1 }, add: { value: 2 } }], 3],
+  [[{ add: { value: 2 } }, { set: { value: 1 } }], 1],
+  [[{ remove: ['value'] }, { add: { value: 2 } }], 2],
+  [[{ remove: ['value'], add: { value: 2 } }], undefined],
+])('%j turns 5 into %s, for a later get and in the table', async (updates, expected) => {
+  const stage = new TransactionStage();
+  stage.write({ ...keyOf('a'), value: { N: '5' } });
+  const { value } = await stage.client().transact((tx) => {
+    for (const changes of updates) tx.update('items', KEY, changes);
+    return tx.get('items', KEY);
+  });
+  expect([value?.value, stage.storedValue('a')]).toEqual([expected, expected?.toString()]);
+});
+
+test.each([
+  { value: '1' },
+  { value: Number.NaN },
+  { value: new Set([1]) },
+  { id: 1 },
+  { _v: 1 },
+  { text: 1 },
+  5,
+])('add refuses %o', async (add) => {
+  const stage = new TransactionStage();
+  stage.write({ ...keyOf('a'), text: { S: 'text' } });
+  const call = stage.client().transact((tx) => tx.update('items', KEY, { add } as never));
+  await expect(call).rejects.toMatchObject({ code: 'invalid-argument' });
+});
+
+function setByExpression(tx: Transaction, value: unknown) {
+  const expressions = {
+    UpdateExpression: 'SET #v = :v',
+    ExpressionAttributeNames: { '#v': 'value' },
+    ExpressionAttributeValues: { ':v': value },
+  };
+  tx.add({ Update: { TableName: 'items', Key: KEY, ...expressions } });
+}
+
+const LONG = '103.3000000000000003';
+type Account = { value: number; nested: { list: [number] } };
+
+function writeAfterRead(write: (tx: Transaction, account: Account) => void) {
+  const stage = new TransactionStage();
+  stage.write({
+    ...keyOf('a'),
+    value: { N: LONG },
+    plain: { N: '1' },
+    nested: { M: { list: { L: [{ N: LONG }] } } },
+  });
+  return stage.client().transact(async (tx) => write(tx, (await tx.get('items', KEY)) as Account));
+}
+
+test.each<[string, (tx: Transaction, account: Account) => void]>([
+  ['value', (tx, { value }) => tx.update('items', KEY, { set: { value: value + 5 } })],
+  ['value', (tx, { value }) => tx.put('items', { ...KEY, value: -0.5 + value })],
+  ['value', (tx, { value }) => setByExpression(tx, value + 5)],
+  ['plain', (tx, { value }) => tx.update('items', KEY, { set: { plain: 1 + value } })],
+  [
+    'nested.list.0',
+    (tx, { nested }) => tx.put('items', { ...KEY, nested: { list: [nested.list[0] + 5] } }),
+  ],
+])('a sum that has become text is refused in %s (%#)', async (argument, write) => {
+  await expect(writeAfterRead(write)).rejects.toMatchObject({
+    argument,
+    message: expect.stringContaining('Number()'),
+  });
+});
+
+test.each([{ value: LONG }, { value: `${LONG} EUR` }, { sortKey: `000${LONG}` }])(
+  'an exact number may become the text %j',
+  async (set) => {
+    await expect(writeAfterRead((tx) => tx.update('items', KEY, { set }))).resolves.toBeDefined();
+  },
+);
+
+test('an added update keeps a version on an item that it has read', async () => {
+  const stage = new TransactionStage();
+  const shop = stage.client();
+  await shop.transact((tx) => tx.put('items', KEY));
+  stage.capacity.reset();
+  for (const value of [1, 2])
+    await shop.transact((tx) => tx.get('items', KEY).then(() => setByExpression(tx, value)));
+  expect(stage.capacity.bill().writeUnits).toBe(8);
+});
+
+test.each(['read', 'unread', 'missing', 'compared before'])(
+  'an added update gives no version to an item that is %s',
+  async (state) => {
+    const stage = new TransactionStage();
+    const shop = stage.client();
+    if (state !== 'missing') stage.write(keyOf('a'));
+    if (state === 'compared before')
+      await shop.transact((tx) => tx.get('items', KEY), { key: 'k' });
+    await shop.transact(async (tx) => {
+      if (state !== 'unread') await tx.get('items', KEY);
+      setByExpression(tx, 1);
+    });
+    expect(stage.tables.itemsOf('items')).toEqual([{ ...keyOf('a'), value: { N: '1' } }]);
+  },
+);

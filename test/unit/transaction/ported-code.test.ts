@@ -1,0 +1,85 @@
+/** Code that was written for the SDK's document client, and is moved into a transaction. */
+import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { DynamoDBDocument, NumberValue } from '@aws-sdk/lib-dynamodb';
+import { afterEach, expect, test, vi } from 'vitest';
+import { Holdfast } from '../../../lib/index.ts';
+import { MemoryEngine } from '../../../lib/testing/index.ts';
+import { type Transaction, transactions } from '../../../lib/transaction/index.ts';
+import { Stage } from '../../support/stage.ts';
+import { TransactionStage } from '../../support/transactions.ts';
+
+afterEach(() => vi.restoreAllMocks());
+
+class Address {
+  city = 'Oslo';
+  format = () => this.city;
+}
+
+/** The client only has the options: the engine serves the transaction. */
+async function store(value: unknown, marshallOptions = {}) {
+  const plain = new DynamoDBClient({ region: 'local', endpoint: 'http://127.0.0.1:1' });
+  const client = DynamoDBDocument.from(plain, { marshallOptions });
+  const tables = { items: ['id'] } as const;
+  const engine = new MemoryEngine({ tables: { ...tables, markers: ['pk', 'sk'] } });
+  const shop = transactions(new Holdfast({ table: 'markers', client }), { tables, engine });
+  await shop.transact((tx) => tx.add({ Put: { TableName: 'items', Item: { id: 'a', value } } }));
+  return engine.tables.itemsOf('items')[0]?.value;
+}
+
+test.each([
+  [[new Address()], { L: [{ M: { city: { S: 'Oslo' } } }] }],
+  [new Map([['a', 1]]), { M: { a: { N: '1' } } }],
+  [new Set([NumberValue.from('1.5')]), { NS: ['1.5'] }],
+  [new Int8Array([-1]).buffer, { B: new Uint8Array([255]) }],
+  [Object('text'), { S: 'text' }],
+])('tx.add stores %o as the document client does', async (value, stored) => {
+  expect(await store(value)).toEqual(stored);
+});
+
+test.each([
+  ['removeUndefinedValues', [1, undefined], { L: [{ N: '1' }] }],
+  ['convertEmptyValues', new Set(), { NULL: true }],
+  ['allowImpreciseNumbers', 1e20, { N: `${10n ** 20n}` }],
+])('tx.add changes a value only with the option %s', async (option, value, stored) => {
+  expect(await store(value, { [option]: true })).toEqual(stored);
+  await expect(store(value)).rejects.toMatchObject({ code: 'invalid-argument' });
+});
+
+test('tx.add refuses a date, which the document client would store as an empty map', async () => {
+  await expect(store(new Date(0), { convertClassInstanceToMap: true })).rejects.toThrow('Date');
+});
+
+test("forEach's index is no callback of tx.add", async () => {
+  const Put = {
+    TableName: 'items',
+    Item: { id: 'a' },
+    ConditionExpression: 'attribute_exists(id)',
+  };
+  const call = new TransactionStage().client().transact((tx) => [{ Put }].forEach(tx.add, tx));
+  await expect(call).rejects.toMatchObject({ code: 'check-failed' });
+});
+
+test.each([
+  ['address.city', 'read', 1],
+  ['lines[0]', 'read', 1],
+  ['example.com', 'unread', 1],
+  ['example.com', 'read', 0],
+])('the name %s in an item that is %s causes %i warnings', async (name, state, warnings) => {
+  const emitted = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  // A process warns once for each table.
+  const table = `${state}-${name.slice(0, 5)}`;
+  const tables = { [table]: ['id'] };
+  const shop = transactions(
+    new Stage(undefined, tables).process('a', { latency: 'none' }).holdfast,
+    { tables },
+  );
+  const key = { id: 'a' };
+  await shop.transact((tx) => tx.put(table, { ...key, address: {}, lines: [] }));
+  const body = async (tx: Transaction) => {
+    tx.update(table, key, { set: { [name]: 1 } });
+    if (state === 'read') await tx.get(table, key);
+  };
+  await shop.transact(body).then(() => shop.transact(body));
+  expect(emitted).toHaveBeenCalledTimes(warnings);
+  expect((await shop.read([[table, key]]))[0]?.[name]).toBe(1);
+});
