@@ -73,6 +73,7 @@ async function installExample(): Promise<void> {
   const filter = (path: string) => !/node_modules|cdk\.out|package-lock/.test(path);
   cpSync('examples/serverless', example.folder, { recursive: true, filter });
   cpSync('test/stack/deploy/app', join(example.folder, 'app'), { recursive: true });
+  cpSync('tools/verify-aws/app/client.ts', join(example.folder, 'app/client.ts'));
   // Part of Lambda's runtime, like the example's other clients.
   const events = '@aws-sdk/client-eventbridge';
   await example.install(tarball, EVALUATOR, `${events}@${manifest.devDependencies[events]}`);

@@ -16,7 +16,8 @@ const coordination = new Holdfast(stack, 'Holdfast', {
 
 function createFunction(handler: string): NodejsFunction {
   const common = { runtime: Runtime.NODEJS_24_X, timeout: Duration.minutes(1) };
-  return new NodejsFunction(stack, handler, { entry: 'app/functions.ts', handler, ...common });
+  const entry = handler === 'client' ? 'app/client.ts' : 'app/functions.ts';
+  return new NodejsFunction(stack, handler, { entry, handler, ...common });
 }
 
 coordination.connect(createFunction('client'), { namespace: 'fleet' });

@@ -17,7 +17,8 @@ const service = new Stack(app, 'Service', { env: { region: 'us-east-1' } });
 
 function createFunction(handler: string): NodejsFunction {
   const common = { runtime: Runtime.NODEJS_24_X, timeout: Duration.minutes(1) };
-  return new NodejsFunction(service, handler, { entry: 'app/functions.ts', handler, ...common });
+  const entry = handler === 'client' ? 'app/client.ts' : 'app/functions.ts';
+  return new NodejsFunction(service, handler, { entry, handler, ...common });
 }
 
 const client = createFunction('client');
