@@ -8,7 +8,7 @@ import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts
 import type { FirstLock } from './app/holder.ts';
 import { ABANDONED, GUARDED, WATCHED } from './app/names.ts';
 import type { ProbeName } from './app/probe.ts';
-import { BUYERS, type Rush } from './app/rush.ts';
+import { BATCH_SIZE, BUYERS, type Rush } from './app/rush.ts';
 import { judgeColdLock, judgeSender } from './cold-start.ts';
 import type { Deployment } from './deployment.ts';
 import { checkFailureQueues, checkMetrics } from './monitoring.ts';
@@ -56,6 +56,7 @@ export const WAITING: Checks = {
 /** These run last, one at a time: they need a quiet table, or judge what the others have left. */
 export const AFTERWARDS: Checks = {
   Rush: checkRush,
+  'Group commit': checkGroupCommit,
   Reservation: checkReservation,
   Metrics: checkMetrics,
   'Failure queues': checkFailureQueues,
@@ -149,6 +150,11 @@ async function checkTimeout(deployment: Deployment): Promise<Finding> {
 async function checkRush(deployment: Deployment): Promise<Finding> {
   const rush = await deployment.invoke<Rush>('Probe', { rush: 'plain' });
   return holds(`${BUYERS} callers that read and write one item: ${describeRush(rush)}`);
+}
+
+async function checkGroupCommit(deployment: Deployment): Promise<Finding> {
+  const rush = await deployment.invoke<Rush>('Probe', { rush: 'grouped' });
+  return holds(`the same transactions in batches of ${BATCH_SIZE}: ${describeRush(rush)}`);
 }
 
 async function checkReservation(deployment: Deployment): Promise<Finding> {

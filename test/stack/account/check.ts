@@ -71,7 +71,7 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
     assert.deepEqual(titlesOf('FAILED'), []);
     // The manual lists these.
     assert.deepEqual(titlesOf('not shown'), ['Cold lock', 'Sender', 'Throttling']);
-    assert.equal(titlesOf('passed').length, 33);
+    assert.equal(titlesOf('passed').length, 34);
     assert.equal(code, 0);
     for (const denial of gateway.denied.splice(0)) assert.match(denial, /"other#/);
   },

@@ -8,6 +8,8 @@ export const BUYERS = 8;
 /** No order begins after either limit, which bounds the price too. */
 const LIMITS = { orders: 300, ms: 10_000 };
 const TIMEOUT_MS = 15_000;
+/** The largest batch of a FIFO queue. */
+export const BATCH_SIZE = 10;
 const READS = 11;
 
 export interface RushPlace {
@@ -43,6 +45,13 @@ export const RUSHES = {
     rush(place, 1, (shop, [key]) =>
       shop.transact(async (tx) => count(tx, place), { key, timeoutMs: TIMEOUT_MS }),
     ),
+  /** One writer commits a batch at a time, as the consumer of a queue does. */
+  grouped: (place: RushPlace): Promise<Rush> =>
+    rush({ ...place, instances: place.instances.slice(0, 1) }, BATCH_SIZE, async (shop, keys) => {
+      const options = { key: (key: string) => key, timeoutMs: TIMEOUT_MS };
+      const results = await shop.transactAllSettled(keys, (tx) => sell(tx, place), options);
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
+    }),
 };
 
 export type RushName = keyof typeof RUSHES;
