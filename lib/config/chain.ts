@@ -114,7 +114,7 @@ export class Chain {
     body: (call: DocumentCall) => Promise<Result>,
   ): Promise<Result> {
     return this.runtime.call({ kind, name: this.title }, options, (call) =>
-      body(new DocumentCall(this, call)),
+      body(new DocumentCall(this, call, kind)),
     );
   }
 

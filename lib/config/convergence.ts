@@ -44,7 +44,7 @@ export async function awaitConvergence(chain: Chain, options: ConvergedOptions):
   const { client } = chain.runtime;
   const wait = { timeoutMs: options.timeoutMs ?? 60_000, signal: options.signal };
   const call = chain.runtime.openCall({ kind: 'wait', name: chain.title }, wait);
-  const sender = new DocumentCall(chain, call);
+  const sender = new DocumentCall(chain, call, 'read');
   const persist = <Result>(read: () => Promise<Result>) => {
     const retries = deriveAbort(call.signal);
     const step = () =>

@@ -1,6 +1,7 @@
 import type { Runtime } from '../runtime/runtime.ts';
 import type { SharedCalls } from '../runtime/shared-calls.ts';
 import type { Call } from '../scope/call.ts';
+import type { CallKind } from '../scope/kinds.ts';
 import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS, type Responded, type RetryLoop } from '../table/retry-loop.ts';
@@ -20,10 +21,13 @@ export class DocumentCall {
   constructor(
     { runtime, title }: { readonly runtime: Runtime; readonly title: string },
     call: Call,
+    kind: CallKind,
   ) {
     this.#call = call;
     this.#title = title;
-    this.#table = runtime.retrying(title, { outageMaxMs: OUTAGE_MAX_MS.try, signal: call.signal });
+    // A reader decides by itself whether to sit out throttling, because it may have a value to use.
+    const policy = kind === 'read' ? { outageMaxMs: OUTAGE_MAX_MS.try } : {};
+    this.#table = runtime.retrying(title, { ...policy, signal: call.signal });
     this.#races = this.#table.loop();
   }
 

@@ -15,6 +15,8 @@ const LANES = 8;
 const ROUND_TRIP_US = 20_000;
 /** Keeps 1,000 processes on one key below DynamoDB's 1,000 writes a second. */
 const COOLDOWN = { firstMs: 250, longestMs: 4_000 };
+/** Lambda sends most traffic to few environments, which have nobody to leave the units to. */
+const CALLS_PER_COOLDOWN = 16;
 
 /** A call that wants units. */
 export interface BucketRequest {
@@ -67,6 +69,7 @@ export class Bucket {
   #losses = 0;
   /** Extra time for which this process leaves new units to others, so that a crowd thins out. */
   #cooldownUs = 0;
+  #callsInCooldown = 0;
 
   constructor(
     runtime: Runtime,
@@ -95,6 +98,9 @@ export class Bucket {
   /** Takes the units, or finds out when they are available. Throws the signal's reason. */
   take(request: BucketRequest): Promise<BucketOutcome> {
     const caller = { signal: request.signal, outageMaxMs: OUTAGE_MAX_MS.wait };
+    this.#callsInCooldown += 1;
+    const isFast = request.costUs < ROUND_TRIP_US;
+    if (isFast && this.#callsInCooldown > CALLS_PER_COOLDOWN) this.#cooldownUs = 0;
     const arrivalMs = this.#runtime.client.clock.monotonicMs();
     return this.#calls.queue(caller, () => this.#take(request, arrivalMs));
   }
@@ -179,7 +185,7 @@ export class Bucket {
         const dueAt = this.known.fullAt + cost - refillUs;
         // If units come faster than responses, another one is always due by now, and a call would
         // keep asking instead of being denied. So it is judged as of an earlier moment.
-        isFlooded = request.coolsDown && this.known.isDrainedAt(now);
+        isFlooded = aheadUs === 0 && this.known.isDrainedAt(now);
         const refusedMs = last === 'refused' && refusals > 1 ? askedMs : nowMs;
         const dueInUs = dueAt - now + microseconds(nowMs - (isFlooded ? arrivalMs : refusedMs));
         // The row may show this call's own units, or hide that it has got them.
@@ -228,6 +234,7 @@ export class Bucket {
 
   #noteLoss(): void {
     this.#losses += 1;
+    this.#callsInCooldown = 0;
     // The first one only means that this process had not seen the row for a while.
     if (this.#losses === 1) return;
     this.#cooldownUs = microseconds(this.#cooldowns.nextPauseMs());

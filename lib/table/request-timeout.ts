@@ -55,10 +55,14 @@ export class RequestTimeout {
       this.#endProbe = undefined;
       hangUp();
     };
-    const timer = this.#clock.startTimer(mostMs - afterMs, () => {
+    const giveUp = () => {
       // A table that was slow has fallen silent.
       if (this.#responses === responses) this.#currentMs = leastMs;
       end();
+    };
+    let timer = this.#clock.startTimer(mostMs - afterMs, () => {
+      // After a freeze, the response may be waiting unread in its socket.
+      timer = this.#clock.startTimer(1, giveUp);
     });
     const stopListening = onAbort([this.#closed], end);
     this.#endProbe = end;
@@ -67,9 +71,11 @@ export class RequestTimeout {
   responded(afterMs: number, { isProbe }: { readonly isProbe: boolean }): void {
     const { leastMs, mostMs } = this.#bounds;
     // Its timer would have fired first, had this process not been paused.
-    if (afterMs > (isProbe ? mostMs : this.#currentMs)) return;
+    if (!isProbe && afterMs > this.#currentMs) return;
+    // A probe that was frozen with its function shows only that the timeout is too short.
+    const roundTripMs = afterMs > mostMs ? this.#currentMs : afterMs;
     this.#responses += 1;
-    const neededMs = Math.max(leastMs, 2 * afterMs);
+    const neededMs = Math.max(leastMs, 2 * roundTripMs);
     this.#currentMs = Math.ceil(Math.min(mostMs, Math.max(neededMs, DECAY * this.#currentMs)));
     if (isProbe || neededMs === leastMs) this.#endProbe?.();
   }

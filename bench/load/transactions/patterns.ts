@@ -56,6 +56,7 @@ export const stock = {
     transact: keyed(sell),
     add: keyed(withOrder((tx) => tx.update(DATA, { id: HOT }, { add: { n: -1 } }))),
     'group commit': grouped(sell),
+    'group commit in a service': collected(sell),
     'tx.add': keyed(withOrder((tx) => takeByExpression(tx, HOT))),
     // Leaves out the search for the last units.
     shards: keyed(

@@ -22,9 +22,36 @@ type Row<Name> = readonly [ways: readonly Name[], rush: Rush, promises?: Measure
 const BOTH = ['transact', 'by hand'] as const;
 const BUSY = { rate: 100, seconds: 4 };
 
+/** The rates that the manual's plot offers to each way. */
+export const CURVES = {
+  transact: [20, 50, 100, 200],
+  add: [20, 50, 100, 200],
+  'by hand': [20, 50, 100, 200],
+  'group commit in a service': [20, 50, 100, 200, 400, 800],
+} as const;
+
+const curves = sectionOf(
+  'curves',
+  'Served against offered sales of one stock, reserved for 12 ms',
+  (Object.keys(CURVES) as (keyof typeof CURVES)[]).flatMap((way) =>
+    CURVES[way].map((rate): Scenario => {
+      const rush = {
+        rate,
+        seconds: Math.max(3, 300 / rate),
+        services: way.endsWith('service') ? 1 : 0,
+      };
+      return {
+        name: `curve, ${way}, ${rate}/s`,
+        table: { reservationMs: 12 },
+        run: (world) => runRush(world, stock, stock.ways[way], rush),
+      };
+    }),
+  ),
+);
+
 export const TRANSACTION_SECTIONS: readonly Section[] = [
+  curves,
   section('stock', 'Each sale lowers one stock', stock, [
-    [BOTH, { rate: 20, seconds: 10 }],
     [[...BOTH, 'tx.add', 'shards'], BUSY],
     // Nine tenths of what the hand-written code serves.
     [['add'], BUSY, { served: 64 }],
@@ -34,6 +61,7 @@ export const TRANSACTION_SECTIONS: readonly Section[] = [
     [['transact'], { clients: 20, seconds: 10 }],
     [['transact'], { clients: 20, seconds: 20, kilobytes: 2 }],
     [BOTH, { rate: 20, burst: 100, seconds: 40 }, { backlog: 20, errors: 0 }],
+    [['transact'], { burst: 550, seconds: 1 }, { errors: 0 }],
     [BOTH, { burst: 300, seconds: 1 }, { commits: 20, errors: 0 }],
     [['transact'], { rate: 200, seconds: 3, services: 1 }],
     [['group commit'], { rate: 200, seconds: 4, services: 1 }, { p99: 200, errors: 0 }],

@@ -213,7 +213,7 @@ export const CONFIG_MUTANTS = [
     name: 'publication-outlives-its-caller',
     realBug: 'a signal ends only the wait, and the version is published long after the error',
     file: 'lib/config/chain.ts',
-    find: 'body(new DocumentCall(this, call))',
+    find: 'body(new DocumentCall(this, call, kind))',
     replace: "body(new DocumentCall(this, this.runtime.openCall({ kind, name: '' }, {})))",
   },
   {

@@ -140,3 +140,25 @@ guarantee(
     return stage.clock.monotonicMs() < 60_000;
   },
 );
+
+test('a flooded function with a small burst keeps allowing calls', async () => {
+  const lib = await loadLibrary();
+  const table = new lib.VirtualTable({ latency });
+  const api = table.function('api', ({ holdfast }) => {
+    const limit = lib.rateLimit(holdfast, 'api', { limit: 200, perMs: 1_000, burst: 1 });
+    return holdfast.handler(async () => (await limit.tryTake()).allowed);
+  });
+  const results = await offer(table, { count: 1_600, perSecond: 800 }, () => api.invoke({}));
+  expect(results.slice(800).filter((each) => each === true).length).toBeGreaterThan(80);
+});
+
+test('a publication outlasts 20 seconds of throttling', async () => {
+  const lib = await loadLibrary();
+  const stage = new Stage(lib);
+  const { holdfast, network } = stage.process('admin');
+  network.onEvery(
+    { kind: 'reject', reason: 'throttled' },
+    ({ operation }) => operation === 'write' && stage.clock.monotonicMs() < 20_000,
+  );
+  expect(await stage.run(lib.config(holdfast, 'limits').publish(1))).toMatchObject({ version: 1 });
+});

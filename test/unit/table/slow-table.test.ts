@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { config } from '../../../lib/config/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { intercept } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
@@ -84,3 +85,22 @@ guarantee(
     return hold.signal.aborted;
   },
 );
+
+test('a function that is frozen between single reads learns that the table is slow', async () => {
+  const stage = new Stage();
+  const flag = config(stage.process('admin').holdfast, 'flag');
+  const api = stage.function(
+    'api',
+    ({ holdfast }) => holdfast.handler(() => config(holdfast, 'flag').get()),
+    { timeoutMs: 29_000 },
+  );
+  await stage.run(
+    flag
+      .publish('old')
+      .then(() => api.invoke({}))
+      .then(() => flag.publish('new')),
+  );
+  stage.setLatency({ fromMs: 600, toMs: 600 });
+  const invokeLater = () => stage.advance(20_000).then(() => stage.run(api.invoke({})));
+  expect(await invokeLater().then(invokeLater)).toMatchObject({ value: 'new' });
+});
