@@ -3,7 +3,8 @@ import { type ExecutionError, explore } from '../explorer/explore.ts';
 import { EVERY_WORKLOAD } from '../simulator/catalogue.ts';
 import { runSeed } from '../simulator/run.ts';
 import { LONG_RUN_OPERATIONS } from '../simulator/transactions/workload.ts';
-import type { Detection, Search } from './planted.ts';
+import type { Search } from './planted.ts';
+import type { Detection } from './planted-report.ts';
 
 /**
  * Searches for a failure in the library that it is bundled with, which has a planted bug, and

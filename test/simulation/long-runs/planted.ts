@@ -7,31 +7,17 @@ import type { Mutant } from '../../mutation/mutant.ts';
 import { MUTANTS } from '../../mutation/mutants.ts';
 import { currentCommit } from '../../support/commit.ts';
 import { runProcess } from '../../support/processes.ts';
-import type { ExploredName } from '../explorer/catalogue.ts';
 import { QUICK } from '../fast-platform/quick-bundle.ts';
+import { type Detection, isDetection, type Row, summaryOf } from './planted-report.ts';
 import { NODE_FLAGS } from './pool.ts';
 import { everywhere, type Territory, territoryOf } from './territory.ts';
 
 /**
  * Measures how fast the simulator and the explorer find each planted bug: `npm run proof:planted`.
- * Writes `docs/proof/planted.md`. Fails if a bug is found by neither of them nor by a directed
- * test, or if they find a failure in the original library.
+ * Writes `docs/proof/planted.json` and its summary. Fails if a bug is found by neither of them nor
+ * by a directed test, or if they find a failure in the original library. With `--missing`, it
+ * searches only for the bugs that the data lacks.
  */
-export type Detection =
-  | {
-      readonly kind: 'seed';
-      readonly workload: string;
-      readonly seed: number;
-      /** Name of the failed check. */
-      readonly check: string;
-    }
-  | {
-      readonly kind: 'world';
-      readonly primitive: ExploredName;
-      readonly title: string;
-      /** Number of the execution within the scenario, from 1. */
-      readonly execution: number;
-    };
 
 export interface Search extends Territory {
   readonly seeds: number;
@@ -39,15 +25,9 @@ export interface Search extends Territory {
   readonly executions: number;
 }
 
-const PATH = 'docs/proof/planted.md';
+const DATA_PATH = 'docs/proof/planted.json';
+const SUMMARY_PATH = 'docs/proof/planted.md';
 const WORKER = 'test/simulation/long-runs/planted-worker.ts';
-
-interface Row {
-  readonly mutant: Mutant;
-  /** `undefined` if the bug was not found, `elsewhere` if neither tool covers that code. */
-  readonly detection: Detection | 'elsewhere' | undefined;
-  readonly tests: readonly string[];
-}
 
 const { values } = parseArgs({
   options: {
@@ -55,8 +35,12 @@ const { values } = parseArgs({
     executions: { type: 'string', default: '300' },
     seconds: { type: 'string', default: '120' },
     processes: { type: 'string', default: '2' },
+    missing: { type: 'boolean', default: false },
   },
 });
+
+const [seeds, executions] = [Number(values.seeds), Number(values.executions)];
+const kept: readonly Row[] = values.missing ? JSON.parse(readFileSync(DATA_PATH, 'utf8')) : [];
 
 // Read at the start, because the run takes a while.
 const commit = currentCommit();
@@ -74,22 +58,34 @@ async function prove(): Promise<boolean> {
     }
   };
   await Promise.all(Array.from({ length: Number(values.processes) }, work));
-  rows.sort((one, other) => one.mutant.name.localeCompare(other.mutant.name));
+  rows.sort((one, other) => one.bug.localeCompare(other.bug));
   const unseen = rows.filter(
     ({ detection, tests }) => !isDetection(detection) && tests.length === 0,
   );
-  for (const { mutant } of unseen) console.error(`nothing notices ${mutant.name}`);
-  writeFileSync(PATH, documentOf(rows));
+  for (const { bug } of unseen) console.error(`nothing notices ${bug}`);
+  if (control !== undefined) console.error('the original library fails:', control);
+  writeFileSync(DATA_PATH, `[\n${rows.map((row) => JSON.stringify(row)).join(',\n')}\n]\n`);
+  writeFileSync(SUMMARY_PATH, summaryOf(rows));
   console.log(`\n${summaryOf(rows)}`);
   return unseen.length === 0 && control === undefined;
 }
 
 async function rowOf(mutant: Mutant): Promise<Row> {
-  const tests = directedTests(mutant.name);
+  const known = kept.find(({ bug }) => bug === mutant.name);
+  return {
+    bug: mutant.name,
+    mistake: mutant.realBug,
+    tests: directedTests(mutant.name),
+    detection: known?.detection ?? (await detect(mutant)),
+    run: known?.run ?? { commit, date, seeds, executions },
+  };
+}
+
+async function detect(mutant: Mutant): Promise<Row['detection']> {
   // Code that has moved to a folder without a territory is still run by the same workloads.
   const territory = territoryOf(locate(mutant)) ?? territoryOf(mutant.file);
-  if (territory === undefined) return { mutant, detection: 'elsewhere', tests };
-  return { mutant, detection: await watch(mutant, territory), tests };
+  if (territory === undefined) return 'not covered';
+  return (await watch(mutant, territory)) ?? 'not noticed';
 }
 
 /** Searches in a separate process, because a bug can cause an endless loop. */
@@ -98,7 +94,6 @@ async function watch(
   territory: Territory,
 ): Promise<Detection | undefined> {
   const path = await bundlePlanted(WORKER, 'planted-sim', mutant?.name, QUICK);
-  const [seeds, executions] = [Number(values.seeds), Number(values.executions)];
   const search: Search = { ...territory, seeds, executions };
   const options = { timeout: Number(values.seconds) * 1_000, killSignal: 'SIGKILL' } as const;
   const args = [...NODE_FLAGS, path, JSON.stringify(search)];
@@ -123,54 +118,4 @@ function testFiles(): readonly (readonly [string, string])[] {
     .filter((path) => /(\.ts|seeds\.json)$/.test(path) && !path.startsWith('mutation'))
     .map((path) => [path, readFileSync(join('test', path), 'utf8')] as const);
   return files;
-}
-
-function isDetection(detection: Row['detection']): detection is Detection {
-  return typeof detection === 'object';
-}
-
-function summaryOf(rows: readonly Row[]): string {
-  const met = rows.filter(({ detection }) => detection !== 'elsewhere');
-  const detections = met.map(({ detection }) => detection).filter(isDetection);
-  const seeds = detections.flatMap((each) => (each.kind === 'seed' ? [each.seed] : []));
-  const median = seeds.toSorted((one, other) => one - other)[seeds.length >> 1];
-  const directed = rows.filter(({ tests }) => tests.length > 0).length;
-  return [
-    `${rows.length} planted bugs. ${directed} are noticed by a directed test each, before every`,
-    `release. The simulator and the explorer run the code of ${met.length} of them.`,
-    `${seeds.length} are noticed within ${values.seeds} seeds of 800 requests (median: seed`,
-    `${median}), and ${detections.length - seeds.length} more within ${values.executions}`,
-    'executions of each small world of two processes and one fault.',
-  ].join('\n');
-}
-
-function documentOf(rows: readonly Row[]): string {
-  return `# Planted bugs
-
-Written by \`npm run proof:planted\` (${date}, commit ${commit}); do not edit.
-
-${summaryOf(rows)}
-For the others, the directed test is the only check here: some only cost time or requests, and some
-need more seeds or executions than this run has.
-
-| bug | the mistake | simulator and explorer | directed test |
-|---|---|---|---|
-${rows.map(lineOf).join('\n')}
-`;
-}
-
-function lineOf({ mutant, detection, tests }: Row): string {
-  const seen = seenIn(detection);
-  const where = tests.map((path) => `\`${path}\``).join(', ') || 'none';
-  return `| \`${mutant.name}\` | ${mutant.realBug.replaceAll('|', '\\|')} | ${seen} | ${where} |`;
-}
-
-function seenIn(detection: Row['detection']): string {
-  if (detection === undefined) return 'not noticed';
-  if (detection === 'elsewhere') return 'not covered';
-  if (detection.kind === 'seed') {
-    return `seed ${detection.seed} of ${detection.workload}: ${detection.check}`;
-  }
-  const { primitive, title, execution } = detection;
-  return `execution ${execution} of ${primitive}: ${title}`;
 }

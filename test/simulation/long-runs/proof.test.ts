@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -6,6 +6,7 @@ import { emptyTally } from '../simulator/tally.ts';
 import type { SimulateJob } from './jobs.ts';
 import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
 import { nextJob, partOfJob, planProof } from './plan.ts';
+import { summaryOf } from './planted-report.ts';
 import { addResult, type PartReport, totalsOf } from './report.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'proof-'));
@@ -86,5 +87,12 @@ describe('the long proof', () => {
     expect(totals).toMatchObject({ seeds: 50, operations: 140_000, minutesOnTwoCores: 1 });
     expect(totals.operationsUnderFaults).toBe(100_000);
     expect(totals.faultsNotHit).not.toEqual([]);
+  });
+});
+
+describe('the page on planted bugs', () => {
+  it('sums up their data', () => {
+    const rows = JSON.parse(readFileSync('docs/proof/planted.json', 'utf8'));
+    expect(readFileSync('docs/proof/planted.md', 'utf8')).toBe(summaryOf(rows));
   });
 });

@@ -21,7 +21,7 @@ const TERRITORIES: readonly (readonly [RegExp, Territory])[] = [
   [/^lib\/table\/invocation/, { workloads: ['lambda'], worlds: [] }],
   [/^lib\/jobs\/schedule\//, { workloads: ['schedule'], worlds: [] }],
   [/^lib\/jobs\//, { workloads: ['once'], worlds: [] }],
-  [/^lib\/sharing\/rate-limit\//, { workloads: ['rate-limit'], worlds: [] }],
+  [/^lib\/rate-limit\//, { workloads: ['rate-limit'], worlds: [] }],
   [/^lib\/sharing\//, { workloads: ['quota', 'partitions'], worlds: [] }],
   [/^lib\/barrier\//, { workloads: ['meetings'], worlds: ['latch', 'barrier'] }],
   [/^lib\/naming\//, { workloads: ['naming'], worlds: ['names', 'sequence'] }],
