@@ -1,15 +1,16 @@
 /**
  * Refuses a release while CHANGELOG.md has notes under "Unreleased", which would belong to no
- * version, or package.json does not name the repository: npm accepts provenance from no other. npm
- * runs it before `npm version` and `npm publish`.
+ * version. To publish, package.json must also name the repository: npm accepts provenance from no
+ * other. npm runs it before `npm version` and `npm publish`.
  */
 import { readFileSync } from 'node:fs';
 
 const changelog = readFileSync(new URL('../CHANGELOG.md', import.meta.url), 'utf8');
 const manifest = readFileSync(new URL('../package.json', import.meta.url), 'utf8');
 const { version, repository } = JSON.parse(manifest);
+const publishing = process.env.npm_lifecycle_event === 'prepublishOnly';
 
-if (repository === undefined) {
+if (publishing && repository === undefined) {
   refuse('package.json has no address yet: add "repository", with the URL of this repository.');
 }
 
@@ -25,7 +26,6 @@ if ((sections.get('Unreleased') ?? '') !== '') {
   );
 }
 // Before `npm version`, package.json still has the old number.
-const publishing = process.env.npm_lifecycle_event === 'prepublishOnly';
 if (publishing && (sections.get(version) ?? '') === '') {
   refuse(`CHANGELOG.md says nothing about ${version}: add a section "## ${version} (date)".`);
 }

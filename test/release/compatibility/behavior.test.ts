@@ -32,7 +32,7 @@ test('that check would have stopped 1.0.0-rc.3, whose `using` made programs wait
 /** A row of the record, one of its columns, and what that has in 1.0.0-rc.2 and in 1.0.0-rc.3. */
 type Evidence = readonly [row: string, column: keyof Row, before: string, after: string];
 
-/** By the subjects of the upgrade page's table. */
+/** By the subjects of the manual's list for 1.0.0-rc.2. */
 const SHOWN: Readonly<Record<string, readonly Evidence[]>> = {
   'The end of a handler, and `close()`': [
     ['using: works for 3 s | free, lambda handler returns', 'outcome', 'hold-ended', 'returned'],
@@ -118,9 +118,10 @@ const BEYOND_THE_RECORD = [
   'Types',
 ];
 
-describe('1.0.0-rc.2 and 1.0.0-rc.3 differ where the upgrade page says', () => {
+describe('1.0.0-rc.2 and 1.0.0-rc.3 differ where the manual says', () => {
   test('each subject of its list is accounted for', () => {
-    const [list = ''] = upgradeSection(pages.upgrade, '1.0.0-rc.2').match(/(^[- ] .*\n)+/m) ?? [];
+    const page = readFileSync('docs/reference/earlier-releases.md', 'utf8');
+    const [list = ''] = upgradeSection(page, '1.0.0-rc.2').match(/(^[- ] .*\n)+/m) ?? [];
     const subjects = Array.from(list.matchAll(/^- \*\*(.*?)\*\*/gm), ([, subject]) => subject);
     expect(subjects.sort()).toEqual([...Object.keys(SHOWN), ...BEYOND_THE_RECORD].sort());
   });

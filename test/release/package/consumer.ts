@@ -29,7 +29,7 @@ const INSTALLED = [
 
 /** Files and folders that the package contains as they are, without a build. */
 const PAPERS = [
-  ...['LICENSE', 'NOTICE', 'llms.txt', 'docs'],
+  ...['LICENSE', 'NOTICE', 'llms.txt', 'docs', 'examples/serverless', 'test/README.md'],
   ...['README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md'],
 ];
 

@@ -1,10 +1,13 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { brokenLinks, programs, readDocuments } from './markdown.ts';
+import { brokenLinks, programs, readDocuments, readIfAny } from './markdown.ts';
+
+const documents = [...readDocuments(), 'test/README.md'];
+/** Reached from the upgrade page, and left out of the indexes. */
+const EARLIER_RELEASES = 'docs/reference/earlier-releases.md';
 
 describe('links in the documents', () => {
   it('all lead somewhere', () => {
-    const documents = readDocuments();
     expect(documents.length).toBeGreaterThan(4);
     expect(documents.flatMap((path) => brokenLinks(path, readText(path), readIfAny))).toEqual([]);
   });
@@ -38,7 +41,7 @@ describe('commands in the documents', () => {
   const { scripts } = JSON.parse(readText('package.json')) as { readonly scripts: object };
 
   it('name scripts that exist', () => {
-    const named = readDocuments().flatMap((path) =>
+    const named = documents.flatMap((path) =>
       Array.from(readText(path).matchAll(/npm run ([\w:]+)/g), ([, script = '']) => script),
     );
     expect(named.length).toBeGreaterThan(4);
@@ -47,18 +50,18 @@ describe('commands in the documents', () => {
 });
 
 describe('the manual', () => {
-  const pages = readDocuments().filter((path) => /^docs\/(reference\/)?[\w-]+\.md$/.test(path));
+  const pages = documents.filter((path) => /^docs\/(reference\/)?[\w-]+\.md$/.test(path));
 
   it('is listed in llms.txt, page by page', () => {
     const index = readText('llms.txt');
     expect(pages.length).toBeGreaterThan(20);
-    expect(pages.filter((path) => !index.includes(`(${path})`))).toEqual([]);
+    expect(pages.filter((path) => !index.includes(`(${path})`))).toEqual([EARLIER_RELEASES]);
     expect(brokenLinks('llms.txt', index, readIfAny)).toEqual([]);
   });
 
   it('speaks of earlier releases only on the pages about them', () => {
-    const naming = pages.filter((path) => /\brc\.[12]\b|\b0\.1\.0\b/.test(readText(path)));
-    expect(naming).toEqual(['docs/row-formats.md', 'docs/testing.md', 'docs/upgrade.md']);
+    const naming = pages.filter((path) => /\brc\.[123]\b|\b0\.1\.0\b/.test(readText(path)));
+    expect(naming).toEqual([EARLIER_RELEASES, 'docs/upgrade.md']);
   });
 
   it('has examples that take their table from the environment', () => {
@@ -70,7 +73,7 @@ describe('the manual', () => {
   it('is listed in its own table of contents', () => {
     const contents = readText('docs/README.md');
     const linked = pages.filter((path) => contents.includes(`](${path.slice('docs/'.length)})`));
-    const others = ['docs/README.md'];
+    const others = ['docs/README.md', EARLIER_RELEASES];
     expect(pages.filter((path) => !linked.includes(path))).toEqual(others);
   });
 
@@ -100,10 +103,4 @@ describe('a program in a document', () => {
 
 function readText(path: string): string {
   return readFileSync(path, 'utf8');
-}
-
-function readIfAny(path: string): string | undefined {
-  const entry = statSync(path, { throwIfNoEntry: false });
-  if (entry === undefined) return undefined;
-  return entry.isDirectory() ? '' : readText(path);
 }

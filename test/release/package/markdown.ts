@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { posix } from 'node:path';
 
 /** The documents that users and contributors read. */
@@ -73,6 +73,13 @@ export function brokenLinks(
       return anchor !== undefined && !anchorsOf(text).includes(anchor);
     })
     .map((target) => `${path} links to ${target}`);
+}
+
+/** Reads the target of a link from the disk, for `brokenLinks`. */
+export function readIfAny(path: string): string | undefined {
+  const entry = statSync(path, { throwIfNoEntry: false });
+  if (entry === undefined) return undefined;
+  return entry.isDirectory() ? '' : readFileSync(path, 'utf8');
 }
 
 /** The anchors that GitHub makes of headings. */

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
@@ -7,7 +7,7 @@ import { BUNDLED } from '../../../scripts/build-library.mjs';
 import { runOrThrow } from '../../support/processes.ts';
 import { type Consumer, installPackage } from './consumer.ts';
 import { describeAnnoyances, describeExamples } from './examples-cases.ts';
-import { brokenLinks } from './markdown.ts';
+import { brokenLinks, readIfAny } from './markdown.ts';
 import { describeSellASeat } from './sell-a-seat-cases.ts';
 
 /**
@@ -33,6 +33,9 @@ const PACKED = [
   /^templates\/(\w+\.json|terraform\/main\.tf)$/,
   /^(package\.json|llms\.txt|[A-Z]+(\.md)?)$/,
   /^docs\/(?!api\/|site\/).*\.md$/,
+  /^docs\/(images\/[\w-]+\.(png|svg)|bench\/[\w-]+\.json)$/,
+  /^examples\/serverless\/(README\.md|(cdk|package|tsconfig)\.json|((src|test)\/)?[\w.-]+\.ts)$/,
+  /^test\/README\.md$/,
 ];
 
 /** Loads a library of 160 MB, which `test/stack/synthesis` does once, and once is enough for a test run. */
@@ -57,12 +60,7 @@ describe('the package', () => {
   });
 
   it('has a manual whose links work where it is installed', () => {
-    const inside = (path: string) => join(consumer.packageFolder, path);
-    const read = (path: string) => {
-      // Pictures and sources stay in the repository.
-      if (!path.endsWith('.md')) return '';
-      return existsSync(inside(path)) ? readFileSync(inside(path), 'utf8') : undefined;
-    };
+    const read = (path: string) => readIfAny(join(consumer.packageFolder, path));
     const pages = consumer.packedFiles.filter((path) => /\.(md|txt)$/.test(path));
     expect(pages).toContain('docs/locks.md');
     expect(pages.flatMap((path) => brokenLinks(path, read(path) ?? '', read))).toEqual([]);

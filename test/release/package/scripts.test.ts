@@ -56,6 +56,10 @@ describe('the release guard', () => {
     expect(releasing(DESCRIBED, event)).toEqual({ status: 0, output: '' });
   });
 
+  it('lets the version rise before the repository has an address', () => {
+    expect(releasing(DESCRIBED, 'preversion', {})).toEqual({ status: 0, output: '' });
+  });
+
   it('refuses to publish before the repository has an address', () => {
     expect(releasing(DESCRIBED, 'prepublishOnly', {})).toEqual({
       status: 1,
