@@ -63,6 +63,25 @@ const readAndThrow =
     return world.costOf(() => assert.rejects(shop.transact(body, options), /sold out/));
   };
 
+const sellOne = async (tx: Transaction): Promise<void> => {
+  for (const [table, key] of keysOf(1)) {
+    const item = await tx.get(table, key);
+    tx.update(table, key, { set: { left: Number(item?.left) - 1 } });
+  }
+};
+
+const commitTen =
+  (body: (tx: Transaction, id: string) => Promise<void>, { isReplay = false } = {}): Case =>
+  async (world) => {
+    const shop = await stocked(world);
+    const commit = async () => {
+      const results = await shop.transactAllSettled(namesOf(10), body, { key: (id) => id });
+      assert(results.every(({ status }) => status === 'fulfilled'));
+    };
+    if (isReplay) await commit();
+    return world.costOf(commit);
+  };
+
 export const transacting: Cases = {
   '`read()` of 10 items': async (world) => {
     const shop = await stocked(world);
@@ -72,6 +91,9 @@ export const transacting: Cases = {
   'read 10 items, update all': transact(readAndUpdate(10, 10)),
   'read 10 items, update 1': transact(readAndUpdate(10, 1)),
   'read 10 items, update none': transact(readAndUpdate(10, 0)),
+  '`add` to 1 item without reading it': transact((tx) => {
+    for (const [table, key] of keysOf(1)) tx.update(table, key, { add: { left: 1 } });
+  }),
   'read and delete 1 item': transact(async (tx) => {
     await tx.getAll(keysOf(1));
     for (const [table, key] of keysOf(1)) tx.delete(table, key);
@@ -94,4 +116,10 @@ export const transacting: Cases = {
     tx.update('items', { id: 'fenced' }, { set: { left: 2 } });
   }),
   'put 1 fenced item without reading it': transact((tx) => tx.put('items', { id: 'fenced' })),
+  '`transactAllSettled()`: 10 inputs read and update the same item': commitTen(sellOne),
+  'the same, and each inserts 1 item': commitTen(async (tx, id) => {
+    await sellOne(tx);
+    await tx.insert('items', { id: `order/${id}` });
+  }),
+  '10 inputs that are all replays': commitTen(sellOne, { isReplay: true }),
 };

@@ -63,6 +63,55 @@ describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('transactions: $n
     await holdfast.close();
   });
 
+  test('add exactly, from 0, and without losing a concurrent addition', async () => {
+    const { holdfast, shop } = open();
+    const key = { id: 'sum' };
+    const add = (balance: number) =>
+      shop.transact((tx) => tx.update('accounts', key, { add: { balance, count: 1 } }));
+    await Promise.all([0.1, 0.2].map(add));
+    expect(await shop.read([['accounts', key]])).toEqual([{ ...key, balance: 0.3, count: 2 }]);
+    const { value } = await shop.transact((tx) => {
+      tx.update('accounts', key, { add: { balance: -0.1 } });
+      return tx.get('accounts', key);
+    });
+    expect(value).toEqual({ ...key, balance: 0.2, count: 2 });
+    expect(await shop.read([['accounts', key]])).toEqual([value]);
+    await holdfast.close();
+  });
+
+  test('commit a group in order, without its failures and replays', async () => {
+    const { holdfast, shop } = open();
+    const key = { id: 'payer' };
+    await shop.transact((tx) => {
+      tx.put('accounts', { ...key, balance: 10 });
+      tx.put('accounts', { id: 'payee/2' });
+    });
+    const pay = (amounts: readonly number[]) =>
+      shop.transactAllSettled(
+        amounts,
+        async (tx, amount) => {
+          const balance = Number((await tx.get('accounts', key))?.balance) - amount;
+          tx.update('accounts', key, { set: { balance } });
+          await tx.insert('accounts', { id: `payee/${amount}`, balance: amount });
+          if (balance < 0) throw new Error('overdrawn');
+          return balance;
+        },
+        { key: (amount) => `pay/${amount}` },
+      );
+    expect(await pay([4, 7, 2, 5, 4])).toMatchObject([
+      { value: { value: 6, isReplay: false } },
+      { reason: { message: 'overdrawn' } },
+      { reason: { code: 'check-failed' } },
+      { value: { value: 1, isReplay: false } },
+      { value: { value: 6, isReplay: true } },
+    ]);
+    expect(await pay([5])).toMatchObject([{ value: { value: 1, isReplay: true } }]);
+    const ids = ['payer', 'payee/4', 'payee/7', 'payee/2', 'payee/5'];
+    const items = await shop.read(ids.map((id) => ['accounts', { id }]));
+    expect(items.map((item) => item?.balance)).toEqual([1, 4, undefined, undefined, 5]);
+    await holdfast.close();
+  });
+
   test('notice a foreign update beside values of every type', async () => {
     const { holdfast, shop } = open();
     const client = new DynamoDBClient(running().client ?? {});
