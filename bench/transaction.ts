@@ -1,5 +1,6 @@
 /**
- * Compares the cost of transactions with hand-written ones, with and without contention:
+ * Compares the cost of transactions with hand-written ones, with and without contention, and group
+ * commit with single transactions:
  *
  *   npm run bench -- transaction                  all sections
  *   npm run bench -- transaction contention       one of them
@@ -10,6 +11,7 @@
  */
 import { runBenchmark } from './common/run-benchmark.ts';
 import { contention } from './transaction/contention.ts';
+import { groupCommit } from './transaction/group-commit.ts';
 import { transfer } from './transaction/transfer.ts';
 
-await runBenchmark('transaction', [transfer, contention]);
+await runBenchmark('transaction', [transfer, contention, groupCommit]);

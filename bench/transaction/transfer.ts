@@ -1,9 +1,6 @@
 import {
-  type AttributeValue,
-  CreateTableCommand,
   DynamoDBClient,
   GetItemCommand,
-  PutItemCommand,
   TransactWriteItemsCommand,
 } from '@aws-sdk/client-dynamodb';
 import { Holdfast } from '../../lib/index.ts';
@@ -13,7 +10,8 @@ import { ITEMS } from '../../test/simulation/simulator/transactions/process.ts';
 import { type RunningWireEngine, TABLE, WIRE_ENGINES, withEngine } from '../common/engines.ts';
 import { atMost, type Figure, type Section } from '../common/report.ts';
 import { median, middleHalf } from '../common/statistics.ts';
-import { accountOf, transferByHand, transferByLibrary, type Way } from './ways.ts';
+import { createAccounts, rawOf } from './accounts.ts';
+import { transferByHand, transferByLibrary, type Way } from './ways.ts';
 
 const BY_HAND = ['hand-a', 'hand-b'];
 const BY_LIBRARY = ['library-a', 'library-b'];
@@ -65,7 +63,7 @@ function figuresOf(pairs: readonly Pair[]): Figure[] {
 async function compare({ client: config }: RunningWireEngine, pairs: number): Promise<Pair[]> {
   const client = new DynamoDBClient(config);
   const way = bareWay(client);
-  await createAccounts(client);
+  await createAccounts(client, [...BY_HAND, ...BY_LIBRARY]);
   const holdfast = new Holdfast({ table: TABLE, clientConfig: config });
   const shop = transactions(holdfast, { tables: { [ITEMS]: ['id'] } });
   const timed = async (work: () => Promise<unknown>) => {
@@ -116,21 +114,4 @@ function bareWay(client: DynamoDBClient): Way {
       return { kind: 'applied' };
     },
   };
-}
-
-async function createAccounts(client: DynamoDBClient): Promise<void> {
-  const create = new CreateTableCommand({
-    TableName: ITEMS,
-    BillingMode: 'PAY_PER_REQUEST',
-    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-  });
-  await client.send(create);
-  for (const id of [...BY_HAND, ...BY_LIBRARY]) {
-    await client.send(new PutItemCommand({ TableName: ITEMS, Item: rawOf(accountOf(id)) }));
-  }
-}
-
-function rawOf(attributes: Attributes): Record<string, AttributeValue> {
-  return attributes as Record<string, AttributeValue>;
 }
