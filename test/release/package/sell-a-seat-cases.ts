@@ -7,6 +7,13 @@ import { codeBlocks } from './markdown.ts';
 
 const page = readFileSync('docs/sell-a-seat.md', 'utf8');
 const blocks = codeBlocks(page);
+/** The language of the block that replaces the function `sell`. */
+const VARIATION = 'typescript';
+const NO_GAP_TEST = `
+  test('a refusal leaves no gap in the numbers', async () => {
+    await Promise.all([buy('ada', 'k1', 'A7'), buy('bob', 'k2', 'A7')]);
+    assert.equal(JSON.parse((await buy('eve', 'k3', 'A8')).body).orderId, 2);
+  });`;
 
 /** Follows `docs/sell-a-seat.md` in an empty folder, where the package is installed. */
 export function describeSellASeat(installed: () => Consumer): void {
@@ -27,7 +34,7 @@ export function describeSellASeat(installed: () => Consumer): void {
 
     beforeAll(async () => {
       mkdirSync(folder());
-      const files = blocks.filter(({ language }) => language !== 'sh');
+      const files = blocks.filter(({ language }) => language !== 'sh' && language !== VARIATION);
       const names = Array.from(page.matchAll(/Save this as `(.+?)`/g), ([, name = '']) => name);
       expect(names).toHaveLength(files.length);
       for (const [index, name] of names.entries()) {
@@ -40,6 +47,20 @@ export function describeSellASeat(installed: () => Consumer): void {
       const { stdout } = await shell(test);
       expect(stdout).toMatch(/pass 5\n/);
       expect(stdout).not.toContain('HOLDFAST_');
+    });
+
+    it('has a variation that also numbers the orders without gaps', async () => {
+      const read = (name: string) => readFileSync(join(folder(), name), 'utf8');
+      const renamed = (text: string) => text.replaceAll('sell.', 'numbered.');
+      const variation = blocks.find(({ language }) => language === VARIATION)?.code ?? '';
+      const source = read('sell.ts').replace(/^async function sell\(.+?^}$/ms, () => variation);
+      writeFileSync(join(folder(), 'numbered.ts'), source);
+      writeFileSync(
+        join(folder(), 'numbered.test.mjs'),
+        renamed(read('sell.test.mjs')) + NO_GAP_TEST,
+      );
+      const { stdout } = await shell(renamed(`${bundle.replace('npx ', '')}\n${test}`));
+      expect(stdout).toMatch(/pass 6\n/);
     });
 
     it('has a stack that gives the function its bundle and both tables', async () => {
