@@ -37,5 +37,23 @@ const source = new SqsEventSource(queue, { reportBatchItemFailures: true });
 createFunction('worker').addEventSource(source);
 coordination.subscribe(createFunction('changes'), { names: ['settings', 'printers'] });
 
+// The path for a rush: bookings wait in a FIFO queue, and the seller commits ten at a time.
+const requested = new Queue(stack, 'Requested', {
+  fifo: true,
+  contentBasedDeduplication: true,
+  visibilityTimeout: Duration.minutes(3),
+  deadLetterQueue: {
+    queue: new Queue(stack, 'Undecided', { fifo: true, retentionPeriod: Duration.days(14) }),
+    maxReceiveCount: 5,
+  },
+});
+const bookings = createFunction('bookings');
+bookings.addEnvironment('BOOKINGS_QUEUE_URL', requested.queueUrl);
+requested.grantSendMessages(bookings);
+const batches = new SqsEventSource(requested, { batchSize: 10, reportBatchItemFailures: true });
+createFunction('seller').addEventSource(batches);
+
 new CfnOutput(stack, 'Url', { value: orders.addFunctionUrl().url });
 new CfnOutput(stack, 'HoldfastTable', { value: coordination.table.tableName });
+new CfnOutput(stack, 'BookingsUrl', { value: bookings.addFunctionUrl().url });
+new CfnOutput(stack, 'DataTable', { value: table.tableName });

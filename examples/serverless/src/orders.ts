@@ -4,6 +4,7 @@ import { sequence } from 'holdfast/naming';
 import { rateLimit } from 'holdfast/rate-limit';
 import { type Transaction, transactions } from 'holdfast/transaction';
 import * as v from 'valibot';
+import { respond } from './http.ts';
 import { type Order, sendToWorker } from './queue.ts';
 import { Count, holdfast, settings, TableName } from './shop.ts';
 
@@ -56,8 +57,4 @@ async function sell(tx: Transaction, customer: string, seats: number, capacity: 
   tx.put(TableName, { id: 'sales', sold });
   tx.put(TableName, { id: `order/${number}`, ...order });
   return order;
-}
-
-function respond(statusCode: number, body: unknown, headers = {}) {
-  return { statusCode, headers, body: JSON.stringify(body) };
 }

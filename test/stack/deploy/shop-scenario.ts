@@ -50,10 +50,46 @@ export async function runShop(stack: DeployedStack): Promise<void> {
   const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] });
   assert.equal(Attributes?.ApproximateNumberOfMessagesNotVisible, '1', 'only the bad one stays');
 
+  await documents.put({ TableName, Item: { id: 'show/gala', left: 3 } });
+  await bookThreeSeats(stack);
+  await untilItem('show/gala', 'left', 0);
+
   // Negative control: without one action of the grant, an order fails.
   const { policies, denied } = stack.gateway;
   const granted = JSON.stringify(policies.get(orders.role));
   policies.set(orders.role, JSON.parse(granted.replaceAll(':UpdateItem', ':GetItem')));
   await assert.rejects(order('e', 1, 'bob'), /access-denied/);
   assert.match(denied.splice(0).join(), /dynamodb:UpdateItem/);
+}
+
+/** Sends bookings through the FIFO queue, and looks up their results. */
+async function bookThreeSeats(stack: DeployedStack): Promise<void> {
+  const call = (method: string, userId: string, seats?: number) =>
+    stack.function('bookings').invoke<{ statusCode: number; body: string }>({
+      headers: { 'idempotency-key': 'a' },
+      body: seats && JSON.stringify({ show: 'gala', seats }),
+      requestContext: { http: { method }, authorizer: { iam: { userId } } },
+    });
+  const buyers = [
+    ['ada', 2, 'booked'],
+    ['ada', 2, 'booked'],
+    ['bob', 2, 'sold out'],
+    ['eve', 1, 'booked'],
+  ] as const;
+  for (const [userId, seats] of buyers) {
+    assert.equal((await call('POST', userId, seats)).statusCode, 202);
+  }
+  const sqs = new SQS(stack.gateway.clientConfig());
+  const QueueUrl = stack.nameOf('SQS::Queue', 'Requested');
+  await sqs.sendMessage({ QueueUrl, MessageGroupId: 'gala', MessageBody: 'not a booking' });
+  await call('POST', 'joe', 1);
+  await stack.until(async () => {
+    for (const [userId, seats, status] of buyers) {
+      const { body } = await call('GET', userId);
+      assert.deepEqual(JSON.parse(body), { show: 'gala', seats, status });
+    }
+  });
+  assert.equal((await call('GET', 'joe')).statusCode, 404, 'waits behind the bad message');
+  const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] });
+  assert.equal(Attributes?.ApproximateNumberOfMessagesNotVisible, '2');
 }

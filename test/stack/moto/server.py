@@ -77,6 +77,17 @@ def read_current_shard(iterator: ShardIterator, limit: int = 1000) -> dict:
     return read_shard(iterator, limit)
 
 
+create_queue = Queue.create_from_cloudformation_json
+
+
+def create_named_queue(name: str, resource: dict, *args: object, **kwargs: object) -> Queue:
+    """The name that moto generates for a FIFO queue lacks the suffix that it then demands."""
+    if resource.get("Properties", {}).get("FifoQueue"):
+        name = name.removesuffix(".fifo") + ".fifo"
+    return create_queue(name, resource, *args, **kwargs)
+
+
+Queue.create_from_cloudformation_json = staticmethod(create_named_queue)
 ShardIterator.get = read_current_shard
 Rule.send_to_targets = keep_matching
 LambdaBackend.send_dynamodb_items = lambda *_, **__: None

@@ -1,0 +1,36 @@
+import type { LambdaFunctionURLEventWithIAMAuthorizer as Request } from 'aws-lambda';
+import * as v from 'valibot';
+import { respond } from './http.ts';
+import { Booking, sendToSeller } from './queue.ts';
+import { documents, TableName } from './shop.ts';
+
+const Body = v.pipe(v.string(), v.parseJson(), v.omit(Booking, ['id']));
+
+export const handler = (request: Request) => serveBooking(request, sendToSeller);
+
+/** POST queues a booking, and GET with the same `Idempotency-Key` looks up its result. */
+export async function serveBooking(request: Request, enqueue: (booking: Booking) => Promise<void>) {
+  const requestId = request.headers['idempotency-key'];
+  if (!requestId || requestId.length > 100) return respond(400, 'send an Idempotency-Key');
+  const { authorizer, http } = request.requestContext;
+  // With the customer in the id, no customer can see another's booking.
+  const id = JSON.stringify(['booking', authorizer.iam.userId, requestId]);
+  const result = await lookUp(id);
+  if (http.method === 'GET') return result ? respond(200, result) : respond(404, 'no result yet');
+
+  const body = v.safeParse(Body, request.body);
+  if (!body.success) return respond(400, 'send JSON such as {"show":"gala","seats":2}');
+  const { show, seats } = body.output;
+  if (!result) {
+    await enqueue({ id, show, seats });
+    return respond(202, 'queued');
+  }
+  if (result.show === show && result.seats === seats) return respond(200, result);
+  return respond(422, 'this Idempotency-Key belongs to another booking');
+}
+
+/** Don't poll with `shop.outcome()`: it closes the key against a commit that is under way. */
+async function lookUp(id: string) {
+  const { Item } = await documents.get({ TableName, Key: { id }, ConsistentRead: true });
+  return Item && { show: Item.show, seats: Item.seats, status: Item.status };
+}

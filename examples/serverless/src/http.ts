@@ -1,0 +1,3 @@
+export function respond(statusCode: number, body: unknown, headers = {}) {
+  return { statusCode, headers, body: JSON.stringify(body) };
+}
