@@ -103,7 +103,7 @@ const SHOWN: Readonly<Record<string, readonly Evidence[]>> = {
   '`finish()` of an aborted rollout': [
     ['finish: an aborted rollout | free', 'outcome', 'returned', 'rollout-aborted'],
   ],
-  '[Warnings](errors.md#warnings)': [
+  '[Warnings](../errors.md#warnings)': [
     ['Hold.release | free, after close()', 'notes', '', 'HOLDFAST_STILL_RUNNING'],
     ['RateLimit.take | free', 'notes', '', 'HOLDFAST_RATE_LIMIT_TOO_HIGH'],
   ],

@@ -33,6 +33,9 @@ const PAPERS = [
   ...['README.md', 'ARCHITECTURE.md', 'CHANGELOG.md', 'CONTRIBUTING.md'],
 ];
 
+/** What running the example leaves in its folder, and the package must not contain. */
+const LEFTOVERS = ['node_modules/a/package.json', 'cdk.out/tree.json', 'package-lock.json'];
+
 /** A project in a folder of its own that has installed the package as npm would publish it. */
 export interface Consumer {
   /** The project's folder. */
@@ -58,6 +61,7 @@ export async function installPackage(): Promise<Consumer> {
   // The site's own packages take 150 MB.
   const filter = (path: string) => !path.endsWith('node_modules');
   for (const file of PAPERS) cpSync(file, join(stage, file), { recursive: true, filter });
+  for (const file of LEFTOVERS) cpSync('package.json', join(stage, 'examples/serverless', file));
   const errors = await runCompiler('.', [
     '-p',
     'scripts/tsconfig.build.json',
