@@ -7,16 +7,18 @@
  *   ONLY=burst npm run bench -- load           the scenarios whose names match
  *   SEEDS=1 npm run bench -- load              with fewer seeds
  *   RELEASE=1.0.0-rc.4 npm run bench -- load   an earlier release
- *   PUBLISH=1 npm run bench -- load            records the figures, which become the new limits
+ *   PUBLISH=1 npm run bench -- load            updates the manual, and with it the limits
  *   npm run bench -- load --quick              a few requests, to check that everything works
  *
  * Exits with 1 if a figure has become worse; with --quick, only if an audit finds a fault.
  */
+import { writeFileSync } from 'node:fs';
 import { runBenchmark } from './common/run-benchmark.ts';
 import { cap, slow } from './load/bad-days.ts';
 import { lateRequest, overload } from './load/holds.ts';
 import { limit } from './load/limit.ts';
 import { naming } from './load/naming.ts';
+import { pageFiles } from './load/page.ts';
 import { TRANSACTION_SECTIONS } from './load/transactions/sections.ts';
 
 // Every abort creates an error, and its stack trace would take much of the run time.
@@ -31,3 +33,4 @@ await runBenchmark('load', [
   slow,
   cap,
 ]);
+if (process.env.PUBLISH) for (const [path, text] of pageFiles()) writeFileSync(path, text);

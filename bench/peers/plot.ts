@@ -7,7 +7,7 @@ export interface Bar {
 }
 
 /** Medium brightness, readable on light and dark pages. */
-const COLORS = { text: '#7a8490', one: '#3b82f6', other: '#22a06b', both: '#e5484d' };
+export const COLORS = { text: '#7a8490', one: '#3b82f6', other: '#22a06b', both: '#e5484d' };
 const ROW = 26;
 const LEFT = 310;
 const WIDTH = 430;
