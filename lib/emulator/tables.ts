@@ -336,7 +336,7 @@ export class MemoryTables {
     const found = this.#tables.get(table) ?? this.#tables.get(resolveTableName(table));
     if (found !== undefined) return found;
     checkTableName(resolveTableName(table));
-    throw new MissingTable(`table '${table}' does not exist`);
+    throw new MissingTable(`table '${table}' does not exist: add it to the option \`tables\``);
   }
 
   /** Returns the result of `work`, or converts its error to a failure. */

@@ -150,7 +150,11 @@ export function resolveHoldfastOptions(given: HoldfastOptions): HoldfastOptions 
 
 function checkHoldfastOptions(options: HoldfastOptions): void {
   const { table, engine, namespace, label, mode, requestTimeoutMs, closeTimeoutMs } = options;
-  if (engine === undefined) checkText('table', table, 'a table name, here or in HOLDFAST_TABLE');
+  if (engine === undefined) {
+    const expected =
+      'a table name, here or in HOLDFAST_TABLE (in unit tests, a MemoryEngine as `engine`)';
+    checkText('table', table, expected);
+  }
   if (namespace !== undefined && !(isText(namespace) && NAMESPACE_PATTERN.test(namespace))) {
     throw new InvalidArgumentError(
       'namespace',

@@ -39,6 +39,11 @@ export class ExactNumber {
     return this.text;
   }
 
+  /** @internal Otherwise `<` would compare two of them as texts. */
+  [Symbol.toPrimitive](hint: string): number | string {
+    return hint === 'number' ? Number(this.text) : this.text;
+  }
+
   /** @internal */
   get [EXACT](): true {
     return true;

@@ -7,8 +7,6 @@ import { nameOf } from './errors.ts';
 import type { CallParts, Intent, Run } from './intent.ts';
 import { readItem } from './requests.ts';
 
-/** Slow functions get smaller commits, or a timeout or one conflict would cost all their work. */
-const RUNNING_MAX_MS = 250;
 /** For each run in the batch, this many further inputs may be read ahead. */
 const READ_AHEAD = 8;
 
@@ -34,8 +32,15 @@ export class BatchBuilder<Value> {
     this.#batch = new Batch(parts);
   }
 
-  /** Returns a batch of the first candidates. It is empty if the very first must be alone. */
-  async build(candidates: readonly Candidate<Value>[]): Promise<Batch<Value>> {
+  /**
+   * Returns a batch of the first candidates. It is empty if the very first must be alone.
+   *
+   * @param runningMaxMs time for the functions after the first
+   */
+  async build(
+    candidates: readonly Candidate<Value>[],
+    runningMaxMs: number,
+  ): Promise<Batch<Value>> {
     const { clock } = this.#parts.runtime.client;
     const batch = this.#batch;
     const byKey = new Map<string | undefined, Run>();
@@ -60,7 +65,7 @@ export class BatchBuilder<Value> {
       if (batch.runs.size === 1) continue;
       runningMs += clock.monotonicMs() - startMs;
       const fitting = Math.floor(batch.room / (roomBefore - batch.room));
-      if (fitting === 0 || runningMs > RUNNING_MAX_MS) break;
+      if (fitting === 0 || runningMs > runningMaxMs) break;
       if (this.#reads.size === readsBefore) continue;
       const count = Math.min(fitting, READ_AHEAD * batch.runs.size);
       await this.#readAhead(candidates.slice(index + 1, index + 1 + count), byKey.keys());

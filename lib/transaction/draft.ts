@@ -191,7 +191,7 @@ export class Draft {
     const row = this.#rows.get(name) ?? (earlier && this.#keep({ ...earlier }));
     if (row !== undefined && (row.usedBy !== usedBy || usedBy === 'statement')) {
       this.hasClash = true;
-      throw conflictOfSteps(address, 'the statement of add() must be the only step on this row');
+      throw conflictOfSteps(address, 'the statement of tx.add() must be the only step on this row');
     }
     return row as Extract<Row, { usedBy: Kind }> | undefined;
   }

@@ -22,6 +22,9 @@ interface Entry<Value> extends Candidate<Value> {
 /** The result of an attempt that has decided inputs, or has shown how they can be decided. */
 const PROGRESS = { kind: 'progress' } as const;
 
+/** Slow functions get smaller commits, or a timeout or one conflict would cost all their work. */
+const RUNNING_MS = { most: 250, least: 10 };
+
 /** One call of `transactAllSettled`: decides its inputs in order, as many at a time as fit. */
 export class GroupCommit<Value> {
   readonly #parts: CallParts;
@@ -31,6 +34,8 @@ export class GroupCommit<Value> {
   #entries: Entry<Value>[] = [];
   /** Commits with the first of those inputs. A copy of any may still be applied. */
   #sent: Batch<Value>[] = [];
+  /** Shrinks with conflicts, because a commit must fit between two writes of a rival. */
+  #runningMaxMs = RUNNING_MS.most;
 
   /** @param callback stands for the call in the callbacks around it */
   constructor(parts: CallParts, callback: Callback<unknown>) {
@@ -107,11 +112,17 @@ export class GroupCommit<Value> {
   }
 
   async #attempt(committer: Committer): Promise<typeof PROGRESS | Repeat> {
-    const batch = await new BatchBuilder<Value>(this.#parts, this.#callback).build(this.#entries);
+    const batch = await new BatchBuilder<Value>(this.#parts, this.#callback).build(
+      this.#entries,
+      this.#runningMaxMs,
+    );
     if (batch.runs.size === 0) return PROGRESS;
     this.#sent.push(batch);
     try {
-      return this.#judge(batch, await committer.commit(batch.commit));
+      const next = this.#judge(batch, await committer.commit(batch.commit));
+      const wantedMs = this.#runningMaxMs * (next === 'conflict' ? 0.5 : 2);
+      this.#runningMaxMs = Math.min(RUNNING_MS.most, Math.max(RUNNING_MS.least, wantedMs));
+      return next;
     } catch (error) {
       if (this.#endsTheCall(error)) throw error;
       // Something in the request is invalid. Separate commits show whose error that is.

@@ -61,7 +61,7 @@ export function addStatement(
     const change = changeOf(given);
     if (change === undefined || given.condition) {
       const why =
-        "the expressions of add() can't see an earlier write of their item. Combine the two, or " +
+        "the expressions of tx.add() can't see an earlier write of their item. Combine the two, or " +
         'use get(), check() and update()';
       throw conflictOfSteps(address, why);
     }
@@ -70,7 +70,7 @@ export function addStatement(
   }
   if (earlier !== undefined && given.condition && (earlier.hasOwnError || refused !== undefined)) {
     const why =
-      "DynamoDB doesn't tell which of two conditions is false, so add() can't choose their " +
+      "DynamoDB doesn't tell which of two conditions is false, so tx.add() can't choose their " +
       '`refused`. Combine the two, or use check()';
     throw conflictOfSteps(address, why);
   }
@@ -92,7 +92,7 @@ export function applyAdded(row: ItemRow): void {
   if (row.change !== undefined || statement === undefined) return;
   if (statement.kind === 'update') {
     const why =
-      'only DynamoDB knows the item after an Update of add(). Read the item before it, or use ' +
+      'only DynamoDB knows the item after an Update of tx.add(). Read the item before it, or use ' +
       'get() and update() instead';
     throw conflictOfSteps(row.address, why);
   }

@@ -1,5 +1,5 @@
 /** Writes that DynamoDB would accept, although they don't do what the program means. */
-import type { Attribute, Attributes } from '../table/attribute.ts';
+import { type Attribute, type Attributes, sameAttribute } from '../table/attribute.ts';
 import { ExactNumber, exactNumber } from '../table/codec.ts';
 import type { Statement } from '../table/engine.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
@@ -9,6 +9,8 @@ import { type ItemRow, type Update, writtenBy } from './rows.ts';
 
 /** Only what `+` makes of two numbers. A text such as `${balance} EUR` is meant to be one. */
 const JOINED_NUMBERS = /^[-+.\de]+$/;
+/** Where no number was stored, padding and a dash before an id are meant to be text too. */
+const SUMMAND = /^(?!0+$)[\d.]+$/;
 const ASSIGNMENT = /([#\w.[\]]+)\s*=\s*(:\w+)/g;
 const PATH = /^([^.[]+)(\.|\[\d+\])/;
 
@@ -21,18 +23,18 @@ export class ShownNumbers {
     this.#items.set(row, item);
   }
 
-  /** @throws `invalid-argument` if such a text replaces a number */
+  /** @throws `invalid-argument` for such a text */
   check(row: ItemRow, written: Partial<Attributes>): void {
-    const item = this.#items.get(row);
-    if (item === undefined) return;
+    if (this.#items.size === 0) return;
+    const item = this.#items.get(row) ?? {};
     for (const [name, value] of Object.entries(written)) this.#check(name, item[name], value);
   }
 
   /** The same for a statement of `tx.add`. */
   checkStatement(row: ItemRow, statement: Statement): void {
     if (statement.kind === 'put') this.check(row, statement.item);
-    const item = this.#items.get(row);
-    if (statement.kind !== 'update' || item === undefined) return;
+    const item = this.#items.get(row) ?? {};
+    if (statement.kind !== 'update') return;
     for (const [, target = '', placeholder = ''] of statement.update.matchAll(ASSIGNMENT)) {
       const path = Array.from(
         target.matchAll(/[#\w]+/g),
@@ -46,13 +48,17 @@ export class ShownNumbers {
   }
 
   #check(path: string, before: Attribute | undefined, after: Attribute | undefined): void {
-    if (before === undefined || after === undefined) return;
+    if (after === undefined) return;
     const earlier = membersOf(before);
     for (const [name, member] of Object.entries(membersOf(after)))
       this.#check(`${path}.${name}`, earlier[name], member);
-    if (!('N' in before && 'S' in after && JOINED_NUMBERS.test(after.S))) return;
+    if (!('S' in after && after.S.includes('.') && JOINED_NUMBERS.test(after.S))) return;
     const exact = [...this.#items.values()].flatMap((item) => exactNumbersIn({ M: item ?? {} }));
-    if (exact.includes(after.S) || !exact.some((text) => after.S.includes(text))) return;
+    if (sameAttribute(before, after)) return;
+    const wasNumber = before !== undefined && 'N' in before;
+    const isSum = (text: string) =>
+      after.S.includes(text) && (wasNumber || SUMMAND.test(after.S.replace(text, '')));
+    if (exact.includes(after.S) || !exact.some(isSum)) return;
     const expected =
       'a number (a read has returned an ExactNumber, which `+` joins to a text: count with the ' +
       '`add` of tx.update(), or convert it with Number())';

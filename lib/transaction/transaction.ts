@@ -104,8 +104,8 @@ export class Transaction {
       const row = this.#current(table, item);
       const before = row.change;
       // Written at once, so that the calls after it build on it even if it is not awaited.
-      const change = { kind: 'put', item: encodeWritten('item', item) } as const;
-      replaceChange(row, change);
+      this.#draft.put(row.address, encodeWritten('item', item));
+      const { change } = row;
       if (this.#parts.assumesAbsence) noteRead(row, { item: undefined, isAssumed: true });
       try {
         if (needsRead(before)) await this.#draft.read(row);

@@ -30,9 +30,18 @@ describe('the error for a wrong option of Holdfast names the expected and the ac
     [null, 'options: expected an object, got null'],
     [{ engine, tabel: 'x' }, 'options: expected one of table, namespace, label, mode, '],
     [{ engine, tabel: 'x' }, "got 'tabel'"],
-    [{}, 'table: expected a table name, here or in HOLDFAST_TABLE, got undefined'],
-    [{ table: '' }, "table: expected a table name, here or in HOLDFAST_TABLE, got ''"],
-    [{ table: 7 }, 'table: expected a table name, here or in HOLDFAST_TABLE, got 7'],
+    [
+      {},
+      'table: expected a table name, here or in HOLDFAST_TABLE (in unit tests, a MemoryEngine as `engine`), got undefined',
+    ],
+    [
+      { table: '' },
+      "table: expected a table name, here or in HOLDFAST_TABLE (in unit tests, a MemoryEngine as `engine`), got ''",
+    ],
+    [
+      { table: 7 },
+      'table: expected a table name, here or in HOLDFAST_TABLE (in unit tests, a MemoryEngine as `engine`), got 7',
+    ],
     [{ engine, namespace: '' }, 'namespace: expected up to 128 letters, '],
     [{ engine, namespace: 'a#b' }, "got 'a#b'"],
     [{ engine, namespace: '-a' }, "starting with a letter or digit, got '-a'"],

@@ -140,7 +140,7 @@ export const RULES = {
         trial.stage.travelMs = roundTripMs / 2;
         // Overrides a subject's own timeout.
         const call = trial.call(hasTimeout(subject) ? { timeoutMs: undefined } : {});
-        ends(await trial.end(call), /^returned$/, Infinity, `at ${roundTripMs} ms`);
+        ends(await trial.end(call, 90_000), /^returned$/, Infinity, `at ${roundTripMs} ms`);
       }
     },
   },

@@ -37,6 +37,28 @@ test.each<[string, Holder]>([
   expect(events).toEqual(['first is told', 'second holds']);
 });
 
+test('leaders with a longest time take turns, until they close', async () => {
+  const table = new VirtualTable();
+  const { clock } = table;
+  type Turns = (election: unknown, work: (signal: AbortSignal) => Promise<void>) => Promise<void>;
+  const leadInTurns = await loadRecipe<Turns>('migrate.md', 'leadInTurns', {
+    // A minute stands for the hour.
+    setTimeout: (callback: () => void, ms: number) => clock.startTimer(ms / 60, callback),
+    clearTimeout: (timer: Timer) => timer.cancel(),
+  });
+  const terms: number[] = [];
+  const instances = ['a', 'b'].map((label) => table.process(label).holdfast);
+  const loops = instances.map((holdfast, number) =>
+    leadInTurns(holdfast.election('it'), (signal) => {
+      terms.push(number);
+      return aborted(signal).then(() => signal.throwIfAborted());
+    }),
+  );
+  await clock.advance(200_000);
+  expect(terms.join('')).toMatch(/^(0101|1010)$/);
+  await clock.run(Promise.all([...instances.map((each) => each.close()), ...loops]));
+});
+
 test('a cooldown lets one reminder through in ten minutes', async () => {
   const remind = await loadRecipe<Recipe>('migrate.md', 'remind');
   const table = new VirtualTable();

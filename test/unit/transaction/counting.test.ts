@@ -72,6 +72,7 @@ test.each<[string, (tx: Transaction, account: Account) => void]>([
   ['value', (tx, { value }) => tx.update('items', KEY, { set: { value: value + 5 } })],
   ['value', (tx, { value }) => tx.put('items', { ...KEY, value: -0.5 + value })],
   ['value', (tx, { value }) => setByExpression(tx, value + 5)],
+  ['after', (tx, { value }) => tx.insert('items', { id: 'entry', after: value + 5 })],
   ['plain', (tx, { value }) => tx.update('items', KEY, { set: { plain: 1 + value } })],
   [
     'nested.list.0',
@@ -84,12 +85,14 @@ test.each<[string, (tx: Transaction, account: Account) => void]>([
   });
 });
 
-test.each([{ value: LONG }, { value: `${LONG} EUR` }, { sortKey: `000${LONG}` }])(
-  'an exact number may become the text %j',
-  async (set) => {
-    await expect(writeAfterRead((tx) => tx.update('items', KEY, { set }))).resolves.toBeDefined();
-  },
-);
+test.each([
+  { value: LONG },
+  { value: `${LONG} EUR` },
+  { sortKey: `000${LONG}` },
+  { sortKey: `${LONG}-7` },
+])('an exact number may become the text %j', async (set) => {
+  await expect(writeAfterRead((tx) => tx.update('items', KEY, { set }))).resolves.toBeDefined();
+});
 
 test('an added update keeps a version on an item that it has read', async () => {
   const stage = new TransactionStage();
@@ -116,3 +119,8 @@ test.each(['read', 'unread', 'missing', 'compared before'])(
     expect(stage.tables.itemsOf('items')).toEqual([{ ...keyOf('a'), value: { N: '1' } }]);
   },
 );
+
+test('exact numbers compare as numbers, and keep their digits as text', () => {
+  const [balance, due] = [new ExactNumber('9.30000000000000004'), new ExactNumber(LONG)];
+  expect([balance >= due, `${due}`]).toEqual([false, LONG]);
+});

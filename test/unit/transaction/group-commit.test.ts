@@ -269,3 +269,17 @@ guarantee(
     return announced.join() === '1,2';
   },
 );
+
+test('slow functions get between the writes of a rival', async () => {
+  const { stage, shop } = setUp();
+  const rival = stage.client();
+  await rival.transact((tx) => tx.put('items', { ...STOCK, value: 20 }));
+  const like = () => {
+    void rival.transact((tx) => tx.update('items', STOCK, { add: { likes: 1 } }));
+    stage.clock.startTimer(150, like);
+  };
+  like();
+  const slowly = (tx: Transaction) => sell(tx).then(() => sleep(stage.clock, 20));
+  await stage.run(shop.transactAllSettled(range(20), slowly, byInput), 5_000);
+  expect(stage.storedValue('stock')).toBe('0');
+});
