@@ -88,7 +88,8 @@ function limitOf(
   { isGain }: Metric,
   published: Spread | undefined,
   promised: number | undefined,
-): (value: number) => Target {
+): ((value: number) => Target) | undefined {
+  if (published === undefined && promised === undefined) return undefined;
   const [lowest, , highest] = published ?? [0, 0, Infinity];
   const beyond = (worst: number, factor: number) => Number((worst * factor).toPrecision(3));
   return (value) =>
