@@ -6,7 +6,7 @@ import { EARLIER, load } from './releases.ts';
 
 const today = await loadLibrary();
 
-describe.each(EARLIER)('a document beside %s', (_release, folder) => {
+describe.each(EARLIER)('a document beside %s', (release, folder) => {
   const earlier = load(folder, '', '/config');
   const theirsOn = (stage: Stage, options = {}) =>
     earlier.config(stage.process('earlier', { library: earlier }).holdfast, 'it', options);
@@ -16,13 +16,15 @@ describe.each(EARLIER)('a document beside %s', (_release, folder) => {
     const service = today.config(stage.process('service').holdfast, 'it', { versions: 1_000 });
     const operator = today.config(stage.process('operator').holdfast, 'it');
     const theirs = theirsOn(stage);
+    // These releases don't know the stored number, and trim to their default.
+    const kept = /-rc\.[1-3]$/.test(release) ? 100 : 110;
     await stage.run(service.publish(1));
     for (let value = 2; value <= 110; value += 1) await stage.run(theirs.publish(value));
     await stage.advance(1_000);
-    expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(100);
+    expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(kept);
     for (let value = 111; value <= 120; value += 1) await stage.run(operator.publish(value));
     await stage.advance(1_000);
-    expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(110);
+    expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(kept + 10);
   });
 
   test('shows the earlier release two versions of one transaction, and our rejection', async () => {

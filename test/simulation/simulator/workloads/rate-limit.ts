@@ -166,7 +166,10 @@ export class RateLimitWorkload implements Workload {
     else if (thread.random.chance(0.3)) await this.#reset(thread, limiter, key);
     for (let count = 0; count < BUDGET.burst; count += 1) {
       const calledMs = clock.monotonicMs();
-      if (!(await limiter.tryTake(key)).allowed) return;
+      if (!(await limiter.tryTake(key)).allowed) {
+        this.#denied += 1;
+        return;
+      }
       this.#allowed.push({ key, units: 1, calledMs, returnedMs: clock.monotonicMs() });
     }
   }
