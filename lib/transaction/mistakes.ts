@@ -18,9 +18,12 @@ const PATH = /^([^.[]+)(\.|\[\d+\])/;
 export class ShownNumbers {
   /** Each item as the function has last seen it. */
   readonly #items = new Map<ItemRow, Attributes | undefined>();
+  /** The exact numbers in those items. Found once, because a write may have thousands of texts. */
+  #exact: readonly string[] | undefined;
 
   note(row: ItemRow, item: Attributes | undefined): void {
     this.#items.set(row, item);
+    this.#exact = undefined;
   }
 
   /** @throws `invalid-argument` for such a text */
@@ -53,12 +56,12 @@ export class ShownNumbers {
     for (const [name, member] of Object.entries(membersOf(after)))
       this.#check(`${path}.${name}`, earlier[name], member);
     if (!('S' in after && after.S.includes('.') && JOINED_NUMBERS.test(after.S))) return;
-    const exact = [...this.#items.values()].flatMap((item) => exactNumbersIn({ M: item ?? {} }));
     if (sameAttribute(before, after)) return;
+    this.#exact ??= [...this.#items.values()].flatMap((item) => exactNumbersIn({ M: item ?? {} }));
     const wasNumber = before !== undefined && 'N' in before;
     const isSum = (text: string) =>
       after.S.includes(text) && (wasNumber || SUMMAND.test(after.S.replace(text, '')));
-    if (exact.includes(after.S) || !exact.some(isSum)) return;
+    if (this.#exact.includes(after.S) || !this.#exact.some(isSum)) return;
     const expected =
       'a number (a read has returned an ExactNumber, which `+` joins to a text: count with the ' +
       '`add` of tx.update(), or convert it with Number())';
