@@ -19,6 +19,7 @@ import type {
   WriteResult,
   WriteStatement,
 } from './engine.ts';
+import { isContention } from './failure.ts';
 import { paginate } from './pages.ts';
 import { RequestTimeout } from './request-timeout.ts';
 import { holdSortKey, placeInGroup, SHARD } from './schema.ts';
@@ -318,7 +319,7 @@ export class TableClient {
 
 /** False if the network or the caller has ended the request. */
 function isFromTable({ failure }: Answer & { readonly failure?: Failure }): boolean {
-  return failure === undefined || failure.reason === 'throttled' || failure.reason === 'conflict';
+  return failure === undefined || isContention(failure);
 }
 
 function replyOf<Row>(

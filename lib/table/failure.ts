@@ -39,6 +39,11 @@ export function isSetupMistake({ reason, retryable }: Failure): boolean {
   return reason === 'table-missing' || reason === 'access-denied';
 }
 
+/** True if the table is up, but others are using the same items or its capacity. */
+export function isContention({ reason }: Failure): boolean {
+  return reason === 'conflict' || reason === 'throttled';
+}
+
 /** True if an error means that the table is down or overloaded, so that waiting can help. */
 export function isOutage(error: unknown): boolean {
   const failure = failureOf(error);

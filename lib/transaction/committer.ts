@@ -1,7 +1,7 @@
 import { retryInTurn } from '../runtime/retry-turns.ts';
 import { sameAttributes } from '../table/attribute.ts';
 import type { ItemAddress, Statement, TransactionResult, WriteStatement } from '../table/engine.ts';
-import { isSetupMistake } from '../table/failure.ts';
+import { isContention, isSetupMistake } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { warn } from '../util/warn.ts';
 import { type Cancellation, decide } from './decide.ts';
@@ -12,7 +12,7 @@ import { Marker } from './marker.ts';
 import type { MarkerContent } from './marker-rows.ts';
 import { readTogether, writeTogether } from './native.ts';
 import { Pace } from './pace.ts';
-import { isContention, newId, readItem, send, throwFailure, writeAlone } from './requests.ts';
+import { newId, readItem, send, throwFailure, writeAlone } from './requests.ts';
 import { contentOf, isLoneWrite, lacksVersion, type Row, seenOf, versionStamp } from './rows.ts';
 import { statementsOf } from './statements.ts';
 

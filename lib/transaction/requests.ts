@@ -10,7 +10,7 @@ import type {
   Unknown,
   WriteStatement,
 } from '../table/engine.ts';
-import { errorOf } from '../table/failure.ts';
+import { errorOf, isContention } from '../table/failure.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { VERSION_LENGTH } from '../table/schema.ts';
 import { HoldfastError } from '../util/errors.ts';
@@ -58,11 +58,6 @@ export async function send<Result extends Outcome>(
     const repeats = failure !== undefined && busy < busyMax && (await retry.backOff(failure));
     if (!repeats || signal?.aborted === true) return { isInDoubt, ...outcome };
   }
-}
-
-/** True if the table is up, but others are using the same items or its capacity. */
-export function isContention({ reason }: Failure): boolean {
-  return reason === 'conflict' || reason === 'throttled';
 }
 
 /** Returns the failure of a request, if the same request may succeed later. */
