@@ -49,6 +49,10 @@ process.exitCode = (await prove()) ? 0 : 1;
 
 async function prove(): Promise<boolean> {
   const control = await watch(undefined, everywhere());
+  if (control !== undefined) {
+    console.error('The search must pass without a bug, within --seconds. It ended with:', control);
+    return false;
+  }
   const waiting: Mutant[] = [...MUTANTS];
   const rows: Row[] = [];
   const work = async () => {
@@ -63,11 +67,10 @@ async function prove(): Promise<boolean> {
     ({ detection, tests }) => !isDetection(detection) && tests.length === 0,
   );
   for (const { bug } of unseen) console.error(`nothing notices ${bug}`);
-  if (control !== undefined) console.error('the original library fails:', control);
   writeFileSync(DATA_PATH, `[\n${rows.map((row) => JSON.stringify(row)).join(',\n')}\n]\n`);
   writeFileSync(SUMMARY_PATH, summaryOf(rows));
   console.log(`\n${summaryOf(rows)}`);
-  return unseen.length === 0 && control === undefined;
+  return unseen.length === 0;
 }
 
 async function rowOf(mutant: Mutant): Promise<Row> {
@@ -85,21 +88,22 @@ async function detect(mutant: Mutant): Promise<Row['detection']> {
   // Code that has moved to a folder without a territory is still run by the same workloads.
   const territory = territoryOf(locate(mutant)) ?? territoryOf(mutant.file);
   if (territory === undefined) return 'not covered';
-  return (await watch(mutant, territory)) ?? 'not noticed';
+  const found = await watch(mutant, territory);
+  return typeof found === 'object' ? found : 'not noticed';
 }
 
 /** Searches in a separate process, because a bug can cause an endless loop. */
 async function watch(
   mutant: Mutant | undefined,
   territory: Territory,
-): Promise<Detection | undefined> {
+): Promise<Detection | 'timeout' | undefined> {
   const path = await bundlePlanted(WORKER, 'planted-sim', mutant?.name, QUICK);
   const search: Search = { ...territory, seeds, executions };
   const options = { timeout: Number(values.seconds) * 1_000, killSignal: 'SIGKILL' } as const;
   const args = [...NODE_FLAGS, path, JSON.stringify(search)];
   const { code, stdout } = await runProcess(process.execPath, args, options);
   if (code === 0) return (JSON.parse(stdout) as Detection | null) ?? undefined;
-  if (code === options.killSignal) return undefined;
+  if (code === options.killSignal) return 'timeout';
   const workload = territory.workloads.join(', ');
   return { kind: 'seed', workload, seed: 1, check: 'an unhandled error' };
 }

@@ -7,7 +7,7 @@ export interface Territory {
 }
 
 /** Workloads and scenarios that use a file of the library. The first match counts. */
-const TERRITORIES: readonly (readonly [RegExp, Territory])[] = [
+export const TERRITORIES: readonly (readonly [RegExp, Territory])[] = [
   [/^lib\/election\//, { workloads: ['election'], worlds: ['election'] }],
   [/^lib\/locks\/(semaphore|read-write-lock)/, { workloads: ['permits', 'resizing'], worlds: [] }],
   [/^lib\/locks\/shards\//, { workloads: ['shards'], worlds: [] }],
@@ -18,7 +18,7 @@ const TERRITORIES: readonly (readonly [RegExp, Territory])[] = [
       worlds: ['election'],
     },
   ],
-  [/^lib\/table\/invocation/, { workloads: ['lambda'], worlds: [] }],
+  [/^lib\/lambda\//, { workloads: ['lambda'], worlds: [] }],
   [/^lib\/jobs\/schedule\//, { workloads: ['schedule'], worlds: [] }],
   [/^lib\/jobs\//, { workloads: ['once'], worlds: [] }],
   [/^lib\/rate-limit\//, { workloads: ['rate-limit'], worlds: [] }],
