@@ -86,10 +86,12 @@ export class Traffic {
     const waitsMs = arrived.map((each) => each.toMs - each.fromMs);
     const waitMs = (part: number) => (waitsMs.length === 0 ? 0 : quantile(waitsMs, part));
     const served = this.answers.filter(({ outcome }) => outcome === 'served');
-    // The second half of steady traffic, when stored capacity is spent. Otherwise, up to the end.
-    const [sinceMs, untilMs] = load.rate
-      ? [(fromMs + toMs) / 2, toMs]
-      : [fromMs, this.answers.at(-1)?.toMs ?? toMs];
+    // The second half of steady traffic, when stored capacity is spent. Otherwise, up to the end:
+    // a batch is answered long after its first records are served.
+    const [sinceMs, untilMs] =
+      load.rate && records === 1
+        ? [(fromMs + toMs) / 2, toMs]
+        : [fromMs, this.answers.at(-1)?.toMs ?? toMs];
     const inTime = served.filter((each) => each.toMs >= sinceMs && each.toMs <= untilMs);
     const failed = arrived.filter(({ outcome }) => outcome === 'failed');
     const dollars = this.#world.dollars - this.#dollarsBefore;
