@@ -65,7 +65,7 @@ export async function runCallback(body: Body, scope: Scope, held: Held, call: Ca
   }
   const run = () => scope.run(body, { ...scope, held, callbacks: [...scope.callbacks, callback] });
   try {
-    await (promptness === undefined ? run() : promptness.watch(call, held, run));
+    await (promptness === undefined ? run() : promptness.watch(call, held, callback, run));
     callback.isRunning = false;
     for (const tenure of held.tenures)
       for (const nested of tenure.nestedCalls) nested.noteReturn(tenure, callback);

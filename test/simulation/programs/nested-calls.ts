@@ -25,6 +25,7 @@ export class NestedCall<Scope extends Caller = Caller> {
 
   constructor(outer: Scope, { isTransaction = false } = {}) {
     this.scope = { ...outer, calls: [...outer.calls, this] };
+    for (const callback of outer.callbacks) callback.calledAtMs = outer.world.verdict.nowMs;
     const running = outer.callbacks.filter(({ isRunning }) => isRunning);
     this.#starter = isTransaction ? running.at(-1) : undefined;
     for (const tenure of outer.world.tenures.findUnder(running)) {

@@ -109,7 +109,7 @@ function deployFunction(world: World, actor: Actor, label: string, platform: Fun
     world.pending -= 1;
     if (delivery.served === undefined) return;
     const { instance, invocation } = delivery.served;
-    world.promptness?.checkResponse(label, invocation);
+    world.promptness?.checkResponse(instance, invocation);
     world.after(AFTERMATH_MS, () => world.tenures.audit());
     if (error instanceof world.library.InvocationError && error.reason === 'timed-out') {
       verdict.count('timeout');

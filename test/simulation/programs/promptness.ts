@@ -1,10 +1,11 @@
 import type { Holdfast } from '../../../lib/index.ts';
+import type { VirtualTable } from '../../../lib/testing/index.ts';
 import type { Library } from '../../mutation/load.ts';
 import type { Call } from './calls.ts';
-import { CLOSE_TIMEOUT_MS, type Invocation, NEVER, type Span } from './lifetimes.ts';
+import { CLOSE_TIMEOUT_MS, type Instance, type Invocation, NEVER, type Span } from './lifetimes.ts';
 import type { Resource } from './program.ts';
 import { claimsAwaited, open } from './resources.ts';
-import type { Tenure } from './tenures.ts';
+import type { Callback, Tenure } from './tenures.ts';
 import type { Verdict } from './verdict.ts';
 
 /** Five of the virtual network's slowest round trips. */
@@ -18,6 +19,7 @@ const TAKEOVER_MS = 5_000;
 /** The part of the world that the checks need. */
 interface World {
   readonly library: Library;
+  readonly table: VirtualTable;
   readonly auditor: Holdfast;
   readonly verdict: Verdict;
   after(ms: number, event: () => void): void;
@@ -50,6 +52,7 @@ export class Promptness {
   /** By row, and by the id of a grant, which callers in one process share and pass on. */
   readonly #usages = new Map<string, Usage>();
   readonly #waiting = new Map<Span, Resource>();
+  readonly #viewers = new Set<Instance>();
 
   constructor(world: World) {
     this.#world = world;
@@ -59,15 +62,32 @@ export class Promptness {
     this.#waiting.set(call, resource);
   }
 
-  /** Careful handlers only read, so they end in time, and their wrapper has nothing to wait for. */
-  checkResponse(label: string, { endedAtMs }: Invocation): void {
-    const { verdict } = this.#world;
+  noteView(instance: Instance): void {
+    this.#viewers.add(instance);
+  }
+
+  /** Careful handlers only read, so their wrapper waits for nothing but the sweep of a `view()`. */
+  checkResponse(instance: Instance, { endedAtMs }: Invocation): void {
+    const { verdict, table } = this.#world;
     if (endedAtMs === verdict.nowMs) return;
-    verdict.fail('promptness', `${label} has not responded at the end of its handler`);
+    const isSwept = table.engine.tables.itemsOf('memory').some((row) => 'sweptAt' in row);
+    if (isSwept && this.#viewers.has(instance) && verdict.nowMs <= endedAtMs + PROMPT_MS) {
+      verdict.count('response waits for a sweep');
+      return;
+    }
+    verdict.fail(
+      'promptness',
+      `${instance.host.label} has not responded at the end of its handler`,
+    );
   }
 
   /** Runs the function of a call, and checks what follows its end. */
-  async watch({ name, span }: Call, held: Held, run: () => Promise<unknown>): Promise<void> {
+  async watch(
+    { name, span }: Call,
+    held: Held,
+    callback: Callback,
+    run: () => Promise<unknown>,
+  ): Promise<void> {
     const { verdict } = this.#world;
     const usages = held.tenures.flatMap(({ claim, hold }) =>
       [claim.row, `${claim.row} ${hold?.grant.id}`].map((key) => this.#usage(key)),
@@ -84,11 +104,14 @@ export class Promptness {
       await run();
     } catch (error) {
       this.hasThrown = true;
-      if (held.tenures.some(({ nestedCalls }) => nestedCalls.size > 0)) {
+      const hasCalls = held.tenures.some(({ nestedCalls }) => nestedCalls.size > 0);
+      // The library learns of the throw some microtasks later, and a call may begin in between.
+      this.#world.after(0, () => {
+        if (!hasCalls && callback.calledAtMs !== verdict.nowMs) return;
         const { leaseMs = DEFAULT_LEASE_MS } = span.instance.host.actor;
         const untilMs = verdict.nowMs + CLOSE_TIMEOUT_MS + leaseMs + TAKEOVER_MS;
         for (const usage of usages) usage.staysUntilMs = Math.max(usage.staysUntilMs, untilMs);
-      }
+      });
       throw error;
     } finally {
       count(-1);
@@ -97,10 +120,12 @@ export class Promptness {
         const what = `${name} of ${span.instance.host.label} has not settled`;
         verdict.fail('promptness', `${what}, ${PROMPT_MS} ms after the end of its function`);
       });
-      for (const tenure of held.tenures) {
-        this.#checkReleased(tenure);
-        this.#checkWaiter(tenure);
-      }
+      this.#world.after(0, () => {
+        for (const tenure of held.tenures) {
+          this.#checkReleased(tenure);
+          this.#checkWaiter(tenure);
+        }
+      });
     }
   }
 

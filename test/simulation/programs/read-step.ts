@@ -47,6 +47,7 @@ export async function runRead(step: ReadStep, scope: Scope): Promise<void> {
 async function start({ read, timeoutMs }: ReadStep, { world, instance, context }: Scope) {
   const { verdict, library } = world;
   const what = `${read} of ${instance.host.label}`;
+  if (read === 'view') world.promptness?.noteView(instance);
   try {
     const isRight = await READS[read](library, instance.holdfast, { timeoutMs });
     if (!isRight) verdict.fail('answer', `${what} has a wrong or stale result`);

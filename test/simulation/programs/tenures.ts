@@ -7,6 +7,8 @@ import type { Verdict } from './verdict.ts';
 /** One run of a function to which the library has given a hold. */
 export interface Callback {
   isRunning: boolean;
+  /** When the last nested call began in its asynchronous context. */
+  calledAtMs?: number;
 }
 
 /** The time for which a program relies on one hold, or on an export. */
