@@ -115,14 +115,28 @@ export class Tenures {
     const others = [...this.#open].filter(({ claim }) => claim.row === row);
     const rivals = others.filter((other) => this.#isProtected(other));
     if (units + sumUnits(rivals) > limit) {
-      const whose = rivals.map(({ label }) => label).join(' and ');
-      this.#verdict.fail('exclusion', `${tenure.label} got ${row} beside running work of ${whose}`);
+      this.#reportOverlap(tenure, rivals);
+      return;
     }
     for (const other of others) {
       if (units + other.claim.units <= limit) continue;
       other.isDisplaced = true;
       this.#verdict.count('takeover');
     }
+  }
+
+  /** Excuses only nested calls that have failed already: a rejection takes microtasks to arrive. */
+  #reportOverlap({ label, claim }: Tenure, rivals: readonly Tenure[]): void {
+    const ending = rivals.filter((each) => each.callbacks.size === 0 && each.nestedCalls.size > 0);
+    const report = () => {
+      const working = rivals.filter((each) => !ending.includes(each) || each.nestedCalls.size > 0);
+      if (claim.units + sumUnits(working) <= claim.limit) return;
+      const whose = working.map((each) => each.label).join(' and ');
+      this.#verdict.fail('exclusion', `${label} got ${claim.row} beside running work of ${whose}`);
+    };
+    for (const each of ending) this.drop(each);
+    if (ending.length === 0) report();
+    else process.nextTick(report);
   }
 
   /** The work under a hold has ended, or the program gives the hold up. */

@@ -1,0 +1,37 @@
+import { expect, it } from 'vitest';
+import { loadLibrary } from '../../mutation/load.ts';
+import type { Body, Operation, Program, Step } from './program.ts';
+import { runProgram } from './run.ts';
+
+function using(...body: Body): Step {
+  return { kind: 'using', resource: 'a', isReentrant: false, limit: undefined, body };
+}
+
+function transact(call: Operation['call']): Step {
+  return { kind: 'transact', hasSignal: false, operations: [{ call, isAwaited: true }] };
+}
+
+function withWaiter(step: Step): Program {
+  const tasks = [
+    { atMs: 0, body: [using(step)] },
+    { atMs: 10, body: [using()] },
+  ];
+  return { actors: [{ platform: { kind: 'service' }, leaseMs: undefined, isFlaky: false, tasks }] };
+}
+
+it.each(['throw', 'false-check'] as const)(
+  'a lock may pass on while the rejection of a transaction is on its way: %s',
+  async (call) => {
+    const program = withWaiter({ kind: 'batch', body: [transact(call)] });
+    const { violation, reached } = await runProgram(await loadLibrary(), program);
+    expect(violation).toBeUndefined();
+    expect(reached['nested call outlives a throw']).toBe(1);
+  },
+);
+
+it('a lock must not pass on while a transaction still runs', async () => {
+  const program = withWaiter({ kind: 'detach', body: [transact('put')] });
+  const planted = await loadLibrary('transaction-outlives-the-lock');
+  expect((await runProgram(planted, program)).violation?.message).toMatch(/beside running work/);
+  expect((await runProgram(await loadLibrary(), program)).violation).toBeUndefined();
+});
