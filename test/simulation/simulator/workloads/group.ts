@@ -264,7 +264,8 @@ export class GroupWorkload implements Workload {
       }
     } catch (error) {
       // Expired credentials end a watch of an instance that has never had a response.
-      const { hasResponded } = runtimeOf(holdfast).client;
+      // The internals of an earlier release are out of reach.
+      const hasResponded = !client.isPrevious && runtimeOf(holdfast).client.hasResponded;
       const isExpiry = isHoldfastError(error, 'access-denied') && failureOf(error)?.retryable;
       if (!hasResponded && isExpiry) return this.#watch(thread, images);
       this.#watchFailure ??= error;
