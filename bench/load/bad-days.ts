@@ -78,6 +78,7 @@ async function startFleet(world: LoadWorld): Promise<() => Measured> {
 function slowCalls(call: CallName, roundTripMs: number): Scenario {
   return {
     name: `responses of ${roundTripMs} ms, ${call}`,
+    table: { reservationMs: 12 },
     promises: { errors: roundTripMs <= 1_500 ? 0 : 10 },
     async run(world) {
       const traffic = trafficOf(world, call);
@@ -117,6 +118,7 @@ const CAP_UNITS = 15;
 function capped(call: CallName, unitsPerCall: number): Scenario {
   return {
     name: `capped table, ${call}`,
+    table: { reservationMs: 12 },
     promises: call === 'once' ? { unrecorded: 2 } : undefined,
     async run(world) {
       const measureFleet = await startFleet(world);
