@@ -29,6 +29,10 @@ const FAULTS_OF_RC_1 = {
   'versions-only': 'its transactions erase fences, and miss writes that keep the version',
 } as const;
 
+const FAULTS_OF_RC_3 = {
+  'watch-ends-at-start': "an outage before its instance's first response ends a watch",
+} as const;
+
 const GAPS_OF_RC_4 = {
   refunds: 'its rate limits have no refund(), and its pause() misses one that runs beside it',
 } as const;
@@ -56,7 +60,7 @@ const GAPS_OF_RC_1 = {
   'schedule-commands': 'its schedules ignore scheduleControl()',
 } as const;
 
-export type PreviousFault = keyof typeof FAULTS_OF_RC_1;
+export type PreviousFault = keyof typeof FAULTS_OF_RC_1 | keyof typeof FAULTS_OF_RC_3;
 export type Feature = keyof typeof GAPS_OF_RC_1;
 
 type ByRelease<Name extends string> = Partial<Record<Release, Partial<Record<Name, string>>>>;
@@ -65,7 +69,10 @@ type ByRelease<Name extends string> = Partial<Record<Release, Partial<Record<Nam
  * Known faults of earlier releases, by name. Beside a release, checkers overlook its faults and
  * nothing else. `npm run sim -- --mixed --strict` overlooks none, and shows them.
  */
-const FAULTS: ByRelease<PreviousFault> = { '1.0.0-rc.1': FAULTS_OF_RC_1 };
+const FAULTS: ByRelease<PreviousFault> = {
+  '1.0.0-rc.1': FAULTS_OF_RC_1,
+  '1.0.0-rc.3': FAULTS_OF_RC_3,
+};
 
 /** Features that workloads leave out in the processes of a release. */
 const GAPS: ByRelease<Feature> = {

@@ -254,7 +254,7 @@ export class GroupWorkload implements Workload {
   }
 
   async #watch(thread: Thread, images: Group): Promise<void> {
-    const { label, client, holdfast } = thread;
+    const { label, client, holdfast, world } = thread;
     try {
       for await (const { view } of images.watch()) {
         if (!client.isAlive) return;
@@ -267,7 +267,9 @@ export class GroupWorkload implements Workload {
       // The internals of an earlier release are out of reach.
       const hasResponded = !client.isPrevious && runtimeOf(holdfast).client.hasResponded;
       const isExpiry = isHoldfastError(error, 'access-denied') && failureOf(error)?.retryable;
-      if (!hasResponded && isExpiry) return this.#watch(thread, images);
+      const isExempt =
+        isHoldfastError(error, 'store-unavailable') && world.exempts('watch-ends-at-start', client);
+      if (!hasResponded && (isExpiry || isExempt)) return this.#watch(thread, images);
       this.#watchFailure ??= error;
     }
   }
