@@ -79,6 +79,7 @@ export function pageFiles(): [string, string][] {
     }),
     capped: tableOf('each request uses', CAPPED, {
       'served a second': served,
+      'median call': wait('p50'),
       errors,
       'p99 afterwards': wait('p99After'),
     }),
