@@ -40,7 +40,7 @@ export interface Deployment {
   /** Beyond that many, Lambda rejects invocations. @default 1000, its usual quota */
   readonly environments?: number;
   readonly coldStartMs?: number;
-  readonly timeoutMs?: number;
+  readonly timeoutMs?: number | undefined;
 }
 
 /** A busy table, and the functions and services that use it. */

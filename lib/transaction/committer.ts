@@ -68,7 +68,7 @@ export class Committer {
       if (result === 'conflict' && attempt < maxAttempts) {
         conflicts += 1;
         if (conflicts === 1) this.#endAtTimeout();
-        const longestMs = this.#pace.nextPauseMs(conflicts);
+        const longestMs = this.#pace.nextPauseMs(conflicts, this.#parts.call.leftMs);
         await retry.pause({ firstMs: longestMs, longestMs });
       }
       signal.throwIfAborted();

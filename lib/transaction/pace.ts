@@ -35,6 +35,8 @@ const BUSY_MAX = { rewriting: 18, other: 120, least: 2 };
 const ATTEMPT_MS = 90;
 /** One pause uses up no more than this part of `maxAttempts`. */
 const PAUSE_PART_MAX = 0.2;
+/** Nor more than this part of the call's remaining time, or it would time out beside a free item. */
+const TIME_PART_MAX = 0.25;
 
 /** The last conflict of this instance in a crowd. */
 interface Crowd {
@@ -91,10 +93,10 @@ export class Pace {
   }
 
   /** Returns the bound of the random pause after this number of conflicts. */
-  nextPauseMs(conflicts: number): number {
+  nextPauseMs(conflicts: number, leftMs: number): number {
     const ageMs = this.#clock.monotonicMs() - this.#startMs;
     const part = Math.max(SENIORITY.leastPart, 1 - ageMs / SENIORITY.fullAtMs);
-    const extraMs = part * this.#extraMs;
+    const extraMs = Math.min(part * this.#extraMs, TIME_PART_MAX * leftMs);
     this.#spentMs += extraMs / 2;
     return Math.max(PAUSE_MS.shortest, PAUSE_MS.first / conflicts) + extraMs;
   }

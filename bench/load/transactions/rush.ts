@@ -21,6 +21,10 @@ export interface Rush extends Load {
   readonly declined?: number;
   /** Billed size of the popular item. @default 1 */
   readonly kilobytes?: number;
+  /** Of the function. @default 29,000 */
+  readonly timeoutMs?: number;
+  /** Rate of an overload of three seconds, which has drained when the load begins. */
+  readonly afterRate?: number;
 }
 
 /** Offers a load to one way of a pattern, and audits the items afterwards. */
@@ -30,7 +34,7 @@ export async function runRush(
   way: Way,
   rush: Rush,
 ): Promise<Measured> {
-  const { services, records = 1, rate = 0 } = rush;
+  const { services, timeoutMs, afterRate, records = 1, rate = 0 } = rush;
   createItems(world, rush);
   const init = (host: Host) => {
     const shop = shopOf(world, host, rush);
@@ -41,7 +45,11 @@ export async function runRush(
       );
     };
   };
-  const traffic = new Traffic(world, world.deploy(init, { services }));
+  const traffic = new Traffic(world, world.deploy(init, { services, timeoutMs }));
+  if (afterRate !== undefined) {
+    await traffic.offer({ seconds: 3, rate: afterRate });
+    await traffic.drain();
+  }
   const period = await traffic.offer({ ...rush, rate: rate / records });
   await traffic.drain();
   // A commit that its caller has given up may still be under way.

@@ -55,6 +55,7 @@ export const TRANSACTION_SECTIONS: readonly Section[] = [
     [[...BOTH, 'tx.add', 'shards'], BUSY],
     // Nine tenths of what the hand-written code serves.
     [['add'], BUSY, { served: 64 }],
+    [['transact'], { rate: 10, seconds: 20, afterRate: 100, timeoutMs: 3_000 }, { errors: 0 }],
   ]),
   section('order', 'Each order lowers one stock, and takes a number without gaps', order, [
     [BOTH, { rate: 20, seconds: 20 }],
@@ -62,6 +63,7 @@ export const TRANSACTION_SECTIONS: readonly Section[] = [
     [['transact'], { clients: 20, seconds: 20, kilobytes: 2 }],
     [BOTH, { rate: 20, burst: 100, seconds: 40 }, { backlog: 20, errors: 0 }],
     [['transact'], { burst: 550, seconds: 1 }, { errors: 0 }],
+    [['transact'], { burst: 100, seconds: 1, timeoutMs: 6_000 }, { errors: 0 }],
     [BOTH, { burst: 300, seconds: 1 }, { commits: 20, errors: 0 }],
     [['transact'], { rate: 200, seconds: 3, services: 1 }],
     [['group commit'], { rate: 200, seconds: 4, services: 1 }, { p99: 200, errors: 0 }],
@@ -118,7 +120,8 @@ function section<Name extends string>(
   return sectionOf(name, `${title}. Items are reserved for 12 or 4 ms`, scenarios);
 }
 
-function describe({ rate, burst, clients, services, records, declined, kilobytes }: Rush): string {
+function describe(rush: Rush): string {
+  const { rate, burst, clients, services, records, declined, kilobytes } = rush;
   const parts = [
     rate && `${rate}/s`,
     burst && `burst of ${burst}`,
@@ -127,6 +130,8 @@ function describe({ rate, burst, clients, services, records, declined, kilobytes
     records && `${records} records`,
     declined && `${100 * declined}% throw`,
     kilobytes && `${kilobytes} KB`,
+    rush.afterRate && `after ${rush.afterRate}/s`,
+    rush.timeoutMs && `timeout of ${rush.timeoutMs / 1_000} s`,
   ];
   return parts.filter(Boolean).join(', ');
 }

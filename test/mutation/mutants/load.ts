@@ -67,6 +67,13 @@ export const LOAD_MUTANTS = [
     replace: 'sign = 0',
   },
   {
+    name: 'pause-outlasts-the-deadline',
+    realBug: 'a transaction sleeps until its deadline, although the crowd has gone',
+    file: 'lib/transaction/pace.ts',
+    find: 'TIME_PART_MAX * leftMs',
+    replace: 'Infinity',
+  },
+  {
     name: 'crowd-never-given-up',
     realBug: 'with long pauses, 500 attempts take minutes',
     file: 'lib/transaction/pace.ts',

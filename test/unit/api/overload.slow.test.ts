@@ -120,26 +120,47 @@ guarantee(
   },
 );
 
+/** Starts a process whose commits meet rivals and throttling until `untilMs`. */
+function startInCrowd(lib: Library, stage: Stage, { label = 'shop', untilMs = Infinity } = {}) {
+  const failed = (reason: 'conflict' | 'throttled') =>
+    ({ kind: 'failed', failure: { reason, retryable: true, message: reason } }) as const;
+  const { holdfast } = stage.process(label, {
+    atTable: async ({ operation }, next) =>
+      operation === 'transactWrite' && stage.clock.monotonicMs() < untilMs
+        ? { kind: 'cancelled', reasons: [failed('conflict'), failed('throttled')] }
+        : next(),
+  });
+  const shop = lib.transactions(holdfast, { tables });
+  const sell = (options = {}) => shop.transact((tx) => tx.put('stock', { sku: label }), options);
+  return { holdfast, sell };
+}
+
 guarantee(
   'a call in an endless crowd gives up within a minute',
   { without: 'crowd-never-given-up' },
   async (lib) => {
     const stage = new Stage(lib, tables);
-    const failed = (reason: 'conflict' | 'throttled') =>
-      ({ kind: 'failed', failure: { reason, retryable: true, message: reason } }) as const;
-    const { holdfast } = stage.process('shop', {
-      atTable: async ({ operation }, next) =>
-        operation === 'transactWrite'
-          ? { kind: 'cancelled', reasons: [failed('conflict'), failed('throttled')] }
-          : next(),
-    });
-    const call = lib
-      .transactions(holdfast, { tables })
-      .transact((tx) => tx.put('stock', { sku: 'tea' }));
+    const call = startInCrowd(lib, stage).sell();
     await expect(stage.run(call)).rejects.toMatchObject({ code: 'transaction-conflict' });
     return stage.clock.monotonicMs() < 60_000;
   },
 );
+
+for (const limit of ['timeoutMs', 'invocation']) {
+  guarantee(
+    `a call tries again after a crowd, before the end of its ${limit}`,
+    { without: 'pause-outlasts-the-deadline' },
+    async (lib) => {
+      const stage = new Stage(lib, tables);
+      const results = await offer(stage, { count: 10, perSecond: 1_000 }, (number) => {
+        const { holdfast, sell } = startInCrowd(lib, stage, { label: `${number}`, untilMs: 2_000 });
+        if (limit === 'timeoutMs') return sell({ timeoutMs: 3_000 });
+        return holdfast.handler(sell)({}, { getRemainingTimeInMillis: () => 3_000 });
+      });
+      return !results.includes('failed');
+    },
+  );
+}
 
 test('a flooded function with a small burst keeps allowing calls', async () => {
   const lib = await loadLibrary();
