@@ -16,8 +16,8 @@ const ROUND_TRIP_MS = 10;
 const POPULAR = { id: 'popular' };
 /** `gainMin` is the limit, as a multiple of the rate of `transact`. */
 const BATCHES = [
-  { size: 10, gainMin: 6.7 },
-  { size: 100, gainMin: 16 },
+  { size: 10, gainMin: 8 },
+  { size: 100, gainMin: 30 },
 ] as const;
 /** A loop has the same rate at any length. */
 const LOOP_SIZE = 10;
