@@ -10,8 +10,8 @@ export class HoldSteps {
 
   /** Continues the steps of `earlier`, which stays as it is. */
   constructor(earlier?: HoldSteps) {
-    this.#guards = new Map(earlier && earlier.#guards);
-    this.#release = earlier && earlier.#release;
+    this.#guards = new Map(earlier ? earlier.#guards : []);
+    if (earlier) this.#release = earlier.#release;
   }
 
   guard(check: Statement): void {
