@@ -16,7 +16,7 @@ export const THROTTLED: Failed = {
   failure: {
     reason: 'throttled',
     retryable: true,
-    message: 'ThrottlingException: the partition key has exceeded its capacity',
+    message: 'ThrottlingException: the table or the partition key has exceeded its capacity',
   },
 };
 
