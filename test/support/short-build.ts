@@ -48,6 +48,7 @@ export const RELEASE_ONLY: readonly string[] = [
   // Compatibility beyond the API, the rows and single calls.
   'test/release/compatibility/behavior.test.ts',
   'test/release/compatibility/command-line.test.ts',
+  'test/release/compatibility/example.test.ts',
   'test/release/compatibility/manual.test.ts',
   'test/release/compatibility/migration.test.ts',
   'test/release/compatibility/mixed-fleet.test.ts',

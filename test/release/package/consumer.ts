@@ -11,13 +11,15 @@ const TSC = resolve('node_modules/typescript/bin/tsc');
 
 /**
  * What the consumer has installed besides the package and its peers: what the documents' examples
- * use. Each is linked by itself, so that a package which we import and do not declare is missing.
+ * and the shop use. Each is linked by itself, so that a package which we import and do not declare
+ * is missing.
  */
 const INSTALLED = [
   ...['@openfeature/flagd-core', 'express-rate-limit'],
   ...['@aws-sdk/lib-dynamodb', '@types/node', 'node-cron', 'reflect-metadata', 'zod'],
   ...['@nestjs/common', '@nestjs/core', '@nestjs/schedule'],
   ...['@middy/core', '@aws-lambda-powertools/logger', '@types/aws-lambda'],
+  ...['valibot', 'vitest'],
 ];
 
 /** A project in a folder of its own that has installed the package as npm would publish it. */
