@@ -3,6 +3,7 @@ import { fill, markdownOf } from '../common/markdown.ts';
 import type { Figure, Findings } from '../common/report.ts';
 import type { Report } from '../common/run-benchmark.ts';
 import { type Bar, plot } from './plot.ts';
+import { isMissing, SERVERS } from './servers.ts';
 
 /** Figures of one row, by measure. */
 type Row = ReadonlyMap<string, Figure>;
@@ -63,7 +64,13 @@ const SUMMARY: Readonly<Record<string, readonly [section: string, measure: strin
   'two holders after a cut': ['A holder that is cut off', 'two holders'],
 };
 
+/** @throws if a server is not installed, because its libraries would vanish from the pages */
 export function publish(report: Report): void {
+  const missing = Object.values(SERVERS).filter(isMissing);
+  if (missing.length > 0) {
+    const packages = missing.map((server) => server.package).join(', ');
+    throw new Error(`The pages are unchanged. Install ${packages}, and measure again.`);
+  }
   for (const [path, text] of filesOf(report)) writeFileSync(path, text);
 }
 

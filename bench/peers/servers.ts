@@ -92,6 +92,10 @@ export const SERVERS: Readonly<Record<ServerName, ServerKind>> = {
   },
 };
 
+export function isMissing({ program }: ServerKind): boolean {
+  return program !== undefined && !existsSync(program);
+}
+
 /** Tables of `dynamodb-lock-client` and `@deliveryhero/dynamodb-lock`, with their keys. */
 const TABLES = { locks: ['id'], LockTable: ['lockId', 'lockGroup'] };
 
@@ -139,9 +143,8 @@ export class Servers {
   async start(names: ReadonlySet<ServerName>): Promise<void> {
     await Promise.all(
       [...names].map(async (name) => {
-        const { program, start } = SERVERS[name];
-        if (program !== undefined && !existsSync(program)) this.missing.push(name);
-        else this.#running.set(name, await start(this.#folder));
+        if (isMissing(SERVERS[name])) this.missing.push(name);
+        else this.#running.set(name, await SERVERS[name].start(this.#folder));
       }),
     );
   }
