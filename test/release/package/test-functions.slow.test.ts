@@ -11,7 +11,6 @@ let consumer: Consumer;
 
 beforeAll(async () => {
   consumer = await installPackage();
-  link('vitest');
   write('package.json', '{ "type": "module" }');
   write('functions.ts', findBlock('ts'));
 }, 120_000);
