@@ -1,7 +1,7 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type Consumer, installPackage } from '../package/consumer.ts';
+import { type Consumer, installPackage, removeLocalEntryPoint } from '../package/consumer.ts';
 import { describeExamples } from '../package/examples-cases.ts';
 import { programs } from '../package/markdown.ts';
 import { EARLIER } from './releases.ts';
@@ -18,8 +18,7 @@ describe.each(EARLIER)("the manual of %s, with today's package", (_, released) =
   describeExamples(() => consumer, released);
 
   it('neither compiles nor runs once the package loses an entry point', async () => {
-    const path = join(consumer.packageFolder, 'package.json');
-    writeFileSync(path, readFileSync(path, 'utf8').replace('"./local"', '"./other"'));
+    removeLocalEntryPoint(consumer);
     const all = programs(readFileSync(join(released, 'README.md'), 'utf8'));
     const first = all.find(({ text }) => text.includes('holdfast/local'))?.text ?? '';
     expect(await consumer.compile({ 'first.mts': first })).not.toEqual([]);

@@ -71,6 +71,12 @@ export async function installPackage(): Promise<Consumer> {
   };
 }
 
+/** For negative controls: takes `holdfast/local` out of the installed package's exports. */
+export function removeLocalEntryPoint({ packageFolder }: Consumer): void {
+  const path = join(packageFolder, 'package.json');
+  writeFileSync(path, readFileSync(path, 'utf8').replace('"./local"', '"./other"'));
+}
+
 async function buildAndPack(root: string): Promise<string> {
   const dist = join(root, 'dist');
   const errors = await runCompiler('.', ['-p', 'scripts/tsconfig.build.json', '--outDir', dist]);
@@ -100,7 +106,8 @@ async function compileProgram(
   return runCompiler(folder, [...options, ...libraries, ...moreOptions, ...Object.keys(files)]);
 }
 
-async function runCompiler(folder: string, options: readonly string[]): Promise<string[]> {
+/** Returns the compiler's errors, a line each. */
+export async function runCompiler(folder: string, options: readonly string[]): Promise<string[]> {
   const args = [TSC, '--pretty', 'false', ...options];
   const { code, stdout } = await runProcess(process.execPath, args, { cwd: folder });
   return code === 0 ? [] : stdout.trim().split('\n');
