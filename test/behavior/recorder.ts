@@ -18,6 +18,7 @@ type Case = readonly [call: string, subject: Recorded, situation: Situation];
 const ENTRY_POINTS = [
   '',
   '/config',
+  '/functions',
   '/group',
   '/naming',
   '/once',
@@ -47,7 +48,7 @@ export function loaderOf(release: Release): Load {
 }
 
 /** Copies of one version share state, and the working tree has the version of the latest release. */
-function forgetOtherCopies(): void {
+export function forgetOtherCopies(): void {
   for (const key of Object.getOwnPropertySymbols(globalThis)) {
     if (key.description?.startsWith('holdfast ')) Reflect.deleteProperty(globalThis, key);
   }

@@ -2,6 +2,7 @@
 export { errorsOfEntries } from '../../functions/fanout/entries.ts';
 export { fanOut } from '../../functions/fanout/fan-out.ts';
 export { sweepGarbage } from '../../functions/garbage/sweep.ts';
+export { onChanges } from '../../functions/on-changes.ts';
 export { partsOf, restartOverdue, serve } from '../../functions/sentinel/serve.ts';
 export * from '../../lib/api/once.ts';
 export * from '../../lib/api/recipes.ts';

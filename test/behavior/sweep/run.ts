@@ -1,8 +1,8 @@
 /** One call, after one past, with at most one fault. */
-import { setImmediate } from 'node:timers/promises';
 import type { Library } from '../../mutation/load.ts';
 import type { Start, Subject } from '../../unit/contract/subject.ts';
 import { FAULTS, type FaultName } from '../faults.ts';
+import { unhandledDuring } from '../rejections.ts';
 import { describeError, describeValue } from '../results.ts';
 import { steadyTrial } from '../steady-trial.ts';
 import { forgetWarnings, withWarnings } from '../warnings.ts';
@@ -49,22 +49,6 @@ const LIMIT_MS = 100_000;
 const AFTERMATH_MS = 6_000;
 
 const ignore = () => {};
-
-/** Returns the messages of the rejections that nobody has handled during `work`. */
-async function unhandledDuring(work: () => Promise<void>): Promise<string[]> {
-  const others = process.listeners('unhandledRejection');
-  const found: string[] = [];
-  process.removeAllListeners('unhandledRejection');
-  process.on('unhandledRejection', (error) => found.push(`${error}`));
-  try {
-    await work();
-    await setImmediate();
-    return found;
-  } finally {
-    process.removeAllListeners('unhandledRejection');
-    for (const listener of others) process.on('unhandledRejection', listener);
-  }
-}
 
 class Run {
   readonly #setting: Setting;

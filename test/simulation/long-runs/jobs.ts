@@ -1,3 +1,4 @@
+import { type Compared, type Comparison, compare } from '../../behavior/compare/compare.ts';
 import * as library from '../../mutation/surface.ts';
 import {
   type CastSize,
@@ -15,7 +16,7 @@ import { runSeed } from '../simulator/run.ts';
 import { count, emptyTally, type Tally } from '../simulator/tally.ts';
 
 /** A piece of work for one process, as plain data. */
-export type Job = SimulateJob | ExploreJob | ProgramsJob;
+export type Job = SimulateJob | ExploreJob | ProgramsJob | CompareJob;
 
 export interface SimulateJob {
   readonly kind: 'simulate';
@@ -47,6 +48,15 @@ export interface ProgramsResult extends Found {
   readonly job: ProgramsJob;
 }
 
+export interface CompareJob extends Comparison {
+  readonly kind: 'compare';
+}
+
+export interface CompareResult extends Compared {
+  readonly kind: 'compare';
+  readonly job: CompareJob;
+}
+
 export interface SimulateResult {
   readonly kind: 'simulate';
   readonly job: SimulateJob;
@@ -68,7 +78,7 @@ export interface ExploreResult {
   readonly failures: readonly string[];
 }
 
-export type JobResult = SimulateResult | ExploreResult | ProgramsResult;
+export type JobResult = SimulateResult | ExploreResult | ProgramsResult | CompareResult;
 
 /** Result of a kind of job. */
 export type ResultOf<Some extends Job> = Extract<JobResult, { readonly kind: Some['kind'] }>;
@@ -81,6 +91,8 @@ export function runJob(job: Job): Promise<JobResult> {
       return exploreWorld(job);
     case 'programs':
       return search(library, job).then((found) => ({ kind: 'programs', job, ...found }));
+    case 'compare':
+      return compare(job).then((compared) => ({ kind: 'compare', job, ...compared }));
   }
 }
 

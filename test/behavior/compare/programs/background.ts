@@ -1,0 +1,83 @@
+/** Services that work without a caller. An arrival starts its process, and samples who is at work. */
+import type { Hold } from '../../../../lib/index.ts';
+import { sleep } from '../../../../lib/util/clock.ts';
+import type { Load } from '../load.ts';
+import { type Deployment, program } from '../program.ts';
+import type { Process, World } from '../world.ts';
+
+const LIMITS = { needsService: true, spanMaxMs: 120_000, gapMinMs: 1_000 };
+
+type Own = (hold: Hold, part: number) => Promise<void>;
+
+/** Each of `count` parts should have exactly one owner at all times. */
+function owning(
+  { tally }: World,
+  { gapMs, burst }: Load,
+  count: number,
+  compete: (process: Process, own: Own) => Promise<unknown>,
+): Deployment {
+  const owned = new Set<number>();
+  const own: Own = ({ signal }, part) =>
+    new Promise((resolve) => {
+      if (owned.has(part)) tally.wrong += 1;
+      owned.add(part);
+      signal.addEventListener('abort', () => {
+        owned.delete(part);
+        tally.lost += 1;
+        resolve();
+      });
+    });
+  return {
+    start(process) {
+      compete(process, own).catch(() => {
+        tally.failed += 1;
+      });
+      return async () => {
+        tally.unattendedMs += ((1 - owned.size / count) * gapMs) / burst;
+      };
+    },
+  };
+}
+
+export const BACKGROUND = {
+  lead: program({
+    ...LIMITS,
+    draw: () => ({}),
+    deploy: (world, _, load) =>
+      owning(world, load, 1, ({ holdfast }, own) =>
+        holdfast.election('primary').lead('here', (hold) => own(hold, 0)),
+      ),
+  }),
+  partitions: program({
+    ...LIMITS,
+    draw: (dice) => ({ count: dice.logInteger(1, 8) }),
+    deploy: (world, { count }, load) =>
+      owning(world, load, count, ({ holdfast }, own) =>
+        world.lib.partitions(holdfast, 'tenants', own, { count }),
+      ),
+  }),
+  schedule: program({
+    ...LIMITS,
+    spanMaxMs: 240_000,
+    draw(dice) {
+      const seconds = dice.logInteger(5, 60);
+      return { seconds, workMs: dice.logUniform(1, 500 * seconds) };
+    },
+    deploy(world, { seconds, workMs }) {
+      const done = new Set<number>();
+      return {
+        start({ holdfast, clock }) {
+          world.lib.schedule(holdfast, 'report', `@every ${seconds}s`, async (_, dueAt) => {
+            await sleep(clock, workMs);
+            if (done.has(dueAt)) world.tally.twice += 1;
+            done.add(dueAt);
+          });
+          return async () => {};
+        },
+        finish() {
+          world.tally.missed = Math.max(0, Math.floor(world.nowMs / 1_000 / seconds) - done.size);
+        },
+      };
+    },
+  }),
+};

@@ -1,0 +1,128 @@
+/** Programs whose effect must happen once for each arrival. */
+import { decodeItem } from '../../../../lib/table/codec.ts';
+import type { Transaction } from '../../../../lib/transaction/index.ts';
+import { sleep } from '../../../../lib/util/clock.ts';
+import { CROWD, drawWorkMs, type Program, program } from '../program.ts';
+import { TABLES, type World } from '../world.ts';
+
+/** Returns a function that checks that each id gets one number, and no number has two ids. */
+function checkNumbers(world: World): (id: string, number: string) => void {
+  const numbers = new Map<string, string>();
+  return (id, number) => {
+    const earlier = numbers.get(id);
+    if (earlier === undefined && world.count(number) > 1) world.tally.wrong += 1;
+    if (earlier !== undefined && earlier !== number) world.tally.twice += 1;
+    numbers.set(id, number);
+  };
+}
+
+async function drawNumber(tx: Transaction, id: string): Promise<string> {
+  const count = Number((await tx.get('items', { id }))?.count ?? 0);
+  tx.put('items', { id, count: count + 1 });
+  return `${id}/${count}`;
+}
+
+function transacting({ isKeyed }: { isKeyed: boolean }): Program {
+  return program({
+    isRedelivered: isKeyed,
+    crowd: { ...CROWD, callsMax: 100 },
+    draw: (dice) => ({ keys: dice.logInteger(1, 50) }),
+    deploy(world) {
+      const assign = checkNumbers(world);
+      return {
+        start({ holdfast }) {
+          const shop = world.lib.transactions(holdfast, { tables: TABLES });
+          return async ({ id, key }, options) => {
+            const keyed = { ...options, key: isKeyed ? id : undefined };
+            assign(id, (await shop.transact((tx) => drawNumber(tx, key), keyed)).value);
+          };
+        },
+      };
+    },
+  });
+}
+
+export const EFFECTS = {
+  once: program({
+    isRedelivered: true,
+    crowd: { ...CROWD, share: 0.3, gapMinMs: 20 },
+    draw: (dice, load) => ({ workMs: drawWorkMs(dice, load) }),
+    deploy: (world, { workMs }) => ({
+      start:
+        ({ holdfast, clock }) =>
+        ({ id }, options) => {
+          const pay = async () => {
+            await sleep(clock, workMs);
+            if (world.count(id) > 1) world.tally.twice += 1;
+          };
+          return world.lib.once(holdfast, id, pay, options);
+        },
+    }),
+  }),
+  transact: transacting({ isKeyed: false }),
+  keyedTransact: transacting({ isKeyed: true }),
+  groupCommit: program({
+    isRedelivered: true,
+    callsMax: 4,
+    draw: (dice, load) => ({
+      keys: dice.logInteger(1, 50),
+      records: dice.logInteger(2, 30),
+      workMs: dice.chance(0.5) ? drawWorkMs(dice, load) : 0,
+    }),
+    deploy(world, { keys, records, workMs }, { rounds, burst }) {
+      const assign = checkNumbers(world);
+      return {
+        start({ holdfast, clock }) {
+          const shop = world.lib.transactions(holdfast, { tables: TABLES });
+          return async ({ id, key }, options) => {
+            const ids = Array.from({ length: records }, (_, index) => `${id}/${index}`);
+            const store = async (tx: Transaction) => {
+              if (workMs > 0) await sleep(clock, workMs);
+              return drawNumber(tx, key);
+            };
+            const results = await shop.transactAllSettled(ids, store, {
+              ...options,
+              key: (each) => each,
+            });
+            for (const [index, result] of results.entries()) {
+              if (result.status === 'rejected') throw result.reason;
+              assign(`${id}/${index}`, result.value.value);
+            }
+          };
+        },
+        async finish() {
+          world.tally.missed = rounds * burst * records;
+          for (let index = 0; index < keys; index += 1) {
+            const key = { id: { S: `key-${index}` } };
+            const found = await world.table.engine.get({ table: 'items', key, consistent: true });
+            if (found.kind === 'found') world.tally.missed -= Number(decodeItem(found.item).count);
+          }
+        },
+      };
+    },
+  }),
+  sequence: program({
+    crowd: CROWD,
+    draw: () => ({}),
+    deploy(world) {
+      const assign = checkNumbers(world);
+      return {
+        start({ holdfast }) {
+          const invoices = world.lib.sequence(holdfast, 'invoices');
+          return async ({ id }, options) => assign(id, `${await invoices.next(options)}`);
+        },
+      };
+    },
+  }),
+  claim: program({
+    isRedelivered: true,
+    crowd: CROWD,
+    draw: () => ({}),
+    deploy: ({ lib }) => ({
+      start:
+        ({ holdfast }) =>
+        ({ id }, options) =>
+          lib.names(holdfast, 'users').claim(id, { ...options, owner: id }),
+    }),
+  }),
+};

@@ -1,0 +1,107 @@
+import type { Clock, Holdfast } from '../../../lib/index.ts';
+import type { Range } from '../../../lib/testing/fault-plan.ts';
+import {
+  type FaultEngine,
+  type VirtualConnection,
+  type VirtualFunctionOptions,
+  type VirtualInit,
+  VirtualTable,
+} from '../../../lib/testing/index.ts';
+import { VirtualFunction } from '../../../lib/testing/virtual-function.ts';
+import { sleep } from '../../../lib/util/clock.ts';
+import type { Library } from '../../mutation/load.ts';
+import { Dice } from './dice.ts';
+import { emptyTally } from './measures.ts';
+
+export const TABLES = { items: ['id'] };
+
+/** A service, or an environment of a function. */
+export interface Process {
+  readonly holdfast: Holdfast;
+  readonly clock: Clock;
+}
+
+/**
+ * The table, the network, and Lambda of one run. They are today's models for every release, so a
+ * change of the test tools can neither hide a difference nor cause one.
+ */
+export class World {
+  /** The release that the processes run. */
+  readonly lib: Library;
+  readonly table: VirtualTable;
+  readonly usualLatency: Range;
+  /** Decides which requests a bad period hits. */
+  readonly luck: Dice;
+  /** Differs for each run, because a killed subscriber leaves its event in the library's globals. */
+  readonly namespace: string;
+  readonly tally = emptyTally();
+  /** The connections that bad periods affect. */
+  readonly networks: FaultEngine[] = [];
+  /** The periods in which no request gets an answer. */
+  readonly outages: Range[] = [];
+  readonly #counts = new Map<string, number>();
+
+  constructor(lib: Library, wayMs: number, seed: string) {
+    const latency = { fromMs: 0.5 * wayMs, toMs: 1.5 * wayMs };
+    this.lib = lib;
+    this.usualLatency = latency;
+    this.table = new VirtualTable({ tables: TABLES, latency, reservationMs: 12, seed });
+    this.table.capacity.throttles = true;
+    this.luck = new Dice(`luck/${seed}`);
+    this.namespace = `n${this.luck.uint32()}`;
+  }
+
+  get nowMs(): number {
+    return this.table.clock.monotonicMs();
+  }
+
+  sleep(durationMs: number): Promise<void> {
+    return sleep(this.table.clock, durationMs);
+  }
+
+  /** Returns how often `what` has happened, including this time. */
+  count(what: string): number {
+    const count = (this.#counts.get(what) ?? 0) + 1;
+    this.#counts.set(what, count);
+    return count;
+  }
+
+  setLatency(latency: Range): void {
+    for (const network of this.networks) network.setLatency(latency);
+  }
+
+  /** Starts a service whose network never fails, for the changes that others should see. */
+  startOperator(): Process {
+    return this.#serviceOn(this.table.connect(), 'operator');
+  }
+
+  startService(label: string): Process {
+    return this.#serviceOn(this.#connect(), label);
+  }
+
+  deploy<Event>(
+    name: string,
+    init: VirtualInit<Event, unknown>,
+    options: VirtualFunctionOptions,
+  ): VirtualFunction<Event> {
+    const { lib, table, namespace } = this;
+    return new VirtualFunction(
+      { ...this.#connect(), clock: table.clock, createHoldfast: (own) => new lib.Holdfast(own) },
+      name,
+      init,
+      { ...options, namespace },
+    );
+  }
+
+  #connect(): VirtualConnection {
+    const connection = this.table.connect();
+    this.networks.push(connection.network);
+    return connection;
+  }
+
+  #serviceOn({ clock, network: engine, random }: VirtualConnection, label: string): Process {
+    const { lib, namespace } = this;
+    const options = { mode: 'service', namespace, label, engine, clock, random } as const;
+    return { holdfast: new lib.Holdfast(options), clock };
+  }
+}
