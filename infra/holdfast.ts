@@ -35,7 +35,7 @@ import {
   tableStatement,
   withDefaultNamespace,
 } from './grants.ts';
-import { warnOfLittleMemory } from './memory-check.ts';
+import { noteLittleMemory } from './memory-check.ts';
 import {
   type Connectable,
   type ConnectableContainer,
@@ -57,6 +57,8 @@ import { RolloutGuards } from './rollout-guards.ts';
 import { Sentinel } from './sentinel.ts';
 import { createSubscription, type Subscription } from './subscription.ts';
 import { createTable } from './table.ts';
+import { noteForeignTable } from './table-location-check.ts';
+import { warnOfGeneratedName } from './table-name-check.ts';
 
 type Program = Connectable | ConnectableContainer | ConnectableWebFunction;
 
@@ -145,6 +147,7 @@ export class Holdfast extends Construct {
     const creator = owner !== this && #settings in owner ? owner : undefined;
     this.#multiRegion = creator === undefined ? multiRegion : creator.#multiRegion;
     this.table = table;
+    if (creator === undefined && props.tableName === undefined) warnOfGeneratedName(table);
     const { removalPolicy } = creator === undefined ? props : creator.#settings;
     this.#settings = { ...props, ...(removalPolicy && { removalPolicy }) };
     const { fanOut = false, sentinel = false } = props;
@@ -184,7 +187,8 @@ export class Holdfast extends Construct {
   /**
    * Grants a function, a web function or an ECS container access to one namespace, and sets
    * `HOLDFAST_TABLE` and `HOLDFAST_NAMESPACE`, so that `new Holdfast()` in its code needs no
-   * arguments. Synthesis warns if a function has less than 256 MB.
+   * arguments. Synthesis prints an info message if a function has less than 256 MB, or if the
+   * program is outside the table's account or regions.
    *
    * @throws Error if it is already connected to another table or namespace
    */
@@ -207,7 +211,8 @@ export class Holdfast extends Construct {
     CONNECTIONS.set(handler, connection);
     setVariable(VARIABLE.table, this.table.tableName);
     setVariable(VARIABLE.namespace, namespace);
-    warnOfLittleMemory(handler);
+    noteLittleMemory(handler);
+    noteForeignTable(handler, this.table, this.#multiRegion?.replicas ?? []);
     return grant;
   }
 

@@ -1,12 +1,16 @@
 import { Annotations, CfnResource, Stack } from 'aws-cdk-lib';
 import { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
+import { overridesOf } from './overrides.ts';
 
 const LAMBDA_DEFAULT_MB = 128;
 const ENOUGH_MB = 256;
 
-/** Warns at synthesis if a program is a Lambda function with too little memory. */
-export function warnOfLittleMemory(program: unknown): void {
+/**
+ * Adds an info message at synthesis if a program is a Lambda function with little memory. A warning
+ * would fail `cdk synth --strict` for every function of the default size.
+ */
+export function noteLittleMemory(program: unknown): void {
   if (!Construct.isConstruct(program)) return;
   const resource = program.node.defaultChild;
   if (!isFunction(resource)) return;
@@ -15,7 +19,7 @@ export function warnOfLittleMemory(program: unknown): void {
     validate(): string[] {
       const megabytes = memoryOf(resource);
       if (typeof megabytes === 'number' && megabytes < ENOUGH_MB) {
-        Annotations.of(program).addWarningV2(
+        Annotations.of(program).addInfoV2(
           'holdfast:littleMemory',
           `This function has ${megabytes} MB. Lambda assigns processor time by memory, so its ` +
             `first request to the table may time out. Set memorySize to ${ENOUGH_MB} or more`,
@@ -36,7 +40,6 @@ function isFunction(resource: unknown): resource is CfnFunction {
 
 /** Returns no number if the size is unknown until deployment. */
 function memoryOf(resource: CfnFunction): unknown {
-  // The CDK has no public way to read what `addPropertyOverride` has set.
-  const overridden: unknown = Reflect.get(resource, 'rawOverrides')?.Properties?.MemorySize;
+  const overridden = overridesOf(resource).MemorySize;
   return Stack.of(resource).resolve(overridden ?? resource.memorySize) ?? LAMBDA_DEFAULT_MB;
 }

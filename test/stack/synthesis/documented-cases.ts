@@ -29,6 +29,10 @@ export function describeDocumented(stack: () => StackTemplate): void {
       }).toEqual(constructed());
     });
 
+    test("gives SAM's function more than the default memory", () => {
+      expect(block('AWS::Serverless::Function')).toContain('MemorySize: 256');
+    });
+
     test('has the policy of a client', () => {
       const { Statement } = JSON.parse(block('"Statement"'));
       const { Resource } = Statement[0];

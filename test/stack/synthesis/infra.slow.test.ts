@@ -17,9 +17,11 @@ import { describeConnections } from './connection-cases.ts';
 import { describeDocumented } from './documented-cases.ts';
 import { describeFilters } from './filter-cases.ts';
 import { describeLifecycle } from './lifecycle-cases.ts';
+import { describeLocation } from './location-cases.ts';
 import { describeMemory } from './memory-cases.ts';
 import { isAllowed, statementsOf, textOf } from './policy.ts';
 import { describeProps, GUARDED, PUSH } from './props-cases.ts';
+import { describeAdditions, describeGeneratedName } from './replacement-cases.ts';
 import { describeGivenResources } from './resource-cases.ts';
 import { describeSentinel } from './sentinel-cases.ts';
 import {
@@ -374,7 +376,10 @@ describeProps();
 describeGivenResources();
 describeConnections();
 describeMemory();
+describeLocation();
 describeLifecycle();
+describeAdditions();
+describeGeneratedName();
 describeDocumented(() => standard.template);
 for (const cases of [describeSentinel, describeFilters]) cases(() => standard.template);
 

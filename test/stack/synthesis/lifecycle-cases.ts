@@ -21,9 +21,12 @@ export function useApps(): () => App {
   };
 }
 
-export function warningsIn(scope: Construct): string[] {
+export const warningsIn = (scope: Construct): string[] => messagesIn(scope, 'warning');
+export const infosIn = (scope: Construct): string[] => messagesIn(scope, 'info');
+
+function messagesIn(scope: Construct, level: 'warning' | 'info'): string[] {
   const entries = scope.node.findAll().flatMap(({ node }) => node.metadata);
-  return entries.filter(({ type }) => type === 'aws:cdk:warning').map(({ data }) => data);
+  return entries.filter(({ type }) => type === `aws:cdk:${level}`).map(({ data }) => data);
 }
 
 export function resourcesIn(stack: Stack, type: string) {

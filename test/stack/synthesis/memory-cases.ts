@@ -4,7 +4,7 @@ import { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import { describe, expect, test } from 'vitest';
 import { type Connectable, type ConnectableContainer, Holdfast } from '../../../infra/index.ts';
 import { functionIn } from './connection-cases.ts';
-import { useApps, warningsIn } from './lifecycle-cases.ts';
+import { infosIn, useApps, warningsIn } from './lifecycle-cases.ts';
 
 type CreateProgram = (stack: Stack) => Connectable | ConnectableContainer;
 
@@ -29,7 +29,11 @@ const HEALTHY: Readonly<Record<string, CreateProgram>> = {
   'a size that an aspect overrides': withAspect((each) =>
     each.addPropertyOverride('MemorySize', 512),
   ),
-  'a warning that is acknowledged': (stack) => {
+  acknowledgeInfo: (stack) => {
+    Annotations.of(stack).acknowledgeInfo('holdfast:littleMemory');
+    return sized(stack, 128);
+  },
+  acknowledgeWarning: (stack) => {
     Annotations.of(stack).acknowledgeWarning('holdfast:littleMemory');
     return sized(stack, 128);
   },
@@ -44,28 +48,30 @@ const HEALTHY: Readonly<Record<string, CreateProgram>> = {
   }),
 };
 
-/** Checks the warning of `connect` about a function's memory. */
+/** Checks the message of `connect` about a function's memory. */
 export function describeMemory(): void {
   describe('the memory of a connected program', { timeout: 120_000 }, () => {
     const createApp = useApps();
-    const warningsFor = (createProgram: CreateProgram) => {
+    const infosFor = (createProgram: CreateProgram) => {
       const app = createApp();
       const stack = new Stack(app, 'Shop');
       const [holdfast, program] = [new Holdfast(stack, 'Holdfast'), createProgram(stack)];
       holdfast.connect(program);
       holdfast.connect(program);
       app.synth();
-      return warningsIn(stack);
+      // A warning would fail `cdk synth --strict`.
+      expect(warningsIn(stack)).toEqual([]);
+      return infosIn(stack);
     };
 
-    test.each([undefined, 128, 255])('gets one warning for a size of %s', (size) => {
-      expect(warningsFor((stack) => sized(stack, size))).toEqual([
+    test.each([undefined, 128, 255])('gets one info message for a size of %s', (size) => {
+      expect(infosFor((stack) => sized(stack, size))).toEqual([
         expect.stringContaining(`has ${size ?? 128} MB`),
       ]);
     });
 
-    test.each(Object.entries(HEALTHY))('gets no warning for %s', (_, createProgram) => {
-      expect(warningsFor(createProgram)).toEqual([]);
+    test.each(Object.entries(HEALTHY))('gets no message for %s', (_, createProgram) => {
+      expect(infosFor(createProgram)).toEqual([]);
     });
   });
 }

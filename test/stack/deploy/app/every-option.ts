@@ -1,4 +1,5 @@
 /** Synthesizes every option and method of the construct, with whichever CDK is installed. */
+import assert from 'node:assert/strict';
 import { App, CfnParameter, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { SecurityGroup, Vpc } from 'aws-cdk-lib/aws-ec2';
 import { ContainerImage, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs';
@@ -80,4 +81,28 @@ for (const coordination of [created, imported]) {
   const task = new FargateTaskDefinition(Stack.of(coordination), 'Task');
   coordination.connect(task.addContainer('Web', { image: ContainerImage.fromRegistry('web') }));
 }
-app.synth();
+
+// The warning about a generated name reads protected members, which another CDK may have changed.
+const stackIn = (region: string) =>
+  new Stack(app, region, { env: { account: '123456789012', region } });
+const [home, abroad] = [stackIn('eu-west-1'), stackIn('eu-central-1')];
+const small = new LambdaFunction(abroad, 'Function', {
+  code: Code.fromInline('exports.handler = () => {};'),
+  handler: 'index.handler',
+  runtime: Runtime.NODEJS_24_X,
+});
+new Holdfast(home, 'Unnamed').connect(small);
+new Holdfast(home, 'Named', { tableName: 'named' }).grantReader(small);
+
+const assembly = app.synth();
+const said = [home, abroad]
+  .flatMap(({ stackName }) => assembly.getStackByName(stackName).messages)
+  .flatMap(
+    ({ level, entry }) =>
+      `${entry.data}`.match(/holdfast:\w+/g)?.map((id) => `${level} ${id}`) ?? [],
+  );
+assert.deepEqual(said.sort(), [
+  'info holdfast:foreignTable',
+  'info holdfast:littleMemory',
+  'warning holdfast:generatedTableName',
+]);

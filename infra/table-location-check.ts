@@ -1,0 +1,46 @@
+import { Annotations, type Environment, Stack, Token } from 'aws-cdk-lib';
+import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
+import { Construct } from 'constructs';
+
+/**
+ * Adds an info message if a connected program is outside the table's account or regions. A warning
+ * would fail strict pipelines, also where the program is set up to reach the table.
+ */
+export function noteForeignTable(
+  program: unknown,
+  table: ITableV2,
+  replicas: readonly string[],
+): void {
+  if (!Construct.isConstruct(program)) return;
+  const stack = program.node.scopes.findLast(Stack.isStack);
+  if (stack === undefined) return;
+  const { account, region } = locationOf(table);
+  const regions = [region, ...replicas];
+  const note = (granted: string, own: string, remedy: string): void =>
+    Annotations.of(program).addInfoV2(
+      'holdfast:foreignTable',
+      `connect grants access to the table in ${granted}, but new Holdfast() looks for the table ` +
+        `in this program's ${own}. Run the program beside the table, or ${remedy}`,
+    );
+  if (differ(account, stack.account)) {
+    const remedy =
+      "set HOLDFAST_TABLE to the table's ARN, and allow the role in the table's policy";
+    note(`account ${account}`, `account, ${stack.account}`, remedy);
+  }
+  if (regions.every((each) => differ(each, stack.region))) {
+    const remedy = `give Holdfast clientConfig: { region: '${region}' }`;
+    note(regions.join(' and '), `region, ${stack.region}`, remedy);
+  }
+}
+
+/** Prefers the ARN, because the `env` of an imported `Table` is that of the importing stack. */
+function locationOf({ tableArn, env }: ITableV2): Environment {
+  const [, region, account] = /:dynamodb:([\w-]+):(\d+):/.exec(tableArn) ?? [];
+  return region && account ? { region, account } : { ...env };
+}
+
+/** False if either value is unknown until deployment. */
+function differ(ofTable: string | undefined, ofProgram: string): boolean {
+  if (ofTable === undefined || [ofTable, ofProgram].some(Token.isUnresolved)) return false;
+  return ofTable !== ofProgram;
+}
