@@ -22,6 +22,7 @@ import { SENTINEL_MUTANTS } from './mutants/sentinel.ts';
 import { SEVERAL_MUTANTS } from './mutants/several.ts';
 import { SHARD_MUTANTS } from './mutants/shards.ts';
 import { SHARING_MUTANTS } from './mutants/sharing.ts';
+import { STREAK_MUTANTS } from './mutants/streaks.ts';
 import { STREAM_MUTANTS } from './mutants/streams.ts';
 import { TRANSACTION_MUTANTS } from './mutants/transaction.ts';
 import { UNKNOWN_MUTANTS } from './mutants/unknown.ts';
@@ -46,6 +47,7 @@ export const MUTANTS = [
   ...EXPORT_MUTANTS,
   ...DURABLE_MUTANTS,
   ...NAMING_MUTANTS,
+  ...STREAK_MUTANTS,
   ...STREAM_MUTANTS,
   ...RATE_LIMIT_MUTANTS,
   ...RECOVERY_MUTANTS,

@@ -99,6 +99,16 @@ describe.each(Object.keys(CALLS) as Name[])('%s', (name) => {
     },
   );
 
+  test('does not add up separate short outages', async () => {
+    const scene = new Scene();
+    const a = await scene.start('a', name);
+    for (let outage = 0; outage < 8; outage += 1) {
+      await scene.fail(a, 20_000);
+      await scene.advance(100_000);
+    }
+    expect(scene.warnings).toEqual([]);
+  });
+
   test('is quiet in blips, a freeze, a rolling deploy, and a shutdown in an outage', async () => {
     const scene = new Scene();
     const old = await scene.start('old', name);
