@@ -62,7 +62,10 @@ import { warnOfGeneratedName } from './table-name-check.ts';
 
 type Program = Connectable | ConnectableContainer | ConnectableWebFunction;
 
-/** A second connection would overwrite the environment, and move the function to other locks. */
+/**
+ * The table and namespace of each connected program. `connect` refuses a different second
+ * connection, which would overwrite the variables, and so move the program to other locks.
+ */
 const CONNECTIONS = new WeakMap<Program, string>();
 
 /**
@@ -96,7 +99,7 @@ export class Holdfast extends Construct {
   readonly #topicRoot: string | undefined;
   readonly #multiRegion: OtherRegions | undefined;
   readonly #settings: FunctionSettings;
-  /** Those that `guardRollout` has created. */
+  /** The guards that `guardRollout` has created, by the stack of their alarms. */
   readonly #guards = new Map<Stack, RolloutGuards>();
 
   /**
@@ -116,7 +119,7 @@ export class Holdfast extends Construct {
   ): Holdfast {
     const holdfast = new Holdfast(scope, id, parts, table);
     if (table === undefined) {
-      // An error would break the apps that have deployed the new table.
+      // Only warn: an app that passes `undefined` may already use the table that this has created.
       Annotations.of(holdfast).addWarningV2(
         'holdfast:missingTable',
         'fromTable needs a DynamoDB table or its attributes; got undefined, so it creates a new table',
@@ -147,6 +150,7 @@ export class Holdfast extends Construct {
     const creator = owner !== this && #settings in owner ? owner : undefined;
     this.#multiRegion = creator === undefined ? multiRegion : creator.#multiRegion;
     this.table = table;
+    // A table that another `Holdfast` construct has created is checked by that construct.
     if (creator === undefined && props.tableName === undefined) warnOfGeneratedName(table);
     const { removalPolicy } = creator === undefined ? props : creator.#settings;
     this.#settings = { ...props, ...(removalPolicy && { removalPolicy }) };
@@ -275,7 +279,8 @@ export class Holdfast extends Construct {
   /** Gives people and tools that operate the table access to all namespaces and to its settings. */
   grantOperator(grantee: IGrantable): Grant {
     checkKind('grantOperator', grantee, 'grantee');
-    // CloudWatch has no permission for a single table. It tells what the table uses and costs.
+    // The tools read the table's usage and cost from CloudWatch, whose permission for metrics
+    // can't be limited to one table.
     const usage = { actions: ['cloudwatch:GetMetricData'], resourceArns: ['*'] };
     return this.#grant(grantee, 'write', operatorStatement(this.#tableArns())).combine(
       Grant.addToPrincipal({ grantee, ...usage }),
@@ -294,7 +299,7 @@ export class Holdfast extends Construct {
     grantTopics(this, grantee, this.#topicRoot, withDefaultNamespace(namespaces));
   }
 
-  /** Includes the replicas, because each program uses the nearest one. */
+  /** Returns the ARNs of the table and its replicas: a program uses the replica in its region. */
   #tableArns(): string[] {
     const { tableArn, tableName } = this.table;
     const ofReplica = (region: string) =>
@@ -329,7 +334,7 @@ function variableSetterOf(program: Program): (name: string, value: string) => un
       'connect needs a function or a container of this app: for anything else, use grantClient',
     );
   }
-  // A web function takes variables only in its constructor.
+  // A web function has no `addEnvironment`, so set the variables on its CloudFormation resource.
   return (name, value) =>
     resourceRevision.addPropertyOverride(`ServiceConfig.EnvironmentVariables.${name}`, value);
 }

@@ -14,7 +14,7 @@ export function noteLittleMemory(program: unknown): void {
   if (!Construct.isConstruct(program)) return;
   const resource = program.node.defaultChild;
   if (!isFunction(resource)) return;
-  // As late as possible, because an aspect can still change the function.
+  // Check during validation, which runs after aspects: an aspect can still change the memory.
   program.node.addValidation({
     validate(): string[] {
       const megabytes = memoryOf(resource);
@@ -30,7 +30,7 @@ export function noteLittleMemory(program: unknown): void {
   });
 }
 
-/** By its type, because the app may use another copy of the CDK. */
+/** Compares the type and not the class, because the app may use another copy of the CDK. */
 function isFunction(resource: unknown): resource is CfnFunction {
   return (
     CfnResource.isCfnResource(resource) &&

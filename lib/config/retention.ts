@@ -17,13 +17,17 @@ import {
 const COMPACT_EVERY = 10;
 
 /**
- * The number of versions that a document keeps. It is stored, because a publisher that doesn't name
- * one, such as the command line, must not remove what another one wants to keep.
+ * The `versions` setting: how many versions a document keeps. The setting is stored in the table.
+ * Otherwise a publisher without the setting, such as the command line, would remove versions that
+ * another publisher wants to keep.
  */
 export class Retention {
   readonly #client: TableClient;
   readonly #head: ItemAddress;
-  /** The number that this process last stored, and the id of its last version with that number. */
+  /**
+   * The `versions` setting that this process last wrote, and the id of the last version that this
+   * process published with that setting. Saves rewriting an unchanged setting.
+   */
   #stored: { readonly versions: number; readonly id: string } | undefined;
 
   constructor(client: TableClient, head: ItemAddress) {
@@ -31,7 +35,7 @@ export class Retention {
     this.#head = head;
   }
 
-  /** Stores the number that the publisher of a version names, if it names one. */
+  /** Stores the publisher's `versions` setting, unless it is missing or known to be stored. */
   async store(
     version: Version,
     versions: number | undefined,
@@ -55,7 +59,7 @@ export class Retention {
     if (versions !== undefined) this.#stored = { versions, id };
   }
 
-  /** Reads the stored number, consistently: an older one may be smaller. */
+  /** Reads the setting consistently. An outdated, smaller value would remove too many versions. */
   async read(sender: Pick<RetryingClient, 'send'>): Promise<number> {
     const { row } = await sender.send(() => this.#readOnce());
     return row ?? DEFAULT_VERSIONS;
@@ -74,7 +78,8 @@ export class Retention {
 
   #needsWrite({ parent }: Version, versions: number | undefined): versions is number {
     if (versions === undefined) return false;
-    // The row can only have changed if somebody else has published since.
+    // Only publishers write the setting. If the new version follows this process's own last version,
+    // nobody else has published in between, so the stored setting is still the one in `#stored`.
     return this.#stored?.versions !== versions || this.#stored.id !== parent;
   }
 

@@ -5,9 +5,12 @@ import { sharedByCopies } from '../util/copies.ts';
 const CURRENT = sharedByCopies('callback', () => new AsyncLocalStorage<object>());
 
 interface NestOptions<Held> {
-  /** True for a transaction, which even a function that returns waits for. */
+  /** True for a transaction: the function that started it keeps its holds, even after returning. */
   readonly isTransaction?: boolean;
-  /** True for a hold of the same resource. The call gets its own, and may be waiting for that one. */
+  /**
+   * Recognizes holds of the resource that the call acquires. An outer callback with such a hold
+   * doesn't wait for the call: the call may be waiting for that hold, which would be a deadlock.
+   */
   readonly isSame?: (hold: Held) => boolean;
 }
 
@@ -18,7 +21,8 @@ interface NestOptions<Held> {
  * background job. A function that throws stays under way until the calls that it has made have ended,
  * because it had no chance to await them, as when one branch of a `Promise.all` fails.
  *
- * Members that others use aren't private, because they may be of another copy of the package.
+ * Members that other callbacks use aren't private. Those callbacks may come from another copy of
+ * the package, whose class can't reach this class's private members.
  */
 export class Callback<Held> {
   readonly holds: readonly Held[];
@@ -27,12 +31,13 @@ export class Callback<Held> {
   hasThrown = false;
   isTransaction = false;
   outer: Callback<Held> | undefined = Callback.around<Held>()[0];
-  /** The newest reentrant call of each hold, while it is under way. */
+  /** For each hold, the newest reentrant call, until that call has ended. */
   readonly #newest = new Map<Held, Callback<Held>>();
-  /** The calls that keep it under way. */
+  /** The nested calls that keep this callback under way. */
   readonly #calls = new Set<Callback<Held>>();
-  /** Counts the function itself, and the work that keeps it under way. */
+  /** Counts the running function, and each call or promise that keeps this callback under way. */
   #pending = 1;
+  /** True if this object stands for a whole call, made by {@link nest}, and not for a function. */
   #isCall = false;
   readonly #onEnd = new Set<() => void>();
 
@@ -44,7 +49,8 @@ export class Callback<Held> {
   static around<Held>(): readonly Callback<Held>[] {
     const around: Callback<Held>[] = [];
     for (let each = CURRENT.getStore() as Callback<Held> | undefined; each; each = each.outer) {
-      // Otherwise a loop whose rounds start each other would keep all of them in memory.
+      // Unlink outer callbacks that have ended. Otherwise a loop in which each round starts the next
+      // would keep the callbacks of all rounds in memory.
       while (each.outer?.isUnderWay === false) each.outer = each.outer.outer;
       if (each.isUnderWay) around.push(each);
     }
@@ -52,8 +58,8 @@ export class Callback<Held> {
   }
 
   /**
-   * Runs a call that has a function, and makes it known to the callbacks around it. A wait inside
-   * this call goes on when the Lambda handler returns.
+   * Runs a call that takes a function, such as `using`, and registers the call with the outer
+   * callbacks. A wait inside this call goes on when the Lambda handler returns.
    */
   static nest<Held, Result>(
     run: (call: Callback<Held>) => Promise<Result>,
@@ -68,7 +74,10 @@ export class Callback<Held> {
     return call.run(() => run(call));
   }
 
-  /** Call it where the library catches the error of a program's function. */
+  /**
+   * Marks the innermost callback as having thrown. Needed where the library catches the program's
+   * error before {@link run} sees it, or the holds would end while nested calls still run.
+   */
   static noteThrow(): void {
     const [innermost] = Callback.around();
     if (innermost !== undefined) innermost.hasThrown = true;
@@ -79,8 +88,8 @@ export class Callback<Held> {
   }
 
   /**
-   * Resolves when it is no longer under way. The promise isn't stored: it refers to its asynchronous
-   * context, so each round of a poller would keep the round before it in memory.
+   * Resolves when this callback is no longer under way. The promise isn't stored, because a promise
+   * refers to its asynchronous context: each round of a poller would keep the previous round alive.
    */
   whenEnded(): Promise<void> {
     return new Promise((resolve) => (this.isUnderWay ? this.onEnd(resolve) : resolve()));
@@ -90,7 +99,7 @@ export class Callback<Held> {
     this.#onEnd.add(tell);
   }
 
-  /** Calls the function. Call either this or {@link finishOne}, once. */
+  /** Runs the function, once. If the function will never run, call {@link finishOne} instead. */
   async run<Result>(body: () => Promise<Result> | Result): Promise<Result> {
     try {
       return await CURRENT.run(this, body);
@@ -104,12 +113,13 @@ export class Callback<Held> {
     }
   }
 
-  /** True if a call keeps the holds after the function has settled. */
+  /** True if this callback must keep its holds for a nested call after the function has settled. */
   #staysFor(call: Callback<Held>): boolean {
     if (this.hasThrown) return true;
     const isReentrant = call.holds.some((hold) => this.holds.includes(hold));
     if (isReentrant) return !call.hasSettled;
-    // The transaction of a background job belongs to that job's function.
+    // Wait only for a transaction of this function. If a background job between the two still runs
+    // under holds of its own, the transaction belongs to that job, and must not delay this release.
     let starter = call.outer;
     while (starter && starter !== this && (starter.hasSettled || starter.holds.length === 0)) {
       starter = starter.outer;
@@ -125,7 +135,7 @@ export class Callback<Held> {
     this.#onEnd.clear();
   }
 
-  /** Keeps a call under way for work that can outlive it. */
+  /** Keeps this callback under way until `work` settles, even if the function ends earlier. */
   extendUntil(work: Promise<unknown>): void {
     this.#pending += 1;
     const end = () => this.finishOne();
@@ -133,7 +143,8 @@ export class Callback<Held> {
   }
 
   noteCall(call: Callback<Held>): void {
-    // Otherwise a worker that was started here would keep it under way with call after call.
+    // Only calls that begin while the function runs count. Otherwise a background worker that the
+    // function has started could keep the holds forever, by making call after call.
     if (!this.hasSettled && !this.#isCall) this.#stayFor(call);
   }
 
@@ -148,7 +159,7 @@ export class Callback<Held> {
     if (this.#calls.delete(call)) this.finishOne();
   }
 
-  /** Registers a reentrant call. `earlier` is the one before it, if that is still under way. */
+  /** Registers a reentrant call. `earlier` is the hold's previous such call, if still under way. */
   reenter(hold: Held): { inner: Callback<Held>; earlier: Callback<Held> | undefined } {
     const inner = new Callback([hold]);
     const earlier = this.#newest.get(hold);

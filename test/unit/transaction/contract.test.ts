@@ -85,7 +85,7 @@ describe('timeoutMs: 0', () => {
     expect(await end(shop.outcome('k', now))).toBeUndefined();
   });
 
-  test('runs the function only once if others are', async () => {
+  test('does not retry after a conflict', async () => {
     const { shop, end } = open(undefined, async (call, serve) =>
       call.operation === 'transactWrite' ? busyWith(call) : serve(),
     );

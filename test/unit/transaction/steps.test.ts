@@ -105,7 +105,7 @@ test('a hold that is guarded and released twice costs what one release does', as
   expect(stage.ledger.bill()).toEqual({ requests: 1, readUnits: 0, writeUnits: 4 });
 });
 
-test('a claim that the function sees fail leaves the row of the name as it is', async () => {
+test('a caught `name-taken` adds no write to the commit', async () => {
   const stage = new TransactionStage();
   const holdfast = stage.holdfast();
   const users = names(holdfast, 'users');
