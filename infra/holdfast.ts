@@ -35,7 +35,7 @@ import {
   tableStatement,
   withDefaultNamespace,
 } from './grants.ts';
-import { warnOfLittleMemory } from './memory-check.ts';
+import { noteLittleMemory } from './memory-check.ts';
 import {
   type Connectable,
   type ConnectableContainer,
@@ -57,10 +57,15 @@ import { RolloutGuards } from './rollout-guards.ts';
 import { Sentinel } from './sentinel.ts';
 import { createSubscription, type Subscription } from './subscription.ts';
 import { createTable } from './table.ts';
+import { noteForeignTable } from './table-location-check.ts';
+import { warnOfGeneratedName } from './table-name-check.ts';
 
 type Program = Connectable | ConnectableContainer | ConnectableWebFunction;
 
-/** A second connection would overwrite the environment, and move the function to other locks. */
+/**
+ * The table and namespace of each connected program. `connect` refuses a different second
+ * connection, which would overwrite the variables, and so move the program to other locks.
+ */
 const CONNECTIONS = new WeakMap<Program, string>();
 
 /**
@@ -94,7 +99,7 @@ export class Holdfast extends Construct {
   readonly #topicRoot: string | undefined;
   readonly #multiRegion: OtherRegions | undefined;
   readonly #settings: FunctionSettings;
-  /** Those that `guardRollout` has created. */
+  /** The guards that `guardRollout` has created, by the stack of their alarms. */
   readonly #guards = new Map<Stack, RolloutGuards>();
 
   /**
@@ -114,7 +119,7 @@ export class Holdfast extends Construct {
   ): Holdfast {
     const holdfast = new Holdfast(scope, id, parts, table);
     if (table === undefined) {
-      // An error would break the apps that have deployed the new table.
+      // Only warn: an app that passes `undefined` may already use the table that this has created.
       Annotations.of(holdfast).addWarningV2(
         'holdfast:missingTable',
         'fromTable needs a DynamoDB table or its attributes; got undefined, so it creates a new table',
@@ -145,6 +150,8 @@ export class Holdfast extends Construct {
     const creator = owner !== this && #settings in owner ? owner : undefined;
     this.#multiRegion = creator === undefined ? multiRegion : creator.#multiRegion;
     this.table = table;
+    // A table that another `Holdfast` construct has created is checked by that construct.
+    if (creator === undefined && props.tableName === undefined) warnOfGeneratedName(table);
     const { removalPolicy } = creator === undefined ? props : creator.#settings;
     this.#settings = { ...props, ...(removalPolicy && { removalPolicy }) };
     const { fanOut = false, sentinel = false } = props;
@@ -184,7 +191,8 @@ export class Holdfast extends Construct {
   /**
    * Grants a function, a web function or an ECS container access to one namespace, and sets
    * `HOLDFAST_TABLE` and `HOLDFAST_NAMESPACE`, so that `new Holdfast()` in its code needs no
-   * arguments. Synthesis warns if a function has less than 256 MB.
+   * arguments. Synthesis prints an info message if a function has less than 256 MB, or if the
+   * program is outside the table's account or regions.
    *
    * @throws Error if it is already connected to another table or namespace
    */
@@ -207,7 +215,8 @@ export class Holdfast extends Construct {
     CONNECTIONS.set(handler, connection);
     setVariable(VARIABLE.table, this.table.tableName);
     setVariable(VARIABLE.namespace, namespace);
-    warnOfLittleMemory(handler);
+    noteLittleMemory(handler);
+    noteForeignTable(handler, this.table, this.#multiRegion?.replicas ?? []);
     return grant;
   }
 
@@ -270,7 +279,8 @@ export class Holdfast extends Construct {
   /** Gives people and tools that operate the table access to all namespaces and to its settings. */
   grantOperator(grantee: IGrantable): Grant {
     checkKind('grantOperator', grantee, 'grantee');
-    // CloudWatch has no permission for a single table. It tells what the table uses and costs.
+    // The tools read the table's usage and cost from CloudWatch, whose permission for metrics
+    // can't be limited to one table.
     const usage = { actions: ['cloudwatch:GetMetricData'], resourceArns: ['*'] };
     return this.#grant(grantee, 'write', operatorStatement(this.#tableArns())).combine(
       Grant.addToPrincipal({ grantee, ...usage }),
@@ -289,7 +299,7 @@ export class Holdfast extends Construct {
     grantTopics(this, grantee, this.#topicRoot, withDefaultNamespace(namespaces));
   }
 
-  /** Includes the replicas, because each program uses the nearest one. */
+  /** Returns the ARNs of the table and its replicas: a program uses the replica in its region. */
   #tableArns(): string[] {
     const { tableArn, tableName } = this.table;
     const ofReplica = (region: string) =>
@@ -324,7 +334,7 @@ function variableSetterOf(program: Program): (name: string, value: string) => un
       'connect needs a function or a container of this app: for anything else, use grantClient',
     );
   }
-  // A web function takes variables only in its constructor.
+  // A web function has no `addEnvironment`, so set the variables on its CloudFormation resource.
   return (name, value) =>
     resourceRevision.addPropertyOverride(`ServiceConfig.EnvironmentVariables.${name}`, value);
 }

@@ -1,21 +1,25 @@
 import { Annotations, CfnResource, Stack } from 'aws-cdk-lib';
 import { CfnFunction } from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
+import { overridesOf } from './overrides.ts';
 
 const LAMBDA_DEFAULT_MB = 128;
 const ENOUGH_MB = 256;
 
-/** Warns at synthesis if a program is a Lambda function with too little memory. */
-export function warnOfLittleMemory(program: unknown): void {
+/**
+ * Adds an info message at synthesis if a program is a Lambda function with little memory. A warning
+ * would fail `cdk synth --strict` for every function of the default size.
+ */
+export function noteLittleMemory(program: unknown): void {
   if (!Construct.isConstruct(program)) return;
   const resource = program.node.defaultChild;
   if (!isFunction(resource)) return;
-  // As late as possible, because an aspect can still change the function.
+  // Check during validation, which runs after aspects: an aspect can still change the memory.
   program.node.addValidation({
     validate(): string[] {
       const megabytes = memoryOf(resource);
       if (typeof megabytes === 'number' && megabytes < ENOUGH_MB) {
-        Annotations.of(program).addWarningV2(
+        Annotations.of(program).addInfoV2(
           'holdfast:littleMemory',
           `This function has ${megabytes} MB. Lambda assigns processor time by memory, so its ` +
             `first request to the table may time out. Set memorySize to ${ENOUGH_MB} or more`,
@@ -26,7 +30,7 @@ export function warnOfLittleMemory(program: unknown): void {
   });
 }
 
-/** By its type, because the app may use another copy of the CDK. */
+/** Compares the type and not the class, because the app may use another copy of the CDK. */
 function isFunction(resource: unknown): resource is CfnFunction {
   return (
     CfnResource.isCfnResource(resource) &&
@@ -36,7 +40,6 @@ function isFunction(resource: unknown): resource is CfnFunction {
 
 /** Returns no number if the size is unknown until deployment. */
 function memoryOf(resource: CfnFunction): unknown {
-  // The CDK has no public way to read what `addPropertyOverride` has set.
-  const overridden: unknown = Reflect.get(resource, 'rawOverrides')?.Properties?.MemorySize;
+  const overridden = overridesOf(resource).MemorySize;
   return Stack.of(resource).resolve(overridden ?? resource.memorySize) ?? LAMBDA_DEFAULT_MB;
 }
