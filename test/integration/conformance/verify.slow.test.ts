@@ -8,6 +8,7 @@ import { intercept } from '../../../lib/testing/intercept.ts';
 import { systemClock } from '../../../lib/util/clock.ts';
 import { systemRandom } from '../../../lib/util/random.ts';
 import { checkAgreement } from '../../../tools/admin/verify/agreement.ts';
+import { checkDates } from '../../../tools/admin/verify/dates.ts';
 import { Fixture } from '../../../tools/admin/verify/fixture.ts';
 import * as guarantees from '../../../tools/admin/verify/guarantees.ts';
 import { checkOneItem } from '../../../tools/admin/verify/one-item.ts';
@@ -130,36 +131,33 @@ function failing(reason: FailureReason, fails: (request: string) => boolean): En
   );
 }
 
-describe.each(Object.entries({ checkPermissions, checkAgreement, checkOneItem, ...guarantees }))(
-  '%s',
-  (name, check) => {
-    test.each(['access-denied', 'throttled', 'unsupported'] as const)(
-      'does not pass on %s',
-      async (reason) => {
-        const { finding } = await runCheck(name, () =>
-          check(fixtureOf(failing(reason, () => true))),
-        );
-        const isSkipped = check === checkTransactions && reason === 'unsupported';
-        const isMissing = check === checkPermissions && reason === 'access-denied';
-        const words = isSkipped
-          ? 'no transactions'
-          : isMissing
-            ? 'missing: dynamodb:GetItem'
-            : reason;
-        expect(finding).toEqual({
-          kind: isSkipped ? 'skipped' : 'broken',
-          detail: expect.stringContaining(words),
-        });
-      },
-    );
+describe.each(
+  Object.entries({ checkPermissions, checkAgreement, checkOneItem, checkDates, ...guarantees }),
+)('%s', (name, check) => {
+  test.each(['access-denied', 'throttled', 'unsupported'] as const)(
+    'does not pass on %s',
+    async (reason) => {
+      const { finding } = await runCheck(name, () => check(fixtureOf(failing(reason, () => true))));
+      const isSkipped = check === checkTransactions && reason === 'unsupported';
+      const isMissing = check === checkPermissions && reason === 'access-denied';
+      const words = isSkipped
+        ? 'no transactions'
+        : isMissing
+          ? 'missing: dynamodb:GetItem'
+          : reason;
+      expect(finding).toEqual({
+        kind: isSkipped ? 'skipped' : 'broken',
+        detail: expect.stringContaining(words),
+      });
+    },
+  );
 
-    test('passes with a policy for one namespace', SLOW, async () => {
-      const confined = failing('access-denied', (request) => !request.includes('"default#'));
-      const kind = check === guarantees.checkThrottling ? 'skipped' : 'holds';
-      expect(await check(fixtureOf(confined))).toMatchObject({ kind });
-    });
-  },
-);
+  test('passes with a policy for one namespace', SLOW, async () => {
+    const confined = failing('access-denied', (request) => !request.includes('"default#'));
+    const kind = check === guarantees.checkThrottling ? 'skipped' : 'holds';
+    expect(await check(fixtureOf(confined))).toMatchObject({ kind });
+  });
+});
 
 test('the check of throttling passes once a write is throttled', async () => {
   let writes = 0;
@@ -242,7 +240,7 @@ test.each([
   ['no dates', /^no response has a Date header/, () => undefined],
   [
     'dates a minute apart',
-    /^200 responses are at least \d{5} ms apart$/,
+    /^400 responses are at least \d{5} ms apart$/,
     (count: number) => Date.now() + (count % 2) * 60_000,
   ],
 ])('checkDates detects %s', async (_, detail, dateOf) => {
@@ -251,6 +249,6 @@ test.each([
     ...(await next()),
     dateMs: dateOf(++responses),
   }));
-  const finding = await guarantees.checkDates(fixtureOf(engine));
+  const finding = await checkDates(fixtureOf(engine));
   expect(finding).toEqual({ kind: 'broken', detail: expect.stringMatching(detail) });
 });

@@ -1,6 +1,7 @@
 import { MemoryEngine } from '../../../lib/emulator/engine.ts';
 import type { Attribute, Attributes } from '../../../lib/table/attribute.ts';
 import type { Engine, Statement, WriteStatement } from '../../../lib/table/engine.ts';
+import { faultOf, SpoiledError } from './faults.ts';
 import { broken, type Finding, holds, isUnsupported } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
@@ -24,6 +25,12 @@ export async function checkAgreement(fixture: Fixture): Promise<Finding> {
   for (const [title, send] of requests) {
     const expected = comparable(await send(memory));
     const response = await send(engine);
+    const fault = faultOf(response);
+    if (fault !== undefined) {
+      // The two engines may now have different rows, so later outcomes can't be compared.
+      if (differences.length > 0) break;
+      throw new SpoiledError(`${title}: ${fault.reason}: ${fault.message}`);
+    }
     const actual = comparable(response);
     if (expected === actual) {
       same += 1;

@@ -1,9 +1,18 @@
 import { Holdfast } from '../../../lib/api/holdfast.ts';
 import { type Attribute, type Attributes, textOfAttributes } from '../../../lib/table/attribute.ts';
-import type { Engine, Failure, Statement, WriteStatement } from '../../../lib/table/engine.ts';
+import type {
+  Engine,
+  Failed,
+  Failure,
+  Statement,
+  Unknown,
+  WriteStatement,
+} from '../../../lib/table/engine.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
 import { type Clock, sleep } from '../../../lib/util/clock.ts';
 import type { Random } from '../../../lib/util/random.ts';
+import { repeatIfSpoiled, resending } from './faults.ts';
+import { decided, type Finding } from './finding.ts';
 import type { Replication } from './replication.ts';
 
 const DAY_SECONDS = 86_400;
@@ -31,7 +40,7 @@ export class Fixture {
   /** All writes so far, in order. */
   readonly sent: WriteStatement[] = [];
   readonly #keys = new Map<string, Attributes>();
-  readonly #id: string;
+  #id: string;
 
   constructor(
     parts: Pick<Fixture, 'table' | 'namespace' | 'clock' | 'random' | 'engine' | 'replication'>,
@@ -59,8 +68,26 @@ export class Fixture {
 
   /** Creates an instance that looks like another process to the table. */
   open(label: string): Holdfast {
-    const { engine, table, namespace } = this;
-    return new Holdfast({ engine, table, namespace, label });
+    const { engine, table, namespace, clock, random } = this;
+    return new Holdfast({ engine, table, namespace, label, clock, random });
+  }
+
+  /** Sends a request that is safe to repeat, until the table decides it. @throws if it doesn't */
+  async decide<Response extends object>(
+    send: () => Promise<Response>,
+  ): Promise<Exclude<Response, Failed | Unknown>> {
+    return decided(await resending(this.clock, send));
+  }
+
+  /**
+   * Runs a check, and repeats it if a fault spoils it. Each attempt gets new names, so that the rows
+   * and late requests of an earlier attempt can't disturb it. Run one check at a time.
+   */
+  run(check: (fixture: Fixture) => Promise<Finding>): Promise<Finding> {
+    return repeatIfSpoiled(this.clock, () => {
+      this.#id = this.random.id();
+      return check(this);
+    });
   }
 
   /** Deletes all rows that were written. Returns the number of rows that are left. */
@@ -89,7 +116,8 @@ export class Fixture {
       const response = await next();
       // A table that is known to be ordinary has no reason to refuse them.
       if (!isInvalid(response) || this.replication.kind !== 'unknown') return response;
-      const simplest = await engine.transactGet([{ table: this.table, key: this.key('none') }]);
+      const address = { table: this.table, key: this.key('none') };
+      const simplest = await resending(this.clock, () => engine.transactGet([address]));
       return isInvalid(simplest) ? NO_TRANSACTIONS : response;
     });
   }

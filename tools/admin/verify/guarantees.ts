@@ -2,7 +2,7 @@ import { DEFAULT_FENCE_ATTRIBUTE, fenceInput } from '../../../lib/hold/fence.ts'
 import type { Attribute, Attributes } from '../../../lib/table/attribute.ts';
 import { encodeItem } from '../../../lib/table/codec.ts';
 import type { Failure, WriteStatement } from '../../../lib/table/engine.ts';
-import { FRONT_END_SKEW_MS } from '../../../lib/table/table-clock.ts';
+import { faultOf, resending, SpoiledError } from './faults.ts';
 import { broken, decided, type Finding, holds, isUnsupported, skipped } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
@@ -22,7 +22,11 @@ export async function checkExclusion(fixture: Fixture): Promise<Finding> {
       await holdfast.lock(fixture.name('counter')).using(async ({ token }) => {
         tokens.push(token);
         const n = { N: `${(await numberIn(fixture, key)) + 1}` };
-        decided(await engine.write({ kind: 'put', table, item: { ...key, ttl, n } }));
+        // The condition keeps a late copy from setting the counter back. Two clients that have
+        // read the same number still lose an update.
+        const growing = { condition: 'attribute_not_exists(n) OR n < :n', values: { ':n': n } };
+        const item = { ...key, ttl, n };
+        await fixture.decide(() => engine.write({ kind: 'put', table, item, ...growing }));
       });
     }
   };
@@ -46,7 +50,7 @@ export async function checkFences(fixture: Fixture): Promise<Finding> {
       ExpressionAttributeNames: { '#ttl': 'ttl' },
     };
     const fenced = fenceInput(input, token, DEFAULT_FENCE_ATTRIBUTE);
-    const result = await fixture.engine.write({
+    const statement: WriteStatement = {
       kind: 'update',
       table: fixture.table,
       key: fixture.key('fenced'),
@@ -57,8 +61,8 @@ export async function checkFences(fixture: Fixture): Promise<Finding> {
         ...encodeItem(fenced.ExpressionAttributeValues as Record<string, number>),
         ':ttl': fixture.ttl,
       },
-    });
-    return decided(result).kind;
+    };
+    return (await fixture.decide(() => fixture.engine.write(statement))).kind;
   };
   const outcomes = [await writeWith(current), await writeWith(old), await writeWith(current)];
   const text = outcomes.join(', ');
@@ -76,7 +80,7 @@ export async function checkLateCopies(fixture: Fixture): Promise<Finding> {
   const copies = fixture.sent.slice(from);
   await using hold = await second.lock(name).acquire();
   for (const copy of copies) {
-    decided(await fixture.engine.write(copy));
+    await fixture.decide(() => fixture.engine.write(copy));
     // Check after each copy, because the next one may undo the damage.
     const { holders } = await first.lock(name).explain();
     if (holders.length === 1 && holders[0]?.token === hold.token) continue;
@@ -87,10 +91,11 @@ export async function checkLateCopies(fixture: Fixture): Promise<Finding> {
 
 /** Several clients transfer between two rows at the same time. The sum must stay the same. */
 export async function checkTransactions(fixture: Fixture): Promise<Finding> {
-  const { engine, table, random, ttl } = fixture;
+  const { engine, table, random, ttl, clock } = fixture;
   const [from, to] = [fixture.key('from'), fixture.key('to')];
   const addresses = [from, to].map((key) => ({ table, key }));
-  if (isUnsupported(await engine.transactGet(addresses))) {
+  const read = () => engine.transactGet(addresses);
+  if (isUnsupported(await resending(clock, read))) {
     return skipped('this table has no transactions, like every table in several regions');
   }
   const set = (key: Attributes, seen: number, change: number): WriteStatement => ({
@@ -102,58 +107,61 @@ export async function checkTransactions(fixture: Fixture): Promise<Finding> {
     names: { '#ttl': 'ttl' },
     values: { ':seen': { N: `${seen}` }, ':next': { N: `${seen + change}` }, ':ttl': ttl },
   });
-  let [moved, refused] = [0, 0];
+  const transfers: Transfers = { moved: 0, refused: 0, unknown: [], torn: [] };
   const work = async () => {
     for (let round = 0; round < ROUNDS; round += 1) {
-      const seen = await engine.transactGet(addresses);
-      if (isConflict(seen)) continue;
-      const [left = 0, right = 0] = decided(seen).items.map(numberOf);
-      const statements = [set(from, left, -1), set(to, right, 1)];
-      const token = random.id();
-      const result = await engine.transactWrite(statements, { token });
-      if (isConflict(result) || decided(result).kind === 'cancelled') {
-        refused += 1;
+      const seen = await resending(clock, read, 'conflict');
+      if (isConflict(seen)) {
+        transfers.refused += 1;
         continue;
       }
-      moved += 1;
-      // A copy with the same token must not be applied again.
-      const copy = await engine.transactWrite(statements, { token });
-      if (!isConflict(copy)) decided(copy);
+      const [left = 0, right = 0] = decided(seen).items.map(numberOf);
+      if (left !== -right) transfers.torn.push(`${left} and ${right}`);
+      const statements = [set(from, left, -1), set(to, right, 1)];
+      const token = random.id();
+      const write = () => engine.transactWrite(statements, { token });
+      const result = await write();
+      const fault = faultOf(result);
+      if (fault !== undefined && fault.reason !== 'conflict') {
+        transfers.unknown.push(fault);
+      } else if (isConflict(result) || decided(result).kind === 'cancelled') {
+        transfers.refused += 1;
+      } else {
+        transfers.moved += 1;
+        // A copy with the same token must not be applied again.
+        const copy = await resending(clock, write, 'conflict');
+        if (!isConflict(copy)) decided(copy);
+      }
     }
   };
   await runClients(work);
-  const balances = [await numberIn(fixture, from), await numberIn(fixture, to)];
-  if (moved === 0) return broken('no transaction was applied');
-  if (balances.join() !== `${-moved},${moved}`) {
-    return broken(`after ${moved} transfers of 1 the balances are ${balances.join(' and ')}`);
-  }
-  return holds(`${moved} transfers were applied once, ${refused} conflicts were refused`);
+  // DynamoDB may cancel every one of several transactions that meet. A client alone must succeed.
+  if (transfers.moved === 0) await work();
+  return judgeTransfers(transfers, (await fixture.decide(read)).items.map(numberOf));
 }
 
-const DATES = 200;
+interface Transfers {
+  moved: number;
+  refused: number;
+  /** The fault of each transfer that may or may not have been applied. */
+  readonly unknown: Failure[];
+  /** Balances that were read together, and don't add up to zero. */
+  readonly torn: string[];
+}
 
-/** Compares the clocks of many front ends. They must agree within the bound that leases rely on. */
-export async function checkDates(fixture: Fixture): Promise<Finding> {
-  const { engine, table, clock } = fixture;
-  let [lowest, highest] = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY];
-  let dates = 0;
-  const key = fixture.key('none');
-  const work = async () => {
-    for (let round = 0; round < DATES / 20; round += 1) {
-      const sentMs = clock.monotonicMs();
-      const { dateMs } = decided(await engine.get({ table, key, consistent: false }));
-      if (dateMs === undefined) continue;
-      dates += 1;
-      // The header has whole seconds, rounded down.
-      lowest = Math.max(lowest, dateMs - clock.monotonicMs());
-      highest = Math.min(highest, dateMs + 1_000 - sentMs);
-    }
-  };
-  await Promise.all(Array.from({ length: 20 }, work));
-  if (dates === 0) return broken('no response has a Date header, which tells when leases end');
-  const apartMs = Math.max(0, Math.ceil(lowest - highest));
-  const detail = `${dates} responses are at least ${apartMs} ms apart`;
-  return apartMs > 2 * FRONT_END_SKEW_MS ? broken(detail) : holds(detail);
+function judgeTransfers(
+  { moved, refused, unknown, torn }: Transfers,
+  [left = 0, right = 0]: readonly number[],
+): Finding {
+  if (left !== -right || right < moved || right > moved + unknown.length) {
+    return broken(`after ${moved} transfers of 1 the balances are ${left} and ${right}`);
+  }
+  if (torn.length > 0) return broken(`a transaction read half a transfer: ${torn[0]}`);
+  const [fault] = unknown;
+  if (fault !== undefined) throw new SpoiledError(`a transfer: ${fault.reason}: ${fault.message}`);
+  if (moved === 0) return broken('no transaction was applied');
+  if (refused === 0) return skipped(`${moved} transfers were applied once, but no two of them met`);
+  return holds(`${moved} transfers were applied once, ${refused} conflicts were refused`);
 }
 
 /** Writes of 40 units each. DynamoDB allows 1,000 units a second for one partition key. */
@@ -170,7 +178,8 @@ export async function checkThrottling(fixture: Fixture): Promise<Finding> {
   const work = async () => {
     while (writes < HOT_WRITES && !outcomes.has('throttled')) {
       writes += 1;
-      const result = await engine.write({ kind: 'put', table, item });
+      const write = () => engine.write({ kind: 'put', table, item });
+      const result = await resending(clock, write, 'throttled');
       outcomes.add('failure' in result ? result.failure.reason : result.kind);
     }
   };
@@ -196,8 +205,9 @@ function isConflict(result: object): boolean {
   return 'failure' in result && (result.failure as Failure).reason === 'conflict';
 }
 
-async function numberIn({ engine, table }: Fixture, key: Attributes): Promise<number> {
-  const seen = decided(await engine.get({ table, key, consistent: true }));
+async function numberIn(fixture: Fixture, key: Attributes): Promise<number> {
+  const { engine, table } = fixture;
+  const seen = await fixture.decide(() => engine.get({ table, key, consistent: true }));
   return seen.kind === 'found' ? numberOf(seen.item) : 0;
 }
 

@@ -1,17 +1,23 @@
 import type { Engine } from '../../../lib/table/engine.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
 import { type Transaction, transactions } from '../../../lib/transaction/index.ts';
-import { broken, decided, type Finding, holds } from './finding.ts';
+import { isHoldfastError } from '../../../lib/util/errors.ts';
+import { SpoiledError } from './faults.ts';
+import { broken, type Finding, holds } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
 /** Transactions refuse Holdfast's own table, so the check knows it by another name. */
 const ALIAS = 'verify: items';
+const ENDINGS: readonly string[] = ['1', '2', 'thrown at 3', '2'];
 
 /** Transactions on one existing item must work on every table, however their function ends. */
 export async function checkOneItem(fixture: Fixture): Promise<Finding> {
   const { engine, table, ttl } = fixture;
   const stored = fixture.key('one-item');
-  decided(await engine.write({ kind: 'put', table, item: { ...stored, ttl, n: { N: '0' } } }));
+  const item = { ...stored, ttl, n: { N: '0' } };
+  // Without the condition, a late copy of this request would reset the item.
+  const condition = 'attribute_not_exists(pk)';
+  await fixture.decide(() => engine.write({ kind: 'put', table, item, condition }));
   await using holdfast = fixture.open('one-item');
   const items = transactions(holdfast, {
     tables: { [ALIAS]: ['pk', 'sk'] },
@@ -28,14 +34,19 @@ export async function checkOneItem(fixture: Fixture): Promise<Finding> {
     throw new RangeError(`thrown at ${await add(tx)}`);
   };
   const endings: string[] = [];
+  const isRightSoFar = () => endings.every((ending, index) => ending === ENDINGS[index]);
+  const describe = (error: Error) => {
+    // On a table without transactions, a lost response can leave the outcome unknown.
+    const isSpoiled = isHoldfastError(error, 'outcome-unknown') && isRightSoFar();
+    if (isSpoiled) throw new SpoiledError(error.message);
+    return error.message;
+  };
   for (const body of [add, add, addAndThrow, read]) {
     const ending = items.transact(body, { maxAttempts: 3 }).then(({ value }) => `${value}`);
-    endings.push(await ending.catch((error: Error) => error.message));
+    endings.push(await ending.catch(describe));
   }
-  const text = endings.join('; ');
-  if (text === '1; 2; thrown at 3; 2')
-    return holds('an item is updated, read, and kept on a throw');
-  return broken(`two updates, a throw and a read of one item ended with: ${text}`);
+  if (isRightSoFar()) return holds('an item is updated, read, and kept on a throw');
+  return broken(`two updates, a throw and a read of one item ended with: ${endings.join('; ')}`);
 }
 
 function withAlias(engine: Engine, table: string): Engine {

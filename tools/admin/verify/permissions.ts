@@ -1,4 +1,5 @@
 import type { Failure } from '../../../lib/table/engine.ts';
+import { resending } from './faults.ts';
 import { broken, type Finding, holds } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
@@ -15,7 +16,7 @@ const PURPOSES = {
 
 /** Sends one request of each kind. */
 export async function checkPermissions(fixture: Fixture): Promise<Finding> {
-  const { engine, table, ttl } = fixture;
+  const { engine, table, ttl, clock } = fixture;
   const key = fixture.key('permissions');
   const [where, values] = ['pk = :pk', { ':pk': key.pk }];
   const condition = 'attribute_not_exists(pk)';
@@ -32,7 +33,8 @@ export async function checkPermissions(fixture: Fixture): Promise<Finding> {
   const lacking: string[] = [];
   let finding = holds(`all ${Object.keys(PURPOSES).length} are there`);
   for (const [action, purpose] of Object.entries(PURPOSES)) {
-    const { failure } = (await tries[action as keyof typeof PURPOSES]()) as { failure?: Failure };
+    const send = tries[action as keyof typeof PURPOSES];
+    const { failure } = (await resending(clock, send)) as { failure?: Failure };
     if (failure === undefined) continue;
     const isTransaction = action === 'ConditionCheckItem';
     if (failure.reason === 'access-denied') {

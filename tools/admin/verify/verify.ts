@@ -7,10 +7,11 @@ import { HoldfastError } from '../../../lib/util/errors.ts';
 import { systemRandom as random } from '../../../lib/util/random.ts';
 import { checkAgreement } from './agreement.ts';
 import { checkBus } from './bus.ts';
+import { checkDates } from './dates.ts';
+import { resending, withTimeouts } from './faults.ts';
 import { broken, type Finding, holds, INTERRUPTED, skipped } from './finding.ts';
 import { Fixture } from './fixture.ts';
 import {
-  checkDates,
   checkExclusion,
   checkFences,
   checkLateCopies,
@@ -52,6 +53,20 @@ export interface Cost {
   readonly units: number;
 }
 
+/** The checks that need only the table, by their titles. */
+export const TABLE_CHECKS: Readonly<Record<string, (fixture: Fixture) => Promise<Finding>>> = {
+  Permissions: checkPermissions,
+  Replicas: async ({ replication }) => checkReplication(replication),
+  Requests: checkAgreement,
+  Exclusion: checkExclusion,
+  Fences: checkFences,
+  'Late copies': checkLateCopies,
+  Transactions: checkTransactions,
+  'One-item transactions': checkOneItem,
+  'Time of the table': checkDates,
+  Throttling: checkThrottling,
+};
+
 /**
  * Checks that a table does what Holdfast relies on. Other programs may use the table meanwhile.
  * Takes a minute, or two with a bus, costs less than a cent, and deletes the rows that it has
@@ -72,35 +87,28 @@ export async function verify(
       units += capacityUnits;
     },
   });
-  const engine = new DynamoEngine({ connection });
+  const engine = withTimeouts(new DynamoEngine({ connection }), clock);
   const key = { pk: { S: `${namespace}#verify#probe` }, sk: { S: 'row' } };
-  const seen = await engine.get({ table, key, consistent: true });
+  const seen = await resending(clock, () => engine.get({ table, key, consistent: true }));
   if (seen.kind === 'failed' && seen.failure.reason !== 'access-denied') {
     connection.close();
     throw new HoldfastError('store-unavailable', seen.failure.message);
   }
   const replication = await describeReplication(connection, table);
   const fixture = new Fixture({ table, namespace, clock, random, engine, replication });
-  const checks: Readonly<Record<string, () => Promise<Finding>>> = {
-    Permissions: () => checkPermissions(fixture),
-    Replicas: async () => checkReplication(replication),
-    Requests: () => checkAgreement(fixture),
-    Exclusion: () => checkExclusion(fixture),
-    Fences: () => checkFences(fixture),
-    'Late copies': () => checkLateCopies(fixture),
-    Transactions: () => checkTransactions(fixture),
-    'One-item transactions': () => checkOneItem(fixture),
-    'Time of the table': () => checkDates(fixture),
-    Throttling: () => checkThrottling(fixture),
+  const checks: typeof TABLE_CHECKS = {
+    ...TABLE_CHECKS,
     Announcements: async () => {
       if (bus === undefined) return skipped('give the name of the event bus to check them');
       return checkBus(fixture, bus, clientConfig, signal);
     },
   };
   for (const [title, check] of Object.entries(checks)) {
-    onResult(await runCheck(title, signal?.aborted ? async () => INTERRUPTED : check));
+    onResult(
+      await runCheck(title, async () => (signal?.aborted ? INTERRUPTED : fixture.run(check))),
+    );
   }
-  onResult(await runCheck('Cleaning up', () => clean(fixture)));
+  onResult(await runCheck('Cleaning up', () => checkCleanup(fixture)));
   connection.close();
   return { requests, units };
 }
@@ -112,7 +120,8 @@ export async function runCheck(title: string, check: () => Promise<Finding>): Pr
   return { title, finding, tookMs: clock.monotonicMs() - beganMs };
 }
 
-async function clean(fixture: Fixture): Promise<Finding> {
+/** Deletes the rows of all checks. */
+export async function checkCleanup(fixture: Fixture): Promise<Finding> {
   const left = await fixture.clean();
   return left === 0 ? holds('all rows were deleted') : broken(`${left} rows are left`);
 }
