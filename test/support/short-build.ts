@@ -35,6 +35,7 @@ export const RELEASE_ONLY: readonly string[] = [
   // They simulate large crowds.
   'test/release/package/costs.slow.test.ts',
   'test/stack/account/reservation.slow.test.ts',
+  'test/stack/account/stack-checks.slow.test.ts',
   'test/unit/hold/giving-up.slow.test.ts',
   'test/unit/sharing/quota-crowd.slow.test.ts',
 

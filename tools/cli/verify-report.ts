@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util';
 import { systemClock } from '../../lib/util/clock.ts';
 import { lineOf, priceOf, reportOf } from '../admin/verify/report.ts';
 import { type Result, verify } from '../admin/verify/verify.ts';
+import { describeCheckout } from './checkout.ts';
 
 const USAGE = `Checks that a DynamoDB table does what Holdfast relies on.
 
@@ -42,7 +43,7 @@ const cost = await verify({ table, namespace, bus, clientConfig }, (result) => {
   process.exit(1);
 });
 const where = endpoint === undefined ? `DynamoDB, ${region ?? process.env.AWS_REGION}` : endpoint;
-const about = `${new Date(systemClock.wallMs()).toISOString()}, ${where}, Node ${process.version}`;
+const about = `${describeCheckout()}, ${new Date(systemClock.wallMs()).toISOString()}, ${where}, Node ${process.version}`;
 await mkdir(dirname(report), { recursive: true });
 await writeFile(report, reportOf('npm run verify', `${about}: ${priceOf(cost)}`, results));
 console.log(`${priceOf(cost)}. The report is in ${report}.`);

@@ -3,22 +3,26 @@ import { DETAIL_TYPES, type DetailType } from '../../functions/events.ts';
 import { config } from '../../lib/config/index.ts';
 import { group } from '../../lib/group/index.ts';
 import { ClientClock } from '../../lib/testing/client-clock.ts';
-import { systemClock } from '../../lib/util/clock.ts';
+import { repeatIfSpoiled, SpoiledError } from '../admin/verify/faults.ts';
 import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
 import type { FirstLock } from './app/holder.ts';
-import { ABANDONED, GUARDED, WATCHED } from './app/names.ts';
+import { GUARDED, WATCHED } from './app/names.ts';
 import type { ProbeName } from './app/probe.ts';
-import { BATCH_SIZE, BUYERS, type Rush } from './app/rush.ts';
 import { judgeColdLock, judgeSender } from './cold-start.ts';
 import type { Deployment } from './deployment.ts';
-import { checkFailureQueues, checkMetrics } from './monitoring.ts';
-import { fitReservation, RESERVATION_MS } from './reservation.ts';
+import { checkAlarms, checkFailureQueues, checkMetrics } from './monitoring.ts';
+import { checkGroupCommit, checkLatency, checkReservation, checkRush } from './speed.ts';
 
 /** Checks by their titles. */
 export type Checks = Readonly<Record<string, (deployment: Deployment) => Promise<Finding>>>;
 
 /** What the manual promises with the default lease. */
 const TAKEOVER_MS_MAX = 20_000;
+/** Events should take seconds. After a fault, Lambda waits a minute before it retries a subscriber. */
+const EVENT_MS_MAX = 180_000;
+const MEMBER_LEASE_MS = 10_000;
+/** How long a live member and a healthy rollout must be left alone: two leases, four sweeps. */
+const UNDISTURBED_MS = 2 * MEMBER_LEASE_MS;
 
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
 const probe = (name: ProbeName) => async (deployment: Deployment) =>
@@ -34,7 +38,6 @@ const PROBES: readonly ProbeName[] = [
   'Other primitives',
   'Another namespace',
   'Forbidden transaction',
-  'Latency',
 ];
 
 /** These run in this order, one at a time, because they measure. */
@@ -43,6 +46,7 @@ export const IN_FUNCTIONS: Checks = {
     judgeColdLock(await deployment.invoke<FirstLock>('Holder', {})),
   Sender: async (deployment) => judgeSender(await deployment.invoke<FirstLock>('Holder', {})),
   ...Object.fromEntries(PROBES.map((name) => [`${name} in Lambda`, probe(name)])),
+  'Latency in Lambda': checkLatency,
 };
 
 /** These mostly wait, so they run side by side. */
@@ -50,7 +54,7 @@ export const WAITING: Checks = {
   Events: checkEvents,
   Sentinel: checkSentinel,
   'Rollout guard': checkRolloutGuard,
-  Timeout: checkTimeout,
+  Timeout: (deployment) => repeatIfSpoiled(deployment.clock, () => checkTimeout(deployment)),
 };
 
 /** These run last, one at a time: they need a quiet table, or judge what the others have left. */
@@ -59,6 +63,7 @@ export const AFTERWARDS: Checks = {
   'Group commit': checkGroupCommit,
   Reservation: checkReservation,
   Metrics: checkMetrics,
+  Alarms: checkAlarms,
   'Failure queues': checkFailureQueues,
 };
 
@@ -85,18 +90,26 @@ async function checkEvents(deployment: Deployment): Promise<Finding> {
 
   const untried = DETAIL_TYPES.filter((type) => !timesMs.has(type));
   if (untried.length > 0) return broken(`this check does not cause ${untried.join(', ')}`);
-  const slowest = seconds(Math.max(...timesMs.values()));
-  return holds(`all ${timesMs.size} types reached the subscriber, the slowest after ${slowest}`);
+  const slowestMs = Math.max(...timesMs.values());
+  return judgeDelay(`all ${timesMs.size} types reached the subscriber, the slowest`, slowestMs);
+}
+
+function judgeDelay(what: string, tookMs: number): Finding {
+  const detail = `${what} after ${seconds(tookMs)}`;
+  return tookMs > EVENT_MS_MAX
+    ? broken(`${detail}, which is above ${seconds(EVENT_MS_MAX)}`)
+    : holds(detail);
 }
 
 /** No process follows the group, so only the sentinel can find the dead member. */
 async function checkSentinel(deployment: Deployment): Promise<Finding> {
-  const clock = new ClientClock(systemClock);
+  const clock = new ClientClock(deployment.clock);
   const name = WATCHED.deadMember;
   await deployment.untilEventsFlow();
   try {
-    await group(deployment.open({ clock }), name).join({ leaseMs: 10_000 });
+    await group(deployment.open({ clock }), name).join({ leaseMs: MEMBER_LEASE_MS });
     await deployment.untilReceived('group.member-joined', name);
+    await deployment.pause(UNDISTURBED_MS);
     if (await deployment.hasReceived('group.member-left', name)) {
       return broken('the member was removed while it was alive');
     }
@@ -105,7 +118,10 @@ async function checkSentinel(deployment: Deployment): Promise<Finding> {
     clock.stop();
   }
   const tookMs = await deployment.untilReceived('group.member-left', name);
-  return holds(`a dead member with a lease of 10 s was announced after ${seconds(tookMs)}`);
+  return judgeDelay(
+    `a dead member with a lease of ${seconds(MEMBER_LEASE_MS)} was announced`,
+    tookMs,
+  );
 }
 
 async function checkRolloutGuard(deployment: Deployment): Promise<Finding> {
@@ -114,6 +130,7 @@ async function checkRolloutGuard(deployment: Deployment): Promise<Finding> {
   await guarded.publish({ n: 1 });
   await guarded.publish({ n: 2 }, { rollout: { steps: [{ percent: 50, forMs: 3_600_000 }] } });
   const isAborted = async () => (await guarded.rollout.status())?.state === 'aborted';
+  await deployment.pause(UNDISTURBED_MS);
   if (await isAborted()) return broken('the rollout was aborted without an alarm');
   // Again and again: a new rule may miss an alarm, and one in the second of the publication may
   // count as older. CloudWatch resets the alarm by itself.
@@ -125,51 +142,32 @@ async function checkRolloutGuard(deployment: Deployment): Promise<Finding> {
 /** A waiter in this process must get the lock after the function's end, and soon after it. */
 async function checkTimeout(deployment: Deployment): Promise<Finding> {
   await using holdfast = deployment.open();
-  const lock = holdfast.lock(ABANDONED);
+  const { clock, signal } = deployment;
+  // A new name, because the function of a spoiled attempt may still hold its lock.
+  const name = `abandoned/${crypto.randomUUID()}`;
+  const lock = holdfast.lock(name);
   let hasEnded = false;
+  // Only once: a second invocation would compete for the lock, and end at another time.
   const ending = deployment
-    .invoke('Holder', { hangs: true })
-    .then(() => 'it returned', String)
+    .invoke('Holder', { abandons: name }, { once: true })
+    .then(
+      () => 'it returned',
+      (error: Error) => error,
+    )
     .then((reason) => {
       hasEnded = true;
-      return { reason, atMs: performance.now() };
+      return { reason, atMs: clock.monotonicMs() };
     });
   const isHeld = async () => (await lock.explain()).holders.length > 0;
   await deployment.until('the function to lock', async () => hasEnded || isHeld());
   const wasHeld = await isHeld();
-  const { signal } = deployment;
-  const takenMs = await lock.using(async () => performance.now(), { signal, timeoutMs: 90_000 });
+  const takenMs = await lock.using(async () => clock.monotonicMs(), { signal, timeoutMs: 90_000 });
   const { reason, atMs } = await ending;
-  if (!/timed out/i.test(reason)) return broken(`the function did not time out: ${reason}`);
+  if (reason instanceof SpoiledError) throw reason;
+  if (!/task timed out/i.test(`${reason}`))
+    return broken(`the function did not time out: ${reason}`);
   if (!wasHeld) return skipped('the function timed out before it had the lock');
   if (takenMs < atMs) return broken('the lock was taken while the function still ran');
   const detail = `a waiter had the lock ${seconds(takenMs - atMs)} after its holder timed out`;
   return takenMs - atMs > TAKEOVER_MS_MAX ? broken(detail) : holds(detail);
-}
-
-async function checkRush(deployment: Deployment): Promise<Finding> {
-  const rush = await deployment.invoke<Rush>('Probe', { rush: 'plain' });
-  return holds(`${BUYERS} callers that read and write one item: ${describeRush(rush)}`);
-}
-
-async function checkGroupCommit(deployment: Deployment): Promise<Finding> {
-  const rush = await deployment.invoke<Rush>('Probe', { rush: 'grouped' });
-  return holds(`the same transactions in batches of ${BATCH_SIZE}: ${describeRush(rush)}`);
-}
-
-async function checkReservation(deployment: Deployment): Promise<Finding> {
-  const rush = await deployment.invoke<Rush>('Probe', { rush: 'blind' });
-  const fittedMs = await fitReservation(rush);
-  const fit =
-    fittedMs === undefined
-      ? `no reservationMs from ${RESERVATION_MS.least} to ${RESERVATION_MS.most}`
-      : `reservationMs: ${Number(fittedMs.toPrecision(2))}`;
-  return holds(
-    `${BUYERS} callers that add to one item: ${describeRush(rush)}. ` +
-      `At ${rush.readMs.toFixed(1)} ms a read, VirtualTable has that rate with ${fit}`,
-  );
-}
-
-function describeRush({ perSecond, commits, givenUp }: Rush): string {
-  return `${perSecond.toFixed(1)} commits a second (${commits} in all, ${givenUp} given up)`;
 }

@@ -1,30 +1,48 @@
-import { setTimeout as delay } from 'node:timers/promises';
 import { CloudWatch } from '@aws-sdk/client-cloudwatch';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { type InvokeCommandOutput, Lambda } from '@aws-sdk/client-lambda';
 import type { DetailType } from '../../functions/events.ts';
 import { Holdfast, type HoldfastOptions } from '../../lib/index.ts';
+import { type Clock, sleep, systemClock } from '../../lib/util/clock.ts';
 import { FIRST_EVENT_MS_MAX } from '../admin/verify/bus.ts';
+import { SpoiledError } from '../admin/verify/faults.ts';
 import { NAMESPACE, type Outputs, receivedKey, WATCHED } from './app/names.ts';
 import type { ClientConfig } from './temporary-stack.ts';
 
 /** Longer than the timeout of any function of the stack. */
 const INVOKE_MS_MAX = 150_000;
 
+export interface DeploymentParts {
+  readonly outputs: Outputs;
+  readonly clientConfig: ClientConfig;
+  readonly signal: AbortSignal;
+  readonly isEmulated: boolean;
+  readonly clock?: Clock;
+}
+
 /** What the checks can do with the deployed stack. Waits and invocations end with `signal`. */
 export class Deployment {
   readonly outputs: Outputs;
   readonly clientConfig: ClientConfig;
   readonly signal: AbortSignal;
-  readonly #lambda: Lambda;
+  readonly isEmulated: boolean;
+  readonly clock: Clock;
+  readonly #deployedMs: number;
   readonly #dynamo: DynamoDB;
 
-  constructor(outputs: Outputs, clientConfig: ClientConfig, signal: AbortSignal) {
+  constructor({ outputs, clientConfig, signal, isEmulated, clock = systemClock }: DeploymentParts) {
     this.outputs = outputs;
     this.clientConfig = clientConfig;
     this.signal = signal;
-    this.#lambda = new Lambda(clientConfig);
+    this.isEmulated = isEmulated;
+    this.clock = clock;
+    this.#deployedMs = clock.monotonicMs();
     this.#dynamo = new DynamoDB(clientConfig);
+  }
+
+  /** Time since the stack was deployed. */
+  get ageMs(): number {
+    return this.clock.monotonicMs() - this.#deployedMs;
   }
 
   /** Creates an instance in this process, in the namespace of the stack's functions. */
@@ -33,16 +51,26 @@ export class Deployment {
     return new Holdfast({ table: outputs.Table, namespace: NAMESPACE, clientConfig, ...options });
   }
 
-  /** @throws the function's error */
-  async invoke<Result>(name: 'Probe' | 'Holder', event: object): Promise<Result> {
+  /**
+   * After a fault the SDK invokes the function again, so it may run twice. With `once`, a fault
+   * throws {@link SpoiledError} instead.
+   *
+   * @throws the function's error
+   */
+  async invoke<Result>(
+    name: 'Probe' | 'Holder',
+    event: object,
+    { once = false }: { readonly once?: boolean } = {},
+  ): Promise<Result> {
+    const lambda = new Lambda({ ...this.clientConfig, ...(once && { maxAttempts: 1 }) });
     const input = { FunctionName: this.outputs[name], Payload: JSON.stringify(event) };
     const options = { abortSignal: this.signal, requestTimeout: INVOKE_MS_MAX };
     let response: InvokeCommandOutput | undefined;
     const attempt = async () => {
-      response = await this.#lambda.invoke(input, options).catch((error: Error) => {
+      response = await lambda.invoke(input, options).catch((error: Error) => {
         // All functions of a new account share 10 concurrent invocations.
         if (error.name === 'TooManyRequestsException') return undefined;
-        throw error;
+        throw once && isFault(error) ? new SpoiledError(String(error)) : error;
       });
       return response !== undefined;
     };
@@ -83,13 +111,27 @@ export class Deployment {
 
   /** Polls, and returns the time that it took, in milliseconds. @throws if that is too long */
   async until(what: string, isThere: () => Promise<boolean>, pollMs = 250): Promise<number> {
-    const beganMs = performance.now();
+    const beganMs = this.clock.monotonicMs();
     while (!(await isThere())) {
-      if (performance.now() - beganMs > FIRST_EVENT_MS_MAX) {
+      if (this.clock.monotonicMs() - beganMs > FIRST_EVENT_MS_MAX) {
         throw new Error(`waited ${FIRST_EVENT_MS_MAX / 1_000} s in vain for ${what}`);
       }
-      await delay(pollMs, undefined, { signal: this.signal });
+      await this.pause(pollMs);
     }
-    return performance.now() - beganMs;
+    return this.clock.monotonicMs() - beganMs;
   }
+
+  /** @throws if the run is interrupted */
+  async pause(durationMs: number): Promise<void> {
+    await sleep(this.clock, durationMs, this.signal);
+    this.signal.throwIfAborted();
+  }
+}
+
+/** True if a request got a 5xx response or none, and was not aborted by this program. */
+function isFault({
+  name,
+  $metadata,
+}: Error & { $metadata?: { httpStatusCode?: number } }): boolean {
+  return name !== 'AbortError' && ($metadata?.httpStatusCode ?? 500) >= 500;
 }

@@ -1,7 +1,7 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CloudWatchLogs, paginateFilterLogEvents } from '@aws-sdk/client-cloudwatch-logs';
-import { type Finding, holds } from '../admin/verify/finding.ts';
+import { type Finding, holds, skipped } from '../admin/verify/finding.ts';
 import type { ClientConfig } from './temporary-stack.ts';
 
 /** Time for the functions' last lines to reach CloudWatch. */
@@ -28,5 +28,6 @@ export async function saveLogs(
       count += lines.length;
     }
   }
+  if (count === 0) return skipped(`the logs of ${groups.length} functions are empty`);
   return holds(`${count} lines of ${groups.length} functions are saved beside this report`);
 }

@@ -7,10 +7,12 @@ import { broken, type Finding, holds, INTERRUPTED, skipped } from '../admin/veri
 import { lineOf, reportOf, VERDICTS } from '../admin/verify/report.ts';
 import { type Result, runCheck, verify } from '../admin/verify/verify.ts';
 import { applyAwsOptions, connectProxy } from '../cli/aws-options.ts';
+import { describeCheckout } from '../cli/checkout.ts';
 import { BOOTSTRAP_STACK } from './bootstrap.ts';
 import { AFTERWARDS, IN_FUNCTIONS, WAITING } from './checks.ts';
 import { Deployment } from './deployment.ts';
 import { saveLogs } from './logs.ts';
+import { listUnshown, summarize, titlesOf } from './summary.ts';
 import { TemporaryStack } from './temporary-stack.ts';
 
 /** Stands for all checks of `holdfast verify`. */
@@ -31,6 +33,8 @@ const USAGE = `Deploys a temporary stack to your AWS account, checks Holdfast th
 
 const options = readOptions();
 applyAwsOptions(options, process.env);
+const checkout = describeCheckout();
+const isEmulated = Boolean(process.env.AWS_ENDPOINT_URL || process.env.AWS_ENDPOINT_URL_DYNAMODB);
 const clientConfig = (await connectProxy(process.env))?.clientConfig ?? {};
 const stack = await TemporaryStack.plan(clientConfig).catch(refuseAccount);
 const bootstrap = await stack.findBootstrap(options.qualifier).catch(refuseAccount);
@@ -45,11 +49,11 @@ for (const [title, run] of Object.entries(IN_FUNCTIONS)) await checkDeployed(tit
 await checkTable();
 await Promise.all(Object.entries(WAITING).map(([title, run]) => checkDeployed(title, run)));
 for (const [title, run] of Object.entries(AFTERWARDS)) await checkDeployed(title, run);
-if (deployment !== undefined && countOf('broken') > 0) record(await runCheck('Logs', keepLogs));
+if (deployment !== undefined && hasFailed()) record(await runCheck('Logs', keepLogs));
 record(await runCheck('Destroy', destroy));
 writeReport();
 // Ends the connections and timers of checks that were interrupted.
-process.exit(signal.aborted ? 130 : Number(countOf('broken') > 0));
+process.exit(signal.aborted ? 130 : Number(hasFailed()));
 
 function readOptions() {
   try {
@@ -94,7 +98,7 @@ async function askToBegin(): Promise<void> {
   console.log(`Account  ${stack.account}
 Region   ${stack.region}
 Stack    ${stack.name}, which ${options.keep ? 'stays, for about $7 a month' : 'is deleted at the end'}
-Cost     an estimated 15 cents or less, and 20 to 35 minutes`);
+Cost     an estimated 15 cents or less, and 25 to 50 minutes`);
   if (bootstrap === undefined) {
     console.log(`The CDK is not set up in this region, so "cdk bootstrap" runs first. Its stack
 ${BOOTSTRAP_STACK} stays, with a bucket, and roles that can deploy as an administrator.`);
@@ -151,9 +155,11 @@ function checkTable(): Promise<void> {
       found.push(result);
       record(result);
     });
-    const failed = found.filter(({ finding }) => finding.kind === 'broken');
+    const failed = titlesOf(found, 'broken');
+    const unshown = listUnshown(found);
     signal.throwIfAborted();
-    if (failed.length > 0) return broken(`see ${failed.map(({ title }) => title).join(', ')}`);
+    if (failed.length > 0) return broken(`see ${failed.join(', ')}`);
+    if (unshown.length > 0) return skipped(`see ${unshown.join(', ')}`);
     return holds(`none of the ${found.length} checks of holdfast verify failed`);
   });
 }
@@ -161,7 +167,7 @@ function checkTable(): Promise<void> {
 async function deploy(): Promise<Finding> {
   console.log('Deploying, which takes some minutes.');
   const outputs = await stack.deploy(bootstrap ?? (await stack.bootstrap(signal)), signal);
-  deployment = new Deployment(outputs, clientConfig, signal);
+  deployment = new Deployment({ outputs, clientConfig, signal, isEmulated });
   return holds('CloudFormation has created the stack');
 }
 
@@ -182,19 +188,20 @@ async function destroy(): Promise<Finding> {
   return holds('the stack and all its resources are deleted');
 }
 
-function countOf(kind: Finding['kind']): number {
-  return results.filter(({ finding }) => finding.kind === kind).length;
+function hasFailed(): boolean {
+  return titlesOf(results, 'broken').length > 0;
 }
 
 function writeReport(): void {
-  const summary = `${countOf('holds')} passed, ${countOf('broken')} failed, ${countOf('skipped')} not shown`;
-  const place = process.env.AWS_ENDPOINT_URL === undefined ? stack.region : 'an emulator';
-  const about = `${new Date().toISOString()}, ${place}, Node ${process.version}: ${summary}`;
+  const summary = summarize(results, { isEmulated });
+  const place = isEmulated ? 'an emulator' : stack.region;
+  const about = `${checkout}, ${new Date().toISOString()}, ${place}, Node ${process.version}: ${summary}`;
   writeFileSync(options.report, reportOf('npm run verify:aws', about, results));
   console.log(`
 Outside the stack, these stay if the run has created them:
 - the CDK's bootstrap stack, with the functions' code and the template in its bucket;
 - the backup that DynamoDB makes of a deleted table, metrics, and traces, which all expire.
 
-${summary}. The report is in ${options.report}.`);
+${checkout}: ${summary}.
+The report is in ${options.report}.`);
 }

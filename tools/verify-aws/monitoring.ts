@@ -1,5 +1,4 @@
-/** Checks that the stack's alarms could go off, and that its functions have lost nothing. */
-import { setTimeout as delay } from 'node:timers/promises';
+/** Checks that the stack's alarms could go off but are quiet, and that its functions have lost nothing. */
 import { CloudWatch, type MetricAlarm } from '@aws-sdk/client-cloudwatch';
 import { SQS } from '@aws-sdk/client-sqs';
 import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
@@ -11,7 +10,12 @@ const STAND_INS: Readonly<Record<string, string>> = {
   WriteThrottleEvents: 'ConsumedWriteCapacityUnits',
   Throttles: 'Invocations',
 };
-const METRICS_MS_MAX = 600_000;
+/** The check of throttling overloads a row on purpose, which may set off the alarm on this metric. */
+const PROVOKED_METRIC = 'WriteThrottleEvents';
+/** SQS can take 15 minutes to report an idle queue. */
+const METRICS_MS_MAX = 20 * 60_000;
+/** The alarm for an unread stream is evaluated after 15 minutes of data, or else after 30 minutes. */
+const EVALUATED_AT_AGE_MS = 35 * 60_000;
 const POLL_MS = 20_000;
 const HOUR_MS = 3_600_000;
 
@@ -24,18 +28,14 @@ export interface Series extends Pick<MetricAlarm, 'Namespace' | 'MetricName'> {
 export async function checkMetrics(deployment: Deployment): Promise<Finding> {
   await deployment.untilEventsFlow();
   const cloudWatch = new CloudWatch(deployment.clientConfig);
-  const AlarmNames = deployment.outputs.Alarms.split(' ');
-  const { MetricAlarms: alarms = [] } = await cloudWatch.describeAlarms({ AlarmNames });
-  if (alarms.length < AlarmNames.length) {
-    return broken(`CloudWatch has ${alarms.length} of ${AlarmNames.length} alarms`);
-  }
-  const endMs = performance.now() + METRICS_MS_MAX;
+  const alarms = await readAlarms(cloudWatch, deployment);
+  const endMs = deployment.ageMs + METRICS_MS_MAX;
   while (true) {
     const finding = judgeMetrics(
       await Promise.all(alarms.map((each) => readSeries(cloudWatch, each))),
     );
-    if (finding.kind === 'holds' || performance.now() > endMs) return finding;
-    await delay(POLL_MS, undefined, { signal: deployment.signal });
+    if (finding.kind === 'holds' || deployment.ageMs > endMs) return finding;
+    await deployment.pause(POLL_MS);
   }
 }
 
@@ -44,13 +44,45 @@ export function judgeMetrics(all: readonly Series[]): Finding {
   const names = empty.map(({ Namespace, MetricName }) => `${Namespace} ${MetricName}`).join(', ');
   if (empty.some(({ Namespace }) => Namespace !== 'AWS/SQS')) return broken(`no data for ${names}`);
   const polls = all.find(({ MetricName }) => MetricName === 'PolledEventCount');
-  // The alarm for an unread stream relies on this to stay quiet on an idle table.
-  const idle = polls?.minimums.includes(0)
+  // Unless Lambda reports empty polls, the alarm for an unread stream goes off on every idle table.
+  const hasEmptyPoll = polls?.minimums.includes(0) === true;
+  const idle = hasEmptyPoll
     ? 'Empty polls of the stream count as 0'
     : 'No empty poll of the stream was seen';
-  const detail = `the metrics of ${all.length - empty.length} of ${all.length} alarms have data. ${idle}`;
-  if (empty.length === 0) return holds(detail);
-  return skipped(`${detail}. SQS can take 15 minutes to report an idle queue: ${names}`);
+  const detail = `the metrics of ${all.length - empty.length} of ${all.length} alarms have data, with stand-ins for throttling. ${idle}`;
+  if (empty.length > 0)
+    return skipped(`${detail}. SQS can take 15 minutes to report an idle queue: ${names}`);
+  return hasEmptyPoll ? holds(detail) : skipped(detail);
+}
+
+/** Waits until CloudWatch has evaluated every alarm. An alarm that is seen in ALARM fails at once. */
+export async function checkAlarms(deployment: Deployment): Promise<Finding> {
+  const cloudWatch = new CloudWatch(deployment.clientConfig);
+  while (true) {
+    const finding = judgeAlarms(await readAlarms(cloudWatch, deployment));
+    if (finding.kind !== 'skipped' || deployment.ageMs > EVALUATED_AT_AGE_MS) return finding;
+    await deployment.pause(POLL_MS);
+  }
+}
+
+function judgeAlarms(alarms: readonly MetricAlarm[]): Finding {
+  const list = (some: readonly MetricAlarm[]) =>
+    some.map(({ AlarmName, StateReason }) => `${AlarmName} (${StateReason})`).join(', ');
+  const firing = alarms.filter(({ StateValue }) => StateValue === 'ALARM');
+  const unprovoked = firing.filter(({ MetricName }) => MetricName !== PROVOKED_METRIC);
+  if (unprovoked.length > 0) return broken(`in ALARM: ${list(unprovoked)}`);
+  const pending = alarms.filter(({ StateValue }) => StateValue !== 'ALARM' && StateValue !== 'OK');
+  if (pending.length > 0) return skipped(`not evaluated yet: ${list(pending)}`);
+  const detail = `${alarms.length - firing.length} of ${alarms.length} are OK`;
+  return holds(firing.length === 0 ? detail : `${detail}. This run provokes ${list(firing)}`);
+}
+
+/** Leaves out the alarm that aborts the rollout. @throws if an alarm of the stack is missing */
+async function readAlarms(cloudWatch: CloudWatch, { outputs }: Deployment): Promise<MetricAlarm[]> {
+  const AlarmNames = outputs.Alarms.split(' ');
+  const { MetricAlarms: alarms = [] } = await cloudWatch.describeAlarms({ AlarmNames });
+  if (alarms.length >= AlarmNames.length) return alarms;
+  throw new Error(`CloudWatch has ${alarms.length} of ${AlarmNames.length} alarms`);
 }
 
 async function readSeries(cloudWatch: CloudWatch, alarm: MetricAlarm): Promise<Series> {
@@ -68,12 +100,14 @@ async function readSeries(cloudWatch: CloudWatch, alarm: MetricAlarm): Promise<S
   return { Namespace, MetricName, minimums: Datapoints.flatMap(({ Minimum }) => Minimum ?? []) };
 }
 
-export async function checkFailureQueues({ clientConfig, outputs }: Deployment): Promise<Finding> {
-  const sqs = new SQS(clientConfig);
-  const queues = outputs.FailureQueues.split(' ');
+export async function checkFailureQueues(deployment: Deployment): Promise<Finding> {
+  const sqs = new SQS(deployment.clientConfig);
+  const queues = deployment.outputs.FailureQueues.split(' ');
   const reads = queues.map(async (QueueUrl) => {
-    // Only a long poll asks all of SQS's servers.
-    const { Messages = [] } = await sqs.receiveMessage({ QueueUrl, WaitTimeSeconds: 3 });
+    // Only a long poll asks all of SQS's servers. If a response is lost, its messages become
+    // visible again while the SDK's next attempt still waits.
+    const poll = { QueueUrl, WaitTimeSeconds: 5, VisibilityTimeout: 1 };
+    const { Messages = [] } = await sqs.receiveMessage(poll);
     return Messages.map(
       ({ Body = '' }) => `${QueueUrl.split('/').at(-1)} has ${Body.slice(0, 1_000)}`,
     );

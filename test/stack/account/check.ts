@@ -27,6 +27,9 @@ interface Run {
   /** The answer to the program's question. @default yes */
   readonly answer?: string;
   readonly onOpen?: (stack: DeployedStack) => void;
+  readonly alarmState?: string;
+  /** See {@link LoopbackAccount.failsAfter}. */
+  readonly failsAfter?: readonly string[];
   /** Ctrl+C is pressed as soon as this is true. */
   readonly interruptsWhen?: () => Promise<boolean>;
 }
@@ -42,7 +45,7 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
 
   /**
    * Comes before a run has made the usual bootstrap. Also a negative control: the policy of
-   * `connect` has no limit to its namespace.
+   * `connect` has no limit to its namespace, and denies the rows of a semaphore.
    */
   async company() {
     // `cdk bootstrap` uses a change set, after which moto shows no outputs.
@@ -52,50 +55,85 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
       Parameters: [{ ParameterKey: 'Qualifier', ParameterValue: 'company' }],
       Capabilities: ['CAPABILITY_NAMED_IAM'],
     });
-    const title = 'Forbidden transaction in Lambda';
+    const titles = ['Other primitives', 'Another namespace', 'Forbidden transaction'].map(
+      (probe) => `${probe} in Lambda`,
+    );
     const { titlesOf, report } = await run({
-      args: ['--keep', '--only', title],
+      args: ['--keep', ...only(...titles)],
       onOpen(stack) {
-        const Statement = [{ Effect: 'Allow', Action: 'dynamodb:*', Resource: '*' }];
+        const all = { Action: 'dynamodb:*', Resource: '*' };
+        const Condition = { 'ForAnyValue:StringLike': { 'dynamodb:LeadingKeys': ['*pool*'] } };
+        const Statement = [
+          { Effect: 'Allow', ...all },
+          { Effect: 'Deny', ...all, Condition },
+        ];
         gateway.policies.set(stack.function('Probe').role, [{ Version: '2012-10-17', Statement }]);
       },
     });
-    assert.deepEqual(titlesOf('FAILED'), [title]);
+    assert.deepEqual(titlesOf('FAILED'), titles);
     assert.match(report, /Missing expected rejection/);
+    gateway.denied.length = 0;
     assert.deepEqual(await listStacks(), ['Platform']);
     await new CloudFormation(clientConfig).deleteStack({ StackName: 'Platform' });
   },
 
   async whole() {
-    const { code, titlesOf } = await run({});
+    const { code, titlesOf, report } = await run({
+      failsAfter: ['{}', 'Two tables', 'Other primitives', 'Forbidden'],
+    });
     assert.deepEqual(titlesOf('FAILED'), []);
-    // The manual lists these.
-    assert.deepEqual(titlesOf('not shown'), ['Cold lock', 'Sender', 'Throttling']);
-    assert.equal(titlesOf('passed').length, 34);
+    // contributing/testing.md lists these.
+    assert.deepEqual(titlesOf('not shown'), [
+      'Cold lock',
+      'Sender',
+      'Latency in Lambda',
+      'Throttling',
+      'Rush',
+      'Group commit',
+      'Reservation',
+    ]);
+    assert.equal(titlesOf('passed').length, 31);
+    assert.match(report, /^Holdfast \d\S+, commit [0-9a-f]{40}.* does not suffice for 1\.0/m);
+    assert.match(report, /Cold lock .* not in Lambda's limits/);
+    assert.match(report, /with [1-9]\d* commit requests/);
     assert.equal(code, 0);
     for (const denial of gateway.denied.splice(0)) assert.match(denial, /"other#/);
   },
 
-  /** Negative control: the policy of `connect` lacks one action, and a change was lost. */
+  /** Negative control: the CDK can't deploy without its bootstrap. */
+  async undeployed() {
+    const { code, titlesOf } = await run({ args: ['--qualifier', 'missing'] });
+    assert.deepEqual(titlesOf('FAILED'), ['Deploy']);
+    assert.deepEqual(titlesOf('passed'), []);
+    assert.equal(code, 1);
+  },
+
+  /** Negative control: policies allow too little, all alarms are on, and a change was lost. */
   async denied() {
     const { code, titlesOf, report } = await run({
-      args: [
-        '--only',
+      args: only(
+        'Cold lock',
         'Locks in Lambda',
-        '--only',
         'Transactions in Lambda',
-        '--only',
+        'Alarms',
         'Failure queues',
-      ],
+      ),
+      alarmState: 'ALARM',
       onOpen(stack) {
         const QueueUrl = stack.nameOf('SQS::Queue', 'HoldfastFanOutFailures');
         void new SQS(clientConfig).sendMessage({ QueueUrl, MessageBody: 'a lost change' });
+        gateway.policies.set(stack.function('Holder').role, []);
         const { role } = stack.function('Probe');
         const granted = JSON.stringify(gateway.policies.get(role));
         gateway.policies.set(role, JSON.parse(granted.replaceAll(':ConditionCheck', ':Get')));
       },
     });
-    assert.deepEqual(titlesOf('FAILED'), ['Transactions in Lambda', 'Failure queues']);
+    assert.deepEqual(titlesOf('FAILED'), [
+      'Cold lock',
+      'Transactions in Lambda',
+      'Alarms',
+      'Failure queues',
+    ]);
     assert.deepEqual(titlesOf('passed'), ['Deploy', 'Locks in Lambda', 'Logs', 'Destroy']);
     assert.match(report, /dynamodb:ConditionCheckItem/);
     assert.match(report, /a lost change/);
@@ -137,6 +175,7 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
 
 const BOOTSTRAP_TEMPLATE = 'node_modules/aws-cdk/lib/api/bootstrap/bootstrap-template.yaml';
 const OWN_QUEUE = /\/holdfast-verify-(?![0-9a-f]{8}-)[^/]+$/;
+const only = (...titles: string[]): string[] => titles.flatMap((title) => ['--only', title]);
 const isTemporary = (name: string): boolean => name.startsWith('holdfast-verify-');
 
 // Below the repository, where the functions find the AWS SDK.
@@ -160,8 +199,10 @@ await gateway.close();
 await moto.stop();
 
 /** Runs the program. However that ends, it must leave nothing, and report no account. */
-async function run({ args = [], answer = 'y\n', onOpen, interruptsWhen }: Run) {
+async function run({ args = [], answer = 'y\n', onOpen, interruptsWhen, ...faults }: Run) {
   await using account = await LoopbackAccount.start(gateway, root, onOpen);
+  account.alarmState = faults.alarmState ?? 'OK';
+  account.failsAfter = new Set(faults.failsAfter);
   const path = join(root, 'report.md');
   writeFileSync(path, '');
   const command = ['run', '--silent', 'verify:aws', '--', '--report', path, ...args];
@@ -183,6 +224,7 @@ async function run({ args = [], answer = 'y\n', onOpen, interruptsWhen }: Run) {
   }
   const { code, stderr } = await ending;
   console.log(stderr);
+  assert.deepEqual([...account.failsAfter], [], 'a planted fault has hit no invocation');
   if (args.includes('--keep')) {
     const [, StackName] = /delete-stack .* --stack-name (\S+)/.exec(output) ?? [];
     assert.deepEqual((await listStacks()).filter(isTemporary), [StackName]);

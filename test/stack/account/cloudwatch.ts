@@ -11,9 +11,12 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 
 /** moto gives all alarms one name, so this returns all but the one that guards the rollout. */
-export function describeAlarms(stack: DeployedStack): object {
+export function describeAlarms(stack: DeployedStack, StateValue: string): object {
   const alarms = stack.all('CloudWatch::Alarm').filter(({ id }) => !id.startsWith('Errors'));
-  return { MetricAlarms: alarms.map(({ Properties }) => Properties) };
+  const state = { StateValue, StateReason: 'set by the test' };
+  return {
+    MetricAlarms: alarms.map(({ id, Properties }) => ({ ...Properties, AlarmName: id, ...state })),
+  };
 }
 
 /** AWS's metrics have data if their resource exists, and ours if the fan-out has logged them. */

@@ -18,6 +18,10 @@ test('a cold lock passes only in a new function with 128 MB', () => {
   expect(judgeColdLock({ ...IN_LAMBDA, memoryMb: undefined }).kind).toBe('skipped');
 });
 
+test('a cold lock fails if it takes most of the time limit of its function', () => {
+  expect(judgeColdLock({ ...IN_LAMBDA, lockMs: 9_000 }).kind).toBe('broken');
+});
+
 test('a function in Lambda that loads the SDK fails, with the names of its variables', () => {
   expect(judgeSender(IN_LAMBDA).kind).toBe('holds');
   expect(judgeSender({ ...IN_LAMBDA, hasLoadedSdk: true })).toEqual({

@@ -25,6 +25,10 @@ interface Reply {
  * Lambda's `Invoke` and CloudWatch. Like a busy new account, it throttles the first invocations.
  */
 export class LoopbackAccount implements AsyncDisposable {
+  /** The state of all alarms. */
+  alarmState = 'OK';
+  /** Parts of events. The first invocation with each runs, and then gets a 500. */
+  failsAfter = new Set<string>();
   readonly #gateway: Gateway;
   readonly #folder: string;
   readonly #onOpen: (stack: DeployedStack) => void;
@@ -88,7 +92,7 @@ export class LoopbackAccount implements AsyncDisposable {
     this.#stack ??= this.#open();
     const stack = await this.#stack;
     const [, operation] = `${request.headers['x-amz-target']}`.split('.');
-    if (operation === 'DescribeAlarms') return { body: describeAlarms(stack) };
+    if (operation === 'DescribeAlarms') return { body: describeAlarms(stack, this.alarmState) };
     if (operation === 'GetMetricStatistics') return { body: getMetricStatistics(stack, input) };
     if (operation === 'SetAlarmState') {
       await stack.announceAlarm(`${input.AlarmName}`, input.StateValue);
@@ -101,7 +105,11 @@ export class LoopbackAccount implements AsyncDisposable {
       return { status: 429, headers: { 'x-amzn-errortype': 'TooManyRequestsException' }, body: {} };
     }
     try {
-      return { body: await stack.functionAt(name).invoke(input) };
+      const body = await stack.functionAt(name).invoke(input);
+      const fault = [...this.failsAfter].find((part) => JSON.stringify(input).includes(part));
+      if (fault === undefined) return { body };
+      this.failsAfter.delete(fault);
+      return { status: 500, headers: { 'x-amzn-errortype': 'ServiceException' }, body: {} };
     } catch (error) {
       const { message } = error as Error;
       await this.#log(stack, name, message);

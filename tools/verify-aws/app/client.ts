@@ -10,25 +10,31 @@ import { latch, locks, readWriteLock, semaphore } from 'holdfast/recipes';
 const requestTimeoutMs = 5_000;
 const nothing = async () => {};
 
+interface ClientEvent {
+  readonly namespace?: string;
+  /** Begins each name, so that a second invocation doesn't meet the rows of the first. */
+  readonly prefix?: string;
+}
+
 /** Uses every kind of row that a function can, so that the grant of `connect` must cover them. */
-export async function client({ namespace }: { namespace?: string }, context: object) {
+export async function client({ namespace, prefix = '' }: ClientEvent, context: object) {
   await using holdfast = new Holdfast({ namespace, requestTimeoutMs });
   await holdfast.handler<object, unknown, object>(async () => {
-    await holdfast.lock('door').using(nothing);
-    await (await holdfast.election('boss').campaign('me')).resign();
-    const limits = config(holdfast, 'limits');
+    await holdfast.lock(`${prefix}door`).using(nothing);
+    await (await holdfast.election(`${prefix}boss`).campaign('me')).resign();
+    const limits = config(holdfast, `${prefix}limits`);
     await limits.publish({ n: 1 });
     await limits.publish({ n: 2 }, { rollout: { steps: [{ percent: 50, forMs: 3_600_000 }] } });
-    await locks(holdfast, ['left', 'right']).using(nothing);
-    await semaphore(holdfast, 'pool', { permits: 2 }).using(nothing);
-    await readWriteLock(holdfast, 'file').write.using(nothing);
-    await latch(holdfast, 'ready', { count: 1 }).countDown();
-    await (await slots(holdfast, 'shards', { size: 2 }).acquire()).release();
-    await sequence(holdfast, 'tickets').next();
-    await ids(holdfast, 'orders').ready();
-    await names(holdfast, 'users').claim('ada', { owner: 'me' });
-    await once(holdfast, 'job', nothing);
-    await rateLimit(holdfast, 'api', { limit: 1, perMs: 1_000 }).take('key');
-    await (await group(holdfast, 'visitors').join()).leave();
+    await locks(holdfast, [`${prefix}left`, `${prefix}right`]).using(nothing);
+    await semaphore(holdfast, `${prefix}pool`, { permits: 2 }).using(nothing);
+    await readWriteLock(holdfast, `${prefix}file`).write.using(nothing);
+    await latch(holdfast, `${prefix}ready`, { count: 1 }).countDown();
+    await (await slots(holdfast, `${prefix}shards`, { size: 2 }).acquire()).release();
+    await sequence(holdfast, `${prefix}tickets`).next();
+    await ids(holdfast, `${prefix}orders`).ready();
+    await names(holdfast, `${prefix}users`).claim('ada', { owner: 'me' });
+    await once(holdfast, `${prefix}job`, nothing);
+    await rateLimit(holdfast, `${prefix}api`, { limit: 1, perMs: 1_000 }).take('key');
+    await (await group(holdfast, `${prefix}visitors`).join()).leave();
   })({}, context);
 }

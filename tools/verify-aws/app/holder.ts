@@ -1,7 +1,6 @@
 /** The smallest function that takes a lock. It imports nothing else, for a true cold start. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { Holdfast } from 'holdfast';
-import { ABANDONED } from './names.ts';
 
 export interface FirstLock {
   readonly isCold: boolean;
@@ -19,16 +18,19 @@ export interface FirstLock {
 const holdfast = new Holdfast();
 const initMs = performance.now();
 let invocations = 0;
+/** Kept, because after a lost response the SDK invokes the function again, which is then warm. */
+let first: Pick<FirstLock, 'isCold' | 'lockMs'> | undefined;
 
-export const handler = holdfast.handler(async ({ hangs }: { hangs?: boolean }) => {
+/** With `abandons`, takes the lock of that name and hangs until the function times out. */
+export const handler = holdfast.handler(async ({ abandons }: { abandons?: string }) => {
   invocations += 1;
-  if (hangs) await holdfast.lock(ABANDONED).using(() => delay(3_600_000));
+  if (abandons !== undefined) await holdfast.lock(abandons).using(() => delay(3_600_000));
   const beganMs = performance.now();
   await holdfast.lock('first').using(async () => {});
+  first ??= { isCold: invocations === 1, lockMs: performance.now() - beganMs };
   return {
-    isCold: invocations === 1,
+    ...first,
     initMs,
-    lockMs: performance.now() - beganMs,
     memoryMb: process.env.AWS_LAMBDA_FUNCTION_MEMORY_SIZE,
     hasLoadedSdk: Object.keys(require.cache).some((path) => path.includes('@aws-sdk')),
     variables: Object.keys(process.env).filter((name) => name.startsWith('AWS_')),

@@ -3,8 +3,6 @@
 export const NAMESPACE = 'verify';
 /** The document whose rollout the stack's alarm aborts. */
 export const GUARDED = 'guarded';
-/** The lock that the function `Holder` has when it times out. */
-export const ABANDONED = 'abandoned';
 /** The names whose events the subscriber gets. */
 export const WATCHED = { first: 'ready', everyType: 'announced', deadMember: 'unwatched' } as const;
 export const HOLDER_MEMORY_MB = 128;

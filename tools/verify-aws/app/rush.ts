@@ -1,7 +1,11 @@
 /** A short rush on one item. It runs in Lambda, and again on `VirtualTable` for comparison. */
 import assert from 'node:assert/strict';
-import { type Holdfast, isHoldfastError } from 'holdfast';
-import { type Transaction, type Transactions, transactions } from 'holdfast/transaction';
+import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
+import {
+  type Transaction,
+  type Transactions,
+  transactions,
+} from '../../../lib/transaction/index.ts';
 
 /** All in one function, because a new account can run only 10 at once. */
 export const BUYERS = 8;
@@ -11,6 +15,11 @@ const TIMEOUT_MS = 15_000;
 /** The largest batch of a FIFO queue. */
 export const BATCH_SIZE = 10;
 const READS = 11;
+/**
+ * Long, because a request that is sent again distorts the rate. But the one writer of batches must
+ * not spend the whole rush waiting for one lost response.
+ */
+export const REQUEST_TIMEOUT_MS = { plain: 10_000, blind: 10_000, grouped: 5_000 } as const;
 
 export interface RushPlace {
   /** One for each buyer, as if they were separate processes. */
@@ -31,26 +40,35 @@ export interface Rush {
   readonly readMs: number;
 }
 
-/** Commits some orders, given their keys. */
-type Commit = (shop: Transactions, keys: readonly string[]) => Promise<unknown>;
+export interface CountedRush extends Rush {
+  /** Commit requests that were sent, including cancelled ones. */
+  readonly requests: number;
+}
+
+/** Commits some orders, given their keys, and returns the outcome of each. */
+type Commit = (
+  shop: Transactions,
+  keys: readonly string[],
+) => Promise<readonly PromiseSettledResult<unknown>[]>;
 
 export const RUSHES = {
   /** Each transaction reads the item, and writes it. */
   plain: (place: RushPlace): Promise<Rush> =>
     rush(place, 1, (shop, [key]) =>
-      shop.transact((tx) => sell(tx, place), { key, timeoutMs: TIMEOUT_MS }),
+      Promise.allSettled([shop.transact((tx) => sell(tx, place), { key, timeoutMs: TIMEOUT_MS })]),
     ),
   /** Without a read nothing gets outdated, so only reservations limit the rate. */
   blind: (place: RushPlace): Promise<Rush> =>
     rush(place, 1, (shop, [key]) =>
-      shop.transact(async (tx) => count(tx, place), { key, timeoutMs: TIMEOUT_MS }),
+      Promise.allSettled([
+        shop.transact(async (tx) => count(tx, place), { key, timeoutMs: TIMEOUT_MS }),
+      ]),
     ),
   /** One writer commits a batch at a time, as the consumer of a queue does. */
   grouped: (place: RushPlace): Promise<Rush> =>
-    rush({ ...place, instances: place.instances.slice(0, 1) }, BATCH_SIZE, async (shop, keys) => {
+    rush({ ...place, instances: place.instances.slice(0, 1) }, BATCH_SIZE, (shop, keys) => {
       const options = { key: (key: string) => key, timeoutMs: TIMEOUT_MS };
-      const results = await shop.transactAllSettled(keys, (tx) => sell(tx, place), options);
-      for (const result of results) if (result.status === 'rejected') throw result.reason;
+      return shop.transactAllSettled(keys, (tx) => sell(tx, place), options);
     }),
 };
 
@@ -82,24 +100,29 @@ async function rush(place: RushPlace, batchSize: number, commit: Commit): Promis
     while (begun < LIMITS.orders && nowMs() - beganMs < LIMITS.ms) {
       const keys = Array.from({ length: batchSize }, (_, index) => `${id}/${begun + index}`);
       begun += batchSize;
-      try {
-        await commit(shop, keys);
-        commits += batchSize;
-        lastCommitMs = nowMs();
-      } catch (error) {
-        const isCrowdedOut =
-          isHoldfastError(error, 'transaction-conflict') ||
-          isHoldfastError(error, 'transaction-timeout');
-        if (!isCrowdedOut) throw error;
+      for (const result of await commit(shop, keys)) {
+        if (result.status === 'fulfilled') {
+          commits += 1;
+          lastCommitMs = nowMs();
+        } else if (!isCrowdedOut(result.reason)) {
+          throw result.reason;
+        }
       }
     }
   };
   await Promise.all(shops.map(buy));
 
   const [item] = (await shops[0]?.read([[table, { id }]])) ?? [];
-  assert.equal(item?.sold, commits, `the item has counted ${item?.sold} of ${commits} commits`);
-  const perSecond = (1_000 * commits) / (lastCommitMs - beganMs);
+  const sold = item?.sold ?? 0;
+  assert.equal(sold, commits, `the item has counted ${sold} of ${commits} commits`);
+  const perSecond = commits === 0 ? 0 : (1_000 * commits) / (lastCommitMs - beganMs);
   return { commits, givenUp: begun - commits, perSecond, readMs };
+}
+
+function isCrowdedOut(error: unknown): boolean {
+  return (
+    isHoldfastError(error, 'transaction-conflict') || isHoldfastError(error, 'transaction-timeout')
+  );
 }
 
 async function timeRead(shop: Transactions, { table, id, nowMs }: RushPlace): Promise<number> {

@@ -1,0 +1,40 @@
+import type { Clock } from '../../../lib/util/clock.ts';
+import type { Finding } from '../../../tools/admin/verify/finding.ts';
+import { runCheck } from '../../../tools/admin/verify/verify.ts';
+import type { Outputs } from '../../../tools/verify-aws/app/names.ts';
+import { AFTERWARDS, IN_FUNCTIONS, WAITING } from '../../../tools/verify-aws/checks.ts';
+import { Deployment, type DeploymentParts } from '../../../tools/verify-aws/deployment.ts';
+import { clientFor } from '../../support/wire-server.ts';
+
+/** A deployment whose methods a test replaces, or whose `clientConfig` names the test's server. */
+export function deploymentOf(parts: Partial<DeploymentParts>): Deployment {
+  const outputs = { Alarms: 'a b', Holder: 'holder' } as Outputs;
+  const { signal } = new AbortController();
+  return new Deployment({
+    outputs,
+    clientConfig: clientFor(0),
+    signal,
+    isEmulated: false,
+    ...parts,
+  });
+}
+
+export async function findingOf(title: string, deployment: Deployment): Promise<Finding> {
+  const check = { ...IN_FUNCTIONS, ...WAITING, ...AFTERWARDS }[title];
+  if (check === undefined) throw new Error(`there is no check '${title}'`);
+  return (await runCheck(title, () => check(deployment))).finding;
+}
+
+/** Skips each pause, for checks that poll a real server. */
+export function hurriedClock(): Clock {
+  let nowMs = 0;
+  return {
+    monotonicMs: () => nowMs,
+    wallMs: () => nowMs,
+    startTimer(delayMs, callback) {
+      nowMs += delayMs;
+      const immediate = setImmediate(callback);
+      return { cancel: () => clearImmediate(immediate) };
+    },
+  };
+}

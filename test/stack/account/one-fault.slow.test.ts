@@ -1,0 +1,66 @@
+/** Fails each request of each check in turn. No verdict may change. */
+import { describe, expect, test } from 'vitest';
+import type { Interceptor, ScriptedFault } from '../../../lib/testing/index.ts';
+import type { Finding } from '../../../tools/admin/verify/finding.ts';
+import { checkFences } from '../../../tools/admin/verify/guarantees.ts';
+import { checkCleanup, TABLE_CHECKS } from '../../../tools/admin/verify/verify.ts';
+import { PROBES } from '../../../tools/verify-aws/app/probes.ts';
+import { IS_SHORT_BUILD } from '../../support/short-build.ts';
+import { type Check, CheckedTable, rejects } from './checked-table.ts';
+
+const FAULTS: Readonly<Record<string, ScriptedFault>> = {
+  'a 500 before the effect': { kind: 'reject', reason: 'unavailable' },
+  'a 500 after the effect': { kind: 'error-after' },
+  'a lost request': { kind: 'drop' },
+  'a lost response': { kind: 'lose-answer' },
+  // The connection breaks after 10 s, so the request arrives just after its repetition.
+  'a late request': { kind: 'delay', byMs: 10_200, losesAnswer: true },
+  throttling: { kind: 'reject', reason: 'throttled' },
+};
+const CHECKS: Readonly<Record<string, Check>> = {
+  ...TABLE_CHECKS,
+  'Cleaning up': (fixture) => checkFences(fixture).then(() => checkCleanup(fixture)),
+};
+
+describe.each(Object.entries(FAULTS))('%s', (name, fault) => {
+  async function sweep(
+    run: (table: CheckedTable) => Promise<Finding>,
+    kind: Finding['kind'],
+    defect?: Interceptor,
+  ): Promise<void> {
+    const healthy = new CheckedTable(defect);
+    await run(healthy);
+    const step = IS_SHORT_BUILD && healthy.requests > 100 ? 23 : 1;
+    for (let request = 1; request <= healthy.requests; request += step) {
+      const table = new CheckedTable(defect);
+      const line = table.failAt(request, fault);
+      const finding = await run(table);
+      expect([finding.kind, line.hit], `request ${request}: ${finding.detail}`).toEqual([
+        kind,
+        true,
+      ]);
+    }
+  }
+
+  test.each(Object.entries(CHECKS).filter(([title]) => title !== 'Replicas'))(
+    'changes no verdict of %s',
+    async (title, check) => {
+      const isUnshown = title === 'Throttling' && name !== 'throttling';
+      await sweep((table) => table.check(check), isUnshown ? 'skipped' : 'holds');
+    },
+  );
+
+  test.each(['Permissions', 'Requests', 'Transactions', 'One-item transactions'])(
+    'changes no verdict of %s on a table without transactions',
+    (title) =>
+      sweep(
+        (table) => table.check(CHECKS[title] as Check, { kind: 'unknown', reason: 'denied' }),
+        title === 'Transactions' ? 'skipped' : 'holds',
+        rejects(/^transact/, 'invalid-request'),
+      ),
+  );
+
+  test.each(Object.entries(PROBES))('changes no verdict of %s in Lambda', (_, probe) =>
+    sweep((table) => table.probe(probe), 'holds', rejects(/"other#/, 'access-denied')),
+  );
+});

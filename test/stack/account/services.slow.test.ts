@@ -1,0 +1,120 @@
+/** The checks that ask AWS's services, through the SDK and a server on loopback. */
+import { createHash } from 'node:crypto';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Holdfast } from '../../../lib/index.ts';
+import { startLocalTable } from '../../../lib/local/index.ts';
+import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
+import { checkBus } from '../../../tools/admin/verify/bus.ts';
+import { SpoiledError } from '../../../tools/admin/verify/faults.ts';
+import { Fixture } from '../../../tools/admin/verify/fixture.ts';
+import { type Result, verify } from '../../../tools/admin/verify/verify.ts';
+import type { Outputs } from '../../../tools/verify-aws/app/names.ts';
+import { titlesOf } from '../../../tools/verify-aws/summary.ts';
+import {
+  passOn,
+  serviceError,
+  startWireServer,
+  type WireResponse,
+} from '../../support/wire-server.ts';
+import { deploymentOf, findingOf, hurriedClock } from './deployments.ts';
+
+const ok = (body: object): WireResponse => ({ status: 200, body });
+const MESSAGE = { Body: 'lost', MD5OfBody: createHash('md5').update('lost').digest('hex') };
+
+async function serve(reply: Parameters<typeof startWireServer>[0]) {
+  const server = await startWireServer(reply);
+  onTestFinished(server.close);
+  return server.client;
+}
+
+test.each([
+  ['Errors', ['OK'], 'holds'],
+  ['Errors', ['ALARM', 'OK'], 'broken'],
+  ['ReadThrottleEvents', ['ALARM'], 'broken'],
+  ['WriteThrottleEvents', ['ALARM'], 'holds'],
+  ['PolledEventCount', ['INSUFFICIENT_DATA', 'OK'], 'holds'],
+  ['PolledEventCount', ['INSUFFICIENT_DATA', 'ALARM'], 'broken'],
+  ['PolledEventCount', ['INSUFFICIENT_DATA'], 'skipped'],
+])('Alarms, if the alarm on %s has the states %j: %s', async (MetricName, states, kind) => {
+  const clientConfig = await serve(({ number }) => {
+    const StateValue = states[number] ?? states.at(-1);
+    return ok({ MetricAlarms: [{ StateValue: 'OK' }, { MetricName, StateValue }] });
+  });
+  const deployment = deploymentOf({ clientConfig, clock: hurriedClock() });
+  expect(await findingOf('Alarms', deployment)).toMatchObject({ kind });
+});
+
+test('Alarms fails if an alarm is missing', async () => {
+  const clientConfig = await serve(() => ok({ MetricAlarms: [{ StateValue: 'OK' }] }));
+  const finding = await findingOf('Alarms', deploymentOf({ clientConfig }));
+  expect(finding).toEqual({ kind: 'broken', detail: 'Error: CloudWatch has 1 of 2 alarms' });
+});
+
+test('Failure queues finds a message whose first delivery is lost', async () => {
+  let hiddenSeconds = 0;
+  const clientConfig = await serve(({ number, body }) => {
+    const { VisibilityTimeout = 30, WaitTimeSeconds } = JSON.parse(body);
+    if (number > 0) return ok({ Messages: WaitTimeSeconds > hiddenSeconds ? [MESSAGE] : [] });
+    hiddenSeconds = VisibilityTimeout;
+    return 'cut';
+  });
+  const outputs = { FailureQueues: `${clientConfig.endpoint}/queue` } as Outputs;
+  const finding = await findingOf('Failure queues', deploymentOf({ clientConfig, outputs }));
+  expect(finding).toEqual({ kind: 'broken', detail: 'queue has lost' });
+});
+
+test.each([
+  [[MESSAGE], 'holds'],
+  [[], 'broken'],
+])('Announcements, if the queue has %j: %s', async (Messages, kind) => {
+  const clock = new VirtualClock();
+  const client = await serve(async ({ operation }): Promise<WireResponse> => {
+    if (operation === 'ReceiveMessage') await clock.advance(100_000);
+    return ok({ QueueUrl: `${client.endpoint}/queue`, Messages });
+  });
+  // The check drops `endpoint`, which is the table's.
+  vi.stubEnv('AWS_ENDPOINT_URL_SQS', `${client.endpoint}`);
+  vi.stubEnv('AWS_ENDPOINT_URL_EVENTBRIDGE', `${client.endpoint}`);
+  vi.stubEnv('AWS_ENDPOINT_URL', `${client.endpoint}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const parts = { clock, random: new SeededRandom(1), engine: new MemoryEngine({ clock }) };
+  const fixture = new Fixture({
+    ...parts,
+    table: 'memory',
+    namespace: 'default',
+    replication: { kind: 'none' },
+  });
+  expect(await checkBus(fixture, 'bus', client)).toMatchObject({ kind });
+});
+
+describe.each<[string, WireResponse]>([
+  ['a 500', serviceError('InternalServerError', 'Internal server error', 500)],
+  ['a reset connection', 'cut'],
+])('%s', (_, fault) => {
+  test('spoils an invocation that must run once, and repeats any other', async () => {
+    const clientConfig = await serve(({ number }) => (number < 2 ? fault : ok({ n: 1 })));
+    const deployment = deploymentOf({ clientConfig });
+    await expect(deployment.invoke('Holder', {}, { once: true })).rejects.toThrow(SpoiledError);
+    expect(await deployment.invoke('Holder', {})).toEqual({ n: 1 });
+  });
+
+  test('at the first request of each check changes no verdict of holdfast verify', async () => {
+    const local = await startLocalTable();
+    onTestFinished(local.stop);
+    await using holdfast = new Holdfast({ table: 'sound', clientConfig: local.clientConfig });
+    await holdfast.createTable();
+    const results: Result[] = [];
+    const struck = new Set<string | number>();
+    const clientConfig = await serve(async (request) => {
+      const response = await passOn({ client: local.clientConfig }, request);
+      // Until the first result, each operation fails once. That includes DescribeTable.
+      const stage = results.length || request.operation;
+      if (struck.has(stage)) return response;
+      struck.add(stage);
+      return fault;
+    });
+    await verify({ table: 'sound', clientConfig }, (result) => results.push(result));
+    expect(titlesOf(results, 'broken')).toEqual([]);
+    expect(titlesOf(results, 'skipped')).toEqual(['Throttling', 'Announcements']);
+  });
+});

@@ -1,0 +1,179 @@
+/** The checks of a deployed stack in virtual time. Each test plays the stack's part, well or badly. */
+import { describe, expect, test } from 'vitest';
+import { DETAIL_TYPES } from '../../../functions/events.ts';
+import { config } from '../../../lib/config/index.ts';
+import { type Interceptor, VirtualTable } from '../../../lib/testing/index.ts';
+import { sleep } from '../../../lib/util/clock.ts';
+import { SpoiledError } from '../../../tools/admin/verify/faults.ts';
+import { timeCalls } from '../../../tools/verify-aws/app/latency.ts';
+import { GUARDED, WATCHED } from '../../../tools/verify-aws/app/names.ts';
+import {
+  BUYERS,
+  type CountedRush,
+  REQUEST_TIMEOUT_MS,
+  RUSHES,
+  type RushName,
+} from '../../../tools/verify-aws/app/rush.ts';
+import { CheckedTable, forgets } from './checked-table.ts';
+import { deploymentOf, findingOf } from './deployments.ts';
+
+function setUp(defect?: Interceptor) {
+  const table = new CheckedTable(defect);
+  const { clock } = table;
+  const deployment = deploymentOf({ clock });
+  deployment.open = (options) => table.open(options);
+  const run = async (title: string) => {
+    const { kind, detail } = await clock.run(findingOf(title, deployment));
+    return `${kind}: ${detail}`;
+  };
+  const onInvoke = <Event>(handler: (event: Event) => Promise<unknown>) => {
+    deployment.invoke = (_, event) => handler(event as Event) as Promise<never>;
+  };
+  return { table, clock, deployment, run, onInvoke, nowMs: () => clock.monotonicMs() };
+}
+
+test.each([
+  [65_000, /^holds/],
+  [300_000, /^broken: .* above 180.0 s/],
+  [Infinity, /^broken: .* in vain for the event/],
+])('Events, if any one type arrives after %d ms: %s', async (atMs, expected) => {
+  for (const late of DETAIL_TYPES) {
+    const { deployment, run, nowMs } = setUp();
+    deployment.hasReceived = async (type, name) =>
+      name === WATCHED.first || type !== late || nowMs() > atMs;
+    expect(await run('Events')).toMatch(expected);
+  }
+});
+
+test.each([
+  [15_000, /^broken: the member was removed while it was alive/],
+  [40_000, /^holds/],
+  [400_000, /^broken: .* above 180.0 s/],
+  [Infinity, /^broken: .* in vain for the event group.member-left/],
+])('Sentinel, if the member is removed %d ms after its join: %s', async (atMs, expected) => {
+  const { deployment, run, nowMs } = setUp();
+  deployment.hasReceived = async (type) => type !== 'group.member-left' || nowMs() > atMs;
+  expect(await run('Sentinel')).toMatch(expected);
+});
+
+test.each([
+  ['on the alarm', /^holds/],
+  ['by itself', /^broken: the rollout was aborted without an alarm/],
+  ['never', /^broken: .* in vain for the alarm/],
+])('Rollout guard, if the guard aborts %s: %s', async (when, expected) => {
+  const { table, clock, deployment, run } = setUp();
+  const abort = () => config(table.open(), GUARDED).rollout.abort();
+  if (when === 'by itself') clock.startTimer(5_000, abort);
+  deployment.setOffAlarm = async () => {
+    if (when === 'on the alarm') await abort();
+  };
+  expect(await run('Rollout guard')).toMatch(expected);
+});
+
+const TIMED_OUT = new Error('Task timed out after 10.00 seconds');
+
+test.each<[string, number, Error[], RegExp]>([
+  ['the lock is free in time', 22_000, [TIMED_OUT], /^holds/],
+  ['an invocation meets a fault', 22_000, [new SpoiledError('reset'), TIMED_OUT], /^holds/],
+  ['the lock is free too early', 3_000, [TIMED_OUT], /^broken: .* while the function still ran/],
+  ['the lock is free too late', 40_000, [TIMED_OUT], /^broken: a waiter had the lock 3\d/],
+  [
+    'the function throws',
+    22_000,
+    [new Error('a request timed out')],
+    /^broken: .* did not time out/,
+  ],
+])('Timeout, if %s', async (_, heldMs, endings, expected) => {
+  const { table, clock, run, onInvoke } = setUp();
+  onInvoke(async ({ abandons }: { abandons: string }) => {
+    void table
+      .open()
+      .lock(abandons)
+      .using(() => sleep(clock, heldMs));
+    await sleep(clock, 10_000);
+    throw endings.shift();
+  });
+  expect(await run('Timeout')).toMatch(expected);
+});
+
+test.each([
+  [25, /^holds/],
+  [300, /^broken: .* A median is above 500 ms/],
+])('Latency, with %d ms each way: %s', async (wayMs, expected) => {
+  const { table, run, onInvoke, nowMs } = setUp();
+  table.network.setLatency({ fromMs: wayMs, toMs: wayMs });
+  onInvoke(() => timeCalls(table.place(), nowMs));
+  expect(await run('Latency in Lambda')).toMatch(expected);
+});
+
+const SOUND: CountedRush = { commits: 300, givenUp: 0, perSecond: 50, readMs: 5, requests: 30 };
+
+function judgeRush(title: string, rush: Partial<CountedRush>, { isEmulated = false } = {}) {
+  const deployment = deploymentOf({ isEmulated });
+  deployment.invoke = async () => ({ ...SOUND, ...rush }) as never;
+  return findingOf(title, deployment);
+}
+
+function rushOn(table: CheckedTable, name: RushName) {
+  const options = { requestTimeoutMs: REQUEST_TIMEOUT_MS[name] };
+  const instances = Array.from({ length: BUYERS }, () => table.open(options));
+  return RUSHES[name]({
+    instances,
+    table: 'stock',
+    id: 'item',
+    nowMs: () => table.clock.monotonicMs(),
+  });
+}
+
+describe.each(['Rush', 'Group commit', 'Reservation'])('%s', (title) => {
+  test.each([
+    [{ perSecond: 0.2 }, /below \d+ a second/],
+    [{ commits: 4, givenUp: 6 }, /More than 25% were given up/],
+  ])('fails with %j', async (rush, detail) => {
+    expect(await judgeRush(title, rush)).toEqual({
+      kind: 'broken',
+      detail: expect.stringMatching(detail),
+    });
+  });
+
+  test('fails if the table loses a commit', async () => {
+    const { table, run, onInvoke } = setUp(forgets(/^transactWrite/, 3));
+    onInvoke(({ rush }: { rush: RushName }) => rushOn(table, rush));
+    expect(await run(title)).toMatch(/^broken: .* the item has counted/);
+  });
+
+  test('is not shown on an emulator', async () => {
+    expect((await judgeRush(title, {}, { isEmulated: true })).kind).toBe('skipped');
+  });
+});
+
+test('Group commit fails if each transaction has a request of its own', async () => {
+  expect((await judgeRush('Group commit', { requests: 300 })).kind).toBe('broken');
+});
+
+test('Group commit passes if the response to its first commit is lost', async () => {
+  const table = new CheckedTable();
+  table.network.onNextTransaction({ kind: 'lose-answer' });
+  const rush = await table.clock.run(rushOn(table, 'grouped'));
+  expect(await judgeRush('Group commit', rush)).toMatchObject({ kind: 'holds' });
+});
+
+test('Reservation is not shown if no reservation fits the rate', async () => {
+  expect((await judgeRush('Reservation', { perSecond: 5_000 })).kind).toBe('skipped');
+});
+
+test.each([
+  ['Rush', 'plain'],
+  ['Group commit', 'grouped'],
+  ['Reservation', 'blind'],
+] as const)(
+  '%s passes on a table that is four times slower than the model',
+  async (title, name) => {
+    const latency = { fromMs: 7, toMs: 11 };
+    const table = new VirtualTable({ tables: { stock: ['id'] }, reservationMs: 48, latency });
+    const instances = Array.from({ length: BUYERS }, (_, n) => table.process(`${n}`).holdfast);
+    const nowMs = () => table.clock.monotonicMs();
+    const rush = await table.clock.run(RUSHES[name]({ instances, table: 'stock', id: 'a', nowMs }));
+    expect(await judgeRush(title, rush)).toMatchObject({ kind: 'holds' });
+  },
+);
