@@ -40,7 +40,7 @@ const PROBES: readonly ProbeName[] = [
   'Forbidden transaction',
 ];
 
-/** These run in this order, one at a time, because they measure. */
+/** Checks that run first, in this order. Side by side, they would distort each other's times. */
 export const IN_FUNCTIONS: Checks = {
   'Cold lock': async (deployment) =>
     judgeColdLock(await deployment.invoke<FirstLock>('Holder', {})),
@@ -49,7 +49,7 @@ export const IN_FUNCTIONS: Checks = {
   'Latency in Lambda': checkLatency,
 };
 
-/** These mostly wait, so they run side by side. */
+/** Checks that mostly wait, and therefore run side by side. */
 export const WAITING: Checks = {
   Events: checkEvents,
   Sentinel: checkSentinel,
@@ -57,7 +57,7 @@ export const WAITING: Checks = {
   Timeout: (deployment) => repeatIfSpoiled(deployment.clock, () => checkTimeout(deployment)),
 };
 
-/** These run last, one at a time: they need a quiet table, or judge what the others have left. */
+/** Checks that run last, in turn: they need a quiet table, or judge what the others have left. */
 export const AFTERWARDS: Checks = {
   Rush: checkRush,
   'Group commit': checkGroupCommit,
@@ -132,14 +132,15 @@ async function checkRolloutGuard(deployment: Deployment): Promise<Finding> {
   const isAborted = async () => (await guarded.rollout.status())?.state === 'aborted';
   await deployment.pause(UNDISTURBED_MS);
   if (await isAborted()) return broken('the rollout was aborted without an alarm');
-  // Again and again: a new rule may miss an alarm, and one in the second of the publication may
-  // count as older. CloudWatch resets the alarm by itself.
+  // Set the alarm off until the rollout is aborted. A new rule may miss the first alarm, and the
+  // guard may ignore an alarm from the second of the publication as older than the rollout.
+  // CloudWatch resets the alarm by itself.
   const attempt = async () => (await isAborted()) || deployment.setOffAlarm().then(() => false);
   const tookMs = await deployment.until('the alarm to abort the rollout', attempt, 2_000);
   return holds(`an alarm aborted the rollout within ${seconds(tookMs)}`);
 }
 
-/** A waiter in this process must get the lock after the function's end, and soon after it. */
+/** A waiter in this process must get the lock soon after the function's end, and not before. */
 async function checkTimeout(deployment: Deployment): Promise<Finding> {
   await using holdfast = deployment.open();
   const { clock, signal } = deployment;

@@ -111,7 +111,10 @@ ${BOOTSTRAP_STACK} stays, with a bucket, and roles that can deploy as an adminis
   if (!/^y(es)?$/i.test(answer.trim())) exit(2, 'Nothing was created. To begin, answer y.');
 }
 
-/** No signal ends the process, not even a second one: npm repeats the one from the terminal. */
+/**
+ * Keeps signals from ending the process before the stack is deleted. A second signal is ignored
+ * too, because npm passes on the Ctrl+C that the terminal has already sent.
+ */
 function surviveInterruptions(): AbortSignal {
   const interruption = new AbortController();
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
@@ -120,7 +123,7 @@ function surviveInterruptions(): AbortSignal {
       interruption.abort();
     });
   }
-  // The terminal may be closed, and Ctrl+C also ends a `tee`.
+  // Ignore errors of the output, so that a closed terminal or an ended `tee` can't stop the cleanup.
   for (const output of [process.stdout, process.stderr]) output.on('error', () => {});
   // A fault outside any check must not leave the stack behind either.
   process.on('uncaughtException', (error) => {

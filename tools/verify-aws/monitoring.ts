@@ -4,7 +4,7 @@ import { SQS } from '@aws-sdk/client-sqs';
 import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
 import type { Deployment } from './deployment.ts';
 
-/** A healthy stack may never report these. A metric with the same dimensions stands in for each. */
+/** A healthy stack may never report throttling. A metric with the same dimensions stands in. */
 const STAND_INS: Readonly<Record<string, string>> = {
   ReadThrottleEvents: 'ConsumedReadCapacityUnits',
   WriteThrottleEvents: 'ConsumedWriteCapacityUnits',

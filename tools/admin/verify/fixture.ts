@@ -114,7 +114,8 @@ export class Fixture {
       if (!operation.startsWith('transact')) return next();
       if (this.replication.kind === 'strong') return NO_TRANSACTIONS;
       const response = await next();
-      // A table that is known to be ordinary has no reason to refuse them.
+      // An invalid request means "no transactions" only if the replication is unknown, and the
+      // simplest transaction is invalid too. Otherwise a real error would be excused.
       if (!isInvalid(response) || this.replication.kind !== 'unknown') return response;
       const address = { table: this.table, key: this.key('none') };
       const simplest = await resending(this.clock, () => engine.transactGet([address]));

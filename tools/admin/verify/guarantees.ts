@@ -70,7 +70,7 @@ export async function checkFences(fixture: Fixture): Promise<Finding> {
   return broken(`the writes of a new, an old and a new holder were ${text}`);
 }
 
-/** All requests of the first holder arrive again, while the next one holds the lock. */
+/** All requests of the first holder arrive again, while a second client holds the lock. */
 export async function checkLateCopies(fixture: Fixture): Promise<Finding> {
   await using first = fixture.open('first');
   await using second = fixture.open('second');
@@ -81,7 +81,7 @@ export async function checkLateCopies(fixture: Fixture): Promise<Finding> {
   await using hold = await second.lock(name).acquire();
   for (const copy of copies) {
     await fixture.decide(() => fixture.engine.write(copy));
-    // Check after each copy, because the next one may undo the damage.
+    // Check after each copy, because the next copy may undo the damage.
     const { holders } = await first.lock(name).explain();
     if (holders.length === 1 && holders[0]?.token === hold.token) continue;
     return broken('a late copy of an old request took the lock from its holder');

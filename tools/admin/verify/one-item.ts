@@ -6,7 +6,7 @@ import { SpoiledError } from './faults.ts';
 import { broken, type Finding, holds } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
-/** Transactions refuse Holdfast's own table, so the check knows it by another name. */
+/** Transactions refuse Holdfast's own table, so the check gives that table an alias. */
 const ALIAS = 'verify: items';
 const ENDINGS: readonly string[] = ['1', '2', 'thrown at 3', '2'];
 

@@ -6,7 +6,7 @@ import { once } from 'holdfast/once';
 import { rateLimit } from 'holdfast/rate-limit';
 import { latch, locks, readWriteLock, semaphore } from 'holdfast/recipes';
 
-/** The check of deployments runs this on moto, which serves one request at a time. */
+/** Long, because this function also runs against moto, which serves one request at a time. */
 const requestTimeoutMs = 5_000;
 const nothing = async () => {};
 

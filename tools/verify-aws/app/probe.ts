@@ -24,7 +24,7 @@ const ALL_PROBES = {
     return 'semaphores, read-write locks, latches, slots, ids, once, and rate limits are allowed';
   },
 
-  /** By hand, because the library never mixes namespaces. IAM must look at each item. */
+  /** IAM must check each item. Uses the SDK, because the library never mixes namespaces. */
   async 'Forbidden transaction'() {
     const dynamo = new DynamoDB({});
     const TableName = process.env.HOLDFAST_TABLE;
@@ -36,7 +36,7 @@ const ALL_PROBES = {
       dynamo.transactWriteItems({
         TransactItems: keys.map((Item) => ({ Put: { TableName, Item } })),
       });
-    // A function that may send no transaction at all would be refused too.
+    // First an allowed transaction, or a policy that denies all transactions would pass.
     await write(keyIn(NAMESPACE, 'a'), keyIn(NAMESPACE, 'b'));
     const Key = keyIn(NAMESPACE, 'c');
     await assert.rejects(write(Key, keyIn('other', 'c')), { name: 'AccessDeniedException' });

@@ -130,7 +130,7 @@ export const PROBES = {
   },
 
   async 'Another namespace'({ holdfast, open, id }) {
-    // A function without any permission would be refused too.
+    // First use the function's own namespace, or a policy that denies everything would pass.
     await holdfast.lock(id).using(nothing);
     await using stranger = open({ namespace: 'other' });
     const denied = { code: 'access-denied' };

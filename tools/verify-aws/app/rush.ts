@@ -7,7 +7,7 @@ import {
   transactions,
 } from '../../../lib/transaction/index.ts';
 
-/** All in one function, because a new account can run only 10 at once. */
+/** The buyers share one invocation, because a new account can run only 10 at once. */
 export const BUYERS = 8;
 /** No order begins after either limit, which bounds the price too. */
 const LIMITS = { orders: 300, ms: 10_000 };
@@ -26,7 +26,7 @@ export interface RushPlace {
   readonly instances: readonly Holdfast[];
   /** Has the partition key `id`. */
   readonly table: string;
-  /** Names the item and the orders. Another run needs another. */
+  /** Names the item and the orders. Each rush needs a new id, or its orders are replays. */
   readonly id: string;
   readonly nowMs: () => number;
 }
@@ -89,7 +89,8 @@ async function rush(place: RushPlace, batchSize: number, commit: Commit): Promis
   const { instances, table, id, nowMs } = place;
   const shops = instances.map((each) => transactions(each, { tables: { [table]: ['id'] } }));
   let readMs = 0;
-  // Also opens each buyer's connection. By the last buyer, the code is warm.
+  // Every buyer reads, which opens its connection before the rush. Only the last buyer's time
+  // counts, because the code is warm by then.
   for (const shop of shops) readMs = await timeRead(shop, place);
 
   const beganMs = nowMs();
