@@ -2,7 +2,7 @@ import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts
 import type { FirstLock } from './app/holder.ts';
 import { HOLDER_MEMORY_MB } from './app/names.ts';
 
-/** Several times what docs/lambda.md expects, with room for a lost request. */
+/** Several times what the manual expects, with room for a lost request. */
 const LOCK_MS_MAX = 7_000;
 
 export function judgeColdLock({ isCold, initMs, lockMs, memoryMb }: FirstLock): Finding {

@@ -1,6 +1,6 @@
 /**
  * The checks that measure speed. AWS's real figures are unknown, so each limit is at least ten times
- * worse than the model of docs/under-load.md. Beyond that, the manual would mislead.
+ * worse than what our model predicts. Beyond that, the manual would mislead.
  */
 import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
 import { ROUNDS, type Timing } from './app/latency.ts';
