@@ -14,7 +14,7 @@ export interface Accepted {
   readonly measures: readonly Measure[];
   /** Narrows the entry to the scenarios that the reason fits, and bounds the harm. */
   readonly applies: (scenario: Scenario, change: Change) => boolean;
-  /** Id of a scenario that needs the entry. A test fails when it no longer does. */
+  /** Id of a scenario that needs the entry. */
   readonly example: string;
 }
 
