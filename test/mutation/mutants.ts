@@ -24,6 +24,7 @@ import { SHARD_MUTANTS } from './mutants/shards.ts';
 import { SHARING_MUTANTS } from './mutants/sharing.ts';
 import { STREAM_MUTANTS } from './mutants/streams.ts';
 import { TRANSACTION_MUTANTS } from './mutants/transaction.ts';
+import { TURN_MUTANTS } from './mutants/turns.ts';
 import { UNKNOWN_MUTANTS } from './mutants/unknown.ts';
 import { WAITING_MUTANTS } from './mutants/waiting.ts';
 import { WATCHING_MUTANTS } from './mutants/watching.ts';
@@ -37,6 +38,7 @@ export const MUTANTS = [
   ...HOLD_MUTANTS,
   ...UNKNOWN_MUTANTS,
   ...WAITING_MUTANTS,
+  ...TURN_MUTANTS,
   ...ELECTION_MUTANTS,
   ...FENCING_MUTANTS,
   ...LAMBDA_MUTANTS,
