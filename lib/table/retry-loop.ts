@@ -23,8 +23,6 @@ export function longestTryMs({ requestTimeoutMs }: { readonly requestTimeoutMs: 
 /** After this many refusals in a row, writes slow down: others are faster, or the row is broken. */
 const REFUSALS_AT_SPEED = 3;
 const BACKOFF: Backoff = { firstMs: 50, longestMs: 1_000 };
-/** With less time than this before its invocation's deadline, a loop is urgent. */
-const URGENT_MS = 10_000;
 
 export const SILENCE: Failure = { reason: 'timeout', retryable: true, message: 'no response yet' };
 const CONTENTION: Failure = {
@@ -81,10 +79,13 @@ export interface RetryPolicy {
   readonly readBackOutageMaxMs?: number;
   /** @default from 50 ms to 1 s */
   readonly backoff?: Backoff;
-  /** The same after a throttled request. @default `backoff` */
-  readonly throttledBackoff?: Backoff | undefined;
-  /** Replaces `throttledBackoff` if the loop begins shortly before its invocation's deadline. */
-  readonly urgentBackoff?: Backoff | undefined;
+  /**
+   * Chooses the backoff after a throttled request. Gets the time until the loop gives up.
+   * @default `backoff`
+   */
+  readonly throttledBackoff?: (leftMs: number) => Backoff;
+  /** Returns the time until the caller's wait ends. A pause that begins before then ends by then. */
+  readonly waitLeftMs?: () => number;
   /** No caller waits: pauses don't keep the process alive, and no invocation's deadline applies. */
   readonly isBackground?: boolean;
 }
@@ -100,7 +101,6 @@ export class RetryLoop {
   readonly #signal: AbortSignal | undefined;
   readonly #invocation: Scope | undefined;
   readonly #deadlineMs: number;
-  readonly #throttledBackoff: Backoff | undefined;
   #refusals = 0;
   #hasResponse = false;
   #pauses = 0;
@@ -126,8 +126,6 @@ export class RetryLoop {
     this.#invocation = scopes?.invocation;
     const allowedMs = scopes?.allowedMs(Infinity) ?? Infinity;
     this.#deadlineMs = this.#awakeMs() + allowedMs;
-    const { throttledBackoff, urgentBackoff = throttledBackoff } = this.#policy;
-    this.#throttledBackoff = allowedMs < URGENT_MS ? urgentBackoff : throttledBackoff;
   }
 
   /** The table's current problem, if there is one. */
@@ -233,7 +231,8 @@ export class RetryLoop {
     const hasWorked = this.#hasResponse || this.#parts.hasResponded === true;
     const isDenied = failure.reason === 'access-denied' && !hasWorked && !isBackground;
     const isOver = nowMs - this.#failingSinceMs > (isDenied ? CREDENTIALS_MAX_MS : outageMaxMs);
-    const backoff = isThrottled ? this.#throttledBackoff : undefined;
+    const leftMs = Math.min(this.#deadlineMs, this.#failingSinceMs + outageMaxMs) - nowMs;
+    const backoff = isThrottled ? this.#policy.throttledBackoff?.(leftMs) : undefined;
     return failure.retryable && !isOver && this.pause(backoff, signal);
   }
 
@@ -261,7 +260,8 @@ export class RetryLoop {
     // A loop that has outlived its invocation is no longer bound by that deadline.
     const isBound = this.#invocation === scopes?.invocation;
     const leftMs = isBound ? this.#deadlineMs - this.#awakeMs() : Infinity;
-    const pauseMs = backoffMs(random, retry, backoff);
+    const waitLeftMs = this.#policy.waitLeftMs?.() || Infinity;
+    const pauseMs = Math.min(backoffMs(random, retry, backoff), Math.ceil(waitLeftMs));
     const keepsProcessAlive = this.#policy.isBackground !== true;
     await sleep(clock, Math.min(pauseMs, leftMs), signal, { keepsProcessAlive });
     // Callers report the reason of their signal, which often has the same deadline.

@@ -34,8 +34,15 @@ export const LOAD_MUTANTS = [
     name: 'record-behind-newcomers',
     realBug: 'a throttled table starts new work instead of recording finished work',
     file: 'lib/jobs/records.ts',
-    find: 'outlastsMs === undefined ?',
-    replace: 'outlastsMs !== null ?',
+    find: 'if (outlastsMs === undefined)',
+    replace: 'if (outlastsMs !== null)',
+  },
+  {
+    name: 'every-record-backs-off',
+    realBug: 'on a capped table, new work overtakes the records, and finished work runs again',
+    file: 'lib/jobs/finished-work.ts',
+    find: 'isBehind && !isUrgent',
+    replace: 'true',
   },
   {
     name: 'cold-starts-all-list',

@@ -75,7 +75,7 @@ export const RECOVERY_MUTANTS = [
   {
     name: 'retries-flood-a-throttled-table',
     realBug: 'each finished run is retried every few milliseconds while the table throttles',
-    file: 'lib/jobs/records.ts',
+    file: 'lib/jobs/finished-work.ts',
     find: 'steadyRetries: 40',
     replace: 'steadyRetries: 5_000',
   },

@@ -1,9 +1,7 @@
 /** What the sweep of `test/behavior` can't show: several callers, several faults, and short pasts. */
 import { expect, test } from 'vitest';
-import type { Holdfast } from '../../../lib/index.ts';
-import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage.ts';
 import { captureWarnings } from '../../support/warnings.ts';
 
@@ -169,34 +167,4 @@ test('a throttled table gets the brief retries of a document only once', async (
     return reader.sent.length - before;
   };
   expect([await requestsOfGet(), await requestsOfGet()]).toEqual([3, 1]);
-});
-
-type Finish = (lib: Library, holdfast: Holdfast, work: () => Promise<void>) => Promise<unknown>;
-
-/** Returns the requests of a call whose work ends as the table begins to throttle for 4 seconds. */
-async function requestsIfThrottled(lib: Library, finish: Finish): Promise<number> {
-  const stage = new Stage(lib);
-  const { holdfast, network, clock } = stage.process('worker');
-  const call = finish(lib, holdfast, () => sleep(clock, 300));
-  await stage.advance(250);
-  const throttling = network.onEvery(THROTTLED, ({ operation }) => operation === 'write');
-  await stage.advance(4_000);
-  throttling.end();
-  await stage.run(call);
-  return network.counts.throttled;
-}
-
-guarantee(
-  'the record of finished work backs off on a throttled table',
-  { without: 'retries-flood-a-throttled-table' },
-  async (lib) => (await requestsIfThrottled(lib, (it, at, work) => it.once(at, 'it', work))) < 80,
-);
-
-test("a record near its invocation's deadline keeps asking", async () => {
-  const finish: Finish = (lib, holdfast, work) =>
-    holdfast.handler(() => lib.once(holdfast, 'it', work))(
-      {},
-      { getRemainingTimeInMillis: () => 8_000 },
-    );
-  expect(await requestsIfThrottled(await loadLibrary(), finish)).toBeGreaterThan(200);
 });

@@ -1,0 +1,44 @@
+import { AHEAD_OF_NEWCOMERS } from '../hold/session.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import type { Responded } from '../table/retry-loop.ts';
+import { RetryingClient, type RetryingOptions } from '../table/retrying-client.ts';
+import type { Backoff } from '../util/backoff.ts';
+
+/** Still quicker than new work, which pauses for up to a second. */
+const BEHIND_OLDEST: Backoff = { ...AHEAD_OF_NEWCOMERS, longestMs: 256, steadyRetries: 40 };
+/** A record with less time than this before it is given up never backs off. */
+const URGENT_MS = 20_000;
+
+/**
+ * Sends the record of one finished run. Without its record, the work would run again.
+ *
+ * A throttled table serves those who ask most often, so a record is retried every few milliseconds.
+ * Otherwise the table would spend its capacity on starting work that it can't record.
+ *
+ * The exception is a table that takes none of an instance's records. The oldest record then keeps
+ * the pace, and the others back off until any record gets through.
+ */
+export class FinishedWorkClient extends RetryingClient {
+  readonly #runtime: Runtime;
+  /** The instance's records that have begun since a record last ended, the oldest first. */
+  readonly #stalled: Set<FinishedWorkClient>;
+
+  constructor(runtime: Runtime, name: string, options: RetryingOptions) {
+    const throttledBackoff = (leftMs: number): Backoff => this.#chooseBackoff(leftMs);
+    super(runtime.client, name, { ...options, throttledBackoff });
+    this.#runtime = runtime;
+    this.#stalled = runtime.shared('stalled records', () => new Set());
+  }
+
+  override send<Result extends object>(request: () => Promise<Result>): Promise<Responded<Result>> {
+    this.#stalled.add(this);
+    return super.send(request).finally(() => this.#stalled.clear());
+  }
+
+  #chooseBackoff(leftMs: number): Backoff {
+    const [oldest] = this.#stalled;
+    const isBehind = this.#stalled.has(this) && this !== oldest;
+    const isUrgent = leftMs < URGENT_MS || this.#runtime.scope.stopping.aborted;
+    return isBehind && !isUrgent ? BEHIND_OLDEST : AHEAD_OF_NEWCOMERS;
+  }
+}
