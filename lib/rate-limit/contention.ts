@@ -3,10 +3,9 @@ import type { TableClient } from '../table/client.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
 import { type Instant, instantOf } from '../table/table-clock.ts';
 import type { Clock } from '../util/clock.ts';
+import { ROUND_TRIP_US } from './decide.ts';
 import { microseconds } from './rows.ts';
 
-/** A long round trip. Units that come faster than that need several waiters asking at once. */
-export const ROUND_TRIP_US = 20_000;
 /** Keeps 1,000 processes on one key below DynamoDB's 1,000 writes a second. */
 const COOLDOWN = { firstMs: 250, longestMs: 4_000 };
 /** Lambda sends most traffic to few environments, which have nobody to leave the units to. */
