@@ -75,11 +75,19 @@ export class FailureMonitor {
    * @param topic for a task that may fail alone for good, which must not hide a later outage
    */
   failed(error: unknown, effect: string, topic = topicOf(error)): void {
-    const cause = error instanceof Error ? error.message : String(error);
-    const remedy = isHoldfastError(error) ? REMEDIES[error.code] : undefined;
-    const state = `This has lasted for over a minute, so ${effect}. Holdfast keeps trying`;
-    const message = [cause, state, ...(remedy ? [remedy] : [])].join('. ');
+    const message = describeFailure(error, `This has lasted for over a minute, so ${effect}`);
     this.note({ code: 'HOLDFAST_KEEPS_FAILING', topic, message });
+  }
+
+  /**
+   * Warns of a failure that has cost the program something, however short the failure was. Does
+   * nothing if the same outage has had its warning.
+   *
+   * @param loss such as `a run is skipped`
+   */
+  warnOfLoss(error: unknown, loss: string): void {
+    if (!this.#beginsPeriod(topicOf(error))) return;
+    emitWarning('HOLDFAST_KEEPS_FAILING', describeFailure(error, `As a result, ${loss}`));
   }
 
   /** Notes that the task has a problem now. Returns true if that has lasted for too long. */
@@ -124,6 +132,12 @@ export class FailureMonitor {
     // A throttled table serves some tasks and fails others, which is no recovery.
     return last.hasRecovered && !overlaps && nowMs - last.lastFailureMs >= PATIENCE_MS;
   }
+}
+
+function describeFailure(error: unknown, consequence: string): string {
+  const cause = error instanceof Error ? error.message : String(error);
+  const remedy = isHoldfastError(error) ? REMEDIES[error.code] : undefined;
+  return [cause, consequence, 'Holdfast keeps trying', ...(remedy ? [remedy] : [])].join('. ');
 }
 
 function addFailure(streak: Streak, nowMs: number): void {

@@ -68,6 +68,8 @@ export class Scheduler {
   readonly #handled = new Map<number, Promise<unknown>>();
   /** The schedules whose `stop()` the jobs of this one have called. */
   readonly #awaited: AwaitedStops = new Set();
+  /** The table's last error that `onError` didn't get, until the schedule has caught up. */
+  #heldUpBy: unknown;
   /** Ends the current sleep of the main loop. */
   #wake = (): void => {};
 
@@ -121,16 +123,27 @@ export class Scheduler {
     await this.#cache.poll();
     const now = tableNow(this.#parts.runtime);
     if (!Number.isFinite(now)) return;
+    if (firstDue(this.#cache.state) > now) this.#heldUpBy = undefined;
     if (this.#nextTask(now) === undefined) return this.#sleep(now);
     // Another process has often been faster.
     await this.#cache.refresh();
     const task = this.#nextTask(Math.max(now, tableNow(this.#parts.runtime)));
     if (task === undefined || this.#stop.signal.aborted) return;
+    this.#warnIfSkipping(task);
     const handling = this.#attempt(() => this.#handle(task)).then(() => {
       this.#handled.delete(task.dueAt);
       this.#wake();
     });
     this.#handled.set(task.dueAt, handling);
+  }
+
+  /** An outage can cost a run before it has lasted long enough for the monitors to warn. */
+  #warnIfSkipping({ dueAt }: Task): void {
+    const skippedAt = firstDue(this.#cache.state);
+    if (this.#heldUpBy === undefined || dueAt <= skippedAt) return;
+    const loss = `the run that was due at ${new Date(skippedAt).toISOString()} is skipped`;
+    this.#runMonitor.warnOfLoss(this.#heldUpBy, loss);
+    this.#heldUpBy = undefined;
   }
 
   #nextTask(now: number): Task | undefined {
@@ -281,10 +294,17 @@ export class Scheduler {
   }
 
   #report(error: unknown, monitor: FailureMonitor): void {
-    const { onError, hasErrorHandler, runtime } = this.#parts;
-    if (hasErrorHandler || failureOf(error) === undefined) onError(error);
-    else if (runtime.client.hasResponded) monitor.failed(error, "this process can't run the job");
-    // Before the first response the setup may be wrong, and somebody is waiting to hear that.
-    else monitor.reportAtOnce(error, 'start of a schedule', () => onError(error));
+    const { onError, hasErrorHandler, runtime, overlap } = this.#parts;
+    if (hasErrorHandler || failureOf(error) === undefined) {
+      onError(error);
+    } else if (runtime.client.hasResponded) {
+      monitor.failed(error, "this process can't run the job");
+      // Due times that pass during a long run are skipped on a healthy table too.
+      const isBusy = !overlap && [...jobsIn(runtime).values()].includes(this.#awaited);
+      if (!isBusy) this.#heldUpBy = error;
+    } else {
+      // Before the first response the setup may be wrong, and somebody is waiting to hear that.
+      monitor.reportAtOnce(error, 'start of a schedule', () => onError(error));
+    }
   }
 }
