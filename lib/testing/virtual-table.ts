@@ -39,7 +39,7 @@ export interface VirtualTableOptions
   /**
    * Makes transactions take two phases, between which each item is reserved for about this long.
    * Other transactions and writes of a reserved item conflict. Our estimate for DynamoDB is 12.
-   * One transaction in twenty also responds late, as measured on AWS.
+   * One transaction in twenty also responds late, as measured on AWS, unless `tail` is `[]`.
    * @default 0: transactions take no time, and never conflict
    */
   readonly reservationMs?: number | undefined;
@@ -144,7 +144,7 @@ export class VirtualTable {
       clock: this.clock,
       random: this.#randomOf('table'),
       reservationMs,
-      tail: MEASURED_TAIL,
+      tail: options.tail?.length === 0 ? [] : MEASURED_TAIL,
     };
     this.engine = reservationMs > 0 ? new TwoPhaseEngine(memory, phases) : new MemoryEngine(memory);
     const timeToLive = new TimeToLive(this.engine.tables, this.clock, ttlDelayMs);

@@ -178,3 +178,17 @@ test.each([
   const expected = { code: 'invalid-argument', argument: Object.keys(options)[0] };
   expect(() => tableWith(options as never)).toThrow(expect.objectContaining(expected));
 });
+
+test.each([
+  [undefined, true],
+  [[], false],
+])('with the tail %j, some transactions are slow: %s', async (tail, hasSlow) => {
+  const { clock, engine } = tableWith({ reservationMs: 12, tail });
+  let longestMs = 0;
+  for (let sent = 0; sent < 300; sent += 1) {
+    const startMs = clock.monotonicMs();
+    await clock.run(engine.transactWrite([count('a')], { token: `${sent}` }));
+    longestMs = Math.max(longestMs, clock.monotonicMs() - startMs);
+  }
+  expect(longestMs > 60).toBe(hasSlow);
+});
