@@ -1,12 +1,13 @@
 import type { Runtime } from '../runtime/runtime.ts';
 import { ageOf } from '../table/age.ts';
+import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { awaitFirstResponse, isPassingFault } from '../table/outlast.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { Instant } from '../table/table-clock.ts';
 import { instantOf } from '../table/table-clock.ts';
 import { deriveAbort, onAbort, raceAbort } from '../util/abort.ts';
-import { isHoldfastError } from '../util/errors.ts';
+import { type HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import { invariant } from '../util/invariant.ts';
 import { HINTED_FACTOR } from '../watch/decide.ts';
@@ -47,6 +48,7 @@ export class Roster {
   #outage: Instant | undefined;
   /** True if the last read of the head or the members had no response. */
   #isFailing = false;
+  #pollFailure: Failure | undefined;
   /** Wake the watchers after the next poll. */
   readonly #waiting = new Set<() => void>();
 
@@ -64,6 +66,11 @@ export class Roster {
   /** The members, or `undefined` if they were never read. */
   get known(): Known | undefined {
     return this.#list.known;
+  }
+
+  /** The table's error, if the last poll has failed. */
+  get outage(): HoldfastError | undefined {
+    return this.store.runtime.client.health.blamePoll(this.store.title, this.#pollFailure);
   }
 
   /** Returns the last known view. The caller's intervals decide when that is stale. */
@@ -111,7 +118,9 @@ export class Roster {
     const { client } = this.store.runtime;
     try {
       // Polls throw no failure, so they would hide a missing table that shows after an outage.
-      const reading = awaitFirstResponse(client, reader.signal, () => this.read(reader));
+      const reading = awaitFirstResponse(client, reader.signal, () => this.read(reader), {
+        isAwaited: reader.call !== undefined,
+      });
       return await raceAbort(reading, reader.signal);
     } catch (error) {
       if (reader.signal.aborted || isPassingFault(client, error)) return undefined;
@@ -240,6 +249,7 @@ export class Roster {
 
   async #take(result: PollResult<GroupHead>, intervals: GroupIntervals): Promise<void> {
     const fail = (error: unknown) => this.#monitor.failed(error, 'the view of the group is stale');
+    this.#pollFailure = result.kind === 'failed' ? result.failure : undefined;
     if (result.kind === 'failed') fail(errorOf(this.store.title, result.failure));
     // If the members can't be read now, the next poll tries again.
     if (result.kind === 'head') {

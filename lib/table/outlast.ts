@@ -57,6 +57,8 @@ export async function outlast<Result>(
  * Repeats the first step of a call while the table has never responded to the instance. An outage
  * looks the same as a wrong address, so a warning says where the requests go.
  *
+ * @param options `isAwaited` makes a mocked client throw, because the test would hang otherwise. A
+ *   watch often runs in the background, where that error would be an unhandled rejection
  * @throws an error that is no outage or comes after a response, the signal's reason, or the last
  *   fault at the invocation's deadline
  */
@@ -64,6 +66,7 @@ export async function awaitFirstResponse<Result>(
   client: TableClient,
   signal: AbortSignal,
   step: () => Promise<Result>,
+  { isAwaited = false }: { readonly isAwaited?: boolean } = {},
 ): Promise<Result> {
   const retry = new RetryLoop(client, 'a first response', {}, signal);
   while (true) {
@@ -71,6 +74,7 @@ export async function awaitFirstResponse<Result>(
       return await step();
     } catch (error) {
       if (signal.aborted || !isSilence(client, error)) throw error;
+      if (isAwaited && failureOf(error) === MOCKED) throw error;
       warnOfSilence(client, error);
       if (!(await retry.pause())) throw error;
       signal.throwIfAborted();

@@ -39,6 +39,11 @@ describe.each([undefined, {}])('with a mocked client that returns %j', (output) 
   });
 });
 
+// A mock that returns `{}` looks like an empty group.
+test.each([{}, { timeoutMs: 20_000 }])('atLeast with %j fails at once on a mock', async (wait) => {
+  await expect(group(open().holdfast, 'it').atLeast(2, wait)).rejects.toThrow('MemoryEngine');
+});
+
 type Watch = (holdfast: Holdfast, signal: AbortSignal) => AsyncIterable<unknown>;
 
 test.each<[string, Watch]>([

@@ -164,3 +164,51 @@ test.each([true, false])('the timeout of converged(), with an outage: %s', async
   const { outcome, cause } = await stage.run(waiting);
   expect([outcome, cause?.code]).toEqual(['timeout', isDown ? 'store-unavailable' : undefined]);
 });
+
+test.each([
+  [{ kind: 'reject', reason: 'unavailable' }],
+  [{ kind: 'reject', reason: 'throttled' }],
+  [{ kind: 'drop' }],
+] as const)('one poll of a document with %j gives no other timeout a cause', async (kind) => {
+  const stage = new Stage();
+  const [{ holdfast, network }] = await stage.processes('own');
+  const limit = rateLimit(holdfast, 'it', { limit: 1, perMs: 3_600_000 });
+  const lock = holdfast.lock('it');
+  await stage.run(config(holdfast, 'flags', { fallback: {} }).ready());
+  await stage.advance(2_000);
+  await stage.run(Promise.all([limit.take(), lock.acquire({ leaseMs: 600_000 })]));
+  const fault = network.onNext(kind, (call) => JSON.stringify(call).includes('flags'));
+  for (let call = 0; call < 50; call += 1) {
+    expectBusy(await stage.run(limit.take('', { timeoutMs: 500 }).catch((error) => error)));
+    expectBusy(await stage.run(lock.acquire({ timeoutMs: 200 }).catch((error) => error)));
+  }
+  expect(fault.hit).toBeTruthy();
+});
+
+test.each([
+  [1_000, true],
+  [2_000, false],
+])(
+  'a silence of 900 ms at the end of a wait of %i ms is its cause: %s',
+  async (timeoutMs, isCause) => {
+    const { stage, own, start } = await occupy(WAITS.lock as Wait, 'other');
+    const waiting = start(timeoutMs);
+    await stage.advance(timeoutMs - 900);
+    own.network.isolate();
+    (isCause ? expectOutage : expectBusy)(await stage.run(waiting));
+  },
+);
+
+test.each([
+  ['once', 700, { kind: 'drop' }],
+  ['atLeast', 6_000, { kind: 'reject', reason: 'unavailable' }],
+] as const)(
+  '%s names an outage that only its own last poll has met',
+  async (name, timeoutMs, fault) => {
+    const { stage, own, start } = await occupy(WAITS[name] as Wait, 'other');
+    const waiting = start(timeoutMs);
+    await stage.advance(timeoutMs / 2);
+    own.network.onEvery(fault);
+    expectOutage(await stage.run(waiting));
+  },
+);
