@@ -1,6 +1,6 @@
 /** Steps of a durable execution that talk to the table. */
 import type { TableClient } from '../table/client.ts';
-import { RetryLoop } from '../table/retry-loop.ts';
+import { backoffMs } from '../util/backoff.ts';
 import {
   AcquireTimeoutError,
   HoldfastError,
@@ -70,9 +70,7 @@ export function runStep<Value>(
     }
   };
   const retryStrategy = (error: Error, attempts: number): RetryDecision => {
-    // No loop outlives a suspension, so this one begins where the last would have gone on.
-    const backoff = { ...BACKOFF, firstMs: BACKOFF.firstMs * 2 ** (attempts - 1) };
-    const pauseMs = new RetryLoop(client, name, { backoff }).nextPauseMs();
+    const pauseMs = backoffMs(client.random, attempts - 1, BACKOFF);
     const delayMs = Math.min(pauseMs, retriesUntil - clock.wallMs());
     const seconds = Math.max(1, Math.ceil(delayMs / 1_000));
     return { shouldRetry: isHoldfastError(error), delay: { seconds } };

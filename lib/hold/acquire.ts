@@ -162,7 +162,7 @@ export class Acquisition {
     if (step.kind === 'complete' && reply.kind === 'applied') {
       this.#contender = { ...this.#contender, hasExtended: true };
     }
-    if (isReadBack && this.#decide(reply.row).kind !== 'wait') return { kind: 'read-back' };
+    if (isReadBack && this.#decide(reply.row).kind !== 'wait') return { kind: 'again' };
     return { kind: 'progressed' };
   }
 

@@ -44,7 +44,7 @@ export function changeEntry(
       return { kind: 'failed', failure: 'failure' in reply ? reply.failure : NO_TIME, isReadBack };
     }
     seen = reply;
-    if (isReadBack) return { kind: 'read-back' };
+    if (isReadBack) return { kind: 'again' };
     return reply.kind === 'refused' ? { kind: 'refused' } : { kind: 'progressed' };
   };
   return new RetryLoop(client, row.name).repeat(round, signal);

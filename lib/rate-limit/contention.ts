@@ -1,8 +1,9 @@
 import { ageOf } from '../table/age.ts';
 import type { TableClient } from '../table/client.ts';
-import { RetryLoop } from '../table/retry-loop.ts';
 import { type Instant, instantOf } from '../table/table-clock.ts';
+import { backoffMs } from '../util/backoff.ts';
 import type { Clock } from '../util/clock.ts';
+import type { Random } from '../util/random.ts';
 import { ROUND_TRIP_US } from './decide.ts';
 import { microseconds } from './rows.ts';
 
@@ -16,7 +17,7 @@ const REMEMBERED_MS = 300_000;
 /** How this process has fared against others for the units of one key. */
 export class Contention {
   readonly #clock: Clock;
-  readonly #cooldowns: RetryLoop;
+  readonly #random: Random;
   #losses = 0;
   #lastLoss: Instant | undefined;
   #cooldownUs = 0;
@@ -24,7 +25,7 @@ export class Contention {
 
   constructor(client: TableClient) {
     this.#clock = client.clock;
-    this.#cooldowns = new RetryLoop(client, 'cooldown', { backoff: COOLDOWN, isBackground: true });
+    this.#random = client.random;
   }
 
   /** Number of times in a row that the table showed that others had got the units. */
@@ -49,7 +50,6 @@ export class Contention {
     this.#losses = 0;
     this.#lastLoss = undefined;
     this.#cooldownUs = 0;
-    this.#cooldowns.responded();
   }
 
   noteLoss(): void {
@@ -58,6 +58,6 @@ export class Contention {
     this.#callsInCooldown = 0;
     // The first one only means that this process had not seen the row for a while.
     if (this.#losses === 1) return;
-    this.#cooldownUs = microseconds(this.#cooldowns.nextPauseMs());
+    this.#cooldownUs = microseconds(backoffMs(this.#random, this.#losses - 2, COOLDOWN));
   }
 }

@@ -64,6 +64,10 @@ export type Step =
   | { readonly kind: 'refresh' }
   /** Get the table's time. */
   | { readonly kind: 'read' }
+  /**
+   * Try to take the units. `Bucket` chooses the request: after a failure or a lost race it sends a
+   * read, which is cheaper than a refused write, and then asks for the next step.
+   */
   | { readonly kind: 'debit'; readonly debit: Debit };
 
 export function begin(id: string, arrivalMs: number, startMs: number): Progress {

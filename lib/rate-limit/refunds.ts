@@ -3,7 +3,8 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { SharedCalls, type Sharer } from '../runtime/shared-calls.ts';
 import type { Reply } from '../table/client.ts';
 import type { Failure } from '../table/engine.ts';
-import { RetryLoop } from '../table/retry-loop.ts';
+import type { RetryLoop } from '../table/retry-loop.ts';
+import { backoffMs } from '../util/backoff.ts';
 import { sleep } from '../util/clock.ts';
 import type { Bucket } from './bucket.ts';
 import { tryReadBucket, writeBucket } from './controls.ts';
@@ -13,6 +14,7 @@ import { RESERVATION_MS_MAX } from './waiting.ts';
 
 /** Short, so that the row stays within one write unit. A collision only loses a refund. */
 const ID_LENGTH = 4;
+const AFTER_LOST_RACE = { firstMs: 50, longestMs: 1_000 };
 
 /** A call that gives units back. */
 interface Refunder extends Sharer {
@@ -54,8 +56,7 @@ export async function refund(
   }
 
   const batches = batchesOf(runtime, bucket);
-  const races = new RetryLoop(client, 'refund');
-  while (true) {
+  for (let lostRaces = 0; ; lostRaces += 1) {
     const attempt = await retry.send(() => batches.share(refunder, tryRefund));
     if (attempt.kind === 'needless') return;
     const { credit, reply } = attempt;
@@ -64,7 +65,11 @@ export async function refund(
         ? await writeBucket(bucket, retry, refundUnits(bucket.address, credit))
         : reply.row;
     if (row === undefined || mayHaveCounted(credit, row)) return;
-    await sleep(client.clock, races.nextPauseMs(), refunder.signal);
+    await sleep(
+      client.clock,
+      backoffMs(client.random, lostRaces, AFTER_LOST_RACE),
+      refunder.signal,
+    );
   }
 }
 

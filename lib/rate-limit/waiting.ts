@@ -1,6 +1,7 @@
 import type { Call } from '../scope/call.ts';
 import type { TableClient } from '../table/client.ts';
-import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
+import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
+import { backoffMs } from '../util/backoff.ts';
 import { sleep } from '../util/clock.ts';
 import type { Bucket, BucketOutcome, BucketRequest } from './bucket.ts';
 
@@ -39,7 +40,7 @@ export async function waitForUnits(
   }
 
   async function poll(): Promise<BucketOutcome> {
-    const polling = new RetryLoop(client, 'polling', { backoff: POLLING });
+    let backoffs = 0;
     while (true) {
       const outcome = await ask();
       if (outcome.isTaken) return outcome;
@@ -48,7 +49,7 @@ export async function waitForUnits(
       const pauseMs =
         untilDueMs > trustedForMs
           ? trustedForMs + 1 // a reset may bring the units sooner
-          : untilDueMs + (bucket.isContended ? polling.nextPauseMs() : 0);
+          : untilDueMs + (bucket.isContended ? backoffMs(client.random, backoffs++, POLLING) : 0);
       await sleep(clock, Math.min(Math.max(1, pauseMs), call.leftMs), signal);
     }
   }

@@ -54,8 +54,8 @@ export type Round<Value> =
   | { readonly kind: 'failed'; readonly failure: Failure; readonly isReadBack: boolean }
   /** Another write came first. */
   | { readonly kind: 'refused'; readonly backoff?: Backoff | undefined }
-  /** A read-back has shown that the write is still to be done. */
-  | { readonly kind: 'read-back' }
+  /** The next round follows without a pause. Earlier failures and refusals still count. */
+  | { readonly kind: 'again' }
   | { readonly kind: 'progressed' };
 
 /** Surroundings of a retry loop, usually a `TableClient`. */

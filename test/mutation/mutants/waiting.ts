@@ -20,7 +20,7 @@ export const WAITING_MUTANTS = [
     name: 'read-back-counts-as-progress',
     realBug: 'a call never ends while the table serves reads and throttles writes',
     file: 'lib/hold/acquire.ts',
-    find: "return { kind: 'read-back' };",
+    find: "return { kind: 'again' };",
     replace: "return { kind: 'progressed' };",
   },
   {

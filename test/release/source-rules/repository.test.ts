@@ -36,11 +36,17 @@ describe('the repository', () => {
     expect(checkAmbient(files)).toEqual([]);
   });
 
-  it('backs off only in the retry loop', () => {
+  it('backs off only in the retry loop, and in callers that keep the time themselves', () => {
     const users = library.filter(({ imports }) =>
       imports.some(({ target, typeOnly }) => target?.endsWith('/backoff.ts') && !typeOnly),
     );
-    expect(users.map(({ path }) => path)).toEqual(['lib/table/retry-loop.ts']);
+    expect(users.map(({ path }) => path).sort()).toEqual([
+      'lib/durable/steps.ts',
+      'lib/rate-limit/contention.ts',
+      'lib/rate-limit/refunds.ts',
+      'lib/rate-limit/waiting.ts',
+      'lib/table/retry-loop.ts',
+    ]);
   });
 
   it('has no marks for open work, which belongs in an issue', () => {
