@@ -25,13 +25,14 @@ import { eventsBetween, type GroupEvent, type GroupView } from './view.ts';
 /** A view is stale if the table has not responded for this many polls. */
 const POLLS_UNTIL_STALE = 3;
 /**
- * Without a failure, a view is not stale this early: with quick polls, one read may take longer.
+ * Unless a request has failed, a view stays fresh for at least this long. With a short `pollMs`, a
+ * single slow read would otherwise make the view stale.
  */
 const STALE_MIN_MS = 3_000;
 
 /**
- * Why the members are read: for a process that follows the group, for one that doesn't, or for a
- * sweep by the latter, which needs a query instead of a shared snapshot.
+ * Why the members are read. `followed`: this process follows the group. `unattended`: it doesn't.
+ * `sweep`: it doesn't, and searches for dead members, which needs a query instead of a snapshot.
  */
 type Purpose = 'followed' | 'unattended' | 'sweep';
 
@@ -42,7 +43,7 @@ export class Roster {
   readonly #followers = new FollowerIntervals();
   readonly #list: MemberList;
   readonly #monitor: FailureMonitor;
-  /** When the table last confirmed the members, on the local clocks and on its own. */
+  /** When the table last confirmed the members, on the local clocks and on the table's clock. */
   #confirmed: (Instant & { readonly tableMs: number | undefined }) | undefined;
   /** Last moment at which this process saw an outage, which may have cut off all members too. */
   #outage: Instant | undefined;
@@ -117,7 +118,8 @@ export class Roster {
   async tryRead(reader: Reader & { readonly signal: AbortSignal }): Promise<GroupView | undefined> {
     const { client } = this.store.runtime;
     try {
-      // Polls throw no failure, so they would hide a missing table that shows after an outage.
+      // Repeat the read until the table has responded once. Polls never throw, so if they took over
+      // earlier, the caller would not hear of a table that turns out to be missing.
       const reading = awaitFirstResponse(client, reader.signal, () => this.read(reader), {
         isAwaited: reader.call !== undefined,
       });
@@ -130,8 +132,8 @@ export class Roster {
 
   /**
    * Reads the members while a sweep is due, with one query for both. A small group is read first,
-   * and swept only if its rows call for that. In one that may be large, the claim comes first, so
-   * that only one of a crowd queries, and the others use the shared cache.
+   * and swept only if its rows call for a sweep. If the group may be large, the sweep is claimed
+   * first. Then only the winner of the claim queries, and other processes use the shared cache.
    */
   async #readAndSweep(reader: Reader): Promise<void> {
     const { known: before, sweeper } = this;
@@ -139,14 +141,18 @@ export class Roster {
     const first = isSmall ? await this.#catchUp(reader, 'unattended') : undefined;
     if (first !== undefined) sweeper.inspect(first, before);
     if (isSmall && !sweeper.isDueForReads(reader.sweepMs)) return;
-    // The log of a large group's cache leads on only from a snapshot of that cache.
+    // A group that is known to be large doesn't take its members from the sweep's query. Its later
+    // changes come from the shared cache's log, which only applies to a snapshot of that cache.
     const listing = async () =>
       isSmall || this.#list.isLarge ? first : this.#catchUp(reader, 'sweep').catch(() => undefined);
     await this.#sweepInPassing(reader, { before, listing });
     await this.#catchUp(reader, 'unattended');
   }
 
-  /** A read needs no write: it goes on if the sweep fails, or takes 5 s or half the time left. */
+  /**
+   * Sweeps during a read. The read doesn't depend on the sweep's writes, so it goes on if the sweep
+   * fails, or takes 5 seconds or half of the call's remaining time.
+   */
   async #sweepInPassing({ sweepMs, signal, call }: Reader, read: SweepingRead): Promise<void> {
     const sweep = this.sweeper.sweepIfDue(sweepMs, read).catch((error: unknown) => {
       if (isHoldfastError(error, 'store-unavailable')) this.#noteOutage();
@@ -160,7 +166,8 @@ export class Roster {
   follow(intervals: GroupIntervals, { keepsProcessAlive = false } = {}): () => void {
     const { poller, runtime } = this.store;
     const stop = poller.follow({ pollMs: intervals.pollMs, keepsProcessAlive }, (result) => {
-      // The result may come from a write, whose invocation doesn't bound this follower.
+      // A write can deliver a result too. Leave the writer's invocation, or its deadline would end
+      // the reads of this follower.
       void runtime.detached(() => this.#take(result, intervals));
     });
     this.#countFollower(intervals, 1);
@@ -193,7 +200,8 @@ export class Roster {
     const { signal, dispose } = deriveAbort(own, runtime.scope.stopping);
     try {
       let sinceMs = Number.NEGATIVE_INFINITY;
-      // The known members may be hours old, or older than those that another process showed.
+      // Begin with a read. If nobody follows the group, the known members may be hours old. A
+      // cursor may come from another process, which has seen newer members than this process.
       if (!this.isFollowed || cursor !== undefined) {
         sinceMs = runtime.client.clock.monotonicMs();
         await this.tryRead({ ...intervals, signal });
@@ -273,7 +281,8 @@ export class Roster {
       if (reader.signal?.aborted !== true) this.#noteOutage();
       throw error;
     }
-    // Each date is a lower bound, and the new one may be less exact than the last.
+    // Never let the view's `asOf` go back. Each time is only a lower bound, and a newer bound can
+    // be lower than the bound before.
     const lastMs = this.#confirmed?.tableMs;
     const tableMs = time ? Math.max(lastMs ?? 0, Math.floor(time.earliest - ageMs)) : lastMs;
     this.#confirmed = { tableMs, ...asOf };
@@ -288,8 +297,8 @@ export class Roster {
     purpose: Purpose,
   ): LeaseCheck {
     const { pollMs, sweepMs } = intervals;
-    // An outage ends every lease. An empty view would stop all traffic, so let members rejoin
-    // first.
+    // After an outage, ignore expired leases until the members have had time to rejoin. The outage
+    // may have ended every lease, and an empty view would stop all traffic.
     if (ageOf(this.store.runtime.client.clock, this.#outage) < pollMs + 2 * sweepMs) return 'never';
     const isOverdue = this.sweeper.isOverdue(sweepMs);
     if (purpose === 'followed') return isOverdue && this.sweeper.isDenied ? 'always' : 'never';
@@ -312,8 +321,8 @@ export class Roster {
 }
 
 /**
- * Returns the roster of a group. An instance has one for each group, because a second one would
- * poll and sweep, too. It is forgotten together with its poller, when the group is idle.
+ * Returns the roster of a group. An instance has a single roster for each group, so that polls and
+ * sweeps aren't doubled. When the group is idle, the roster is forgotten with its poller.
  */
 export function rosterOf(runtime: Runtime, group: string): Roster {
   const rosters = runtime.shared('rosters', () => new WeakMap<object, Roster>());

@@ -111,7 +111,8 @@ export class KeyState {
   takeTurn(call: Call, work: (endTurn: () => void) => Promise<Result>): Promise<Result> {
     const { timeoutMs, expired } = call;
     const watchedMs = this.#nowMs() - (this.#watchedSinceMs ?? Infinity);
-    // A caller goes ahead if the others would find out too late for it that the key is free.
+    // A caller with a short timeout skips the queue. The caller ahead may poll so rarely by now
+    // that it would find the key free only after this timeout.
     if (watchedMs > timeoutMs || (timeoutMs === 0 && this.#heldBy === undefined)) {
       this.#turns = new SharedCalls(this.#runtime, this.#name);
       this.#watchedSinceMs = undefined;

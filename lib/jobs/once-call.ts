@@ -172,7 +172,8 @@ class OnceCall {
     signal?.throwIfAborted();
     // If reading the record took long, the lock may be lost and another process may run by now.
     hold.signal.throwIfAborted();
-    // A signal can end the call before its function, and a throw the function before its calls.
+    // Keep the locks around this call until the function and its own calls have ended. Both can
+    // outlive this call, after an abort or a throw.
     nested.extendUntil((hold.callback as Callback<Hold>).whenEnded());
     const outcome = await outcomeOf(() => fn(hold), ignoreResult ? undefined : warnOfLoss);
     if (outcome.kind === 'threw') {
@@ -185,7 +186,8 @@ class OnceCall {
     } else {
       warnIfInterrupted(hold);
     }
-    // Giving up frees the lock, and the work is done again, so only the end of the lease forces that.
+    // Retry the record for at least the rest of the lease. Giving up frees the lock, and the work
+    // would run again.
     const table = recordClient(runtime, this.#resource, { outlastsMs: hold.remainingMs() });
     // The table's time is forgotten during a long run without requests. A read brings it back.
     if (!time.isKnown) await this.#read(table);

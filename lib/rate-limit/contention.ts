@@ -9,7 +9,10 @@ import { microseconds } from './rows.ts';
 
 /** Keeps 1,000 processes on one key below DynamoDB's 1,000 writes a second. */
 const COOLDOWN = { firstMs: 250, longestMs: 4_000 };
-/** Lambda sends most traffic to few environments, which have nobody to leave the units to. */
+/**
+ * On a fast key, a cooldown ends after this many calls. Lambda sends most traffic to a few
+ * environments, and units would go unused while those cool down.
+ */
 const CALLS_PER_COOLDOWN = 16;
 /** After this time without a loss, the crowd has gone. */
 const REMEMBERED_MS = 300_000;
@@ -56,7 +59,7 @@ export class Contention {
     this.#losses += 1;
     this.#lastLoss = instantOf(this.#clock);
     this.#callsInCooldown = 0;
-    // The first one only means that this process had not seen the row for a while.
+    // The first loss causes no cooldown: this process may just not have seen the row for a while.
     if (this.#losses === 1) return;
     this.#cooldownUs = microseconds(backoffMs(this.#random, this.#losses - 2, COOLDOWN));
   }

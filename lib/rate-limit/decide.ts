@@ -15,7 +15,7 @@ const CROWD_MS = 1_000;
 export interface Demand {
   readonly costUs: number;
   readonly size: BucketSize;
-  /** It also accepts units that become available before this time, on the monotonic clock. */
+  /** The call may reserve units that become available before this time, on the monotonic clock. */
   readonly reserveUntilMs: number;
   /** From this time on, a denial ends the call. Until then, the caller would only ask again. */
   readonly waitUntilMs: number;
@@ -28,15 +28,15 @@ export interface Progress {
   /** Lets the call recognize its own write in the row. */
   readonly id: string;
   readonly arrivalMs: number;
-  /** When its turn among the calls of this process began. */
+  /** When the call got its turn among the calls of this process. */
   readonly startMs: number;
-  /** When it sent its last request. */
+  /** When the call sent its last request. */
   readonly askedMs: number;
-  /** How that request ended. A refresh doesn't count. */
+  /** How the call's last request ended. A refresh doesn't count. */
   readonly last: Reply<BucketRow>['kind'] | undefined;
   readonly refusals: number;
   readonly throttles: number;
-  /** True if any of its requests has timed out. */
+  /** True if any request of the call has timed out. */
   readonly hasTimedOut: boolean;
   readonly isRefreshed: boolean;
   /** `fullAt` as this call's write has left it. */
@@ -92,7 +92,9 @@ export function decide(demand: Demand, progress: Progress, seen: Seen): Step {
   if (!isUsable(time, progress)) return { kind: 'read' };
   const now = microseconds(time.nowMs);
   const elapsedMs = nowMs - progress.startMs;
-  // Both local clocks may have stopped in a freeze. Units from before the call don't count.
+  // A write counts only if the time that it used is not from before the call. Both local clocks may
+  // have stopped in a freeze, and a write with that old time would take units that have long been
+  // refilled, which would let extra calls through.
   const oldest = microseconds((time.earliestMs ?? Infinity) - elapsedMs);
   if (written !== undefined && written - cost >= oldest) {
     const dueAt = written - size.refillUs;
@@ -101,7 +103,8 @@ export function decide(demand: Demand, progress: Progress, seen: Seen): Step {
   const aheadUs = microseconds(Math.max(0, demand.reserveUntilMs - nowMs));
   const dueAt = seen.fullAt + cost - size.refillUs;
   const dueInUs = dueAt - now + microseconds(nowMs - judgedAsOfMs(demand, progress, seen));
-  // The row may show this call's own units, or hide that it has got them.
+  // Never deny a call that has written, or may have. The bucket could look empty only because this
+  // call has taken the units, and the caller would pay without being served.
   const isSettled = written === undefined && last !== 'unknown';
   const cooldownUs = last === undefined && demand.coolsDown ? seen.cooldownUs : 0;
   if (isSettled && dueInUs + cooldownUs > aheadUs) {
@@ -117,13 +120,15 @@ export function decide(demand: Demand, progress: Progress, seen: Seen): Step {
 }
 
 /**
- * Returns the moment by which the units must have been due. If they come faster than responses,
- * another one is always due by now, and a call that can't wait would never be denied.
+ * Returns the moment by which the units must have been due for the call to ask for them. That is
+ * usually now. But if units come faster than responses, a new unit is always due by now, and a call
+ * that can't wait would race forever. Such a call is judged as of an earlier moment.
  */
 function judgedAsOfMs({ waitUntilMs }: Demand, progress: Progress, seen: Seen): number {
   const { nowMs, isDrained } = seen;
   if (nowMs < waitUntilMs) return nowMs;
-  // Later calls have taken the earlier units while a lost request held this one up.
+  // On a drained key, only units that were due at the call's arrival count. A call whose request
+  // was lost is exempt: later calls have taken those units, so the fault would cause a denial.
   if (isDrained && !progress.hasTimedOut) return progress.arrivalMs;
   return progress.last === 'refused' && progress.refusals > 1 ? progress.askedMs : nowMs;
 }
@@ -181,7 +186,10 @@ export function readsAtOnce(demand: Demand, { throttles }: Progress, seen: Seen)
   return seen.isDrained && seen.nowMs >= demand.waitUntilMs && throttles <= THROTTLES_AT_SPEED;
 }
 
-/** After a write, an unconfirmed estimate is no longer enough. */
+/**
+ * True if the estimate is good enough for the next step. Judging the call's own write needs a lower
+ * bound from a recent response.
+ */
 export function isUsable(time: Estimate | undefined, { written }: Progress): time is Estimate {
   return time !== undefined && (written === undefined || time.earliestMs !== undefined);
 }

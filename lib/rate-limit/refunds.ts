@@ -48,7 +48,7 @@ export async function refund(
     if (!row || row.fullAt <= now || row.pausedUntil > now) return { kind: 'needless' };
     signal.throwIfAborted();
     const totalUs = callers.reduce((sum, { costUs }) => sum + costUs, 0);
-    // No bucket lacks more, and a larger sum could exceed `fullAt` itself.
+    // Refund at most what a bucket can lack. A larger sum could make `fullAt` negative.
     const cost = Math.min(totalUs, refunder.size.refillUs + microseconds(RESERVATION_MS_MAX));
     const credit = { id: client.random.id().slice(-ID_LENGTH), cost, now, seen: row };
     const reply = await bucket.write(refundUnits(bucket.address, credit));

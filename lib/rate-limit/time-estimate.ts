@@ -3,21 +3,25 @@ import { FRONT_END_SKEW_MS, type Instant, instantOf } from '../table/table-clock
 
 /** Width of the table clock's bounds after one response, without its round trip. */
 const BOUNDS_MS = 2_000;
-/** Keeps the drift of an unconfirmed estimate below 300 ms. */
+/** Longest use of the local clock without a response. Keeps its drift below 300 ms. */
 const UNCONFIRMED_MS_MAX = 600_000;
-/** A larger gap between the local clocks means that one of them was set or stopped. */
+/** If the wall clock and the monotonic clock drift further apart, a clock was set or stopped. */
 const CLOCKS_APART_MS = 100;
 
 /** The table's time in epoch milliseconds. */
 export interface Estimate {
   readonly nowMs: number;
-  /** Certain lower bound. Without it, `nowMs` may be any time behind, but not further ahead. */
+  /**
+   * Lower bound from a recent response. If undefined, `nowMs` comes from the local clock, and may
+   * lag by any amount.
+   */
   readonly earliestMs: number | undefined;
 }
 
 /**
- * Estimates the table's time as one number. Its `Date` headers are too coarse for a limit per
- * second, so this is the wall clock, corrected only as far as they contradict it.
+ * Estimates the table's time as one number. The `Date` headers of responses are too coarse for a
+ * limit per second. So the estimate is the local wall clock, corrected only as far as the headers
+ * contradict that clock.
  */
 export class TimeEstimator {
   readonly #runtime: Runtime;
@@ -28,14 +32,15 @@ export class TimeEstimator {
     this.#runtime = runtime;
   }
 
-  /** Returns `undefined` if it needs a response first. */
+  /** Returns `undefined` if no estimate is possible before the table has responded. */
   now(): Estimate | undefined {
     const { clock, time, timeout } = this.#runtime.client;
     const instant = instantOf(clock);
     const guessMs = instant.wallMs + this.#offsetMs;
     const bounds = time.known();
     if (bounds === undefined || bounds.latest - bounds.earliest > BOUNDS_MS + timeout.currentMs) {
-      // Every Lambda invocation starts here, and should not need a read before its write.
+      // Without a recent response, use the local clock with its last correction. Otherwise every
+      // Lambda invocation would need a read before its write.
       return this.#isSteady(instant) ? { nowMs: guessMs, earliestMs: undefined } : undefined;
     }
     const nowMs = corrected(guessMs, bounds.earliest, bounds.latest);
@@ -52,7 +57,10 @@ export class TimeEstimator {
   }
 }
 
-/** Moves a guess into the range that the headers show if the front ends' clocks are right. */
+/**
+ * Moves a guess into the range that the `Date` headers allow, assuming that DynamoDB's servers
+ * agree on the time. A guess that is certainly wrong is replaced by the middle of the bounds.
+ */
 function corrected(guessMs: number, earliest: number, latest: number): number {
   const from = earliest + FRONT_END_SKEW_MS;
   const to = latest - FRONT_END_SKEW_MS;

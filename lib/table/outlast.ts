@@ -7,8 +7,8 @@ import { failureOf, isOutage, MOCKED } from './failure.ts';
 import { RetryLoop } from './retry-loop.ts';
 
 /**
- * True if a long-running call goes on after this error: an outage, or credentials that have expired.
- * Before the instance's first response nothing is, because the setup may be wrong.
+ * True if a long-running call goes on after this error: an outage, or expired credentials. Always
+ * false before the instance's first response, because the setup may be wrong.
  */
 export function isPassingFault(client: TableClient, error: unknown): boolean {
   const isExpiry = isHoldfastError(error, 'access-denied') && failureOf(error)?.retryable === true;
@@ -41,7 +41,8 @@ export async function outlast<Result>(
       // Somebody awaits this call, and a test would time out before it saw the remedy.
       if (failureOf(error) === MOCKED) throw error;
       if (isPassingFault(client, error)) {
-        // A step such as a campaign may wait for days between two outages.
+        // If the table has responded during the step, count this failure as a new outage. A
+        // campaign may wait for days between two outages, which must not add up to a warning.
         const isThrottled = failureOf(error)?.reason === 'throttled';
         if (client.responses > responses && !isThrottled) monitor.succeeded();
         monitor.failed(error, 'the call makes no progress');

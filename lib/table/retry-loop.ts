@@ -249,7 +249,7 @@ export class RetryLoop {
     return backoffMs(this.#parts.random, this.#pauses++, this.#policy.backoff ?? BACKOFF);
   }
 
-  /** A freeze between two invocations is no outage. */
+  /** The time without freezes, which would otherwise count as part of an outage. */
   #awakeMs(): number {
     const { scopes, clock } = this.#parts;
     return (scopes?.awakeClock ?? clock).monotonicMs();
@@ -264,7 +264,8 @@ export class RetryLoop {
     const pauseMs = Math.min(backoffMs(random, retry, backoff), Math.ceil(waitLeftMs));
     const keepsProcessAlive = this.#policy.isBackground !== true;
     await sleep(clock, Math.min(pauseMs, leftMs), signal, { keepsProcessAlive });
-    // Callers report the reason of their signal, which often has the same deadline.
+    // After an abort, return true so that the caller throws the signal's reason. The signal often
+    // has the same deadline as this loop, and its error is the better explanation.
     return pauseMs < leftMs || signal?.aborted === true;
   }
 }

@@ -74,7 +74,8 @@ export class BatchBuilder<Value> {
       candidate.isAlone = admission === 'alone';
       if (admission !== 'added') break;
       byKey.set(intent.key, run);
-      // The first run also reads and adds the items that all have in common.
+      // Estimate the remaining room from the second run on. The first run also adds the items that
+      // all inputs share, so it would make the inputs look too large.
       if (batch.runs.size === 1) continue;
       const fitting = Math.floor(batch.room / (roomBefore - batch.room));
       if (fitting === 0 || this.#runningMs > max.runningMs) break;
@@ -99,7 +100,7 @@ export class BatchBuilder<Value> {
       keys.add(candidate.intent.key);
       return candidate.reads?.map((address) => this.#read(address)) ?? this.#run(candidate);
     });
-    // A failure is reported by the run that counts.
+    // Ignore failures here. Each function runs again in its turn, and reports its failure then.
     await Promise.allSettled(fetches);
   }
 

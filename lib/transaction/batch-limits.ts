@@ -67,7 +67,8 @@ export class BatchLimits {
     const totalMs = durationsMs.reduce((sum, ms) => sum + ms, 0);
     const isOneSlow = totalMs < 1.5 * Math.max(...durationsMs);
     const mayStay = durationsMs.length > 1 && isOneSlow && this.#conflicts < CONFLICTS_BESIDE_SLOW;
-    // The time is checked after each function, so a shorter one wouldn't hold back a slow function.
+    // After a large overrun, commit a single input. The time limit is checked only after each
+    // function, so halving the limit wouldn't keep a slow function out of the commit.
     const isOverrun = runningMs >= 2 * this.#runningMs && !mayStay;
     this.#runningMs = isOverrun ? 0 : Math.max(RUNNING_MS.least, this.#runningMs / 2);
     if (this.#conflicts % CONFLICTS_PER_HALVING === 0) this.#inputs = Math.ceil(inputs / 2);

@@ -17,10 +17,10 @@ export interface Problem {
   readonly message: string;
 }
 
-/** A time of failures that has had its warning. */
+/** A period of failures with one topic, for which a warning has been emitted. */
 interface Period {
   readonly lastFailureMs: number;
-  /** True if any task of the owner has succeeded since. */
+  /** True if any task of the owner has succeeded since the last failure. */
   hasRecovered: boolean;
 }
 
@@ -29,12 +29,15 @@ interface Streak {
   readonly firstMs: number;
   lastMs: number;
   countedMs: number;
-  /** Number of times that the task was idle in between. */
+  /** Number of gaps between two failures that were longer than `IDLE_MS`. */
   pauses: number;
 }
 
 const PATIENCE_MS = 60_000;
-/** Most that the time between two failures counts: the process may have been frozen meanwhile. */
+/**
+ * A gap between two failures counts as this long at most. The process may have been frozen, and two
+ * brief faults would look like one long outage.
+ */
 const GAP_MAX_MS = 30_000;
 /** After a longer time without an attempt, the earlier failures may have been another outage. */
 const IDLE_MS = 300_000;
@@ -49,9 +52,10 @@ const REMEDIES: Partial<Record<HoldfastErrorCode, string>> = {
 const PERIODS = new WeakMap<Owner, Map<string, Period>>();
 
 /**
- * Warns when a task that has no caller to throw to has been failing for too long, and again only
- * after a recovery. The task tells it how each attempt went, so it needs no requests of its own.
- * Times are on the wall clock, because the monotonic one may stand still between two invocations.
+ * Warns when a task that has no caller to throw to has been failing for too long, and again if the
+ * failure returns after a recovery. The task reports each attempt, so the monitor sends no
+ * requests. Times are on the wall clock, because the monotonic clock may stand still between two
+ * invocations.
  */
 export class FailureMonitor {
   readonly #owner: Owner;
@@ -72,7 +76,8 @@ export class FailureMonitor {
    * Notes an attempt that the table has failed.
    *
    * @param effect what that means for the program, such as `the value is not refreshed`
-   * @param topic for a task that may fail alone for good, which must not hide a later outage
+   * @param topic set by a task that may keep failing on a healthy table. With the shared topic, its
+   *   warning would suppress the warning of a later outage
    */
   failed(error: unknown, effect: string, topic = topicOf(error)): void {
     const message = describeFailure(error, `This has lasted for over a minute, so ${effect}`);
@@ -90,7 +95,7 @@ export class FailureMonitor {
     emitWarning('HOLDFAST_KEEPS_FAILING', describeFailure(error, `As a result, ${loss}`));
   }
 
-  /** Notes that the task has a problem now. Returns true if that has lasted for too long. */
+  /** Notes that the task has a problem now. Returns true if the problem has lasted too long. */
   note({ code, topic, message }: Problem): boolean {
     if (this.#owner.scopes?.instance.stopping.aborted) return false;
     const nowMs = this.#owner.clock.wallMs();
@@ -102,14 +107,17 @@ export class FailureMonitor {
   }
 
   /**
-   * For a failure that the program must hear of without delay. Calls `report` once in a period, and
-   * unless that returns false, {@link failed} adds no second warning.
+   * Reports a failure without waiting for it to last. Calls `report` once in each period of
+   * failures. Unless `report` returns false, {@link failed} adds no warning for the same period.
    */
   reportAtOnce(error: unknown, topic: string, report: () => unknown): void {
     if (this.#beginsPeriod(topic) && report() !== false) this.#beginsPeriod(topicOf(error));
   }
 
-  /** For a problem that no loop comes across: looks for it until it is over, or has had its warning. */
+  /**
+   * Polls for a problem that no task would come across by itself. Stops when the problem is over,
+   * or has caused a warning.
+   */
   checkRepeatedly(find: () => Problem | undefined): Timer {
     let timer: Timer | undefined;
     const check = () => {
@@ -121,7 +129,7 @@ export class FailureMonitor {
     return { cancel: () => timer?.cancel() };
   }
 
-  /** Adds a failure to the period of its topic. Returns true if it is the first of a new one. */
+  /** Adds a failure to the period of its topic. Returns true if the failure begins a new period. */
   #beginsPeriod(topic: string): boolean {
     const nowMs = this.#owner.clock.wallMs();
     const periods = PERIODS.get(this.#owner) ?? new Map<string, Period>();
@@ -129,7 +137,8 @@ export class FailureMonitor {
     PERIODS.set(this.#owner, periods.set(topic, { lastFailureMs: nowMs, hasRecovered: false }));
     if (last === undefined) return true;
     const overlaps = (this.#streak?.firstMs ?? nowMs) <= last.lastFailureMs;
-    // A throttled table serves some tasks and fails others, which is no recovery.
+    // A new period needs a success, and also a minute without failures. A throttled table serves
+    // some tasks and fails others, so a success alone would let the warning repeat.
     return last.hasRecovered && !overlaps && nowMs - last.lastFailureMs >= PATIENCE_MS;
   }
 }
@@ -144,7 +153,8 @@ function addFailure(streak: Streak, nowMs: number): void {
   const gapMs = Math.max(0, nowMs - streak.lastMs);
   streak.lastMs = nowMs;
   if (gapMs > IDLE_MS) {
-    // All failures between two pauses count as one.
+    // After an idle time, count each earlier burst of failures as one failure. Two short outages
+    // then don't add up, while a rare task that fails every time still gets its warning.
     streak.pauses += 1;
     streak.countedMs = streak.pauses * GAP_MAX_MS;
   } else streak.countedMs += Math.min(gapMs, GAP_MAX_MS);

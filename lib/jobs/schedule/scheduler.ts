@@ -62,7 +62,7 @@ export class Scheduler {
   readonly #stop = new AbortController();
   readonly #stopped: Promise<void>;
   readonly #standbyDelayMs: number;
-  /** Apart from that of the polls, which succeed if only writes fail. */
+  /** Runs have their own monitor. If only writes fail, successful polls would hide the failure. */
   readonly #runMonitor: FailureMonitor;
   /** Due times that this process handles, by running the job or by waiting for another process. */
   readonly #handled = new Map<number, Promise<unknown>>();
@@ -104,7 +104,8 @@ export class Scheduler {
     const jobs = jobsIn(this.#parts.runtime);
     const holds = Callback.around<Hold>().flatMap((callback) => callback.holds);
     const callers = holds.flatMap((hold) => jobs.get(hold) ?? []);
-    // A job would wait for itself, or for one that waits for it, and keep its lock meanwhile.
+    // Return at once if the calling job would wait for itself, directly or through another job.
+    // That wait would never end, and the job would keep its lock.
     if (callers.some((caller) => waitsFor(this.#awaited, caller))) return;
     for (const caller of callers) caller.add(this.#awaited);
     await this.#stopped;
@@ -125,7 +126,7 @@ export class Scheduler {
     if (!Number.isFinite(now)) return;
     if (firstDue(this.#cache.state) > now) this.#heldUpBy = undefined;
     if (this.#nextTask(now) === undefined) return this.#sleep(now);
-    // Another process has often been faster.
+    // Read the runs before taking the lock, because another process has often started this run.
     await this.#cache.refresh();
     const task = this.#nextTask(Math.max(now, tableNow(this.#parts.runtime)));
     if (task === undefined || this.#stop.signal.aborted) return;
@@ -191,7 +192,7 @@ export class Scheduler {
       // During a deploy that changes `overlap`, the run may have the other lock.
       const other = this.#runner(dueAt, { overlap: !overlap });
       if (await other.isHeldWith(token)) {
-        // Only getting that lock proves that the run has lost it.
+        // Take over with the run's own lock: only getting that lock proves that the run has ended.
         runner = other;
         if (!(await this.#staysOpen(runner, id, watchMs))) return;
       }
@@ -225,7 +226,8 @@ export class Scheduler {
     this.#cache.noteRun(hold.token);
     this.#wake();
     hold.throwIfEnded();
-    // Without delay, because 1.0.0-rc.1 may push a manual run out of the history meanwhile.
+    // Mark a manual run's request as served now. A process of 1.0.0-rc.1 may push the run out of
+    // the history, and the request would then be served again.
     void this.#attempt(() => control.amend((commands) => acknowledge(schedule.last, commands)));
     // Recorded at once, because the process may exit before the job reacts to its signal.
     let interruption: Promise<unknown> | undefined;
@@ -274,7 +276,8 @@ export class Scheduler {
       const run = `schedule '${name}', due at ${new Date(id.dueAt).toISOString()}`;
       onError(new HoldfastError('attempts-exhausted', `${run}: ${last.error}`));
     }
-    // Another process may have started it with the same token of the other lock.
+    // Check the label too: under the other `overlap` setting, another process may have started this
+    // run with an equal token.
     return written !== undefined && findOpen(schedule.last, id)?.by === runtime.client.label;
   }
 
