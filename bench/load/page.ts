@@ -57,7 +57,12 @@ export function pageFiles(): [string, string][] {
     return value;
   };
   const rounded = (value: number) => `${Number(value.toPrecision(2))}`;
-  const served = (scenario: string) => rounded(median(scenario, 'served'));
+  const served = (scenario: string) => {
+    const offered = Number(/, (\d+)\/s/.exec(scenario)?.[1] ?? Infinity);
+    const rate = median(scenario, 'served');
+    // Arrivals are random, so a run can serve more than the nominal rate.
+    return rate >= offered && median(scenario, 'errors') === 0 ? 'all' : rounded(rate);
+  };
   const errors = (scenario: string) => `${Math.ceil(median(scenario, 'errors'))}%`;
   const wait = (metric: keyof Measured) => (scenario: string) =>
     `${rounded(median(scenario, metric) / 1_000)} s`;
