@@ -5,7 +5,7 @@ import { RetryingClient, type RetryingOptions } from '../table/retrying-client.t
 import type { Backoff } from '../util/backoff.ts';
 
 /** Still quicker than new work, which pauses for up to a second. */
-const BEHIND_OLDEST: Backoff = { ...AHEAD_OF_NEWCOMERS, longestMs: 256, steadyRetries: 40 };
+const BEHIND_OLDEST: Backoff = { ...AHEAD_OF_NEWCOMERS, longestMs: 256, steadyRetries: 30 };
 /** A record with less time than this before it is given up never backs off. */
 const URGENT_MS = 20_000;
 

@@ -76,7 +76,7 @@ export const RECOVERY_MUTANTS = [
     name: 'retries-flood-a-throttled-table',
     realBug: 'each finished run is retried every few milliseconds while the table throttles',
     file: 'lib/jobs/finished-work.ts',
-    find: 'steadyRetries: 40',
+    find: 'steadyRetries: 30',
     replace: 'steadyRetries: 5_000',
   },
   {
