@@ -38,6 +38,11 @@ export const NO_TIME: Failure = {
   message: "no response has a usable Date header, which is needed for the table's time",
 };
 
+/** The timeout of a hedged request, whose backups have taken the place of the first retries. */
+export interface RepeatedFailure extends Failure {
+  readonly repeated?: { readonly retries: number; readonly forMs: number };
+}
+
 /** Result of a request without a response. `unknown` means that it may have taken effect. */
 interface NoResponse {
   readonly kind?: string;
@@ -220,9 +225,10 @@ export class RetryLoop {
    * Waits before the next attempt. Returns false if retrying can't help or the time is up. The
    * signal only ends the pause: check it before the next attempt.
    */
-  async backOff(failure: Failure, signal = this.#signal): Promise<boolean> {
+  async backOff(failure: RepeatedFailure, signal = this.#signal): Promise<boolean> {
     const nowMs = this.#awakeMs();
-    this.#failingSinceMs ??= nowMs;
+    this.#failingSinceMs ??= nowMs - (failure.repeated?.forMs ?? 0);
+    this.#pauses += failure.repeated?.retries ?? 0;
     this.#lastFailure = failure;
     // Throttling is no outage: a crowd that starts together is served one after the other.
     const isThrottled = failure.reason === 'throttled';
