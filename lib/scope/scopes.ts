@@ -63,6 +63,8 @@ export interface CleanupOptions {
  */
 export class Scopes implements PlatformState {
   readonly instance = new Scope();
+  /** Monotonic start times of the public calls that have not ended, the oldest first. */
+  readonly openCalls = new Map<object, number>();
   thaws = 0;
   restores = 0;
   hasSnapshots = false;
