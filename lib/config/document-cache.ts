@@ -19,8 +19,9 @@ import type { Chain, Copy, Sender } from './chain.ts';
 import type { DocumentCall } from './document-call.ts';
 import { type Due, type FailedRead, LastReads } from './last-reads.ts';
 import { type ConfigOptions, DEFAULT_POLL_MS } from './options.ts';
-import { readHead } from './read-head.ts';
+import { kindOfRead, readHead } from './read-head.ts';
 import { Recent } from './recent.ts';
+import { recheck } from './recheck.ts';
 import { Reporter } from './reporter.ts';
 import { percentAt, percentToServe, predecessorOf, standing, versionFor } from './rollout.ts';
 import type { Head, Version, VersionRef } from './rows.ts';
@@ -56,6 +57,8 @@ export interface Refresh {
   readonly maxAgeMs: number;
   /** False to give up after the first failed request. */
   readonly retries: boolean;
+  /** The failure that has put the reader on its fallback. The read ends early if that outage lasts. */
+  readonly outage?: FailedRead | undefined;
 }
 
 /** Longest wait for an asynchronous schema after a read has failed, or has run out of time. */
@@ -233,25 +236,38 @@ export class DocumentCache<Output> implements Copy {
    *
    * @param retries false to give up at the first failure, because there is a value to use instead
    */
-  async refresh({ maxAgeMs, retries }: Refresh, options?: WaitOptions): Promise<void> {
+  async refresh({ maxAgeMs, retries, outage }: Refresh, options?: WaitOptions): Promise<void> {
     const { poller } = this.chain;
     this.#isRead = true;
     // Most reads need no request, and so have nothing to wait for.
     const isAtHand = poller.isRecent(maxAgeMs) && this.#isUpToDate;
     if (isAtHand && options?.signal?.aborted !== true) return this.#notify();
-    const isRepeated = this.#isInOutage;
+    const wasRecheck = outage !== undefined;
+    const isRepeated = wasRecheck || this.#isInOutage;
+    const fetch = (call: DocumentCall) => {
+      const reading = this.#fetch({ maxAgeMs, retries }, call, options);
+      return wasRecheck ? recheck(this.chain.runtime, outage, call, reading) : reading;
+    };
     try {
-      await this.chain.call('read', options, (call) => this.#fetch({ maxAgeMs, retries }, call));
+      await this.chain.call('read', options, fetch);
     } catch (error) {
       // A caller's signal says nothing about the table. A timeout has given it a whole request.
       if (options?.signal?.aborted || isHoldfastError(error, 'invalid-argument')) throw error;
       await this.inherit();
-      this.#fail(error as Error, { hadTimeout: options?.timeoutMs !== undefined, isRepeated });
+      this.#fail(error as Error, {
+        hadTimeout: options?.timeoutMs !== undefined,
+        isRepeated,
+        wasRecheck,
+      });
       throw error;
     }
   }
 
-  async #fetch({ maxAgeMs, retries }: Refresh, call: DocumentCall): Promise<void> {
+  async #fetch(
+    { maxAgeMs, retries }: Refresh,
+    call: DocumentCall,
+    options: WaitOptions | undefined,
+  ): Promise<void> {
     const { title, runtime } = this.chain;
     const { signal, timeoutMs } = call;
     let throttling: RetryLoop | undefined;
@@ -261,6 +277,7 @@ export class DocumentCache<Output> implements Copy {
           maxAgeMs: this.#needsTime ? 0 : maxAgeMs,
           // A process without a value has longer retries below.
           retriesBriefly: LastReads.of(this.chain).view !== undefined && !this.#isInOutage,
+          kind: kindOfRead(this.chain, timeoutMs, options),
           signal,
         });
         if (sight.kind === 'failed') {
@@ -425,11 +442,14 @@ export class DocumentCache<Output> implements Copy {
     return isNew && runtime.client.time.known() === undefined;
   }
 
-  #fail(error: Error, { hadTimeout = false, isRepeated = false } = {}): void {
+  #fail(error: Error, { hadTimeout = false, isRepeated = false, wasRecheck = false } = {}): void {
     // The end of one caller says nothing about the table.
     if (isHoldfastError(error, 'closed')) return;
     const { client, resets } = this.chain.runtime;
-    const read = { error, at: instantOf(client.clock), hadTimeout, isRepeated };
+    const { responses } = client.history;
+    const continuesOutage = this.failed?.responses === responses;
+    const at = instantOf(client.clock);
+    const read = { error, at, hadTimeout, isRepeated, responses, continuesOutage, wasRecheck };
     this.#failed = { read, resets: resets() };
     LastReads.of(this.chain).noteFailure(read);
     this.#notify();

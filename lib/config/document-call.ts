@@ -39,6 +39,11 @@ export class DocumentCall {
     return this.#call.timeoutMs;
   }
 
+  /** See {@link Call.abort}. */
+  abort(reason: unknown): void {
+    this.#call.abort(reason);
+  }
+
   /** See {@link Call.untimed}. */
   untimed<Result>(step: Promise<Result>): Promise<Result> {
     return this.#call.untimed(step);

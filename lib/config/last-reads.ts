@@ -20,6 +20,12 @@ export interface FailedRead {
   readonly hadTimeout: boolean;
   /** True if the read began after another had just failed, so that it was no single fault. */
   readonly isRepeated: boolean;
+  /** Number of responses that the instance had had from the table by then. */
+  readonly responses: number;
+  /** True if the read before it had failed too, however long ago, with no response in between. */
+  readonly continuesOutage: boolean;
+  /** True if the read only looked whether an outage was over, and so may have given up early. */
+  readonly wasRecheck: boolean;
 }
 
 /** What this process has last found out about a document, through any of its `config()` objects. */

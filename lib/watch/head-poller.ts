@@ -3,6 +3,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { ageOf } from '../table/age.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type { Failure, ItemAddress, Sight } from '../table/engine.ts';
+import type { ReadKind } from '../table/slow-history.ts';
 import type { Instant } from '../table/table-clock.ts';
 import { onAbort } from '../util/abort.ts';
 import type { Timer } from '../util/clock.ts';
@@ -177,21 +178,22 @@ export class HeadPoller<Head> {
    * Reads the row, consistently. Callers at the same time share one request, which has no deadline
    * of an invocation. So use it only within a call.
    */
-  async fresh(): Promise<PollResult<Head>> {
+  async fresh(kind: ReadKind = 'read'): Promise<PollResult<Head>> {
     const { thaws } = this.#runtime.platform;
     const askedMs = this.#nowMs();
+    const read = () => this.#poll(true, this.#readAlone(kind));
     while (true) {
-      const flight = this.#flight ?? this.#runtime.detached(() => this.#poll(true));
+      const flight = this.#flight ?? this.#runtime.detached(read);
       const result = await flight.landed;
       if (flight.consistent && flight.sentMs >= askedMs && flight.thaws >= thaws) return result;
     }
   }
 
   /** Returns the known row if it {@link isRecent}. Otherwise reads it like {@link fresh}. */
-  async recent(maxAgeMs: number): Promise<PollResult<Head>> {
+  async recent(maxAgeMs: number, kind: ReadKind = 'read'): Promise<PollResult<Head>> {
     const state = this.#state;
     const isYoung = state !== undefined && this.isRecent(maxAgeMs);
-    return isYoung ? { kind: 'head', state } : this.fresh();
+    return isYoung ? { kind: 'head', state } : this.fresh(kind);
   }
 
   /** Takes over the row that a write has returned, and passes it on to the followers. */
@@ -401,7 +403,7 @@ export class HeadPoller<Head> {
     return this.#wantsConsistent || this.#laggingPolls >= LAGGING_POLLS_MAX;
   }
 
-  #poll(consistent: boolean, reading = this.#readAlone(consistent)): Flight<Head> {
+  #poll(consistent: boolean, reading: Promise<DatedSight>): Flight<Head> {
     this.#timer?.cancel();
     this.#dueMs = Number.POSITIVE_INFINITY;
     if (consistent) this.#wantsConsistent = false;
@@ -413,8 +415,8 @@ export class HeadPoller<Head> {
     return flight;
   }
 
-  async #readAlone(consistent: boolean): Promise<Sight> {
-    const sights = await this.#runtime.client.readTogether([this.spec.address], consistent);
+  async #readAlone(kind: ReadKind): Promise<Sight> {
+    const sights = await this.#runtime.client.readTogether([this.spec.address], true, kind);
     return sights[0] as Sight;
   }
 

@@ -1,5 +1,6 @@
 /** Every exception to the rules of the sweep, with the sentence that tells users of it. */
 import type { FaultName } from '../faults.ts';
+import type { PastName } from './pasts.ts';
 import type { Change } from './rules.ts';
 import type { Violation } from './sweep.ts';
 
@@ -7,6 +8,8 @@ export interface Exception {
   readonly calls: RegExp;
   /** @default all */
   readonly faults?: readonly FaultName[];
+  /** @default 'none' */
+  readonly past?: PastName;
   readonly what: Change['what'];
   /** What the change must look like. */
   readonly detail: RegExp;
@@ -18,7 +21,8 @@ export const PAGE = 'docs/calls.md';
 
 const SILENCE = ['request lost', 'response lost'] as const;
 
-/** All concern the rule for faults. The rule for pasts has none. */
+const ONE_MORE = Array.from({ length: 30 }, (_, count) => `${count + 1} instead of ${count}`);
+
 export const EXCEPTIONS: readonly Exception[] = [
   {
     calls: /^(Config\.(get|valueFor)$|(get|valueFor): a changed document)/,
@@ -26,14 +30,15 @@ export const EXCEPTIONS: readonly Exception[] = [
     what: 'result',
     detail: /^returned \{[^}]*stale:true/,
     sentence:
-      'A process that has a document waits for a silent table only once, and then returns its value with `stale: true`.',
+      "If the table doesn't answer, a configuration's `get()` waits for one request timeout, and returns its cached value with `stale: true`.",
   },
   {
     calls: /^tryTake: an empty bucket that another has reset$/,
     faults: SILENCE,
     what: 'result',
     detail: /^returned false/,
-    sentence: 'A process that knows a key as used up misses a reset if the read for it times out.',
+    sentence:
+      'After another process resets a rate limit, one read that times out can keep this process denying calls',
   },
   {
     calls: /^Sequence\.(next|take)$/,
@@ -61,13 +66,26 @@ export const EXCEPTIONS: readonly Exception[] = [
     detail: /^HOLDFAST_CONFIG_FALLBACK$/,
     sentence: 'A `timeoutMs` that is too short for a retry ends the call.',
   },
+  {
+    calls: /./,
+    past: 'slow',
+    faults: SILENCE,
+    what: 'requests',
+    detail: new RegExp(`^(${ONE_MORE.join('|')})$`),
+    sentence: 'If the first request after a slow period is lost, it can cost one more read.',
+  },
 ];
 
 export function excuses(exception: Exception, violation: Violation): boolean {
   const { setting, past, fault, what, detail } = violation;
   const fitsFault = fault !== undefined && (exception.faults?.includes(fault.name) ?? true);
   const fitsChange = what === exception.what && exception.detail.test(detail);
-  return past === 'none' && fitsFault && fitsChange && exception.calls.test(setting.call);
+  return (
+    past === (exception.past ?? 'none') &&
+    fitsFault &&
+    fitsChange &&
+    exception.calls.test(setting.call)
+  );
 }
 
 /** Returns the violations that no exception excuses. */

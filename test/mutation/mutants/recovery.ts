@@ -31,6 +31,20 @@ export const RECOVERY_MUTANTS = [
     replace: 'MIXED_MS = 0',
   },
   {
+    name: 'hedge-prolongs-an-outage',
+    realBug: 'long after the table was slow, a call takes five seconds longer to fail in an outage',
+    file: 'lib/table/hedge.ts',
+    find: '{ ...timeout, repeated }',
+    replace: 'timeout',
+  },
+  {
+    name: 'hedge-reports-its-own-abort',
+    realBug: "a lost write fails with 'the caller gave up' instead of being retried",
+    file: 'lib/table/client.ts',
+    find: "kind !== 'write' || late.signal.aborted",
+    replace: "kind !== 'write'",
+  },
+  {
     name: 'slow-round-trip-kept',
     realBug: 'an hour after the table was slow, a hold gets a longer lease than it asks for',
     file: 'lib/table/round-trip.ts',

@@ -48,14 +48,15 @@ guarantee(
   async (lib) => {
     const table = new lib.VirtualTable({ latency: { fromMs: 750, toMs: 750 } });
     const api = table.function('api', ({ holdfast }) =>
-      holdfast.handler(() => holdfast.election('it').leader()),
+      holdfast.handler(() => lib.config(holdfast, 'it', { fallback: 0 }).get()),
     );
-    const outcomes: PromiseSettledResult<unknown>[] = [];
+    captureWarnings();
+    const readings: { readonly stale: boolean }[] = [];
     for (let minute = 0; minute < 4; minute += 1) {
-      outcomes.push(...(await table.clock.run(Promise.allSettled([api.invoke({})]))));
+      readings.push(await table.clock.run(api.invoke({})));
       await table.clock.advance(60_000);
     }
-    return outcomes.slice(1).every(({ status }) => status === 'fulfilled');
+    return readings.slice(1).every(({ stale }) => !stale);
   },
 );
 

@@ -1,0 +1,73 @@
+import type { Clock } from '../util/clock.ts';
+import { ageOf } from './age.ts';
+import { type Bounds, EVIDENCE_MS } from './request-timeout.ts';
+import type { Instant } from './table-clock.ts';
+
+/**
+ * What the caller of a read does after a timeout:
+ *
+ * - After a `read`, it retries. So a hedge costs no time, even if the table is silent.
+ * - After a `refresh`, it goes on with a cached value, but it has the time to wait for a slow table.
+ * - After a `poll`, it goes on, and must not be delayed.
+ */
+export type ReadKind = 'read' | 'refresh' | 'poll';
+
+export type RequestKind = ReadKind | 'write';
+
+/**
+ * Remembers whether the table's latest response was slow, however long ago that was. Such an old
+ * observation must not raise the timeout. It only decides which requests get a `Hedge`.
+ */
+export class SlowHistory {
+  readonly #clock: Clock;
+  readonly #bounds: Bounds;
+  #responses = 0;
+  /** Duration of the latest request that had a response. 0 if the table has since been silent. */
+  #latestMs = 0;
+  /** The last request that was answered after the shortest timeout. A quick response clears it. */
+  #late: { readonly sent: Instant; readonly hasOutlastedPause: boolean } | undefined;
+
+  constructor(clock: Clock, bounds: Bounds) {
+    this.#clock = clock;
+    this.#bounds = bounds;
+  }
+
+  /** Number of responses from the table, including late and throttled requests. */
+  get responses(): number {
+    return this.#responses;
+  }
+
+  /** Time from the start of a request for which its response is worth waiting for. */
+  patienceMs(kind: RequestKind): number {
+    const { leastMs, mostMs } = this.#bounds;
+    if (kind === 'poll') return 0;
+    // The hedge of a write costs a read, so a response that was in time is no reason for a hedge.
+    if (kind === 'write' && this.#latestMs <= leastMs) return 0;
+    // A refresh waits longer only if the table was late both before and after a pause of the program.
+    if (kind === 'refresh' && this.#late?.hasOutlastedPause !== true) return 0;
+    return Math.min(mostMs, 2 * this.#latestMs);
+  }
+
+  /** @param timeoutMs the request's timeout, or `Infinity` if the request stayed open after it */
+  responded(sent: Instant, timeoutMs: number): void {
+    const { leastMs } = this.#bounds;
+    const tookMs = ageOf(this.#clock, sent);
+    this.#responses += 1;
+    // The request has not timed out, so the process was frozen, and the duration says nothing.
+    if (tookMs > timeoutMs) return;
+    this.#latestMs = tookMs;
+    if (2 * tookMs <= leastMs) this.#late = undefined;
+    if (tookMs <= leastMs) return;
+    const before = this.#late ?? { sent, hasOutlastedPause: false };
+    // The raised timeout must still apply when the shortest one ends, or the request times out.
+    const pauseMs = ageOf(this.#clock, before.sent) - tookMs + leastMs;
+    this.#late = { sent, hasOutlastedPause: before.hasOutlastedPause || pauseMs >= EVIDENCE_MS };
+  }
+
+  /** A hedge has had no response. Later requests get no hedge until the table responds again. */
+  fellSilent(waitedMs: number): void {
+    this.#latestMs = 0;
+    // Even the longest wait was in vain, so refreshes need new evidence before they wait again.
+    if (waitedMs >= this.#bounds.mostMs) this.#late = undefined;
+  }
+}

@@ -1,0 +1,147 @@
+/** Programs whose timeout does not allow for a slow table: quiet ones, and those that have just started. */
+import { describe, expect, test } from 'vitest';
+import { config } from '../../../lib/config/index.ts';
+import type { Holdfast } from '../../../lib/index.ts';
+import { sequence } from '../../../lib/naming/index.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
+import { Stage } from '../../support/stage.ts';
+import { captureWarnings } from '../../support/warnings.ts';
+
+const PAUSE_MS = 300_000;
+const CALLS = {
+  read: (holdfast: Holdfast) => holdfast.lock('it').explain(),
+  write: (holdfast: Holdfast) => sequence(holdfast, 'it').next(),
+};
+
+/** Returns a process whose latest response was slow, and that has been idle since. */
+async function afterSlowCall(roundTripMs: number, pauseMs = PAUSE_MS, lib?: Library) {
+  const stage = new Stage(lib);
+  const process = stage.process('api');
+  stage.travelMs = roundTripMs / 2;
+  await stage.run(CALLS.read(process.holdfast));
+  await stage.advance(pauseMs);
+  process.sent.length = 0;
+  return { stage, process, holdfast: process.holdfast, network: process.network };
+}
+
+async function timed(stage: Stage, call: Promise<unknown>): Promise<number> {
+  const startMs = stage.clock.monotonicMs();
+  await stage.run(call);
+  return Math.round(stage.clock.monotonicMs() - startMs);
+}
+
+describe.each(['read', 'write'] as const)('a %s after a slow call and a pause', (kind) => {
+  const call: (holdfast: Holdfast) => Promise<unknown> = CALLS[kind];
+
+  test.each([
+    [1_100, 130_000],
+    [2_500, 3_600_000],
+    [4_800, 86_400_000],
+  ])('takes one round trip of %i ms after %i ms', async (roundTripMs, pauseMs) => {
+    const { stage, holdfast, process } = await afterSlowCall(roundTripMs, pauseMs);
+    expect(await timed(stage, call(holdfast))).toBe(roundTripMs);
+    expect(process.sent.filter((name) => name !== 'read')).toHaveLength(kind === 'write' ? 1 : 0);
+  });
+
+  test('is repeated after a second if it is lost on a quick table', async () => {
+    const { stage, holdfast, network } = await afterSlowCall(3_000);
+    stage.travelMs = 100;
+    network.onNext({ kind: 'drop' });
+    expect(await timed(stage, call(holdfast))).toBeLessThanOrEqual(1_250);
+  });
+
+  test.each([300, 1_500, 3_500, 5_200])('ends soon after an outage of %i ms', async (outageMs) => {
+    const { stage, holdfast, network } = await afterSlowCall(3_000);
+    stage.travelMs = 5;
+    network.isolate();
+    stage.clock.startTimer(outageMs, () => network.heal());
+    expect(await timed(stage, call(holdfast))).toBeLessThan(outageMs + 1_500);
+  });
+});
+
+guarantee(
+  'a hedge does not postpone the failure in an outage',
+  { without: 'hedge-prolongs-an-outage' },
+  async (lib) => {
+    const { stage, holdfast, network } = await afterSlowCall(3_000, PAUSE_MS, lib);
+    network.isolate();
+    const failure = expect(CALLS.read(holdfast)).rejects.toThrow('no response');
+    return (await timed(stage, failure)) < 8_000;
+  },
+);
+
+guarantee(
+  'lost writes are retried if their backups overtake them after the timeout',
+  { without: 'hedge-reports-its-own-abort' },
+  async (lib) => {
+    const { stage, holdfast, network } = await afterSlowCall(3_000, PAUSE_MS, lib);
+    stage.travelMs = 400;
+    const outage = network.onEvery({ kind: 'drop' });
+    stage.clock.startTimer(100, () => outage.end());
+    const calls = ['a', 'b', 'c'].map((name) => holdfast.lock(name).acquire());
+    const outcomes = await stage.run(Promise.allSettled(calls));
+    return outcomes.every(({ status }) => status === 'fulfilled');
+  },
+);
+
+test('a hedge sends nothing more once its call has ended', async () => {
+  const { stage, holdfast, process } = await afterSlowCall(4_000);
+  await expect(stage.run(holdfast.lock('it').explain({ timeoutMs: 1_500 }))).rejects.toThrow();
+  await stage.advance(10_000);
+  expect(process.sent).toEqual(['read', 'read']);
+});
+
+test('a read that is just too late answers its call if another was nearly as slow', async () => {
+  const { stage, holdfast } = await afterSlowCall(800, 0);
+  stage.travelMs = 600;
+  expect(await timed(stage, CALLS.read(holdfast))).toBe(1_200);
+});
+
+describe('a quiet reader of a document on a slow table', () => {
+  /** Returns a reader whose last two reads have timed out. */
+  async function staleReader() {
+    captureWarnings();
+    const stage = new Stage();
+    const admin = config(stage.process('admin').holdfast, 'it');
+    const { holdfast, network } = stage.process('api', { mode: 'lambda' });
+    const document = config(holdfast, 'it');
+    await stage.run(admin.publish('old').then(() => document.get()));
+    network.setLatency({ fromMs: 900, toMs: 900 });
+    for (let count = 0; count < 2; count += 1) {
+      await stage.advance(PAUSE_MS);
+      expect(await timed(stage, document.get())).toBe(1_000);
+    }
+    await stage.advance(PAUSE_MS);
+    return { stage, admin, holdfast, network, document };
+  }
+
+  test('dates a late response by its request, and gives it to no later caller', async () => {
+    const { stage, admin, document } = await staleReader();
+    const first = document.get();
+    await stage.advance(950);
+    await stage.run(admin.publish('new'));
+    const second = document.get({ maxAgeMs: 0 });
+    const { value, stale, ageMs = 0 } = await stage.run(first);
+    expect([value, stale, Math.round(ageMs)]).toEqual(['old', false, 1_800]);
+    expect(await stage.run(second)).toMatchObject({ value: 'new', stale: false });
+  });
+
+  test('waits longer only once if the table falls silent', async () => {
+    const { stage, network, document } = await staleReader();
+    network.isolate();
+    expect(await timed(stage, document.get())).toBeLessThan(4_500);
+    expect(await timed(stage, document.get())).toBe(1_000);
+  });
+
+  test('returns its cached value after a second if it has a signal', async () => {
+    const { stage, document } = await staleReader();
+    expect(await timed(stage, document.get({ signal: new AbortController().signal }))).toBe(1_000);
+  });
+
+  test('leaves a short invocation the time for its own work', async () => {
+    const { stage, holdfast, document } = await staleReader();
+    const handler = holdfast.handler(() => document.get());
+    expect(await timed(stage, handler({}, { getRemainingTimeInMillis: () => 6_000 }))).toBe(1_000);
+  });
+});
