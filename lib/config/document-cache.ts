@@ -46,7 +46,10 @@ export interface Choice<Output> {
 
 /** A head, with the versions that it calls for. */
 interface View<Output> extends Due, Choice<Output> {
-  /** Choices by the id of the version that is due. Two during a rollout that units take part in. */
+  /**
+   * What to serve for each due version, by its id. Has two entries while `valueFor` splits users
+   * between the old and the new version.
+   */
   readonly sides: ReadonlyMap<string, Choice<Output>>;
   /** Orders views that were loaded at the same time. */
   readonly number: number;
@@ -71,7 +74,7 @@ const NO_REQUESTS: Sender = { send: () => Promise.reject(new Error('the version 
 export class DocumentCache<Output> implements Copy {
   readonly chain: Chain;
   readonly pollMs: number;
-  /** Makes it load both sides of a rollout, because units such as users can be on either. */
+  /** Makes the cache load both sides of a rollout, because units such as users can be on either. */
   servesUnits = false;
   readonly #unit: string | undefined;
   readonly #schema: StandardSchema<unknown, Output> | undefined;
@@ -82,7 +85,7 @@ export class DocumentCache<Output> implements Copy {
   #views = 0;
   /** False while the program has only published, or has stopped reading. Then it reports nothing. */
   #isRead = false;
-  /** Number of background polls and watches that keep it up to date. */
+  /** Number of background polls and watches that keep the cache up to date. */
   #users = 0;
   #failed: { readonly read: FailedRead; readonly resets: number } | undefined;
   /** Share of the units that get the newest version from this process. */
@@ -106,7 +109,7 @@ export class DocumentCache<Output> implements Copy {
     return this.#view?.applied;
   }
 
-  /** True if it has no version, and nothing has asked the table for one. */
+  /** True if the cache has no version, and nothing has asked the table for one. */
   get isUntouched(): boolean {
     return !this.#isRead && this.#newest === undefined;
   }
@@ -169,7 +172,7 @@ export class DocumentCache<Output> implements Copy {
     const loaded = await runtime.awaitCleanup(loading, { atMostMs: INHERIT_MS, keepsAlive: true });
     if (loaded === undefined || 'missing' in loaded || this.#view !== undefined) return;
     const resets = runtime.resets();
-    // Any read that is under way has a newer head.
+    // Number 0 lets any read that is under way replace this view, because its head is newer.
     this.#newest = { view: { ...loaded, number: 0 }, resets };
     this.#served ??= { id: view.head.id, percent: view.percent };
     if (failed !== undefined) this.#failed = { read: failed, resets };
@@ -211,7 +214,7 @@ export class DocumentCache<Output> implements Copy {
     };
   }
 
-  /** Ends its report until the next read, unless something still keeps it up to date. */
+  /** Ends this reader's report until the next read, unless a poll or a watch is still running. */
   rest(): void {
     if (this.#users > 0) return;
     this.#isRead = false;
@@ -251,7 +254,8 @@ export class DocumentCache<Output> implements Copy {
     try {
       await this.chain.call('read', options, fetch);
     } catch (error) {
-      // A caller's signal says nothing about the table. A timeout has given it a whole request.
+      // Don't note an abort by the caller as a failure of the table. A timeout does count,
+      // because even the shortest timeout gives the table the time of one request.
       if (options?.signal?.aborted || isHoldfastError(error, 'invalid-argument')) throw error;
       await this.inherit();
       this.#fail(error as Error, {
@@ -443,7 +447,7 @@ export class DocumentCache<Output> implements Copy {
   }
 
   #fail(error: Error, { hadTimeout = false, isRepeated = false, wasRecheck = false } = {}): void {
-    // The end of one caller says nothing about the table.
+    // `closed` means that an invocation or the instance has ended, not that the table has failed.
     if (isHoldfastError(error, 'closed')) return;
     const { client, resets } = this.chain.runtime;
     const { responses } = client.history;

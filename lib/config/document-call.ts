@@ -79,7 +79,8 @@ export class DocumentCall {
       giveUpIfLate();
       return reply;
     });
-    // A publication takes several requests, and even the shortest timeout gets all of them.
+    // Allow time for one more request. A publication takes several, and would otherwise never
+    // finish with a short `timeoutMs`.
     this.#call.prolong();
     return reply;
   }

@@ -49,7 +49,7 @@ export class LastReads {
 
   noteView({ head, asOf, percent }: Due): void {
     const before = this.view?.asOf;
-    // An object with a faster schema may have loaded a newer head already.
+    // Never go back: another `config()` object with a faster schema may have loaded a newer head.
     if (asOf && before && asOf.monotonicMs < before.monotonicMs) return;
     this.view = { head, asOf, percent };
     if (asOf === before) return;

@@ -51,7 +51,7 @@ export async function readHead(
     const { frozenMs } = awakeClock;
     const result = await reading;
     if (result.kind === 'head' || signal.aborted) return result;
-    // A request that has died in a freeze says nothing about the table.
+    // Always repeat a request that has failed across a freeze: its connection may simply have died.
     if (awakeClock.frozenMs === frozenMs) {
       const { retryable, reason } = result.failure;
       if (retriesLeft === 0 || !retryable || reason === 'timeout') return result;

@@ -76,7 +76,7 @@ function keyOf({ address }: Pick<HeadSpec<unknown>, 'address'>): string {
   return JSON.stringify(address);
 }
 
-/** Groups fill the slot, so that programs without them don't load the code. */
+/** Holds the shared poll. Groups create it, so that programs without groups don't load its code. */
 export function sharedPollSlot(runtime: Runtime): { poll?: SharedPoll } {
   return runtime.shared('shared poll', () => ({}));
 }
@@ -345,7 +345,8 @@ export class HeadPoller<Head> {
     const headPollers = headPollersOf(this.#runtime);
     const jitter = random.fraction();
     if (this.#pollShared(jitter)) return;
-    // A request may name each row only once, but a forgotten poller can have a successor.
+    // Compare keys, not pollers: if the cache has dropped this poller, another may have the same
+    // row, and DynamoDB refuses a batch that names a row twice.
     const others = headPollers
       .values()
       .filter((each) => each.#key !== this.#key && each.#isDueSoon);
@@ -383,7 +384,7 @@ export class HeadPoller<Head> {
     );
     for (const [at, poller] of all.entries()) {
       if (poller.#flight !== undefined || poller.#needsConsistent) continue;
-      // The next interval counts from the date of the copy, so it is among the longest allowed.
+      // Choose a long interval. It counts from the date of the shared copy, so part of it is over.
       poller.#jitter = 0.7 + 0.3 * jitter;
       poller.#poll(
         false,
@@ -432,7 +433,8 @@ export class HeadPoller<Head> {
     let result: PollResult<Head>;
     if (response.kind === 'failed') result = response;
     else if (response.ageMs !== undefined && state !== undefined && sentMs < state.asOfMs) {
-      // The copy may be older than what is known, which must not pass for a restored table.
+      // Ignore a shared copy that is older than the known row. Its lower revision would look as if
+      // the table had been restored from a backup.
       result = { kind: 'head', state };
     } else
       result = this.#take(
