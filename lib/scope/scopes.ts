@@ -65,6 +65,8 @@ export class Scopes implements PlatformState {
   readonly instance = new Scope();
   /** Monotonic start times of the public calls that have not ended, the oldest first. */
   readonly openCalls = new Map<object, number>();
+  /** Number of open calls during which no request may be hedged. */
+  unhedgedCalls = 0;
   thaws = 0;
   restores = 0;
   hasSnapshots = false;

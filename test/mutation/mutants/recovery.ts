@@ -45,6 +45,13 @@ export const RECOVERY_MUTANTS = [
     replace: "kind !== 'write'",
   },
   {
+    name: 'hedge-starts-work-too-late',
+    realBug: 'on a slow table, each delivery runs the work of once, and has no time to record it',
+    file: 'lib/jobs/once-call.ts',
+    find: 'isUnhedged: !runtime.renews',
+    replace: 'isUnhedged: false',
+  },
+  {
     name: 'slow-round-trip-kept',
     realBug: 'an hour after the table was slow, a hold gets a longer lease than it asks for',
     file: 'lib/table/round-trip.ts',

@@ -85,6 +85,26 @@ guarantee(
   },
 );
 
+guarantee(
+  'a hedge does not start the work of once in a function that has no time to record it',
+  { without: 'hedge-starts-work-too-late' },
+  async (lib) => {
+    captureWarnings();
+    const table = new lib.VirtualTable({ latency: { fromMs: 800, toMs: 800 } });
+    let runs = 0;
+    const api = table.function(
+      'api',
+      ({ holdfast }) => holdfast.handler((id: string) => lib.once(holdfast, id, () => (runs += 1))),
+      { timeoutMs: 5_800 },
+    );
+    for (const id of ['a', 'b', 'c']) {
+      await expect(table.clock.run(api.invoke(id))).rejects.toThrow();
+      await table.clock.advance(PAUSE_MS);
+    }
+    return runs === 0;
+  },
+);
+
 test('a hedge sends nothing more once its call has ended', async () => {
   const { stage, holdfast, process } = await afterSlowCall(4_000);
   await expect(stage.run(holdfast.lock('it').explain({ timeoutMs: 1_500 }))).rejects.toThrow();
