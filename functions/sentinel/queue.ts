@@ -7,6 +7,12 @@ export interface WatchedGroup {
   readonly group: string;
 }
 
+/** A request to search a group for dead members. */
+export interface Check extends WatchedGroup {
+  /** Number of the group's last sweep, if the check before found dead members after that sweep. */
+  readonly unfinishedSweep?: number | undefined;
+}
+
 /**
  * A message of the sentinel's queue.
  *
@@ -15,7 +21,7 @@ export interface WatchedGroup {
  */
 export type SentinelMessage =
   | (WatchedGroup & { readonly kind: 'start' })
-  | (WatchedGroup & { readonly kind: 'link'; readonly chain: number });
+  | (Check & { readonly kind: 'link'; readonly chain: number });
 
 /** Converts a message to text. Escapes two characters that SQS refuses but names can contain. */
 export function textOfMessage(message: SentinelMessage): string {
@@ -25,7 +31,8 @@ export function textOfMessage(message: SentinelMessage): string {
 
 /** @throws Error if the text is no valid message, which then ends up in the dead-letter queue */
 export function parseMessage(text: string): SentinelMessage {
-  const { v, kind, namespace, group, chain } = JSON.parse(text) as Record<string, unknown>;
+  const fields = JSON.parse(text) as Record<string, unknown>;
+  const { v, kind, namespace, group, chain, unfinishedSweep } = fields;
   const isPlace =
     typeof namespace === 'string' &&
     NAMESPACE_PATTERN.test(namespace) &&
@@ -34,7 +41,8 @@ export function parseMessage(text: string): SentinelMessage {
   if (v === 1 && isPlace) {
     if (kind === 'start') return { kind, namespace, group };
     if (kind === 'link' && Number.isSafeInteger(chain)) {
-      return { kind, namespace, group, chain: Number(chain) };
+      const followUp = typeof unfinishedSweep === 'number' && { unfinishedSweep };
+      return { kind, namespace, group, chain: Number(chain), ...followUp };
     }
   }
   throw new Error(`expected a message of the sentinel, version 1, got ${text.slice(0, 200)}`);

@@ -1,11 +1,12 @@
-import { rosterOf } from '../../lib/group/roster.ts';
-import { isPresent } from '../../lib/group/rows.ts';
 import type { Runtime } from '../../lib/runtime/runtime.ts';
 import type { TableClient } from '../../lib/table/client.ts';
 import { encodeItem } from '../../lib/table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../../lib/table/engine.ts';
-import { errorOf } from '../../lib/table/failure.ts';
-import type { SentinelMessage, WatchedGroup } from './queue.ts';
+import { OUTAGE_MAX_MS } from '../../lib/table/retry-loop.ts';
+import type { RetryingClient } from '../../lib/table/retrying-client.ts';
+import { sleep } from '../../lib/util/clock.ts';
+import { type CheckResult, checkGroup } from './check.ts';
+import type { Check, SentinelMessage, WatchedGroup } from './queue.ts';
 import {
   addressOf,
   advance,
@@ -21,12 +22,17 @@ import {
   turnOf,
 } from './rows.ts';
 
+/** After an outage, a member needs a request timeout, a pause, and a few requests to join again. */
+const REJOIN_MS = 3_000;
+
 interface SentinelParts {
   readonly client: TableClient;
+  /** For the rows of chains. Without retries, one failed request would delay a check by a minute. */
+  readonly chains: RetryingClient;
   readonly table: string;
   readonly intervalMs: number;
   /** Removes dead members, and tells if the group is empty. Throws if the table is unavailable. */
-  readonly sweep: (group: WatchedGroup) => Promise<{ readonly isEmpty: boolean }>;
+  readonly sweep: (check: Check) => Promise<CheckResult>;
   readonly send: (message: SentinelMessage, delayMs: number) => Promise<void>;
 }
 
@@ -38,8 +44,8 @@ export function partsOf(
   return {
     ...options,
     client: runtime.client,
-    // If the group has followers, they sweep more often, so there is nothing to do here.
-    sweep: ({ group }) => sweep(runtime, group, options.intervalMs / 2),
+    chains: runtime.retrying('a chain of the sentinel', { outageMaxMs: OUTAGE_MAX_MS.try }),
+    sweep: (check) => checkGroup(runtime, check, options.intervalMs),
   };
 }
 
@@ -70,8 +76,11 @@ export async function serve(
 ): Promise<Served> {
   const row = addressOf(parts.table, message);
   if (message.kind === 'start') return start(row, message, receives, parts);
-  const reply = await parts.client.read(row, true, chainOf);
-  if ('failure' in reply) throw errorOf(`the chain of group '${message.group}'`, reply.failure);
+  let attempts = 0;
+  const reply = await parts.chains.send(() => {
+    attempts += 1;
+    return parts.client.read(row, true, chainOf);
+  });
   switch (turnOf(reply.row, message.chain, receives)) {
     case 'drop':
       return 'dropped';
@@ -79,7 +88,10 @@ export async function serve(
       await sendLink(message, message.chain + 1, parts);
       return 'resent';
     case 'serve':
-      return sweepAndContinue(row, reply.row as ChainRow, receives, parts);
+      // The failure may have been the end of an outage, in which living members lost their leases.
+      // A sweep at this moment would report some of them as dead.
+      if (attempts > 1) await sleep(parts.client.clock, REJOIN_MS);
+      return sweepAndContinue(row, { ...message, ...(reply.row as ChainRow) }, receives, parts);
   }
 }
 
@@ -94,7 +106,8 @@ async function start(
     const now = parts.client.time.latest();
     const begun = await write(begin(row, chain, now, now + parts.intervalMs), parts);
     chain = begun.chain;
-    if (begun.isApplied) {
+    // After a lost response, the first copy of this write may be what has refused the retry.
+    if (begun.isApplied || (begun.isInDoubt && chain.runs)) {
       await sendLink(group, chain.chain, parts);
       return 'begun';
     }
@@ -108,47 +121,43 @@ async function start(
 
 async function sweepAndContinue(
   row: ItemAddress,
-  seen: ChainRow,
+  seen: ChainRow & Check,
   receives: number,
   parts: SentinelParts,
 ): Promise<Served> {
-  const { isEmpty } = await parts.sweep(seen);
+  const { isEmpty, followUp } = await parts.sweep(seen);
   const now = parts.client.time.latest();
   if (isEmpty) {
     const ended = await write(end(row, seen, now), parts);
     if (ended.isApplied) return 'ended';
     // Refused if a member has joined since, or if another copy of the message was faster.
   }
-  const advanced = await write(advance(row, seen.chain, now + parts.intervalMs), parts);
-  const isOurs = advanced.isApplied || turnOf(advanced.chain, seen.chain, receives) === 'resend';
+  const dueAt = now + (followUp?.delayMs ?? parts.intervalMs);
+  const advanced = await write(advance(row, seen.chain, dueAt), parts);
+  // A retry after a lost response is like another delivery: the first attempt may have advanced the
+  // chain, and nobody else would send the next message.
+  const attempts = advanced.isInDoubt ? receives + 1 : receives;
+  const isOurs = advanced.isApplied || turnOf(advanced.chain, seen.chain, attempts) === 'resend';
   if (!isOurs) return 'dropped';
-  await sendLink(seen, seen.chain + 1, parts);
+  await sendLink(seen, seen.chain + 1, parts, followUp);
   return advanced.isApplied ? 'passed-on' : 'resent';
-}
-
-/** Removes dead members, unless the last sweep was less than `freshMs` ago. */
-async function sweep(runtime: Runtime, group: string, freshMs: number) {
-  const { store, sweeper } = rosterOf(runtime, group);
-  const sight = await store.poller.fresh();
-  if (sight.kind === 'failed') throw errorOf(`group '${group}'`, sight.failure);
-  await sweeper.sweepIfDue(freshMs);
-  return { isEmpty: !(await store.memberRows()).some(isPresent) };
 }
 
 function sendLink(
   { namespace, group }: WatchedGroup,
   chain: number,
   { send, intervalMs }: SentinelParts,
+  followUp?: CheckResult['followUp'],
 ): Promise<void> {
-  return send({ kind: 'link', namespace, group, chain }, intervalMs);
+  const { delayMs, ...check } = followUp ?? { delayMs: intervalMs };
+  return send({ kind: 'link', namespace, group, chain, ...check }, delayMs);
 }
 
-/** Sends a write. Throws if the outcome is unknown, so that the message is delivered again. */
-async function write(statement: WriteStatement, { client }: SentinelParts) {
-  const reply = await client.write(statement, chainOf);
-  if ('failure' in reply) throw errorOf('a chain of the sentinel', reply.failure);
+/** Writes the row of a chain. Throws in an outage, so that the message is delivered again. */
+async function write(statement: WriteStatement, { chains }: SentinelParts) {
+  const { kind, row, isInDoubt } = await chains.write(statement, chainOf);
   const missing = { namespace: '', group: '', chain: 0, runs: false, starts: 0, dueAt: 0 };
-  return { isApplied: reply.kind === 'applied', chain: reply.row ?? missing };
+  return { isApplied: kind === 'applied', isInDoubt, chain: row ?? missing };
 }
 
 /** Number of chains. */
@@ -175,11 +184,10 @@ export async function restartOverdue(
   let restarted = 0;
   for (let partition = 0; partition < CHAIN_PARTITIONS; partition += 1) {
     const pk = `${CHAIN_PARTITION_PREFIX}${partition}`;
-    const response = await client.list({ table, key: encodeItem({ pk }) }, CHAIN);
-    if ('failure' in response) throw errorOf(pk, response.failure);
+    const items = await runtime.retrying(pk).list({ table, key: encodeItem({ pk }) }, CHAIN);
     // While the table's time is unknown, restart all of them: an extra message does no harm.
     const earliest = client.time.isKnown ? client.time.now().earliest : Number.POSITIVE_INFINITY;
-    const rows = response.items.map(chainOf);
+    const rows = items.map(chainOf);
     running += rows.filter(({ runs }) => runs).length;
     for (const row of rows.filter((each) => isOverdue(each, earliest))) {
       const { namespace, group, chain } = row;

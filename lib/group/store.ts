@@ -129,11 +129,15 @@ export class GroupStore {
   async writeHead(
     statement: WriteStatement,
     signal?: AbortSignal,
-  ): Promise<{ readonly isApplied: boolean; readonly head: GroupHead }> {
+  ): Promise<{
+    readonly isApplied: boolean;
+    readonly isInDoubt: boolean;
+    readonly head: GroupHead;
+  }> {
     const sentMs = this.runtime.client.clock.monotonicMs();
-    const { kind, row: item } = await this.write(statement, signal);
+    const { kind, row: item, isInDoubt } = await this.write(statement, signal);
     this.poller.learn(item, sentMs);
-    return { isApplied: kind === 'applied', head: headOf(item) };
+    return { isApplied: kind === 'applied', isInDoubt, head: headOf(item) };
   }
 
   /** Announces the changes that were written before, so that followers read the members again. */

@@ -32,6 +32,12 @@ export interface SweepingRead {
   readonly listing: () => Promise<Listing | undefined>;
 }
 
+interface SweepOptions {
+  readonly read?: SweepingRead | undefined;
+  /** True to sweep also if the claim was refused after a lost response. @default false */
+  readonly sweepsInDoubt?: boolean;
+}
+
 /**
  * Searches for dead members. One follower does this for the whole group, once in each interval: the
  * last sweeper continues, and others take over when the head shows that it is late.
@@ -120,10 +126,23 @@ export class Sweeper {
    *
    * @throws `store-unavailable`; `closed`
    */
-  async sweepIfDue(intervalMs: number, read?: SweepingRead): Promise<void> {
+  sweepIfDue(intervalMs: number, read?: SweepingRead): Promise<void> {
+    return this.#sweepIfDue(intervalMs, { read });
+  }
+
+  /**
+   * Like {@link sweepIfDue}, for a caller whose next turn may be minutes away. If the response to its
+   * claim is lost, the retry is refused by the first copy, and no process would do the sweep. So it
+   * sweeps anyway, which at worst repeats the requests of another sweeper.
+   */
+  sweepForSentinel(intervalMs: number): Promise<void> {
+    return this.#sweepIfDue(intervalMs, { sweepsInDoubt: true });
+  }
+
+  async #sweepIfDue(intervalMs: number, options: SweepOptions): Promise<void> {
     const head = this.#store.poller.state?.head;
     if (head === undefined || this.#untilDueMs(head, intervalMs) > 0) return;
-    this.#due ??= this.#sweep(head, read).finally(() => {
+    this.#due ??= this.#sweep(head, options).finally(() => {
       this.#due = undefined;
     });
     await this.#due;
@@ -203,7 +222,7 @@ export class Sweeper {
     return sweptAt + intervalMs - this.#earliest;
   }
 
-  async #sweep({ sweeps }: GroupHead, read?: SweepingRead): Promise<void> {
+  async #sweep({ sweeps }: GroupHead, { read, sweepsInDoubt }: SweepOptions = {}): Promise<void> {
     const store = this.#store;
     const { client } = store.runtime;
     const { clock, label } = client;
@@ -212,13 +231,14 @@ export class Sweeper {
     const claimedMs = clock.monotonicMs();
     if (this.#deniedMs !== undefined && claimedMs - this.#deniedMs < READ_ONLY_MS) return;
     const statement = claim(store.head, sweeps, label, client.time.latest());
-    const { isApplied, head } = await store.writeHead(statement).catch((error: unknown) => {
+    const claimed = await store.writeHead(statement).catch((error: unknown) => {
       if (isHoldfastError(error, 'access-denied')) this.#deniedMs = claimedMs;
       throw error;
     });
     this.#deniedMs = undefined;
     const known = read === undefined ? this.#list.known : read.before;
-    if (!isApplied) return;
+    const { isApplied, isInDoubt, head } = claimed;
+    if (!isApplied && !(isInDoubt && sweepsInDoubt)) return;
     this.#own = { head, claimedMs };
     const listing = await read?.listing();
     const rows = listing?.rows ?? (await store.memberRows());
