@@ -90,7 +90,7 @@ export async function fanOut(
   // In parallel: if none of them responds, one after the other would take longer than the
   // invocation.
   const [starts, events, hints] = await Promise.all([
-    sendEach(lastJoins(latest), startOf, sinks.sendStart),
+    sendEach(firstJoins(all, latest), startOf, sinks.sendStart),
     sendEvents(outgoing, sinks.putEvents, options.clock ?? systemClock),
     sendEach(news, hintOf, sinks.sendHint),
   ]);
@@ -137,14 +137,23 @@ function lagOf(records: readonly StreamRecord[], options: FanOutOptions): number
   return seconds.length === 0 ? undefined : Math.max(0, nowMs - Math.min(...seconds) * 1_000);
 }
 
-/** Returns the last join of each group. A single message starts the sentinel for all of them. */
-function lastJoins(changes: readonly Change[]): readonly Change[] {
-  const latest = new Map<string, Change>();
-  for (const change of changes) {
+/**
+ * Returns the first join of each group whose member is still there at the end of the batch. One
+ * message starts the sentinel for all joins. If that message fails, Lambda must deliver all of them
+ * again: the retry can have more records, in which some of these members leave.
+ *
+ * @param latest what {@link coalesce} has kept of `all`
+ */
+function firstJoins(all: readonly Change[], latest: readonly Change[]): readonly Change[] {
+  const kept = new Set(latest.map(({ sequenceNumber }) => sequenceNumber));
+  const joins = new Map<string, Change>();
+  for (const change of all) {
     const start = startOf(change);
-    if (start !== undefined) latest.set(JSON.stringify(start), change);
+    if (start === undefined || !kept.has(change.sequenceNumber)) continue;
+    const group = JSON.stringify(start);
+    if (!joins.has(group)) joins.set(group, change);
   }
-  return [...latest.values()];
+  return [...joins.values()];
 }
 
 /** Returns the group that the sentinel has to watch, if the change is a join. */
