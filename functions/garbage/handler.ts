@@ -1,18 +1,17 @@
-import { DynamoConnection } from '../../lib/table/dynamo/connection.ts';
-import { DynamoEngine } from '../../lib/table/dynamo/engine.ts';
-import { systemClock } from '../../lib/util/clock.ts';
+import { Holdfast } from '../../lib/index.ts';
+import { runtimeOf } from '../../lib/runtime/runtime.ts';
+import { SLOWEST_RESPONSE_MS } from '../../lib/table/request-timeout.ts';
 import { garbageSettings } from '../settings.ts';
 import { measureOf } from './measure.ts';
 import { type SweepReport, sweepGarbage } from './sweep.ts';
-import { scanOf } from './table-scan.ts';
+import { worldOf } from './table-access.ts';
 
 /** Time at the end of an invocation for finishing a page and saving the position. */
 const RESERVE_MS = 10_000;
 
 const { table, unitsPerSecond } = garbageSettings(process.env);
-const connection = new DynamoConnection({});
-const engine = new DynamoEngine({ connection });
-const world = { table, engine, scan: scanOf(table, connection), clock: systemClock };
+// Nobody waits for the sweep, and a short timeout would repeat 50 parallel deletions on a slow table.
+const holdfast = new Holdfast({ table, mode: 'lambda', requestTimeoutMs: SLOWEST_RESPONSE_MS });
 const measure = measureOf(table);
 
 /** Lambda function that deletes expired rows from tables in several regions, which have no TTL. */
@@ -20,6 +19,8 @@ export async function handler(
   event: { readonly source?: string } | null,
   context: { getRemainingTimeInMillis(): number },
 ): Promise<SweepReport> {
+  holdfast.beginInvocation(context);
+  const world = worldOf(runtimeOf(holdfast));
   const budgetMs = context.getRemainingTimeInMillis() - RESERVE_MS;
   // An invocation by hand sweeps at once.
   const isScheduled = event?.source === 'aws.events';

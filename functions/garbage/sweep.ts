@@ -1,6 +1,6 @@
 import type { Attributes } from '../../lib/table/attribute.ts';
 import { decodeItem } from '../../lib/table/codec.ts';
-import type { Engine, WriteResult } from '../../lib/table/engine.ts';
+import type { WriteResult, WriteStatement } from '../../lib/table/engine.ts';
 import { errorOf } from '../../lib/table/failure.ts';
 import { type Clock, sleep } from '../../lib/util/clock.ts';
 import {
@@ -23,10 +23,13 @@ export interface Page {
   readonly units: number;
 }
 
+/** Result of a write's last attempt. `isInDoubt` means that an earlier one may have taken effect. */
+export type RetriedWrite = WriteResult & { readonly isInDoubt?: boolean };
+
 /** The table to sweep. */
 export interface World {
   readonly table: string;
-  readonly engine: Pick<Engine, 'write'>;
+  readonly engine: { write(statement: WriteStatement): Promise<RetriedWrite> };
   /** Reads a page, eventually consistent, and returns its expired rows. */
   readonly scan: (nowMs: number, after: Key | undefined) => Promise<Page>;
   readonly clock: Clock;
@@ -53,7 +56,7 @@ export interface SweepReport {
   readonly outcome: 'passed' | 'paused' | 'busy' | 'overtaken';
   readonly pages: number;
   readonly deleted: number;
-  /** Rows that were written again or deleted by others in the meantime. */
+  /** Rows that were written again in the meantime. */
   readonly spared: number;
   /** Deletions that failed or had no response. The next run reads their page again. */
   readonly failed: number;
@@ -69,6 +72,7 @@ const HOUR_MS = 3_600_000;
 /** Average spent on finding expired rows: 240 MB an hour, for $2.70 a month. */
 const READ_UNITS_PER_HOUR = 30_000;
 
+type ClaimedCursor = Cursor & { readonly passBegan: number };
 type Tally = { pages: number; deleted: number; spared: number; failed: number; units: number };
 
 /**
@@ -81,9 +85,8 @@ export async function sweepGarbage(world: World, limits: Limits): Promise<SweepR
   const { table, engine, clock } = world;
   const tally: Tally = { pages: 0, deleted: 0, spared: 0, failed: 0, units: 0 };
   const beganMs = clock.monotonicMs();
-  const claim = await engine.write(claimRun(table, clock.wallMs(), limits));
-  if (claim.kind === 'refused') return { ...tally, outcome: 'busy', passAgeMs: 0 };
-  const claimed = cursorOf(requireApplied(claim));
+  const claimed = await claim(world, limits);
+  if (claimed === undefined) return { ...tally, outcome: 'busy', passAgeMs: 0 };
   const { run, passBegan, busyUntil } = claimed;
   let { position, passReads = 0 } = claimed;
   const end = (outcome: SweepReport['outcome']): SweepReport => {
@@ -113,13 +116,27 @@ export async function sweepGarbage(world: World, limits: Limits): Promise<SweepR
   }
 }
 
+/** Claims a run, and returns its cursor. `undefined` if another run is active, or no pass is due. */
+async function claim(
+  { table, engine, clock }: World,
+  limits: Limits,
+): Promise<ClaimedCursor | undefined> {
+  const nowMs = clock.wallMs();
+  const result = await engine.write(claimRun(table, nowMs, limits));
+  if (result.kind !== 'refused') return cursorOf(requireApplied(result));
+  // After a lost response, the claim's first copy refuses the retry. The end of the run shows that.
+  const { busyUntil } = decodeItem(result.item ?? {}, Number);
+  const isOurs = result.isInDoubt && busyUntil === nowMs + limits.budgetMs;
+  return isOurs ? cursorOf(result.item) : undefined;
+}
+
 /** Time between the starts of two passes: an hour, and up to a day if reading the table is costly. */
 function passIntervalMs(readUnits: number): number {
   return Math.round(HOUR_MS * Math.min(24, Math.max(1, readUnits / READ_UNITS_PER_HOUR)));
 }
 
 /** @throws Error if the row was changed by hand */
-function cursorOf(item: Attributes | undefined): Cursor & { readonly passBegan: number } {
+function cursorOf(item: Attributes | undefined): ClaimedCursor {
   const { run, passBegan, ...cursor } = decodeItem(item ?? {}, Number);
   if (typeof run === 'number' && typeof passBegan === 'number') {
     return { ...cursor, run, passBegan };
@@ -143,6 +160,8 @@ async function deleteRows(
       else if (result.kind === 'refused') tally.spared += 1;
       else if (result.failure.retryable) tally.failed += 1;
       else requireApplied(result);
+      // The retries have given up, so the table is out. Each further row would wait as long.
+      if ('failure' in result && result.failure.reason !== 'throttled') return;
     }
   };
   await Promise.all(Array.from({ length: DELETIONS_AT_ONCE }, work));

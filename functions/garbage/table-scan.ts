@@ -1,7 +1,8 @@
 import type { Attributes } from '../../lib/table/attribute.ts';
 import { decodeItem, encodeItem } from '../../lib/table/codec.ts';
 import type { DynamoConnection } from '../../lib/table/dynamo/connection.ts';
-import { scanPage } from '../../lib/table/dynamo/scan.ts';
+import { type Scan, scanPage } from '../../lib/table/dynamo/scan.ts';
+import { PageTimeout } from '../../lib/table/page-timeout.ts';
 import { RetryLoop } from '../../lib/table/retry-loop.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { systemRandom } from '../../lib/util/random.ts';
@@ -18,18 +19,19 @@ export function scanOf(
   limit = ROWS_PER_PAGE,
 ): World['scan'] {
   const decode = (item: Attributes): unknown => decodeItem(item, Number);
+  const timeout = new PageTimeout(systemClock);
   return async (nowMs: number, after: Key | undefined) => {
     const retry = new RetryLoop({ clock: systemClock, random: systemRandom }, `table '${table}'`);
-    const { items, next, units } = await retry.send(() =>
-      scanPage(connection, {
-        table,
-        consistent: false,
-        filter: isGarbage(nowMs),
-        projection: 'pk, sk, #ttl',
-        limit,
-        after: after && encodeItem(after),
-      }),
-    );
+    const scan: Scan = {
+      table,
+      consistent: false,
+      filter: isGarbage(nowMs),
+      projection: 'pk, sk, #ttl',
+      limit,
+      after: after && encodeItem(after),
+    };
+    const read = () => timeout.read((signal) => scanPage(connection, scan, signal));
+    const { items, next, units } = await retry.send(read);
     return { rows: items.map(decode) as ExpiredRow[], next: next && (decode(next) as Key), units };
   };
 }

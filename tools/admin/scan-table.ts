@@ -1,5 +1,6 @@
 import type { Runtime } from '../../lib/runtime/runtime.ts';
 import { type Scan, scanPage } from '../../lib/table/dynamo/scan.ts';
+import { PageTimeout } from '../../lib/table/page-timeout.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
 import { type PageSource, type ScannedPage, scanPages } from './scan-pages.ts';
 
@@ -20,8 +21,10 @@ export function scanTable(
   if (connection === undefined) throw new InvalidArgumentError('table', 'a DynamoDB table', table);
   const scan = { table, consistent: true, filter, ...(projection && { projection }) };
   const retrying = runtime.retrying(`table '${table}'`, policy);
+  const timeout = new PageTimeout(clock);
   const source: PageSource = {
-    read: (position) => scanPage(connection, { ...scan, ...position }),
+    read: (position) =>
+      timeout.read((signal) => scanPage(connection, { ...scan, ...position }, signal)),
     retries: () => retrying.loop(),
     clock,
   };

@@ -1,14 +1,13 @@
 import { fanOut, type Sinks } from '../../../functions/fanout/fan-out.ts';
 import { STREAM_FILTERS } from '../../../functions/fanout/filters.ts';
 import { sweepGarbage } from '../../../functions/garbage/sweep.ts';
-import { scanOf } from '../../../functions/garbage/table-scan.ts';
+import { worldOf } from '../../../functions/garbage/table-access.ts';
 import type { SentinelMessage } from '../../../functions/sentinel/queue.ts';
 import { partsOf, restartOverdue, serve } from '../../../functions/sentinel/serve.ts';
 import { DEFAULT_SENTINEL_SECONDS } from '../../../functions/settings.ts';
 import { Holdfast } from '../../api/holdfast.ts';
 import { DEFAULT_NAMESPACE } from '../../runtime/options.ts';
 import { type Runtime, runtimeOf } from '../../runtime/runtime.ts';
-import { DynamoConnection } from '../../table/dynamo/connection.ts';
 import { sleep, systemClock } from '../../util/clock.ts';
 import { host } from '../../util/host.ts';
 import type { LocalTable } from '../local-table.ts';
@@ -121,23 +120,17 @@ export class LocalFunctions {
 
   async #keepUp(): Promise<void> {
     const { signal } = this.#stopping;
-    const { local, table, isNew } = this.#options;
+    const { table, isNew } = this.#options;
     // Tests often fake the timers next. A scan would stand still, and block the table for good.
     if (isNew) await sleep(systemClock, UPKEEP_MS, signal);
     const runtime = this.#runtimeIn(DEFAULT_NAMESPACE);
-    const connection = new DynamoConnection({ client: local.clientConfig });
-    const scan = scanOf(table, connection);
     while (!signal.aborted) {
       await this.#retry({ triesMax: 1, delayMs: 0, signal }, async () => {
-        await sweepGarbage(
-          { table, scan, engine: runtime.client.engine, clock: systemClock },
-          UPKEEP,
-        );
+        await sweepGarbage(worldOf(runtime), UPKEEP);
         await restartOverdue(runtime, table, (message, delayMs) => this.#send(message, delayMs));
       });
       await sleep(systemClock, UPKEEP_MS, signal);
     }
-    connection.close();
   }
 
   /** Calls a function until it succeeds, and logs each error. */

@@ -33,11 +33,12 @@ export interface Scan {
 
 /**
  * Reads one page of a table. The policy for operators allows this, the one for applications does
- * not. Rows that do not match cost read units too.
+ * not. Rows that do not match cost read units too. Only `signal` limits the wait: see `PageTimeout`.
  */
 export async function scanPage(
   connection: DynamoConnection,
   { table, consistent, filter, projection, limit, segment, after }: Scan,
+  signal: AbortSignal,
 ): Promise<QueryResult & { readonly units: number }> {
   const input: ScanInput = {
     TableName: table,
@@ -53,7 +54,7 @@ export async function scanPage(
     ReturnConsumedCapacity: 'TOTAL',
   };
   const request = { operation: 'scan', table, input } as const;
-  const exchange = await connection.exchange<ScanOutput>(request, undefined);
+  const exchange = await connection.exchange<ScanOutput>(request, signal);
   const units = exchange.kind === 'answered' ? exchange.output.ConsumedCapacity?.CapacityUnits : 0;
   return { ...(await pageOf(exchange, table)), units: units ?? 0 };
 }

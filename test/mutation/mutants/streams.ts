@@ -56,7 +56,7 @@ export const STREAM_MUTANTS = [
     name: 'garbage-deleted-unseen',
     realBug: 'an expired row is deleted although its owner has come back since it was read',
     file: 'functions/garbage/rows.ts',
-    find: "condition: '#ttl = :ttl'",
+    find: "condition: '#ttl = :ttl OR attribute_not_exists(pk)'",
     replace: "condition: '#ttl = :ttl OR #ttl <> :ttl'",
   },
   {

@@ -1,0 +1,38 @@
+import { expect, test } from 'vitest';
+import { PageTimeout } from '../../../lib/table/page-timeout.ts';
+import { VirtualClock } from '../../../lib/testing/index.ts';
+import { sleep } from '../../../lib/util/clock.ts';
+
+const LOST = 1e9;
+
+/** Reads pages whose requests take the given times. The last time holds for all later requests. */
+async function scan(pages: number, ...timesMs: number[]) {
+  const clock = new VirtualClock();
+  const timeout = new PageTimeout(clock);
+  let requests = 0;
+  let last: object | undefined;
+  const send = async (signal: AbortSignal) => {
+    await sleep(clock, timesMs[Math.min(requests++, timesMs.length - 1)] as number, signal);
+    return signal.aborted ? { failure: 'aborted' } : { kind: 'page' };
+  };
+  for (let page = 0; page < pages; page += 1) last = await clock.run(timeout.read(send));
+  expect(clock.pendingTimers).toBe(0);
+  return { ...last, requests, tookMs: clock.monotonicMs() };
+}
+
+test('a lost request for a page costs five seconds', async () => {
+  expect(await scan(1, LOST, 10)).toEqual({ kind: 'page', requests: 2, tookMs: 5_010 });
+});
+
+test.each([
+  [4_900, 10],
+  [8_000, 11],
+  [50_000, 12],
+])('ten pages of %i ms arrive without delay, by %i requests', async (pageMs, requests) => {
+  expect(await scan(10, pageMs)).toEqual({ kind: 'page', requests, tookMs: 10 * pageMs });
+});
+
+test('the scan of a silent table fails after a minute', async () => {
+  const failure = { reason: 'timeout', retryable: false };
+  expect(await scan(1, LOST)).toMatchObject({ failure, requests: 3, tookMs: 60_000 });
+});
