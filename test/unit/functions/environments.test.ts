@@ -1,0 +1,137 @@
+/** Subscribers in several environments, each of which gets only some of the events. */
+import { describe, expect, test } from 'vitest';
+import { onChanges } from '../../../functions/index.ts';
+import { type Config, config } from '../../../lib/config/index.ts';
+import { VirtualTable } from '../../../lib/testing/index.ts';
+import { sleep } from '../../../lib/util/clock.ts';
+import { guarantee } from '../../mutation/control.ts';
+
+type Read = (limits: Config<number>) => Promise<{ readonly value: number }>;
+
+const get: Read = (limits) => limits.get();
+const valueFor: Read = (limits) => limits.valueFor('subscriber');
+
+function eventOf(type: string, fields: object) {
+  return {
+    source: 'holdfast',
+    'detail-type': type,
+    detail: { v: 1, namespace: 'default', ...fields },
+  };
+}
+
+const RELEASED = eventOf('lock.released', { name: 'job' });
+const changed = (revision: number) => eventOf('config.changed', { name: 'limits', revision });
+
+/** A document with the value 1, and environments that return what their reaction has read. */
+async function setUp(read: Read, library = { VirtualTable, config }) {
+  let requests = 0;
+  const table = new library.VirtualTable({ onRequest: () => void requests++ });
+  const run = <Result>(work: Promise<Result>) => table.clock.run(work);
+  const writer = library.config<number>(table.process('deploy').holdfast, 'limits');
+  await run(writer.publish(1));
+  const environment = (label: string) => {
+    let value: number | undefined;
+    const lambda = table.function(label, ({ holdfast }) => {
+      const limits = library.config<number>(holdfast, 'limits');
+      const react = async () => ({ value } = await read(limits));
+      return holdfast.handler(onChanges({ 'config.changed': react, 'lock.released': react }));
+    });
+    const handle = (event = RELEASED) => run(lambda.invoke(event)).then(() => value);
+    return { handle, network: lambda.network };
+  };
+  return { table, run, writer, environment, requests: () => requests };
+}
+
+for (const [name, read] of Object.entries({ get, valueFor })) {
+  guarantee(
+    `${name}() in a reaction shows a change whose event went to another environment`,
+    { without: 'reaction-trusts-other-documents' },
+    async (library) => {
+      const { run, writer, environment } = await setUp(read, library);
+      const [first, second] = [environment('first'), environment('second')];
+      await first.handle();
+      await run(writer.publish(2));
+      expect(await second.handle(changed(2))).toBe(2);
+      return (await first.handle()) === 2;
+    },
+  );
+}
+
+test.each<[string, number, Read]>([
+  ['several calls', 1, (limits) => get(limits).then(() => valueFor(limits))],
+  ['a call with maxAgeMs', 0, (limits) => limits.get({ maxAgeMs: 2_000 })],
+])('a reaction with %s makes %i reads', async (_, reads, read) => {
+  const { environment, requests } = await setUp(read);
+  const { handle } = environment('first');
+  await handle();
+  const before = requests();
+  await handle();
+  expect(requests() - before).toBe(reads);
+});
+
+test('one lost read gives no old flag to the next event', async () => {
+  const { run, writer, environment } = await setUp(valueFor);
+  const { handle, network } = environment('first');
+  await handle();
+  network.onNext({ kind: 'drop' });
+  await handle();
+  await run(writer.publish(2));
+  expect(await handle(changed(2))).toBe(2);
+});
+
+test('in an outage, the flags of two events wait for one request each, and the next for none', async () => {
+  const { table, environment } = await setUp((limits) =>
+    valueFor(limits).then(() => valueFor(limits)),
+  );
+  const { handle, network } = environment('first');
+  await handle();
+  network.isolate();
+  for (const seconds of [1, 1, 0, 0]) {
+    const beganMs = table.clock.monotonicMs();
+    expect(await handle()).toBe(1);
+    expect(Math.round((table.clock.monotonicMs() - beganMs) / 1_000)).toBe(seconds);
+  }
+});
+
+test("a service's other requests keep their cache during a reaction", async () => {
+  const { table, run, writer } = await setUp(get);
+  const limits = config<number>(table.process('web').holdfast, 'limits');
+  await run(limits.ready());
+  await run(writer.publish(2));
+  const react = () => sleep(table.clock, 500).then(() => valueFor(limits));
+  const handled = onChanges({ 'lock.released': react })(RELEASED);
+  for (const read of [get, valueFor]) expect((await run(read(limits))).value).toBe(1);
+  await run(handled);
+  expect(limits.current).toBe(2);
+});
+
+describe('ten environments of a subscriber, during a rollout,', () => {
+  async function rollOut(read: Read) {
+    const { table, run, writer, environment } = await setUp(read);
+    const all = Array.from({ length: 10 }, (_, at) => environment(`environment-${at}`));
+    await run(writer.publish(2, { rollout: { steps: [{ percent: 50, forMs: 60_000 }] } }));
+    const valuesAt = async (revision: number) => {
+      const values = new Set<number | undefined>();
+      for (const { handle } of all) values.add(await handle(changed(revision)));
+      return [...values].sort();
+    };
+    return { table, run, writer, valuesAt };
+  }
+
+  test('disagree with get(), and agree with valueFor() and a fixed unit', async () => {
+    expect(await (await rollOut(get)).valuesAt(2)).toEqual([1, 2]);
+    expect(await (await rollOut(valueFor)).valuesAt(2)).toHaveLength(1);
+  });
+
+  test('hear of its end only through finish(), which writes a new revision', async () => {
+    const { table, run, writer, valuesAt } = await rollOut(get);
+    const revisions = () =>
+      table.engine.tables.itemsOf('memory').flatMap(({ revision }) => revision ?? []);
+    await valuesAt(2);
+    await table.clock.advance(3_600_000);
+    expect(revisions()).not.toContainEqual({ N: '3' });
+    await run(writer.rollout.finish());
+    expect(revisions()).toContainEqual({ N: '3' });
+    expect(await valuesAt(3)).toEqual([2]);
+  });
+});
