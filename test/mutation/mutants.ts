@@ -7,6 +7,7 @@ import { DURABLE_MUTANTS } from './mutants/durable.ts';
 import { ELECTION_MUTANTS } from './mutants/election.ts';
 import { EXPORT_MUTANTS } from './mutants/exports.ts';
 import { FENCING_MUTANTS } from './mutants/fencing.ts';
+import { FUNCTION_MUTANTS } from './mutants/functions.ts';
 import { GROUP_MUTANTS } from './mutants/group.ts';
 import { GROUP_COMMIT_MUTANTS } from './mutants/group-commit.ts';
 import { HOLD_MUTANTS } from './mutants/hold.ts';
@@ -52,6 +53,7 @@ export const MUTANTS = [
   ...RATE_LIMIT_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...SENTINEL_MUTANTS,
+  ...FUNCTION_MUTANTS,
   ...WATCHING_MUTANTS,
   ...GROUP_MUTANTS,
   ...CONFIG_MUTANTS,

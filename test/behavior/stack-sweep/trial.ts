@@ -1,0 +1,89 @@
+import { sleep } from '../../../lib/util/clock.ts';
+import type { Fault } from './network.ts';
+import type { Start } from './programs.ts';
+import { type Service, STREAM_POLL_MS, VISIBILITY_MS, VirtualStack } from './stack.ts';
+
+export interface Timing {
+  readonly leaseMs: number;
+  /** The sentinel's. */
+  readonly intervalMs: number;
+  /** Where the end of a lease falls between two checks, from 0 to 1. */
+  readonly phase: number;
+}
+
+/** A poll of the stream, and the requests of the fan-out. */
+const DELIVERY_MS = STREAM_POLL_MS + 250;
+/** What the manual allows for one failed request. */
+const FAULT_MS = 6_000;
+
+/** One run of a scenario, and what the manual promises its subscriber and its operator. */
+export class Trial {
+  readonly stack: VirtualStack;
+  readonly timing: Timing;
+  readonly #fault: Fault | undefined;
+  readonly #problems: string[] = [];
+  /** The time at which each event is due, if no request fails. */
+  readonly #promised = new Map<string, number>();
+
+  constructor(start: Start, timing: Timing, fault: Fault | undefined) {
+    this.stack = new VirtualStack(start, timing.intervalMs, fault);
+    this.timing = timing;
+    this.#fault = fault;
+  }
+
+  get nowMs(): number {
+    return this.stack.clock.monotonicMs();
+  }
+
+  /** Time that the fault may cost. After a crash, a message comes again, and a sweep starts over. */
+  get allowanceMs(): number {
+    if (this.#fault === undefined) return 0;
+    const { name, at } = this.#fault;
+    const request = this.stack.network.requests[at] ?? '';
+    const isCrash = name.startsWith('killed') || (name === 'down' && /SendMessage/.test(request));
+    return FAULT_MS + (isCrash ? VISIBILITY_MS + this.timing.intervalMs : 0);
+  }
+
+  sleep(ms: number): Promise<void> {
+    return sleep(this.stack.clock, ms);
+  }
+
+  demand(isTrue: boolean, problem: string): void {
+    if (!isTrue) this.#problems.push(problem);
+  }
+
+  expectEvent(event: string, withinMs = 0): void {
+    this.#promised.set(event, this.nowMs + withinMs + DELIVERY_MS);
+  }
+
+  expectDeath({ name }: Service): void {
+    const { leaseMs, intervalMs } = this.timing;
+    this.expectEvent(`group.member-left ${name} expired`, leaseMs + 1.5 * intervalMs + 4_000);
+  }
+
+  /** Waits until the promised events have come, or are long overdue. */
+  async awaitEvents(): Promise<void> {
+    const { intervalMs } = this.timing;
+    for (const [event, dueMs] of this.#promised) {
+      const isOverdue = () => this.nowMs > dueMs + this.allowanceMs + VISIBILITY_MS + intervalMs;
+      while (!this.stack.events.has(event) && !isOverdue()) await this.sleep(intervalMs / 4);
+    }
+  }
+
+  /** Call this when the group has no living member. Returns the promises that were broken. */
+  async judge(): Promise<readonly string[]> {
+    const { events, alarms, queue } = this.stack;
+    await this.awaitEvents();
+    await this.sleep(3 * (this.timing.intervalMs + VISIBILITY_MS));
+    for (const [event, dueMs] of this.#promised) {
+      const lateMs = Math.ceil((events.get(event) ?? 0) - dueMs - this.allowanceMs);
+      this.demand(events.has(event), `lost: ${event}`);
+      this.demand(lateMs <= 0, `late: ${event}, by ${lateMs} ms`);
+    }
+    for (const event of events.keys()) {
+      this.demand(!event.endsWith('expired') || this.#promised.has(event), `alive: ${event}`);
+    }
+    this.demand(queue.pending.length === 0, 'endless: the checks of an empty group go on');
+    return [...this.#problems, ...[...alarms, ...queue.dead].map((alarm) => `alarm: ${alarm}`)];
+  }
+}
