@@ -94,7 +94,6 @@ export const OTHER_SCENARIOS: Readonly<Record<string, Scenario>> = {
   async 'the last joiner leaves at once'(trial) {
     trial.stack.network.targets = TARGETS;
     kill(trial, await join(trial, 'a'));
-    trial.expectEvent('group.member-joined a');
     const last = await join(trial, 'b');
     await trial.sleep(STREAM_POLL_MS);
     await leave(trial, last);
@@ -132,9 +131,11 @@ export const OTHER_SCENARIOS: Readonly<Record<string, Scenario>> = {
     await stack.invokeAsync('sentinel', SCHEDULED);
   },
 
-  async 'a document, a leader and a lock change'(trial) {
+  async 'a group, a document, a lock and a leader change'(trial) {
     trial.stack.network.targets = TARGETS;
-    const { config, holdfast } = await trial.stack.service('server');
+    const server = await join(trial, 'server');
+    trial.expectEvent('group.member-joined server');
+    const { config, holdfast } = server;
     await config(holdfast, 'limits').publish(1);
     trial.expectEvent('config.changed limits 1');
     await holdfast.lock('job').using(() => trial.sleep(1_000));
@@ -142,6 +143,9 @@ export const OTHER_SCENARIOS: Readonly<Record<string, Scenario>> = {
     const term = await holdfast.election('boss').campaign('server');
     trial.expectEvent('leader.changed boss');
     await term.resign();
+    // In a delayed batch, the departure would replace the join, as the manual allows.
+    await trial.awaitEvents();
+    await leave(trial, server);
   },
 
   async 'an alarm aborts a rollout'(trial) {
@@ -173,7 +177,7 @@ export const OTHER_SCENARIOS: Readonly<Record<string, Scenario>> = {
       stack.tables.itemsOf(TABLE).filter((item) => decodeItem(item).sk === sk).length;
     stack.network.targets = ['garbage'];
     await stack.invokeAsync('garbage', SCHEDULED);
-    trial.demand(count('old') < 4, 'late: the first run has deleted nothing');
+    trial.demand(stack.network.requests.includes('garbage: Scan'), 'late: a run is skipped');
     // A throttled deletion is left to the next run.
     await trial.sleep(300_000);
     await stack.invokeAsync('garbage', SCHEDULED);

@@ -110,7 +110,9 @@ export class VirtualStack {
       this.#idle.set(name, environment);
       return response;
     } catch (error) {
-      if (environment.clock.state !== 'stopped') this.alarms.push(`${name} fails: ${error}`);
+      // The sentinel's alarms watch its queues, and not its errors.
+      const isWatched = name !== 'sentinel' && environment.clock.state !== 'stopped';
+      if (isWatched) this.alarms.push(`${name} fails: ${error}`);
       environment.clock.stop();
       throw error;
     }
