@@ -80,15 +80,16 @@ export async function fanOut(
   const all = changes.map(({ change }) => change);
   const latest = coalesce(all);
   const history = lateIn(records, options.sinceMs ?? 0);
-  // Merged anew, or a change would be skipped together with the join before it.
+  // Drop the history before merging. A merged change has the position of its join, so a new change
+  // would be dropped together with an old join.
   const news = coalesce(all.filter(({ sequenceNumber }) => !history.has(sequenceNumber)));
   const within = (ageMaxMs: number) => {
     const late = lateIn(records, options.nowMs - ageMaxMs);
     return ({ sequenceNumber }: Change) => !late.has(sequenceNumber);
   };
   const outgoing = eventsOf(news, within(EVENT_AGE_MAX_MS), options);
-  // In parallel: if none of them responds, one after the other would take longer than the
-  // invocation.
+  // Send to the queue, the bus and the broker in parallel. If all three are silent, their timeouts
+  // in a row would take longer than the invocation.
   const [starts, events, hints] = await Promise.all([
     sendEach(firstJoins(all, latest), startOf, sinks.sendStart),
     sendEvents(outgoing, sinks.putEvents, options.clock ?? systemClock),
@@ -97,9 +98,9 @@ export async function fanOut(
   const recentHints = hints.unsent.filter(within(HINT_AGE_MAX_MS));
   const unsent = [...starts.unsent, ...events.unsent, ...recentHints];
   const again = new Set(unsent.map(({ sequenceNumber }) => sequenceNumber));
-  // The first in the order of the stream, not in the order of sending.
+  // Lambda resumes at the record that the response names, so name the earliest unsent change.
   const first = changes.find(({ change }) => again.has(change.sequenceNumber))?.change;
-  // Another delivery would bring the same record, and only block the shard.
+  // Give up on incomplete records. Another delivery would bring the same, and block the shard.
   const incomplete = Array.from({ length: skipped.incomplete }, () => INCOMPLETE);
   const failures = [...incomplete, ...events.failures, ...starts.failures, ...hints.failures];
   return {

@@ -54,7 +54,7 @@ export function claimRun(
 
 /**
  * Saves the position, so that the next run can continue even if this one dies. Refused if another
- * run has started, because this one was taken for dead.
+ * run has taken this run for dead, and has started.
  */
 export function noteProgress(table: string, cursor: Cursor): WriteStatement {
   return {

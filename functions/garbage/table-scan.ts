@@ -9,7 +9,7 @@ import { systemRandom } from '../../lib/util/random.ts';
 import { type ExpiredRow, isGarbage, type Key } from './rows.ts';
 import type { World } from './sweep.ts';
 
-/** Few enough that even a slow run finishes a page. */
+/** Progress is saved after each page, so even a slow run must be able to finish one. */
 const ROWS_PER_PAGE = 500;
 
 /** Returns a function that reads the expired rows of a table, page by page. */

@@ -130,7 +130,7 @@ async function sweepAndContinue(
   if (isEmpty) {
     const ended = await write(end(row, seen, now), parts);
     if (ended.isApplied) return 'ended';
-    // Refused if a member has joined since, or if another copy of the message was faster.
+    // The end is refused if a member has joined since, or if a copy of the message was faster.
   }
   const dueAt = now + (followUp?.delayMs ?? parts.intervalMs);
   const advanced = await write(advance(row, seen.chain, dueAt), parts);
@@ -185,7 +185,7 @@ export async function restartOverdue(
   for (let partition = 0; partition < CHAIN_PARTITIONS; partition += 1) {
     const pk = `${CHAIN_PARTITION_PREFIX}${partition}`;
     const items = await runtime.retrying(pk).list({ table, key: encodeItem({ pk }) }, CHAIN);
-    // While the table's time is unknown, restart all of them: an extra message does no harm.
+    // While the table's time is unknown, restart every chain: an extra message does no harm.
     const earliest = client.time.isKnown ? client.time.now().earliest : Number.POSITIVE_INFINITY;
     const rows = items.map(chainOf);
     running += rows.filter(({ runs }) => runs).length;

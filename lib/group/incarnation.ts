@@ -103,7 +103,7 @@ export class Incarnation implements SessionListener {
     return this.#loss;
   }
 
-  /** Returns what follows this incarnation if a newer process has its id: one that never begins. */
+  /** Returns a successor that is lost from the start, because a newer process has the id. */
   supersede(): Incarnation {
     const next = new Incarnation(this.#parts, this.session, this.member);
     next.isReplaced = true;
@@ -115,7 +115,8 @@ export class Incarnation implements SessionListener {
   async update(details: Details): Promise<void> {
     if (this.lost !== undefined) throw this.lost;
     const { store } = this.#parts;
-    // Counted before sending, so that two contents never share a version, even if one gets lost.
+    // Raise the version before sending. A write that seems lost may still arrive, and must not have
+    // the same version as the next change.
     this.member = { ...this.member, ...details, version: this.member.version + 1 };
     const { version } = this.member;
     const { row: item } = await store.write(change(store.addressOf(this.member), this.member));
@@ -168,9 +169,11 @@ export class Incarnation implements SessionListener {
   #lastWrite(): WriteStatement {
     const { store } = this.#parts;
     const row = store.addressOf(this.member);
-    // Locks depend on the session, or a join is known to be under way that the row must refuse.
+    // Keep the row if locks still use its session, or if a copy of the join may still arrive.
+    // Without the row, that copy would add the member again.
     if (!this.session.close() || this.mayBeginLate) return forget(row, false);
-    // The network may repeat a join that had a response, too. Readers ignore it after its lease.
+    // The network may also repeat a join that had a response. A tombstone refuses such a copy until
+    // the join's lease is over, after which readers ignore the copy anyway.
     const { earliest } = store.runtime.client.time.now();
     return isOverForAll(this.firstLeaseEnd, earliest) ? { kind: 'delete', ...row } : entomb(row);
   }

@@ -89,7 +89,7 @@ export class GroupStore {
   /**
    * Queries all members.
    *
-   * @param revision one that the head is known to have had already
+   * @param revision a revision that the head had before this query
    * @throws the same errors as {@link memberRows}
    */
   async snapshot(revision: number, options?: QueryOptions): Promise<Listing> {
@@ -99,7 +99,8 @@ export class GroupStore {
     const to = Math.ceil(time.known()?.latest ?? Number.MAX_SAFE_INTEGER);
     const present = rows.filter((row) => isPresent(row) && !isLapsedJoin(row, from));
     const dead = rows.filter((row) => hasExpired(row) || isLapsedJoin(row, from));
-    // Filtered last, so that hiding an incarnation does not reveal one that it has replaced.
+    // Pick the newest incarnation of each id first, and hide lapsed joins afterwards. In the other
+    // order, the incarnation that a lapsed join has replaced would appear again.
     const shown = new Set(present.map(({ incarnation }) => incarnation));
     const snapshot = {
       stamp: { id: random.id(), revision, from, to },

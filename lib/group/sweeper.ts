@@ -53,18 +53,21 @@ export class Sweeper {
   #intervalMs = DEFAULT_SWEEP_MS;
   /** Sessions that were alive at this process's last sweep. */
   #living: readonly MemberRow[] = [];
-  /** Number of them that may be ended before the next sweep. */
+  /** Number of those sessions that may be ended before the next sweep. */
   #spare = 0;
   /** The last sweep, if this process did it. */
   #own: { readonly head: GroupHead; readonly claimedMs: number } | undefined;
   /**
-   * True if this process was paused, or the table did not respond to it. The same may have happened
-   * to all members, so the next sweep ends none.
+   * True if this process was paused, or could not reach the table. The same may have happened to
+   * all members, so the next sweep ends no session.
    */
   #skipNextEviction = false;
-  /** True after leaving the checks to others, because an outage fits between two hinted polls. */
+  /**
+   * True after this process has left the checks to the standbys. With hints, its own polls are so
+   * rare that a whole outage can pass unnoticed between two of them.
+   */
   #mayHaveMissedOutage = false;
-  /** The sweep that was found due, while it runs. Callers who find the same make no claim. */
+  /** The running sweep. Further callers wait for it instead of sending a claim of their own. */
   #due: Promise<void> | undefined;
   #stop: AbortController | undefined;
   /** Monotonic time at which the last claim was denied, if it was. */
@@ -100,7 +103,8 @@ export class Sweeper {
   inspect({ rows, snapshot }: Listing, before: Known | undefined): void {
     const { from } = snapshot.stamp;
     const head = this.#store.poller.state?.head;
-    // Unless a sweep follows one that held back, the next outage would be believed at once.
+    // Never skip the sweep after one that has spared members. The head would keep its mark, and the
+    // first sweep after the next outage would remove all members at once.
     if (head === undefined || head.heldBack === head.sweeps) return;
     const needsSweep = (row: MemberRow) =>
       (isOpen(row) && row.expiresAt < from) || isUnannounced(row) || isGarbage(row, from);
@@ -169,7 +173,8 @@ export class Sweeper {
 
   async #tick(): Promise<void> {
     const { runtime } = this.#store;
-    // If this clock is an hour ahead, its claim would keep others from sweeping for an hour.
+    // Give up the turn while the table's time is unknown. A claim would carry the local time, and a
+    // clock that is an hour ahead would keep all others from sweeping for an hour.
     if (!runtime.client.time.isKnown) this.#own = undefined;
     if (this.#own === undefined) {
       await this.#takeOverIfLate();
@@ -184,9 +189,11 @@ export class Sweeper {
     const { poller } = this.#store;
     const { head } = poller.state ?? {};
     const lateMs = head === undefined ? 0 : -this.#untilDueMs(head, this.#intervalMs);
-    // A shared poll shows sweeps a little later, which is no reason for a whole fleet to check.
+    // In a large group, allow half an interval more. Its shared polls show a sweep a little late,
+    // and every follower would read the head to see whether the sweeper has died.
     if (lateMs < (this.#list.isLarge ? this.#intervalMs / 2 : 0)) return;
-    // Rare and shared polls are mostly too old to tell, and then a few followers check for all.
+    // Hinted and shared polls are mostly too old to show whether the sweep is late. Only a few
+    // standbys then read the head, because reads by all followers would undo the saving.
     const mayLeaveIt = (poller.isHinted || poller.isShared) && !this.isOverdue(this.#intervalMs);
     if (mayLeaveIt && !(await this.#standbys.isOnDuty())) {
       this.#mayHaveMissedOutage = poller.isHinted;
@@ -242,7 +249,8 @@ export class Sweeper {
     this.#own = { head, claimedMs };
     const listing = await read?.listing();
     const rows = listing?.rows ?? (await store.memberRows());
-    // A slow claim must not make the leases of an earlier query look as if they had ended.
+    // Judge a borrowed query by the time at which it was sent. After a slow claim, its leases would
+    // seem to have ended, although the members have renewed them since.
     const earliest = listing?.snapshot.stamp.from ?? this.#earliest;
     const doubts = this.#skipNextEviction;
     this.#skipNextEviction = false;
@@ -264,7 +272,7 @@ export class Sweeper {
   async #evictBetweenSweeps(): Promise<void> {
     const earliest = this.#earliest;
     const over = this.#living.filter(({ expiresAt }) => expiresAt < earliest);
-    // Try each only once. If it refuses, it had a heartbeat since the sweep.
+    // Try to end each session only once. A refusal means that it had a heartbeat since the sweep.
     this.#living = this.#living.filter(({ expiresAt }) => expiresAt >= earliest);
     const dead = over.slice(0, this.#spare);
     this.#spare -= dead.length;

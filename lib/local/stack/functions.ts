@@ -32,7 +32,7 @@ interface RetryOptions {
   readonly signal: AbortSignal;
 }
 
-/** Short, because watchers wait for it. */
+/** Short, because every hint and event waits for the next poll of the stream. */
 const STREAM_POLL_MS = 25;
 /** SQS waits a minute before it retries, which is too long for development. */
 const RETRY_MS = 5_000;
@@ -121,7 +121,8 @@ export class LocalFunctions {
   async #keepUp(): Promise<void> {
     const { signal } = this.#stopping;
     const { table, isNew } = this.#options;
-    // Tests often fake the timers next. A scan would stand still, and block the table for good.
+    // Skip the first sweep of a new table. Tests often turn on fake timers right after the start,
+    // under which a running scan would stand still, and block the table for good.
     if (isNew) await sleep(systemClock, UPKEEP_MS, signal);
     const runtime = this.#runtimeIn(DEFAULT_NAMESPACE);
     while (!signal.aborted) {
