@@ -44,7 +44,7 @@ export type InTurn = (send: () => Promise<Reply<Row>>) => Promise<Reply<Row>>;
 export interface Attempt {
   readonly row: HeldRow;
   readonly request: HoldRequest;
-  /** Returns the lease from now on, if that shrinks during the wait, as one until a deadline does. */
+  /** Returns the current lease. A lease that ends at a deadline shrinks during the wait. */
   readonly leaseNow?: (() => number) | undefined;
   /** True to give up instead of waiting in the queue. */
   readonly isTry: boolean;
@@ -65,9 +65,15 @@ export interface Attempt {
 
 /** A consistent read, after a request without a response. */
 const READ_BACK = { kind: 'read-back' } as const;
-/** After a throttled poll. A crowd's quick, consistent retries would keep the key throttled. */
+/**
+ * The step after a throttled poll. If a crowd retried with quick, consistent reads instead, it
+ * would keep the key throttled.
+ */
 const POLL_AGAIN = { kind: 'wait', atMostMs: 2_000 } as const;
-/** Takes of free permits refuse each other only by their tokens, so a few milliseconds apart do. */
+/**
+ * Simultaneous takes of free permits are refused only because their tokens arrive out of order. A
+ * pause of a few milliseconds is enough to separate them.
+ */
 const TAKE_BACKOFF = { firstMs: 6, longestMs: 1_000 } as const;
 
 /**
@@ -106,7 +112,8 @@ export class Acquisition {
   /** The table's current problem, if there is one. */
   get outage(): HoldfastError | undefined {
     const { name, failure } = this.#attempt.row;
-    // The next caller in this process waits for the cleanup, and reports its failure.
+    // Fall back on the row's last failure: a caller may be waiting for this acquisition's cleanup,
+    // which has its own retry loop, and its timeout should name that cause.
     return this.#retry.outage ?? (failure && errorOf(name, failure));
   }
 
@@ -146,7 +153,8 @@ export class Acquisition {
       return { kind: 'done', value: { kind: 'granted', ...granted, ...turn, row: next.row } };
     }
     const mustWait = ['join', 'draw', 'wait'].includes(step.kind);
-    // The first step comes from a remembered row, which may be outdated.
+    // Report a wait only after a response or a failure. The first step comes from a remembered row,
+    // which may be outdated, so a caller with a short timeout could fail beside a free lock.
     if ((mustWait && next.kind === 'seen') || step === READ_BACK) this.#attempt.onWait?.();
     if (isTry && mustWait) {
       await this.#withdraw();
@@ -192,7 +200,10 @@ export class Acquisition {
     return kind !== refused && (kind === 'join' || kind === 'draw');
   }
 
-  /** Others have taken during our pause, so our next token has to keep up. */
+  /**
+   * Raises our next token by the time of a pause. Other takes have raised the revision meanwhile,
+   * and DynamoDB would refuse a token based on the old row.
+   */
   #keepUpWithTokens(): void {
     const { row } = this.#attempt;
     const pausedMs = row.client.clock.monotonicMs() - row.lastSeenMs;
@@ -294,7 +305,8 @@ export class Acquisition {
       );
     if (inTurn === undefined || this.#asked === 0) return send();
     return inTurn(async () => {
-      // An earlier turn may have taken the last unit, or met an outage. Not each must find that out.
+      // The try before ours may have taken the last unit, or met an outage. Use its result, so that
+      // the waiting tries don't each send a request to learn the same.
       if (row.failure !== undefined) return { kind: 'failed', failure: row.failure };
       return this.#decide(row.last).kind === 'take' ? send() : { kind: 'read', row: row.last };
     });

@@ -89,7 +89,10 @@ export class Cleanup {
     await Promise.all(shown.map(({ id }) => new Cleanup(this.#row).release(id, mayBlock)));
   }
 
-  /** A release doesn't stop a take that arrives after it, and would block others for a lease. */
+  /**
+   * Makes DynamoDB refuse our takes that are still on their way. A take that arrived after the
+   * release would block others for a lease.
+   */
   async #cancelTakes(claim: Contender, seen: Row | undefined): Promise<void> {
     const { id, leaseMs, tokenInDoubt = 0 } = claim;
     if (tokenInDoubt <= (seen?.revision ?? 0)) return;

@@ -88,7 +88,7 @@ export class Grant implements SessionListener {
   readonly #timers: { watch?: Timer; renewal?: Timer } = {};
   #state: GrantState;
   #entry: Entry;
-  /** The first row that has shown the entry. It tells that row from one created later. */
+  /** The first row that showed the entry. Used to notice that the row was deleted and recreated. */
   #firstRow: Row | undefined;
   /** Final once a bind was sent: a late copy must not bind the entry to another session. */
   #session: Session | undefined;
@@ -101,7 +101,7 @@ export class Grant implements SessionListener {
   readonly changes = new Queue();
   /** True once a change was begun. That may still arrive, so no later caller must get the grant. */
   isAmended = false;
-  /** Number of times that it, and the holds under which it was acquired, have passed the queue. */
+  /** How often this grant and the holds around its caller have passed the queue. */
   passes = 0;
   /** Id of the waiter to hand over to, regardless of the queue. */
   successor: string | undefined;
@@ -198,7 +198,8 @@ export class Grant implements SessionListener {
     const plan = (own: Holder, row: Row) => {
       const waiters = liveWaiters(row, undefined, this.row.known.time);
       const isFree = row.free + own.units >= units && waiters.length === 0;
-      // Even the right units need a write of ours, because an earlier conversion may be under way.
+      // Write even if the entry already has the wanted units. An earlier conversion may still be on
+      // its way, and only a newer write makes DynamoDB refuse it.
       const isDone = units === own.units && own.token >= asked;
       if (isDone || (units > own.units && !isFree)) return undefined;
       const token = proposeToken(this.row.client.time.forToken(), row);
@@ -372,7 +373,8 @@ export class Grant implements SessionListener {
       // The row must outlive the time of its tokens, or later tokens could be smaller.
       const now = Math.max(row.client.time.latest(), timeOfToken(this.entry.token));
       const statement = session && bind(row.address, { id: this.id, token }, session.id, now);
-      // Just before a deadline, each request would time out at once, and be repeated at once.
+      // Detach the request from the invocation. Just before the invocation's deadline, each request
+      // would otherwise time out at once, and this loop would spin.
       const reply = await row.runtime.detached(() =>
         statement ? row.write(statement) : row.read(true),
       );
@@ -382,7 +384,7 @@ export class Grant implements SessionListener {
         if (isMissing) await this.changes.run(async () => undefined);
         const own = this.verify(reply.row);
         if (reply.kind === 'refused' && own !== undefined) {
-          // A conversion has given it another token.
+          // A conversion has changed the entry's token, so bind again with the new token.
           token = own.token;
           continue;
         }
@@ -394,7 +396,7 @@ export class Grant implements SessionListener {
     }
   }
 
-  /** Returns the loss that a row without our entry proves. Our own release would prove none. */
+  /** Returns why our entry is missing from a row, unless our own release could be the reason. */
   #lossShownBy(row: Row | undefined): Loss | undefined {
     const { entry } = this.#granted;
     const first = this.#firstRow;
@@ -473,7 +475,7 @@ export class Grant implements SessionListener {
     if ('failure' in removal) return { outcome: 'unknown', failure: removal.failure };
     if (removal.kind === 'applied') return { outcome: 'released' };
     const loss = this.#lossShownBy(removal.row) ?? this.loss;
-    // It was held when we first asked, so a copy of the request has released it.
+    // The entry is gone, and nothing shows a loss. So an earlier write of ours has removed it.
     if (loss === undefined) return { outcome: 'released' };
     // An attempt without a response may have released it before anything else happened.
     if (removal.isInDoubt && loss !== LOSSES.revoked)

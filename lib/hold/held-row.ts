@@ -150,7 +150,7 @@ export class HeldRow {
   /** Sends one amendment of `row`. `dead` has the ids of the holders that it evicts. */
   async replace(row: Row, amendment: Amendment, dead: readonly string[]): Promise<Reply<Row>> {
     const reply = await this.write(amend(this.address, row, amendment, this.client.time.latest()));
-    // They are dead whether or not a write without a response was applied.
+    // Record the evictions even without a response: the holders are dead in either case.
     if (reply.kind === 'applied' || reply.kind === 'unknown') {
       const evicted = row.holders.filter(({ id }) => dead.includes(id));
       void this.recordEvictions(evicted, 'taken-over', reply.kind === 'applied');
@@ -243,7 +243,8 @@ export class HeldRow {
     const until = time.latest() + guess.leaseMs;
     if (!time.isKnown || guess.until < until + GUESS_TOLERANCE_MS) return holder;
     const limited = { ...holder, until };
-    // Best effort, for callers that don't stay for a lease. If it fails, the next process tries.
+    // Store the corrected end. Otherwise each short-lived process would count a new lease from its
+    // own first sight of the entry. If the write fails, the next process tries again.
     if (mayWrite) void this.client.write(correct(this.address, limited, time.latest()), rowOf);
     return limited;
   }

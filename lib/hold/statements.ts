@@ -446,7 +446,10 @@ export function plainEntry(entry: Entry): PlainItem {
   return defined({ units, until, token, session, value, isFinal, isEnding, guess });
 }
 
-/** A row that was deleted before the time of its token would restart with smaller tokens. */
+/**
+ * Returns a TTL that is also after the time of `token`. A row that was deleted earlier would
+ * restart with smaller tokens.
+ */
 function garbageAfter(token: number, now: number): number {
   return garbageAt(Math.max(now, timeOfToken(token)));
 }

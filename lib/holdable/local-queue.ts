@@ -50,19 +50,19 @@ type TryResult<Made extends Hold> =
   | { readonly acquired: true; readonly hold: Made }
   | { readonly acquired: false; readonly row: Row | undefined };
 
-/** Hears of every hold when it begins, and when nothing has to wait for it any more. */
+/** Tracks the open holds, so that the end of a scope can wait for them. */
 export interface HoldRegistry {
   add(hold: Hold): void;
-  /** It was released, converted or lost. */
+  /** Forgets a hold that was released, converted or lost. */
   delete(hold: Hold): void;
-  /** Its work has outlived its scope. */
+  /** Stops waiting for a hold whose work has outlived its scope. */
   leave(hold: Hold): void;
 }
 
 interface Caller<Made extends Hold> {
-  /** The callback that it was called from. */
+  /** The function under a hold that has made this call, if any. */
   readonly callback: Callback<Hold> | undefined;
-  /** The holds of this row that the functions around it have. They may be waiting for the caller. */
+  /** Holds of this row that the enclosing functions have. Those may be awaiting this caller. */
   readonly own: readonly Hold[];
   isOvertaking?: boolean;
   readonly timeOut: () => void;
@@ -88,7 +88,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   readonly #turns: Turns;
   /** The acquisition in progress, for the first caller in the queue. */
   #acquisition: Acquisition | undefined;
-  /** Settles when the last acquisition is over, and has removed what it doesn't need. */
+  /** Settles when the last acquisition has ended, and has removed its unused entries. */
   #work: Promise<unknown> = Promise.resolve();
   /** Stops the acquisition while it runs. */
   #stop: AbortController | undefined;
@@ -172,7 +172,8 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     const { row, closing, request } = this.#options;
     closing.throwIfAborted();
     this.#refuseToWaitForOurselves();
-    // Throws without a lease. Once in the queue, the caller would get a hold that no one uses.
+    // `request()` throws if it can't determine a lease. That must happen before the caller is
+    // queued, or a call that has already failed would get a hold that nobody releases.
     request();
     const startMs = row.client.clock.monotonicMs();
     const around = Callback.around<Hold>();
@@ -192,7 +193,8 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
           reject(error);
         },
       };
-      // A first attempt may finish late, so that even the shortest timeout gets what is free.
+      // A timeout doesn't cut the first attempt short, so even the shortest timeout gets a free
+      // lock. An overdue caller fails as soon as the attempt shows that it would have to wait.
       const onTimeout = () => {
         if (this.#callers.has(caller)) this.#overdue.add(caller);
         if (this.#isWaiting) caller.timeOut();
@@ -203,8 +205,8 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       call.onStop((reason) => {
         if (!this.#callers.has(caller)) return;
         this.#dequeue(caller, 'given-up');
-        // The call may wait a moment for this, so that the last caller leaves no entry behind.
-        // The others may be leaving for the same reason, in this tick.
+        // The last caller to leave waits for the acquisition's cleanup, so that no entry stays in
+        // the row. Who is last shows only a microtask later: one signal can stop several callers.
         const awaitLast = () => (this.#callers.size > 0 ? undefined : this.#work);
         void Promise.resolve()
           .then(awaitLast)
@@ -254,7 +256,8 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       if (this.#callers.has(caller)) caller.granted(this.#hold(grant, 0, caller.callback));
       else await this.#release(grant);
     });
-    // The acquisition of the whole queue goes on, and reports the faults of the table.
+    // A failure of this try needs no handling: the caller is still queued, and the queue's own
+    // acquisition reports the faults of the table.
     track(overtaking.finally(() => (caller.isOvertaking = false)));
   }
 
@@ -263,7 +266,8 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     const fitsBeside = (own: readonly Hold[]) => {
       if (own.length === 0) return true;
       const { last } = row;
-      // The transaction that takes several locks returns no rows.
+      // The row is unknown after a transaction has taken several locks, because a transaction
+      // returns no rows. The declared number of units then stands in for the row's.
       const limit = last === undefined ? request().limit : last.free + unitsOf(last.holders);
       return unitsOf(own) + request().units <= limit;
     };
@@ -278,8 +282,8 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   #pursue(): void {
     const { row, request, sessionNow, canGrow, track } = this.#options;
     if (this.#acquisition !== undefined || this.#callers.size === 0) return;
-    // A caller here that holds everything will pass it on. Without timers, its end could go
-    // unnoticed.
+    // If a caller in this process holds all units, wait for its release instead of asking the
+    // table. Don't where nothing runs in the background: its lease could expire unnoticed.
     const isHeldHere = this.#grants.size > 0 && isWhole(request()) && !canGrow;
     if (isHeldHere && sessionNow !== undefined) {
       this.#wait();
@@ -426,7 +430,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     this.#publish(() => ({ event: 'held' }));
     grant.onLoss = () => {
       this.#publish(() => ({ event: 'lost', reason: grant.loss?.reason }));
-      // Nobody has to release it, so closing must not wait for that.
+      // A caller needn't release a lost hold, so `close()` must not wait for its release.
       holds.delete(hold);
       hold.lost();
       this.#letGo(grant);

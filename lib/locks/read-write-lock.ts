@@ -18,7 +18,7 @@ const UNITS = HOLDERS_MAX;
  * Guarantees:
  * - While one writes, no other reads or writes, as long as monotonic clocks are off by less than
  *   500 parts per million.
- * - Readers and writers share one queue, so neither starves. Order is as for a lock.
+ * - Readers and writers share one queue, and take turns. Order is as for a lock.
  * - Each writer has a larger token than all earlier writers, and {@link Hold.fence} makes DynamoDB
  *   refuse the writes of a stale one. A stale *reader* is only refused by its {@link Hold.guard}.
  *
