@@ -12,6 +12,7 @@ import {
   InvalidArgumentError,
   isHoldfastError,
 } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { checkWait, WAIT_OPTIONS, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import { GONE, type Move, move, open, type Party, type Row, rowOf } from './rows.ts';
 
@@ -69,7 +70,7 @@ export class BarrierRow {
   /** @throws `invalid-argument` */
   constructor(runtime: Runtime, kind: string, name: string, declared: number) {
     checkName(name);
-    this.#name = `${kind} '${name}'`;
+    this.#name = `${kind} '${escapeName(name)}'`;
     this.#runtime = runtime;
     this.#address = runtime.client.addressOf({ kind, name, part: kind });
     const numbers = { declared, left: declared, generation: 0, revision: 0 };
@@ -95,7 +96,10 @@ export class BarrierRow {
     const { id, timeoutMs, signal } = options;
     checkId(id);
     const inDoubt = () =>
-      this.#error('store-unavailable', `no response in time, so '${id}' may still count`);
+      this.#error(
+        'store-unavailable',
+        `no response in time, so '${escapeName(id)}' may still count`,
+      );
     const wait = this.#startWait({ timeoutMs, signal }, inDoubt);
     const { call } = wait;
     try {
@@ -215,7 +219,7 @@ export class BarrierRow {
         const isOwn = own?.change === change || (hasMet && own?.generation === sent?.generation);
         if (own !== undefined && isOwn) return own;
         if (hasPassed?.(row)) return generation - 1;
-        if (!mayCome(row)) throw this.#error('not-a-party', `'${id}' is not inside`);
+        if (!mayCome(row)) throw this.#error('not-a-party', `'${escapeName(id)}' is not inside`);
         sent = { generation, change };
         const isBack = own?.generation === generation;
         // The place that it resumes is its own, whether or not this request is applied.

@@ -7,6 +7,7 @@ import { paginate } from '../table/pages.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { type HeadPoller, headPoller } from '../watch/head-poller.ts';
 import { DocumentCall } from './document-call.ts';
@@ -95,7 +96,7 @@ export class Chain {
 
   constructor(runtime: Runtime, name: string, address: ItemAddress, poller: HeadPoller<Head>) {
     this.name = name;
-    this.title = `config '${name}'`;
+    this.title = `config '${escapeName(name)}'`;
     this.runtime = runtime;
     // Also if throttled: a reader that has a value uses that, and others try again themselves.
     this.table = runtime.retrying(this.title, { outageMaxMs: OUTAGE_MAX_MS.try });

@@ -1,5 +1,6 @@
 import { checkJson, isPlainObject } from '../table/value.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { describeIssues, type SchemaIssue } from '../util/standard-schema.ts';
 
 /** Thrown with code `config-invalid` when the schema refuses a document. Nothing was written. */
@@ -9,7 +10,7 @@ export class ConfigInvalidError extends HoldfastError {
 
   /** @internal */
   constructor(name: string, issues: readonly SchemaIssue[]) {
-    super('config-invalid', `config '${name}': ${describeIssues(issues).join('; ')}`);
+    super('config-invalid', `config '${escapeName(name)}': ${describeIssues(issues).join('; ')}`);
     this.issues = issues;
   }
 }
@@ -36,7 +37,7 @@ export function textOf(name: string, value: unknown): string {
   if (bytes <= DOCUMENT_BYTES_MAX) return text;
   throw new HoldfastError(
     'config-too-large',
-    `config '${name}': expected at most ${DOCUMENT_BYTES_MAX} bytes of JSON, got ${bytes}; ` +
+    `config '${escapeName(name)}': expected at most ${DOCUMENT_BYTES_MAX} bytes of JSON, got ${bytes}; ` +
       'store large values elsewhere, such as in S3, and publish their location',
   );
 }

@@ -1,5 +1,6 @@
 import type { JoiningStep } from '../table/joining.ts';
 import { HoldfastError, isHoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import type { Chain, Copy } from './chain.ts';
 import type { DocumentCall } from './document-call.ts';
 import { isUnderWay, standing } from './rollout.ts';
@@ -43,7 +44,7 @@ export class ConfigConflictError extends HoldfastError {
 
   /** @internal */
   constructor(name: string, expectedVersion: number, version: number, advice: string) {
-    const found = `config '${name}': expected version ${expectedVersion}, found ${version}`;
+    const found = `config '${escapeName(name)}': expected version ${expectedVersion}, found ${version}`;
     super('config-conflict', `${found}; ${advice}`);
     this.expectedVersion = expectedVersion;
     this.version = version;

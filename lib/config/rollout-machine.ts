@@ -1,3 +1,4 @@
+import { escapeName } from '../util/escape.ts';
 import { elapsedMs, isUnderWay, lengthOf, percentAt } from './rollout.ts';
 import type { Head, Rollout, RolloutOutcome, Version } from './rows.ts';
 
@@ -127,7 +128,7 @@ export function describeRollout(rollout: RolloutState): string {
   if (percent !== undefined) return `${state} at ${percent}%`;
   if (cause === 'elapsed') return 'finished after its last step';
   const reason = describeReason(rollout);
-  return `${state}${by === undefined ? '' : ` by ${by}`}${reason === undefined ? '' : `: ${reason}`}`;
+  return `${state}${by === undefined ? '' : ` by ${escapeName(by)}`}${reason === undefined ? '' : `: ${reason}`}`;
 }
 
 /** Says why a rollout was ended, if that is known. */

@@ -2,6 +2,7 @@ import { errorOf, isOutage } from '../table/failure.ts';
 import { awaitFirstResponse, isPassingFault } from '../table/outlast.ts';
 import { raceAbort } from '../util/abort.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import type { SchemaIssue } from '../util/standard-schema.ts';
 import type { Chain } from './chain.ts';
@@ -250,7 +251,7 @@ export function placeOf({ name, runtime }: Chain, cursor: string): VersionRef {
   }
   throw new InvalidArgumentError(
     'cursor',
-    `a cursor of config '${name}' in '${namespace}'`,
+    `a cursor of config '${escapeName(name)}' in '${namespace}'`,
     cursor,
   );
 }

@@ -9,6 +9,7 @@ import type { ShardedPermits } from '../locks/shards/sharded-permits.ts';
 import { sharedByCopies } from '../util/copies.ts';
 import { createDeferred } from '../util/deferred.ts';
 import { HoldEndedError, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { checkKnown, checkNumber } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
 import { buildHold, type DurableHold, type SharedDurableHold } from './durable-hold.ts';
@@ -94,7 +95,7 @@ export async function usingDurably<Result>(
   const around = AROUND.getStore() ?? [];
   if (held.kind === 'lock' && around.includes(key)) {
     const message = 'the calling code already holds it, and would wait for itself';
-    throw new HoldfastError('already-held', `${name}: ${message}`);
+    throw new HoldfastError('already-held', `${escapeName(name)}: ${message}`);
   }
   // No `await` comes before this call: blocks side by side must get the same places in each replay.
   const end = await AROUND.run([...around, key], () =>
@@ -233,7 +234,8 @@ class Block<Result> {
       context.runInChildContext('body', async (child) => {
         // The SDK runs a finished body again if its result was too large to record.
         if (early === 'ended') return this.#runBody(child, held, new RunningSteps());
-        if (early !== undefined) throw new Error(`${this.row.name} may no longer be held`);
+        if (early !== undefined)
+          throw new Error(`${escapeName(this.row.name)} may no longer be held`);
         // The lease can also end while an invocation runs.
         const beforeStep = () => this.#throwIfExpired(held);
         return this.#runBody(

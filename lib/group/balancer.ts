@@ -1,6 +1,7 @@
 import type { Runtime } from '../runtime/runtime.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { hashOf, mix } from '../util/hash.ts';
 import { checkKnown, checkNumber, warnUnknown } from '../util/option-checks.ts';
 import { thinOut } from '../util/thin-out.ts';
@@ -63,7 +64,7 @@ export interface OutlierOptions {
 export class NoMemberError extends HoldfastError {
   /** @internal */
   constructor(group: string, why: string) {
-    super('no-member', `group '${group}': ${why}`);
+    super('no-member', `group '${escapeName(group)}': ${why}`);
   }
 }
 

@@ -4,6 +4,7 @@ import type { Call } from '../scope/call.ts';
 import { outlast } from '../table/outlast.ts';
 import type { ValueMap } from '../table/value.ts';
 import { addCause, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { checkWait, WAIT_OPTIONS, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import { Balancer, type BalancerOptions } from './balancer.ts';
 import type { GroupIntervals } from './intervals.ts';
@@ -29,7 +30,7 @@ export class TooFewMembersError extends HoldfastError {
 
   /** @internal */
   constructor(group: string, wanted: number, members: number, timeoutMs: number) {
-    const message = `group '${group}': only ${members} of ${wanted} members after ${timeoutMs} ms`;
+    const message = `group '${escapeName(group)}': only ${members} of ${wanted} members after ${timeoutMs} ms`;
     super('acquire-timeout', message);
     this.members = members;
   }

@@ -8,6 +8,7 @@ import { MEMBER } from '../table/schema.ts';
 import { updateOf, updateText } from '../table/statement.ts';
 import type { ValueMap } from '../table/value.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 
 /**
  * A group has one head row, and one row for each incarnation of a member. The latter is also the
@@ -143,7 +144,10 @@ export function memberRowOf(item: Attributes): MemberRow {
     const { address, zone } = details;
     return { member: Object.assign(details, { address, zone, id: row.id, incarnation }), ...row };
   }
-  throw new HoldfastError('row-invalid', `${sk}: Holdfast did not write this row`);
+  throw new HoldfastError(
+    'row-invalid',
+    `${escapeName(String(sk))}: Holdfast did not write this row`,
+  );
 }
 
 export function enter(

@@ -6,6 +6,7 @@ import { errorOf } from '../table/failure.ts';
 import type { Responded } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 import { MEMBER, memberSessionId } from '../table/schema.ts';
+import { escapeName } from '../util/escape.ts';
 import { deepFreeze } from '../util/freeze.ts';
 import { type HeadPoller, headPoller } from '../watch/head-poller.ts';
 import {
@@ -48,7 +49,7 @@ export class GroupStore {
 
   constructor(runtime: Runtime, group: string) {
     this.group = group;
-    this.title = `group '${group}'`;
+    this.title = `group '${escapeName(group)}'`;
     this.runtime = runtime;
     this.table = runtime.retrying(this.title);
     this.head = runtime.client.addressOf({ kind: 'group', name: group, part: HEAD });

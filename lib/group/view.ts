@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { hashOf } from '../util/hash.ts';
 import type { GroupMember } from './rows.ts';
 
@@ -84,7 +85,7 @@ export function* eventsBetween(
     if (cursor === after) return;
     if (cursor === undefined) yield { type: 'snapshot', view, cursor: after };
     else if (cursor.slice(cursor.indexOf('.') + 1) !== group) {
-      throw new InvalidArgumentError('cursor', `one of group ${group}`, cursor);
+      throw new InvalidArgumentError('cursor', `one of group ${escapeName(group)}`, cursor);
     } else yield { type: 'reset', reason: 'cursor-outdated', view, cursor: after };
   } else if (seen.restarts !== now.restarts) {
     yield { type: 'reset', reason: 'table-restored', view, cursor: after };

@@ -1,5 +1,6 @@
 import type { Hold } from '../hold/hold.ts';
 import type { HeldKind } from '../hold/kinds.ts';
+import { escapeName } from '../util/escape.ts';
 
 const DURABLY = "usingDurably() from 'holdfast/durable'";
 const ONE_STEP = 'acquire and release it within one step';
@@ -38,7 +39,9 @@ export function explainSuspension(holds: readonly Hold[], openTransactions: numb
     return ADVICE[kind] ?? `Keep the ${kind} in a service, which starts the execution.`;
   });
   const open =
-    holds.length > 0 ? [`while it held ${holds.map(({ name }) => name).join(', ')}`] : [];
+    holds.length > 0
+      ? [`while it held ${holds.map(({ name }) => escapeName(name)).join(', ')}`]
+      : [];
   if (openTransactions > 0) {
     open.push('in a transaction');
     advice.push(TRANSACTION);

@@ -10,6 +10,7 @@ import { type HoldfastInstance, runtimeOf } from '../runtime/runtime.ts';
 import type { Failure, WriteStatement } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
 import { changeEntry, findMoved, type SentMove, undoMoves } from './export-moves.ts';
 import { freeEntry, moveEntry, restoreEntry } from './export-rows.ts';
@@ -185,7 +186,7 @@ class Adoption implements FailedAdoption {
     const own = this.#findOwn(last);
     if (own === undefined) {
       const message = 'the exported hold was already adopted or released, or has expired';
-      throw new HoldfastError('export-stale', `${row.name}: ${message}`);
+      throw new HoldfastError('export-stale', `${escapeName(row.name)}: ${message}`);
     }
     const { entry, deadline, to, restored } = own;
     const restore = () => restoreEntry(row.address, to.id, restored, this.#now);

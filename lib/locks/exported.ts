@@ -5,6 +5,7 @@ import { type Holder, labelOf } from '../hold/rows.ts';
 import type { HoldSpec } from '../holdable/holds.ts';
 import { checkName } from '../runtime/options.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { findShardNumber, shardResource } from './shards/shard-set.ts';
 import { Slot, slotResource } from './slots.ts';
 
@@ -78,8 +79,8 @@ export function specOf(exported: Exported): HoldSpec {
 }
 
 export function busyError(name: string, borrower: Holder): HoldfastError {
-  const message = `${labelOf(borrower.id)} has adopted the export; retry when its hold is over`;
-  return new HoldfastError('export-busy', `${name}: ${message}`);
+  const message = `${escapeName(labelOf(borrower.id))} has adopted the export; retry when its hold is over`;
+  return new HoldfastError('export-busy', `${escapeName(name)}: ${message}`);
 }
 
 function parse(

@@ -16,6 +16,7 @@ import type { LocalQueue } from '../holdable/local-queue.ts';
 import { checkName } from '../runtime/options.ts';
 import { retryInTurn } from '../runtime/retry-turns.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import {
   checkWait,
   checkWhole,
@@ -170,7 +171,7 @@ export class Semaphore {
     checkWhole('permits', permits, 1, PERMITS_MAX);
     if (this.shards > 1) throw this.#notResizable();
     const { runtime } = this.#holds;
-    const title = `semaphore '${this.name}'`;
+    const title = `semaphore '${escapeName(this.name)}'`;
     const spec = { kind: 'write', name: title, worksWhile: 'closing' } as const;
     const held = await runtime.call(spec, options, ({ signal }) =>
       retryInTurn(runtime, title, signal, () => this.#resize(permits, signal)),

@@ -11,6 +11,7 @@ import type { Resource } from '../table/client.ts';
 import { checkFormat } from '../table/format-0.ts';
 import { OUTAGE_MAX_MS, RetryLoop } from '../table/retry-loop.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import {
   checkKnown,
   checkWait,
@@ -48,8 +49,11 @@ export class SlotsFullError extends HoldfastError {
   /** @internal */
   constructor(name: string, size: number, holders: readonly SlotHolder[]) {
     // A message with thousands of holders would not help anyone.
-    const some = holders.slice(0, 8).map(({ number, label }) => `${number}: ${label}`);
-    super('slots-full', `slots '${name}': none of ${size} is free (${some.join(', ')})`);
+    const some = holders.slice(0, 8).map(({ number, label }) => `${number}: ${escapeName(label)}`);
+    super(
+      'slots-full',
+      `slots '${escapeName(name)}': none of ${size} is free (${some.join(', ')})`,
+    );
     this.holders = holders;
   }
 }
@@ -103,7 +107,7 @@ export class Slots {
     this.name = name;
     this.size = options.size;
     this.#holds = holds;
-    this.#title = `slots '${name}'`;
+    this.#title = `slots '${escapeName(name)}'`;
   }
 
   /**

@@ -1,4 +1,5 @@
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 
 declare module '../util/errors.ts' {
   interface HoldfastErrorTypes {
@@ -16,7 +17,7 @@ export class NameTakenError extends HoldfastError {
 
   /** @internal */
   constructor(scope: string, name: string, problem = 'belongs to another owner') {
-    super('name-taken', `names '${scope}': '${name}' ${problem}`);
+    super('name-taken', `names '${escapeName(scope)}': '${name}' ${problem}`);
     this.scope = scope;
     this.takenName = name;
   }

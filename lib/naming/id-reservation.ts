@@ -1,6 +1,7 @@
 import type { Runtime } from '../runtime/runtime.ts';
 import type { RetryLoop } from '../table/retry-loop.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import type { IdLayout } from './deprecated.ts';
 import type { IdIssuer } from './id-issuer.ts';
 import { textOfLayout } from './id-layout.ts';
@@ -75,7 +76,7 @@ export class IdReservation {
     for (const slot of [...free.slice(start), ...free.slice(0, start)]) {
       if (await this.#take(slot, retry)) return;
     }
-    const labels = slots.slice(0, 8).map(({ label }) => label);
+    const labels = slots.slice(0, 8).map(({ label }) => escapeName(label));
     const message =
       `${this.#spec.title}: ${size} processes make ids already (${labels.join(', ')}, ...); ` +
       'start a new name with larger `slotBits`';

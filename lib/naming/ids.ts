@@ -5,6 +5,7 @@ import { raceAbort } from '../util/abort.ts';
 import type { Timer } from '../util/clock.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import {
   checkKnown,
@@ -115,7 +116,7 @@ export class Ids<Id extends bigint | string | number> {
     checkWhole('slotBits', slotBits, 1, isNumber ? 8 : 16);
     checkWhole('reserveMs', reserveMs, 1_000, 600_000);
     this.name = name;
-    this.#title = `ids '${name}'`;
+    this.#title = `ids '${escapeName(name)}'`;
     this.#runtime = runtime;
     this.#reserveMs = reserveMs;
     // A signed 64-bit column takes 63 bits, and JavaScript's numbers are exact to 53.

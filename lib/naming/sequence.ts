@@ -5,6 +5,7 @@ import type { JoiningStep } from '../table/joining.ts';
 import { raceAbort } from '../util/abort.ts';
 import { withoutDeprecated } from '../util/deprecated.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import {
   checkKnown,
   checkWhole,
@@ -117,7 +118,7 @@ export class Sequence {
     this.#start = options.start ?? 1;
     checkWhole('start', this.#start, 0, START_MAX);
     this.name = name;
-    this.#title = `sequence '${name}'`;
+    this.#title = `sequence '${escapeName(name)}'`;
     this.#runtime = runtime;
     this.#address = runtime.client.addressOf({ kind: 'sequence', name, part: 'sequence' });
   }

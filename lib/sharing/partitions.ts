@@ -14,6 +14,7 @@ import { RetryLoop } from '../table/retry-loop.ts';
 import { aborted, deriveAbort, onAbort, raceAbort } from '../util/abort.ts';
 import { sleep } from '../util/clock.ts';
 import { HoldfastError, InvalidArgumentError, isHoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import { host } from '../util/host.ts';
 import { checkKnown, checkSignal, checkWhole } from '../util/option-checks.ts';
@@ -173,7 +174,7 @@ async function takePart(set: PartitionSet, membership: Hold, signal: AbortSignal
     for (const [number, owner] of owners.entries()) {
       const known = owned.get(number);
       if (owner !== id && known?.stop.signal.aborted === false) {
-        const message = `partition ${number} of '${set.name}' moves to another process`;
+        const message = `partition ${number} of '${escapeName(set.name)}' moves to another process`;
         known.stop.abort(new HoldfastError('partition-moved', message));
       }
       if (owner !== id || known !== undefined) continue;

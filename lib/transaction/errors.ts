@@ -2,6 +2,7 @@ import { textOfAttributes } from '../table/attribute.ts';
 import { decodeItem, type PlainItem } from '../table/codec.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 
 declare module '../util/errors.ts' {
   interface HoldfastErrorTypes {
@@ -25,7 +26,7 @@ export class TransactionConflictError extends HoldfastError {
   /** @internal */
   constructor(attempts: number, obstacle: string) {
     const advice = 'spread the writes over more items, or allow more attempts (maxAttempts)';
-    const message = `gave up after ${attempts} attempts, the last time at ${obstacle}: ${advice}`;
+    const message = `gave up after ${attempts} attempts, the last time at ${escapeName(obstacle)}: ${advice}`;
     super('transaction-conflict', message);
     this.item = obstacle;
     this.attempts = attempts;
@@ -49,7 +50,9 @@ export class OutcomeUnknownError extends HoldfastError {
   /** @internal */
   constructor(key: string | undefined, cause: unknown) {
     const advice =
-      key === undefined ? 'read the item to find out' : `call outcome('${key}') to find out`;
+      key === undefined
+        ? 'read the item to find out'
+        : `call outcome('${escapeName(key)}') to find out`;
     const message = `the transaction may or may not have been applied: ${advice}`;
     super('outcome-unknown', message, { cause });
     this.key = key;
@@ -68,7 +71,7 @@ export class FenceLostError extends HoldfastError {
   /** @internal */
   constructor(row: ItemAddress) {
     const advice = 'acquire it again and repeat the work';
-    super('fence-lost', `the hold on ${nameOf(row)} has ended: ${advice}`);
+    super('fence-lost', `the hold on ${escapeName(nameOf(row))} has ended: ${advice}`);
     this.row = nameOf(row);
   }
 }
@@ -87,7 +90,7 @@ export class CheckFailedError extends HoldfastError {
 
   /** @internal */
   constructor(item: ItemAddress, statement: string) {
-    super('check-failed', `${nameOf(item)}: ${statement}`);
+    super('check-failed', `${escapeName(nameOf(item))}: ${statement}`);
     this.table = item.table;
     this.key = decodeItem(item.key);
     this.item = nameOf(item);
@@ -102,13 +105,16 @@ export class TransactionTooLargeError extends HoldfastError {
   /** @internal */
   constructor(what: string, size: number, sizeMax: number, advice: string) {
     const numbers = `${size.toLocaleString('en')}, at most ${sizeMax.toLocaleString('en')}`;
-    super('transaction-too-large', `${what}: ${numbers}: ${advice}`);
+    super('transaction-too-large', `${escapeName(what)}: ${numbers}: ${advice}`);
   }
 }
 
 /** Makes the error for two steps that no single statement on their row can express. */
 export function conflictOfSteps(row: ItemAddress, why: string): HoldfastError {
-  const error = new HoldfastError('invalid-argument', `transaction: ${nameOf(row)}: ${why}`);
+  const error = new HoldfastError(
+    'invalid-argument',
+    `transaction: ${escapeName(nameOf(row))}: ${why}`,
+  );
   return Object.assign(error, { argument: 'transaction' });
 }
 

@@ -1,6 +1,7 @@
 import type { Call } from '../scope/call.ts';
 import { raceAbort } from '../util/abort.ts';
 import { describeValue, HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { invariant } from '../util/invariant.ts';
 import { warn } from '../util/warn.ts';
 import type { DeprecatedTransactOptions } from './deprecated.ts';
@@ -130,7 +131,7 @@ export class Intent<Value> {
     if (own === undefined || stored === undefined || own === stored)
       return commit as Committed<Value>;
     const message =
-      `transaction '${this.key}': the key was already used with another fingerprint. ` +
+      `transaction '${escapeName(this.key ?? '')}': the key was already used with another fingerprint. ` +
       'Use a new key for a new payload';
     throw new HoldfastError('fingerprint-mismatch', message);
   }

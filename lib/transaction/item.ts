@@ -3,6 +3,7 @@ import type { Attribute, Attributes } from '../table/attribute.ts';
 import { canonicalNumber, sumOf } from '../table/decimal.ts';
 import type { ItemAddress, Statement } from '../table/engine.ts';
 import type { JoiningStatement } from '../table/joining.ts';
+import { escapeName } from '../util/escape.ts';
 import { withConditionOf } from './conditions.ts';
 import { CheckFailedError, conflictOfSteps } from './errors.ts';
 import type { Change, ItemRow, Seen, Update } from './rows.ts';
@@ -132,7 +133,8 @@ function sum(
   name: string,
   address: ItemAddress,
 ): Attribute {
-  const refusal = (why: string) => conflictOfSteps(address, `can't add to '${name}': ${why}`);
+  const refusal = (why: string) =>
+    conflictOfSteps(address, `can't add to '${escapeName(name)}': ${why}`);
   const left = before ?? { N: '0' };
   if (!('N' in left && 'N' in amount)) throw refusal('it is no number. Replace it with `set`');
   try {

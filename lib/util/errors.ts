@@ -1,3 +1,5 @@
+import { escapeName } from './escape.ts';
+
 /**
  * Code of a {@link HoldfastError}. Tell errors apart by their code, or with
  * {@link isHoldfastError}: unlike `instanceof`, both work when a process has loaded two copies of
@@ -176,7 +178,10 @@ export class InvalidArgumentError extends HoldfastError {
 
   /** @internal */
   constructor(argument: string, expected: string, got: unknown) {
-    super('invalid-argument', `${argument}: expected ${expected}, got ${describeValue(got)}`);
+    super(
+      'invalid-argument',
+      `${escapeName(argument)}: expected ${expected}, got ${describeValue(got)}`,
+    );
     this.argument = argument;
   }
 }
@@ -209,7 +214,7 @@ export class HoldEndedError extends HoldfastError {
 
   /** @internal */
   constructor(name: string, token: number, reason: HoldEndReason, detail: string) {
-    super('hold-ended', `${name} is no longer held (token ${token}): ${detail}`);
+    super('hold-ended', `${escapeName(name)} is no longer held (token ${token}): ${detail}`);
     this.reason = reason;
     this.token = token;
   }
@@ -234,9 +239,11 @@ export class AcquireTimeoutError extends HoldfastError {
     heldBy: string | undefined,
     cause?: HoldfastError | undefined,
   ) {
-    const holder = heldBy === undefined ? '' : `; held by ${heldBy}`;
+    const holder = heldBy === undefined ? '' : `; held by ${escapeName(heldBy)}`;
     const why = cause === undefined ? holder : `; ${cause.message}`;
-    super('acquire-timeout', `${name}: not acquired within ${timeoutMs} ms${why}`, { cause });
+    super('acquire-timeout', `${escapeName(name)}: not acquired within ${timeoutMs} ms${why}`, {
+      cause,
+    });
     this.heldBy = heldBy;
   }
 }
@@ -262,7 +269,7 @@ export class ClosedError extends HoldfastError {
 /** Describes a value briefly, and without leaking the contents of objects or long strings. */
 export function describeValue(value: unknown): string {
   if (typeof value === 'string') {
-    return value.length <= 40 ? `'${value}'` : `a string of ${value.length} characters`;
+    return value.length <= 40 ? `'${escapeName(value)}'` : `a string of ${value.length} characters`;
   }
   if (value === null || typeof value === 'number' || typeof value === 'boolean') return `${value}`;
   if (Array.isArray(value)) return `an array of ${value.length}`;

@@ -1,3 +1,5 @@
+import { escapeName } from './escape.ts';
+
 /**
  * A schema of zod, valibot, ArkType or any other library that implements
  * [Standard Schema](https://standardschema.dev) 1.x. Only the members that Holdfast uses are
@@ -38,7 +40,7 @@ export type InputOf<Schema> =
 export function describeIssues(issues: readonly SchemaIssue[]): readonly string[] {
   return issues.map(({ message, path = [] }) => {
     const where = path.map((part) => String(typeof part === 'object' ? part.key : part)).join('.');
-    return where === '' ? message : `${where}: ${message}`;
+    return where === '' ? message : `${escapeName(where)}: ${message}`;
   });
 }
 

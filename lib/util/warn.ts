@@ -1,3 +1,5 @@
+import { escapeCharacter } from './escape.ts';
+
 /** Messages may contain users' names, so the set of them has to be bounded. */
 const REMEMBERED_MAX = 1_000;
 const emitted = new Set<string>();
@@ -22,6 +24,6 @@ export function warn(code: WarningCode, message: string): boolean {
 /** Emits a warning even if it was emitted before. The caller must keep it from flooding the log. */
 export function emitWarning(code: WarningCode, message: string): void {
   // Node prints it to a terminal, which would obey the control characters of a name.
-  const text = message.replace(/\p{C}/gu, (found) => `\\u{${found.codePointAt(0)?.toString(16)}}`);
+  const text = message.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, escapeCharacter);
   process.emitWarning(text, 'HoldfastWarning', code);
 }

@@ -11,6 +11,7 @@ import {
 import type { Config } from '../../config/index.ts';
 import { isOutage } from '../../table/failure.ts';
 import { HoldfastError, InvalidArgumentError, isHoldfastError } from '../../util/errors.ts';
+import { escapeName } from '../../util/escape.ts';
 import { checkKnown } from '../../util/option-checks.ts';
 import { createFrom, definitionsIn, isFlagdFile } from './flagd-file.ts';
 
@@ -222,11 +223,11 @@ export class HoldfastProvider implements Provider {
     if (value === undefined) {
       const isRule = isFlagdFile(all) && Object.hasOwn(all.flags, key);
       const advice = isRule ? "; flags in flagd's format need the option `evaluator`" : '';
-      const errorMessage = `there is no flag '${key}' in '${this.#flags.name}'${advice}`;
+      const errorMessage = `there is no flag '${escapeName(key)}' in '${escapeName(this.#flags.name)}'${advice}`;
       return failed(fallback, ErrorCode.FLAG_NOT_FOUND, errorMessage);
     }
     if (typeof value === type && value !== null) return { value };
-    const errorMessage = `flag '${key}': expected a ${type}, found a ${typeof value}`;
+    const errorMessage = `flag '${escapeName(key)}': expected a ${type}, found a ${typeof value}`;
     return failed(fallback, ErrorCode.TYPE_MISMATCH, errorMessage);
   }
 
@@ -257,7 +258,7 @@ export class HoldfastProvider implements Provider {
   #diagnose(all: HoldfastFlags | undefined): readonly [StatusEvent, message: string] {
     const hasFlags = all !== undefined;
     const { error, rejected } = this.#flags.status;
-    const title = `config '${this.#flags.name}'`;
+    const title = `config '${escapeName(this.#flags.name)}'`;
     try {
       if (hasFlags) this.#evaluatorOf(all);
     } catch (cause) {

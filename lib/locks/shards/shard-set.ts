@@ -10,6 +10,7 @@ import type { Resource } from '../../table/client.ts';
 import type { Failure } from '../../table/engine.ts';
 import type { RetryingOptions } from '../../table/retrying-client.ts';
 import { SHARD } from '../../table/schema.ts';
+import { escapeName } from '../../util/escape.ts';
 import { type Layout, parseLayout, permitsOfShard } from './layout.ts';
 
 /** A shard, as a read has shown it. */
@@ -47,7 +48,7 @@ export class ShardSet {
     this.holds = holds;
     this.name = name;
     this.layout = layout;
-    this.title = `semaphore '${name}'`;
+    this.title = `semaphore '${escapeName(name)}'`;
   }
 
   get numbers(): number[] {

@@ -32,7 +32,7 @@ export const PURE_FILES: readonly string[] = [
 const PURE_NAME = /^lib\/.*\/((\w+-)?rows|decide)\.ts$/;
 
 /** Other files that pure files may import. From all others, they may import types only. */
-const HARMLESS = /^lib\/(util\/(errors|hash|invariant)|table\/table-clock)\.ts$/;
+const HARMLESS = /^lib\/(util\/(errors|escape|hash|invariant)|table\/table-clock)\.ts$/;
 
 /**
  * Finds pure files that import impure ones or use `await`. They contain the decisions of the
