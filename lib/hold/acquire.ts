@@ -3,6 +3,7 @@ import { errorOf } from '../table/failure.ts';
 import { NO_TIME, RetryLoop, type Round } from '../table/retry-loop.ts';
 import type { Deadline } from '../table/time.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { warn } from '../util/warn.ts';
 import { Cleanup } from './cleanup.ts';
 import { Companions, type SharesWanted } from './companions.ts';
@@ -364,7 +365,7 @@ function checkSize(name: string, row: Row, { id, units, limit }: Contender): voi
     const difference = row.item.shards
       ? "the option 'shards', which this process lacks"
       : `${sizesOf(row)[0]} units, not ${limit}`;
-    const message = `${name}: declared with ${difference}`;
+    const message = `${escapeName(name)}: declared with ${difference}`;
     throw new HoldfastError('count-mismatch', message);
   }
   const others = row.holders.filter((holder) => holder.id !== id);

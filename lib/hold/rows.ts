@@ -1,6 +1,7 @@
 import type { Attribute, Attributes } from '../table/attribute.ts';
 import { decodeValue, type PlainValue } from '../table/codec.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { decodePresence, type Presence } from './presence.ts';
 
 /** The row of a holdable resource. `statements.ts` has every request that changes it. */
@@ -86,7 +87,8 @@ export function rowOf(item: Attributes): Row {
   const read = (name: string): unknown => item[name] && decodeValue(item[name], Number);
   const numeric = (value: unknown): number => {
     if (typeof value === 'number') return value;
-    throw new HoldfastError('row-invalid', `${read('pk')}: this library did not write the row`);
+    const key = escapeName(String(read('pk')));
+    throw new HoldfastError('row-invalid', `${key}: this library did not write the row`);
   };
   const holders: Holder[] = [];
   const queue: Waiter[] = [];

@@ -5,6 +5,7 @@ import type { Deadline } from '../table/time.ts';
 import type { Backoff } from '../util/backoff.ts';
 import { sleep, type Timer } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { beat, sessionRowOf } from './session-rows.ts';
 
 const BEATS_PER_LEASE = 3;
@@ -123,7 +124,10 @@ export class Session {
     while (!(await this.#beat())) {
       signal.throwIfAborted();
       if (this.state !== 'open') {
-        throw new HoldfastError('store-unavailable', `${name}: its session ended too early`);
+        throw new HoldfastError(
+          'store-unavailable',
+          `${escapeName(name)}: its session ended too early`,
+        );
       }
       await retry.backOffOrThrow(this.#failure ?? NO_TIME);
     }

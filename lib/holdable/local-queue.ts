@@ -11,6 +11,7 @@ import type { Call } from '../scope/call.ts';
 import { Callback } from '../scope/callback.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { avoidSelfDeadlock } from '../work/own-holds.ts';
 import { planOvertaking } from './overtaking.ts';
@@ -275,7 +276,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     const message =
       'the calling code already holds it, and would wait for itself: pass the hold on to it, or ' +
       "use 'reentrant'";
-    throw new HoldfastError('already-held', `${row.name}: ${message}`);
+    throw new HoldfastError('already-held', `${escapeName(row.name)}: ${message}`);
   }
 
   /** Starts an acquisition for the first caller, unless it could not succeed now. */

@@ -11,6 +11,7 @@ import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 import { onAbort } from '../util/abort.ts';
 import { AcquireTimeoutError, HoldfastError, isHoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { warn } from '../util/warn.ts';
 import { isInterruption } from '../work/run-with.ts';
 import { warnIfInterrupted } from './job-hold.ts';
@@ -45,7 +46,7 @@ interface Arguments {
 /** Gets the result for a call, from its own run or from another caller's. */
 export async function callOnce(given: Arguments): Promise<Success> {
   const { runtime, key } = given;
-  const name = `once '${key}'`;
+  const name = `once '${escapeName(key)}'`;
   const shared = KeyState.enter(runtime, key, name);
   try {
     const timedOut = (limitMs: number) =>
@@ -80,7 +81,7 @@ class OnceCall {
     const { runtime, key } = given;
     this.#call = call;
     this.#given = given;
-    this.#name = `once '${key}'`;
+    this.#name = `once '${escapeName(key)}'`;
     this.#shared = shared;
     this.#resource = { kind: KIND, name: key, part: 'result' };
     this.#address = runtime.client.addressOf(this.#resource);

@@ -6,6 +6,7 @@ import { type HoldfastInstance, runtimeOf } from '../runtime/runtime.ts';
 import { Callback } from '../scope/callback.ts';
 import { digestOf } from '../table/fingerprint.ts';
 import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { checkNumber, checkWait } from '../util/option-checks.ts';
 import { avoidSelfDeadlock } from '../work/own-holds.ts';
 import { callOnce, KIND } from './once-call.ts';
@@ -114,7 +115,7 @@ export async function runOnce(
   const runtime = runtimeOf(holdfast);
   const row = holdsOf(runtime).row({ kind: KIND, name: key });
   const isSame = (hold: Hold) => hold.grant.row === row;
-  const name = `once '${key}'`;
+  const name = `once '${escapeName(key)}'`;
   if (!avoidSelfDeadlock(isSame, (own) => own.length === 0)) {
     const why = 'the function that runs under this key asks for its own result';
     throw new HoldfastError('already-held', `${name}: ${why}`);

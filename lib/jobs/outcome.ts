@@ -1,6 +1,7 @@
 import { Callback } from '../scope/callback.ts';
 import { convertToJson } from '../table/value.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import type { Success, Thrown } from './rows.ts';
 import { describeError } from './stored-error.ts';
 
@@ -45,5 +46,8 @@ function unstored(cause: string): Success {
 export function parseResult(key: string, success: Success): unknown {
   if (success.kind === 'returned') return success.json && JSON.parse(success.json);
   const advice = "Pass ignoreResult if you don't need it, or return JSON under a new key";
-  throw new HoldfastError('result-not-stored', `once '${key}': ${success.message}. ${advice}`);
+  throw new HoldfastError(
+    'result-not-stored',
+    `once '${escapeName(key)}': ${success.message}. ${advice}`,
+  );
 }

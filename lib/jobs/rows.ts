@@ -1,6 +1,7 @@
 import type { Attributes } from '../table/attribute.ts';
 import { decodeItem, encodeItem } from '../table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../table/engine.ts';
+import { escapeName } from '../util/escape.ts';
 import type { StoredError } from './stored-error.ts';
 
 /** A function that returned. `json` is `undefined` for no result. */
@@ -56,7 +57,7 @@ export function resultOf(item: Attributes): Result {
 
 /** Replaces an erased result. Earlier releases read it as an error, and so never as a value. */
 export function buildForgotten(key: string): Thrown {
-  const message = `once '${key}': its result was forgotten while this call waited. Call again`;
+  const message = `once '${escapeName(key)}': its result was forgotten while this call waited. Call again`;
   return { kind: 'threw', name: 'ResultForgottenError', message };
 }
 

@@ -1,4 +1,5 @@
 import type { Runtime } from '../runtime/runtime.ts';
+import { escapeName } from '../util/escape.ts';
 import { Bucket, FullnessPredictor } from './bucket.ts';
 import { bucketResource } from './rows.ts';
 import { TimeEstimator } from './time-estimate.ts';
@@ -33,7 +34,7 @@ export class Buckets {
 
 /** For messages. Leaves out the key, which may be a secret or personal data. */
 export function buildTitle(name: string): string {
-  return `rate limit '${name}'`;
+  return `rate limit '${escapeName(name)}'`;
 }
 
 /** Uses a map as a cache that drops the least recently used entry. */

@@ -1,4 +1,5 @@
 import { HoldfastError, type HoldfastErrorCode } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import type { Failure, FailureReason } from './engine.ts';
 
 const CODES: Partial<Record<FailureReason, HoldfastErrorCode>> = {
@@ -24,7 +25,7 @@ export const MOCKED: Failure = {
 export function errorOf(name: string, failure: Failure): HoldfastError {
   const { reason, message, cause } = failure;
   const code = CODES[reason] ?? 'store-unavailable';
-  const error = new HoldfastError(code, `${name}: ${reason}: ${message}`, { cause });
+  const error = new HoldfastError(code, `${escapeName(name)}: ${reason}: ${message}`, { cause });
   return Object.defineProperty(error, FAILURE, { value: failure });
 }
 

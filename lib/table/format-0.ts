@@ -1,4 +1,5 @@
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import { type Attributes, stringOf } from './attribute.ts';
 
 /** A row's key, in its parts. */
@@ -58,7 +59,7 @@ export function checkFormat(item: Attributes): void {
   const { kind, name } = rowKeyOf(item);
   throw new HoldfastError(
     'row-invalid',
-    `Holdfast 0.1.0 wrote the rows of ${kind} '${name}': ` +
+    `Holdfast 0.1.0 wrote the rows of ${kind} '${escapeName(name)}': ` +
       'stop its processes, then run `npx holdfast table migrate`',
   );
 }

@@ -1,5 +1,6 @@
 import type { Clock } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
+import { escapeName } from '../util/escape.ts';
 import type { TableTime } from './table-clock.ts';
 import {
   DRIFT_RATE,
@@ -68,7 +69,7 @@ export class TimeKeeper {
   sure(name: string): TableTime {
     const time = this.known();
     if (time !== undefined) return time;
-    const message = `${name}: no response has shown the table's time`;
+    const message = `${escapeName(name)}: no response has shown the table's time`;
     throw new HoldfastError('clock-unknown', message);
   }
 

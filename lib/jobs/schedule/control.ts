@@ -2,6 +2,7 @@ import { checkName } from '../../runtime/options.ts';
 import type { HoldfastInstance } from '../../runtime/runtime.ts';
 import { type Runtime, runtimeOf } from '../../runtime/runtime.ts';
 import { HoldfastError } from '../../util/errors.ts';
+import { escapeName } from '../../util/escape.ts';
 import {
   checkLength,
   checkNumber,
@@ -193,7 +194,7 @@ export class ScheduleControl {
           ? `no process has started it in namespace '${runtime.client.namespace}', and no function ` +
             'has run for it in the last week. List the names with `npx holdfast schedule ls`'
           : 'EventBridge Scheduler invokes this function. Disable its schedule there, or invoke it';
-      throw new HoldfastError('schedule-missing', `schedule '${name}': ${why}`);
+      throw new HoldfastError('schedule-missing', `schedule '${escapeName(name)}': ${why}`);
     }
     await row.amend((control, now) => command?.(control, now, schedule));
     return scheduleStatusOf(name, schedule, row.last, tableNow(runtime), graceMs);

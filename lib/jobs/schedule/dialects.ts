@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from '../../util/errors.ts';
+import { escapeName } from '../../util/escape.ts';
 import { hashOf, mix } from '../../util/hash.ts';
 
 /** Rewrites the cron syntax of other tools as croner's. Leaves croner's own syntax as it is. */
@@ -66,7 +67,7 @@ export function dialectOf(cron: string, chosen: CronDialect | undefined): CronDi
   if (chosen === undefined || chosen === 'eventbridge') return 'eventbridge';
   throw new InvalidArgumentError(
     'dialect',
-    `'eventbridge', the only one that fits '${cron}'`,
+    `'eventbridge', the only one that fits '${escapeName(cron)}'`,
     chosen,
   );
 }

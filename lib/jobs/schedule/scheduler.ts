@@ -6,6 +6,7 @@ import { failureOf } from '../../table/failure.ts';
 import { deriveAbort, onAbort } from '../../util/abort.ts';
 import { sleep } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
+import { escapeName } from '../../util/escape.ts';
 import { FailureMonitor } from '../../util/failure-monitor.ts';
 import { isInterruption } from '../../work/run-with.ts';
 import { warnIfInterrupted } from '../job-hold.ts';
@@ -273,7 +274,7 @@ export class Scheduler {
     });
     const last = written?.runs.findLast(({ dueAt }) => dueAt === id.dueAt);
     if (last?.outcome === 'died') {
-      const run = `schedule '${name}', due at ${new Date(id.dueAt).toISOString()}`;
+      const run = `schedule '${escapeName(name)}', due at ${new Date(id.dueAt).toISOString()}`;
       onError(new HoldfastError('attempts-exhausted', `${run}: ${last.error}`));
     }
     // Check the label too: under the other `overlap` setting, another process may have started this

@@ -1,3 +1,4 @@
+import { escapeName } from '../../util/escape.ts';
 import type { Failure, FailureReason } from '../engine.ts';
 import { MOCKED } from '../failure.ts';
 import { PARTITION_KEY, SORT_KEY } from '../schema.ts';
@@ -195,7 +196,7 @@ const RULES: readonly Rule[] = [
     reason: 'invalid-request',
     retryable: false,
     explain: (table) =>
-      `'${findInvalidName(table)}' is not a valid table name, which has 3 to 255 letters, ` +
+      `'${escapeName(findInvalidName(table) ?? table)}' is not a valid table name, which has 3 to 255 letters, ` +
       'digits, ".", "_" and "-". Check HOLDFAST_TABLE, or the option or argument that names the table',
   },
   {
