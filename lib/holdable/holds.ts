@@ -115,6 +115,12 @@ export class Holds {
     return this.#find(resource).row;
   }
 
+  /** Counts the callers of this instance that wait for a resource without a place in the table. */
+  countUnlistedCallers(resource: Resource): number {
+    const { queues } = this.#find(resource);
+    return queues.values().reduce((sum, queue) => sum + queue.unlistedCallers, 0);
+  }
+
   /** Ends all holds and sessions: they may have expired long ago, or exist in other copies too. */
   #thaw(): void {
     for (const { grant } of this.#holds) grant.expire();

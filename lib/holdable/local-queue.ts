@@ -108,6 +108,11 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     return this.#options.request();
   }
 
+  /** Number of callers that the table knows nothing of. An acquisition stands for one caller. */
+  get unlistedCallers(): number {
+    return Math.max(0, this.#callers.size - (this.#acquisition === undefined ? 0 : 1));
+  }
+
   /** True if the queue can be forgotten. */
   get isIdle(): boolean {
     return this.#grants.size === 0 && this.#callers.size === 0 && this.#acquisition === undefined;
