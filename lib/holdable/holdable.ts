@@ -1,5 +1,7 @@
 import { markEnding } from '../hold/busy-statements.ts';
+import type { HeldRow } from '../hold/held-row.ts';
 import type { Hold } from '../hold/hold.ts';
+import { hasLapsed } from '../hold/presence.ts';
 import { type Holder, labelOf, type Row } from '../hold/rows.ts';
 import { revoke, sessionRowOf } from '../hold/session-rows.ts';
 import { timeOfToken } from '../hold/tokens.ts';
@@ -7,6 +9,7 @@ import { originalId, revocation } from '../hold/tombstone.ts';
 import { moreWaiting } from '../hold/waiting.ts';
 import { Callback } from '../scope/callback.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
+import type { TableTime } from '../table/table-clock.ts';
 import {
   checkKnown,
   checkNumber,
@@ -60,11 +63,15 @@ export interface HoldStatus {
   readonly free: number;
   /** Everyone who holds units. */
   readonly holders: readonly HolderInfo[];
-  /** Labels of the queued processes, in order. The queue has 10 places, or 48 if it is slow. */
+  /**
+   * Labels of the queued processes, in order. The queue has 10 places, or 48 if it is slow. A
+   * process that has died is listed for up to a minute.
+   */
   readonly waiting: readonly string[];
   /**
-   * Estimated number of further waiters, including any that have given up. Only `explain()` sets
-   * it, and only if there are some.
+   * Estimated number of further waiters: processes beyond the queue's places, including any that
+   * have given up, and callers of this instance that wait behind another of its callers. Callers
+   * that wait inside other processes are unknown. Only `explain()` sets this field, and never to 0.
    */
   readonly moreWaiting?: number | undefined;
 }
@@ -148,7 +155,8 @@ export class Holdable<Made extends Hold = Hold> {
     const result = await this.#holds.runtime.call(spec, options, (call) =>
       queue.tryAcquire({ stop: call.signal }),
     );
-    return result.acquired ? result : { acquired: false, ...statusOf(result.row) };
+    if (result.acquired) return result;
+    return { acquired: false, ...statusOfRefusal(queue.row, result.row) };
   }
 
   /**
@@ -226,9 +234,7 @@ export class Holdable<Made extends Hold = Hold> {
   async readStatus(signal: AbortSignal): Promise<HoldStatus> {
     const held = this.#holds.row(this.#spec);
     const row = await held.load({ signal });
-    const status = { ...statusOf(row), free: row?.free ?? this.#spec.limit };
-    const more = await moreWaiting(held, row);
-    return more > 0 ? { ...status, moreWaiting: more } : status;
+    return { ...(await explainRow(this.#holds, held, row)), free: row?.free ?? this.#spec.limit };
   }
 
   /**
@@ -296,6 +302,30 @@ export function releaseIfAcquired(result: {
 export function checkLease(options: LeaseOptions): void {
   checkKnown(options, ['leaseMs']);
   checkNumber('leaseMs', options.leaseMs, LEASE_MS_MIN, LEASE_MS_MAX, true);
+}
+
+/** Describes a row for `explain()`, with the waiters that have no entry in its queue. */
+export async function explainRow(
+  holds: Holds,
+  held: HeldRow,
+  row: Row | undefined,
+): Promise<HoldStatus> {
+  const current = row && withoutLapsedWaiters(row, held.known.time);
+  const more = holds.countUnlistedCallers(held.resource) + (await moreWaiting(held, current));
+  return { ...statusOf(current), ...(more > 0 && { moreWaiting: more }) };
+}
+
+/** Describes the row that has refused a `tryAcquire()`, without a further request. */
+export function statusOfRefusal(held: HeldRow, row: Row | undefined = held.last): HoldStatus {
+  return statusOf(row && withoutLapsedWaiters(row, held.known.time));
+}
+
+/**
+ * Returns the row without the waiters that have stopped checking in. Their entries can stay for as
+ * long as the holder does, so a dead standby would otherwise seem ready to take over.
+ */
+export function withoutLapsedWaiters(row: Row, time: TableTime): Row {
+  return { ...row, queue: row.queue.filter(({ presence }) => !hasLapsed(presence, time)) };
 }
 
 export function statusOf(row: Row | undefined): HoldStatus {

@@ -7,7 +7,7 @@ import {
   type HoldStatus,
   type LeaseOptions,
   releaseIfAcquired,
-  statusOf,
+  statusOfRefusal,
 } from '../holdable/holdable.ts';
 import type { Holds } from '../holdable/holds.ts';
 import type { Call } from '../scope/call.ts';
@@ -108,7 +108,7 @@ export class Locks {
     }
     if (together.kind === 'held') {
       const lock = this.#locks[together.index] as Lock;
-      return { acquired: false, name: lock.name, ...statusOf(lock.queue(options).row.last) };
+      return { acquired: false, name: lock.name, ...statusOfRefusal(lock.queue(options).row) };
     }
     const holds: Hold[] = [];
     try {

@@ -2,7 +2,7 @@ import type { Holdfast } from '../../lib/api/holdfast.ts';
 import type { Row } from '../../lib/hold/rows.ts';
 import { sessionRowOf } from '../../lib/hold/session-rows.ts';
 import { moreWaiting } from '../../lib/hold/waiting.ts';
-import { type EndOptions, Holdable } from '../../lib/holdable/holdable.ts';
+import { type EndOptions, Holdable, withoutLapsedWaiters } from '../../lib/holdable/holdable.ts';
 import { type Holds, holdsOf } from '../../lib/holdable/holds.ts';
 import { scheduleControl } from '../../lib/jobs/schedule/control.ts';
 import type { ScheduleStatus } from '../../lib/jobs/schedule/status.ts';
@@ -86,6 +86,7 @@ export async function inspectResource(
 
 async function viewRow(holds: Holds, resource: Resource, row: Row): Promise<HeldResource> {
   const { client } = holds;
+  const current = withoutLapsedWaiters(row, client.time.now());
   const sessions = [...new Set(row.holders.flatMap(({ session }) => session ?? []))];
   const results = await client.readTogether(
     sessions.map((id) => client.sessionAddressOf(id)),
@@ -96,8 +97,8 @@ async function viewRow(holds: Holds, resource: Resource, row: Row): Promise<Held
     result.kind === 'found' ? endOf(sessionRowOf(result.item)) : 0,
   ]);
   const { kind, name, part: sortKey = holdSortKey(kind) } = resource;
-  const more = await moreWaiting(holds.row(resource), row);
-  return heldResource({ kind, name, sortKey }, row, new Map(ends), more);
+  const more = await moreWaiting(holds.row(resource), current);
+  return heldResource({ kind, name, sortKey }, current, new Map(ends), more);
 }
 
 /** Reads the row of a resource consistently. @throws `invalid-argument`, and the table's errors */

@@ -17,6 +17,7 @@ import {
 } from '../../lib/hold/eviction-rows.ts';
 import { type Row, rowOf } from '../../lib/hold/rows.ts';
 import { counterOf, ticketsWaiting } from '../../lib/hold/tickets.ts';
+import { withoutLapsedWaiters } from '../../lib/holdable/holdable.ts';
 import { FUNCTION_PART, parseFunctionRow } from '../../lib/jobs/schedule/function-rows.ts';
 import { controlOf, scheduleOf } from '../../lib/jobs/schedule/rows.ts';
 import {
@@ -100,9 +101,9 @@ export class OverviewBuilder {
     return this;
   }
 
-  /** @param at time by which holders count as dead, and schedules as overdue */
+  /** @param at time by which holders and waiters count as dead, and schedules as overdue */
   build(at: number): Overview {
-    const held = this.#listHeld();
+    const held = this.#listHeld(at);
     const bound = boundResources(held);
     const documents = sorted(this.#heads).flatMap(([name, { key, head }]) =>
       this.#read({ key }, () => ({
@@ -220,12 +221,13 @@ export class OverviewBuilder {
     if (this.#shows(list)) counts.set(name, (counts.get(name) ?? 0) + 1);
   }
 
-  #listHeld(): HeldResource[] {
+  #listHeld(at: number): HeldResource[] {
     const resources = valuesOf(this.#held).flatMap(({ place, row }) =>
       this.#read(place, () => {
         const { name, part } = counterOf({ ...place, part: partOf(place) });
-        const more = ticketsWaiting(row, this.#ticketCounters.get(`${name} ${part}`));
-        return { row, view: heldResource(place, row, this.#sessionEnds, more) };
+        const current = withoutLapsedWaiters(row, { earliest: at, latest: at });
+        const more = ticketsWaiting(current, this.#ticketCounters.get(`${name} ${part}`));
+        return { row, view: heldResource(place, current, this.#sessionEnds, more) };
       }),
     );
     return mergeShards(resources).filter(

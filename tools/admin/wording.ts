@@ -56,6 +56,9 @@ export function describeAction(action: ScheduleAction, status: ScheduleStatus): 
   return `${done} ${obstacleOf(status) ?? SCHEDULE_EFFECTS[action]}`;
 }
 
+/** The table has no entry for a caller that waits behind another caller of its own process. */
+export const UNLISTED_CALLERS = "Callers that wait inside a holder's process may not be listed.";
+
 /** State of a hold after an operator has ended it. */
 export type EndOutcome = 'removed' | 'ending' | 'expired';
 

@@ -4,7 +4,7 @@ import { labelOf, unitsOf } from '../../hold/rows.ts';
 import {
   type LeaseOptions,
   releaseIfAcquired,
-  statusOf,
+  statusOfRefusal,
   type TryAcquireResult,
 } from '../../holdable/holdable.ts';
 import type { LocalQueue } from '../../holdable/local-queue.ts';
@@ -60,7 +60,7 @@ export class ShardSearch {
     return this.#run<TryAcquireResult>({ discard: releaseIfAcquired }, options, async (stop) => {
       const found = (await this.#tryFew(numbers, stop)) ?? (await this.#tryAll(stop));
       if ('grant' in found) return { acquired: true, hold: found };
-      const shards = found.map(({ held }) => statusOf(held.last));
+      const shards = found.map(({ held }) => statusOfRefusal(held));
       return { acquired: false, ...mergeStatus(layout, shards) };
     });
   }

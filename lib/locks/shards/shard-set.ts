@@ -3,8 +3,7 @@ import type { HeldRow } from '../../hold/held-row.ts';
 import type { Hold } from '../../hold/hold.ts';
 import { type Row, rowOf, unitsOf } from '../../hold/rows.ts';
 import { originalId } from '../../hold/tombstone.ts';
-import { moreWaiting } from '../../hold/waiting.ts';
-import { type HoldStatus, statusOf } from '../../holdable/holdable.ts';
+import { explainRow, type HoldStatus } from '../../holdable/holdable.ts';
 import type { Holds } from '../../holdable/holds.ts';
 import type { Resource } from '../../table/client.ts';
 import type { Failure } from '../../table/engine.ts';
@@ -120,10 +119,7 @@ export class ShardSet {
   /** Returns the holders and waiters of all shards. @throws as {@link loadAll} */
   async explain(signal: AbortSignal): Promise<HoldStatus> {
     const sights = await this.loadAll({ signal });
-    const explainOne = async ({ held, row }: ShardSight) => ({
-      ...statusOf(row),
-      moreWaiting: await moreWaiting(held, row),
-    });
+    const explainOne = ({ held, row }: ShardSight) => explainRow(this.holds, held, row);
     return mergeStatus(this.layout, await Promise.all(sights.map(explainOne)));
   }
 

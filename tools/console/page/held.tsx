@@ -1,6 +1,7 @@
 import type { Resource } from '../../../lib/table/client.ts';
 import type { HeldResource, HolderView, Overview } from '../../admin/overview.ts';
 import { printable } from '../../admin/text.ts';
+import { UNLISTED_CALLERS } from '../../admin/wording.ts';
 import { Name, Since, Table } from './parts.tsx';
 import { linkTo, replaceRoute } from './route.ts';
 import { EmptyList } from './whereabouts.tsx';
@@ -72,7 +73,8 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
   if (first === undefined) {
     // Only elections can have waiters here.
     const candidates = held.reduce((sum, resource) => sum + waiterCount(resource), 0);
-    const calm = candidates === 0 ? 'No processes are waiting' : 'No processes are blocked';
+    const calm =
+      candidates === 0 ? 'No process is waiting for another' : 'No processes are blocked';
     return (
       <header class="headline">
         <h1>{held.length === 0 ? 'Nothing is held' : calm}</h1>
@@ -81,7 +83,8 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
             {count(processes, 'process holds', 'processes hold')}{' '}
             {count(held.length, 'resource', 'resources')}.
             {candidates > 0 &&
-              ` ${count(candidates, 'candidate is', 'candidates are')} waiting to lead.`}
+              ` ${count(candidates, 'candidate is', 'candidates are')} waiting to lead.`}{' '}
+            {UNLISTED_CALLERS}
           </p>
         )}
       </header>

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { HeldResource, HolderView } from '../../admin/overview.ts';
 import { jsonLines, kindOf, printable } from '../../admin/text.ts';
-import { describeEndRisk, END_OUTCOMES } from '../../admin/wording.ts';
+import { describeEndRisk, END_OUTCOMES, UNLISTED_CALLERS } from '../../admin/wording.ts';
 import type { ChangeSet } from '../scanner.ts';
 import { ChangeList } from './changes.tsx';
 import { mutate } from './client.ts';
@@ -106,7 +106,7 @@ function Sentence({ resource }: { readonly resource: HeldResource | null }) {
           <Name text={holder.label} /> has held it for <Since at={holder.since} />
         </>
       )}
-      {waiterCount(resource) === 0 ? ', and no process is waiting.' : '.'}
+      {waiterCount(resource) === 0 ? ', and no other process is waiting.' : '.'} {UNLISTED_CALLERS}
     </p>
   );
 }
