@@ -12,6 +12,7 @@ import {
   warnUnknown,
 } from '../util/option-checks.ts';
 import { validate } from '../util/standard-schema.ts';
+import { warn } from '../util/warn.ts';
 import type { Chain, Sender } from './chain.ts';
 import { awaitConvergence, type Convergence } from './convergence.ts';
 import {
@@ -25,6 +26,11 @@ import {
 import { stepsOf } from './deprecated-options.ts';
 import { ConfigInvalidError, type Difference, differencesOf, textOf } from './document.ts';
 import { DocumentCache } from './document-cache.ts';
+import {
+  describeIneffectiveRollback,
+  hasSameContent,
+  type IneffectiveRollback,
+} from './ineffective-rollback.ts';
 import {
   type AnyPublishOptions,
   type ConfigOptions,
@@ -292,7 +298,8 @@ export class Config<Output, Input = Output> {
   /**
    * Publishes an old version again, with a new number. Without `to`, that is the version that the
    * fleet ran before the newest, so never one whose rollout was aborted or superseded, or that the
-   * schema refuses.
+   * schema refuses. If that version has the same content as the newest, it is still published, and
+   * the warning `HOLDFAST_ROLLBACK_UNCHANGED` names the last version that differs.
    *
    * @throws `version-missing` if the version does not exist any more, and the same errors as
    *   {@link publish}
@@ -302,16 +309,32 @@ export class Config<Output, Input = Output> {
   ): Promise<Publication> {
     const { to, ...rest } = options;
     checkPublishOptions(options, 'to');
-    return this.#chain.change('wait', this.#cache, options, async (call) => {
+    const { clock } = this.#runtime.client;
+    const dueMs = clock.monotonicMs() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
+    let ineffective: IneffectiveRollback | undefined;
+    const publication = await this.#chain.change('wait', this.#cache, options, async (call) => {
       const head = await this.#chain.freshHead(call);
+      // A caller that passes `to` gets the content it asked for, and needs no warning. Without `to`,
+      // `rollbackTarget` needs the newest version anyway, so the comparison costs no request.
+      const replaced = to === undefined && (await this.#chain.load(head, (known) => known, call));
       const target = to ?? (await this.rollbackTarget(head, call));
       if (target === 0) throw this.#noOlderVersion(head);
-      const { version: repeats, document } = await this.#find(target, head, call);
+      const found = await this.#find(target, head, call);
+      if (replaced && hasSameContent(found, replaced)) ineffective = { head, replaced, to: target };
+      const { version: repeats, document } = found;
       const checked = document === undefined ? {} : await call.untimed(this.#check(document));
       const expectedVersion = options.expectedVersion ?? standing(head).version;
       const draft = this.#draft({ document, repeats, ...checked }, { ...rest, expectedVersion });
       return publish(this.#chain, draft, call);
     });
+    if (ineffective !== undefined) {
+      const timeoutMs = Math.max(0, dueMs - clock.monotonicMs());
+      const search = { schema: this.#options.schema, signal: options.signal, timeoutMs };
+      const text = await describeIneffectiveRollback(this.#chain, ineffective, search);
+      const advice = 'Choose a version with rollback({ to })';
+      warn('HOLDFAST_ROLLBACK_UNCHANGED', `${this.#chain.title}: ${text}. ${advice}`);
+    }
+    return publication;
   }
 
   /**

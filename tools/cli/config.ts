@@ -16,6 +16,7 @@ import { runtimeOf } from '../../lib/runtime/runtime.ts';
 import { HoldfastError, isHoldfastError } from '../../lib/util/errors.ts';
 import type { Format } from '../admin/document/read.ts';
 import { typeChangeOf } from '../admin/document/types.ts';
+import { checkRollback } from '../admin/rollback.ts';
 import { columns, escaped, jsonLines, printable } from '../admin/text.ts';
 import { readInput, runEditor } from './config-input.ts';
 import { outputClosed } from './output.ts';
@@ -162,6 +163,10 @@ export async function rollback(
     const advice = 'To return its readers to their fallback, use `holdfast config delete`';
     throw new HoldfastError('version-missing', `${title(name)} has no older version. ${advice}`);
   }
+  // A failed check must not prevent the rollback, which reports the table's errors itself.
+  const warning = await checkRollback(holdfast, name, to).catch(() => undefined);
+  if (warning !== undefined)
+    console.error(`holdfast: warning: ${warning}. Choose a version with --to`);
   if (isSure) return published(await document.rollback({ to }));
   const { version: shown } = await baseOf(holdfast, name);
   console.error((await differences(document, shown, to)).text);

@@ -19,6 +19,7 @@ import {
 } from '../admin/inspect.ts';
 import { inspectName } from '../admin/names.ts';
 import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../admin/rate-limits.ts';
+import { checkRollback } from '../admin/rollback.ts';
 import { usageOf } from '../admin/usage.ts';
 import { Scanner } from './scanner.ts';
 
@@ -67,6 +68,8 @@ export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
     }),
     history: ({ name, reach = 0 }: HistoryQuery) =>
       config(holdfast, name).history({ limit: Math.max(VERSIONS_MAX, reach) }),
+    rollbackWarning: async ({ name, to }: Pick<RollingBack, 'name' | 'to'>) =>
+      (await checkRollback(holdfast, name, to)) ?? null,
     usage: async ({ minutes }: { readonly minutes: number }) => {
       const usage = await usageOf(holdfast, minutes);
       return usage.map(({ at, readUnits, writeUnits }) => {

@@ -65,6 +65,16 @@ describe('editing in the console', { timeout: TIME_LIMIT_MS }, () => {
     return page;
   }
 
+  it('warns before a rollback that changes nothing', async () => {
+    for (const uploads of [20, 0, 0]) await config(operator, 'repeated').publish({ uploads });
+    const page = await openConsole(browser, url);
+    await follow(page, 'Documents', 'repeated');
+    await page.locator('.version summary').nth(1).click();
+    await page.getByRole('button', { name: 'Roll back' }).click();
+    const warning = await page.getByRole('dialog').getByRole('alert').textContent();
+    expect(warning).toContain('The last version that differs is 1.');
+  });
+
   it('keeps a draft across links, and asks before the page is closed', async () => {
     await config(operator, 'drafted').publish({ a: 1 });
     const page = await edit('drafted');

@@ -3,6 +3,7 @@ import type { HistoryEntry } from '../../../lib/config/index.ts';
 import { describeRollout } from '../../../lib/config/rollout-machine.ts';
 import { mutate } from './client.ts';
 import { Differences } from './differences.tsx';
+import { useLive } from './live.ts';
 import { useOperator } from './operator.ts';
 import { Action, Name, Since } from './parts.tsx';
 
@@ -106,6 +107,21 @@ function RollBack({ name, entry, current, refresh }: Omit<VersionProps, 'history
     <Action label="Roll back" question={`Roll back to version ${to}?`} run={run}>
       <p>This changes:</p>
       <Differences before={current.value} after={entry.value} />
+      <RollbackWarning key={current.version} name={name} to={to} />
     </Action>
   );
+}
+
+/** Asks the server, because the last version that differs may be older than the listed history. */
+function RollbackWarning({ name, to }: { readonly name: string; readonly to: number }) {
+  const { data: warning } = useLive(
+    'rollbackWarning',
+    { name, to },
+    () => Number.POSITIVE_INFINITY,
+  );
+  return warning ? (
+    <p class="warning" role="alert">
+      {warning}.
+    </p>
+  ) : null;
 }

@@ -75,6 +75,19 @@ test('a rollback changes only what it has shown', async () => {
   vi.restoreAllMocks();
 });
 
+test('a rollback that changes nothing names the last version that differs', async () => {
+  for (const size of [20, 0, 0]) await config(holdfast, 'repeated').publish(size);
+  const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
+  const warning = expect.stringMatching(/version 2 changes nothing.*differs is 1\b.*--to/);
+  await expect(rollback(holdfast, 'repeated', undefined, false)).rejects.toThrow('--yes');
+  expect(printed).toHaveBeenCalledWith(warning);
+  printed.mockClear();
+  expect((await rollback(holdfast, 'repeated', undefined, true)).data).toEqual({ version: 4 });
+  await rollback(holdfast, 'repeated', 1, true);
+  expect(printed.mock.calls).toEqual([[warning]]);
+  vi.restoreAllMocks();
+});
+
 test('a document begins in the editor, and its first version can be compared', async () => {
   await expect(get(holdfast, 'new')).rejects.toThrow('there is no document new');
   const newest = { before: undefined, after: undefined };

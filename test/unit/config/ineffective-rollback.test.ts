@@ -1,0 +1,72 @@
+import { expect, test } from 'vitest';
+import { z } from 'zod';
+import { config } from '../../../lib/config/index.ts';
+import { Stage } from '../../support/stage.ts';
+import { captureWarnings } from '../../support/warnings.ts';
+
+const ROLLOUT = { rollout: { steps: [{ percent: 10, forMs: 60_000 }] } };
+const zeros = (length: number) => Array.from({ length }, () => 0);
+let documents = 0;
+
+/** Publishes the values. `undefined` deletes the document, and `'aborted'` is an aborted rollout. */
+async function publish(values: readonly unknown[], versions = 100) {
+  const stage = new Stage();
+  // A process emits each warning only once, so every test needs a name of its own.
+  const name = `rolled-back-${documents++}`;
+  const pipeline = config(stage.process('pipeline').holdfast, name, { versions });
+  for (const value of values) {
+    const options = value === 'aborted' ? ROLLOUT : {};
+    await stage.run(value === undefined ? pipeline.delete() : pipeline.publish(value, options));
+    if (value === 'aborted') await stage.run(pipeline.rollout.abort());
+  }
+  const operator = stage.process('operator');
+  const schema = z.unknown().refine((value) => value !== 'refused');
+  const document = config(operator.holdfast, name, { schema });
+  return { stage, operator, document, warnings: captureWarnings() };
+}
+
+test.each<[string, unknown[], string]>([
+  ['a repeated publish', [10, 20, 0, 0], 'differs is 2.'],
+  ['90 repeated publishes', [10, 20, ...zeros(90)], 'differs is 2.'],
+  ['reordered fields', [1, { a: 1, b: 2 }, { b: 2, a: 1 }], 'differs is 1.'],
+  ['an aborted and a refused version', [20, 'aborted', 'refused', 0, 0], 'differs is 1.'],
+  ['two deletions', [20, undefined, undefined], 'differs is 1.'],
+  ['an earlier deletion', [20, undefined, 0, 0], 'differs is 2, which deleted'],
+  ['equal versions only', [0, 0], 'no usable version'],
+])('each rollback after %s keeps its target, and warns', async (_, values, advice) => {
+  const { stage, document, warnings } = await publish(values);
+  for (const repeats of [values.length - 1, values.length]) {
+    expect(await stage.run(document.rollback())).toEqual({ version: repeats + 2 });
+    expect(await stage.run(document.history({ limit: 1 }))).toMatchObject([{ repeats }]);
+  }
+  expect(warnings).toEqual([expect.stringContaining(advice), expect.stringContaining(advice)]);
+});
+
+test('the warning of a rollback suggests no version that was removed', async () => {
+  const { stage, document, warnings } = await publish([20, ...zeros(30)], 10);
+  await stage.run(document.rollback());
+  expect(warnings).toEqual([expect.stringContaining('no usable version')]);
+});
+
+test.each<[string, unknown[], number | undefined]>([
+  ['to other content', [20, 20, 10], undefined],
+  ['of an aborted rollout', [20, 'aborted'], undefined],
+  ['of a refused version', [20, 'refused'], undefined],
+  ['to a chosen version', [20, 0, 0], 2],
+])('a rollback %s does not warn', async (_, values, to) => {
+  const { stage, document, warnings } = await publish(values);
+  await stage.run(document.rollback({ to }));
+  expect(warnings).toEqual([]);
+});
+
+test.each([
+  [300, 300],
+  [undefined, 2_100],
+])('an outage after its write fails no rollback with timeoutMs %s', async (timeoutMs, mostMs) => {
+  const { stage, operator, document, warnings } = await publish([20, 0, 0]);
+  operator.isCutOff = () => document.version === 4;
+  const startMs = stage.clock.monotonicMs();
+  expect(await stage.run(document.rollback({ timeoutMs }))).toEqual({ version: 4 });
+  expect(stage.clock.monotonicMs() - startMs).toBeLessThanOrEqual(mostMs);
+  expect(warnings).toEqual([expect.stringContaining('Look in the history')]);
+});
