@@ -27,13 +27,15 @@ export * from './deprecated/recipes.ts';
  * Returns several locks to acquire all at once or not at all. They are the same locks that
  * `holdfast.lock` returns for these names. Sends no requests.
  *
- * @param names up to 100 different names. A repeated one counts once, and an empty list locks nothing
+ * @param names up to 100 different names. A repeated name counts once, and an empty list locks
+ *   nothing
  * @throws `invalid-argument`
  *
  * @example
  * ```ts
- * const both = locks(holdfast, ['account/1', 'account/2']);
- * await both.using(async (hold) => transfer(hold.tokens));
+ * // With the same account on both sides, the credit could overwrite the debit.
+ * if (from === to) throw new Error('the accounts must differ');
+ * await locks(holdfast, [from, to]).using((hold) => transfer(from, to, hold.tokens));
  * ```
  */
 export function locks(holdfast: Holdfast, names: readonly string[]): Locks {

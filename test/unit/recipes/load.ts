@@ -6,6 +6,7 @@ import * as expressRateLimit from 'express-rate-limit';
 import { parseSync } from 'rolldown/utils';
 import * as once from '../../../lib/api/once.ts';
 import * as rateLimit from '../../../lib/api/rate-limit.ts';
+import * as recipes from '../../../lib/api/recipes.ts';
 import * as config from '../../../lib/config/index.ts';
 import * as group from '../../../lib/group/index.ts';
 import * as core from '../../../lib/index.ts';
@@ -21,6 +22,7 @@ const MODULES: Readonly<Record<string, unknown>> = {
   'holdfast/naming': naming,
   'holdfast/once': once,
   'holdfast/rate-limit': rateLimit,
+  'holdfast/recipes': recipes,
   'holdfast/transaction': transaction,
   'node:async_hooks': asyncHooks,
   'node:crypto': crypto,
