@@ -120,7 +120,10 @@ export class Holdfast implements AsyncDisposable {
    * @example
    * ```ts
    * await holdfast.election('indexer').lead('10.0.0.7:8080', async (leadership) => {
-   *   while (!leadership.signal.aborted) await indexNextBatch(leadership);
+   *   while (!leadership.signal.aborted) {
+   *     await indexNextBatch(leadership).catch(console.error); // an uncaught error ends lead()
+   *     await setTimeout(1_000); // of node:timers/promises
+   *   }
    * });
    * ```
    */

@@ -255,6 +255,9 @@ export class Config<Output, Input = Output> {
    * publishes in between, it starts over, so `change` can run several times. It leaves out a
    * version whose rollout was aborted.
    *
+   * Keep `change` quick. Calls of one process that have to start over take turns, so a slow
+   * `change` holds up the others.
+   *
    * @param change receives the value as it was published, or `undefined` (not the fallback) if
    *   there is no document
    * @throws the same errors as {@link publish}, except for {@link ConfigConflictError}

@@ -69,8 +69,11 @@ export class Election {
 
   /**
    * Campaigns, runs `body` as the leader, and resigns when it ends. If the leadership is lost,
-   * campaigns again and runs `body` again. Outlasts outages and expired credentials. Returns the
-   * result of `body` once it ends while still leading, or after `resign()` or `transferTo()`.
+   * campaigns again and runs `body` again. Returns the result of `body` once it ends while still
+   * leading, or after `resign()` or `transferTo()`.
+   *
+   * The campaign outlasts outages and expired credentials. But if `body` throws before the lease is
+   * lost, this call ends for good, even if the error is the table's.
    *
    * The next leader does not start before `body` has ended or the lease has expired.
    *
@@ -84,7 +87,10 @@ export class Election {
    * @example
    * ```ts
    * await holdfast.election('indexer').lead('10.0.0.7:8080', async (leadership) => {
-   *   while (!leadership.signal.aborted) await indexNextBatch(leadership);
+   *   while (!leadership.signal.aborted) {
+   *     await indexNextBatch(leadership).catch(console.error); // an uncaught error ends lead()
+   *     await setTimeout(1_000); // of node:timers/promises
+   *   }
    * });
    * ```
    */
