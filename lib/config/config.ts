@@ -356,7 +356,8 @@ export class Config<Output, Input = Output> {
       if ((await this.#cache.read(version)).issues === undefined) return version.version;
       candidate = predecessorOf(version, head);
     }
-    // No version will do. The error about the previous one says why.
+    // Every older version is missing or refused by the schema. Return the previous version anyway,
+    // so that the rollback fails with an error that gives the reason.
     return Math.max(0, previous.version);
   }
 

@@ -270,13 +270,15 @@ export class Holdable<Made extends Hold = Hold> {
       const isImmediate = options.immediate === true || (holder.isFinal === true && !isBound);
       if (isImmediate || !(isBound || isTombstone)) return revocation(row, holder, isImmediate);
       if (isTombstone || holder.isEnding) return undefined;
-      // The next heartbeat tells the holder. Until then, the mark keeps it from exporting the hold.
+      // The holder learns of the end from its next heartbeat. Mark the entry now, or the holder
+      // could export the hold before that heartbeat, and so escape the end.
       const whenBusy = () => markEnding(held.address, holder);
       return { event: 'ended', hold: { ...holder, isEnding: true }, whenBusy };
     }, options.signal);
     if (ended === undefined) return;
     if (ended.session !== undefined) {
-      // Also if the caller has left: a hold that is marked but not told would stay as it is.
+      // Tell the holder's session, even if the caller's signal has aborted. Otherwise the hold
+      // would be marked as ending, but its holder would go on renewing it.
       const request = revoke(client.sessionAddressOf(ended.session), id, client.time.latest());
       await new RetryLoop(client, held.name).send(() => client.write(request, sessionRowOf));
     }
@@ -290,7 +292,7 @@ export class Holdable<Made extends Hold = Hold> {
   }
 }
 
-/** Gives back what a try has got after its caller has left. */
+/** Releases the hold of a `tryAcquire()` that has succeeded after its caller gave up. */
 export function releaseIfAcquired(result: {
   acquired: boolean;
   hold?: { release(): unknown };

@@ -12,7 +12,7 @@ import type { PlainValue } from '../table/codec.ts';
 import { IdleCache } from '../util/idle-cache.ts';
 import { type HoldRegistry, LocalQueue } from './local-queue.ts';
 
-/** Rows and queues are kept because of what they remember, but not without limit. */
+/** Idle rows stay cached, because their last response saves requests. This bounds the memory. */
 const IDLE_ROWS_MAX = 1_000;
 /** Per row. Each campaign value and each lease has a queue of its own. */
 const IDLE_QUEUES_MAX = 8;
@@ -52,7 +52,7 @@ export class Holds {
   readonly #holds = new Set<Hold>();
   /** Holds whose release the table may not have confirmed yet. */
   readonly #releasing = new Set<Hold>();
-  /** The invocation that acquired a grant keeps it, whichever converts it. */
+  /** A grant belongs to the invocation that acquired it, even if another invocation converts it. */
   readonly #owners = new WeakMap<Grant, InvocationHolds>();
 
   constructor(runtime: Runtime) {
@@ -121,7 +121,10 @@ export class Holds {
     return queues.values().reduce((sum, queue) => sum + queue.unlistedCallers, 0);
   }
 
-  /** Ends all holds and sessions: they may have expired long ago, or exist in other copies too. */
+  /**
+   * Ends all holds and sessions after a thaw. They may have expired long ago, or also exist in
+   * other processes that were restored from the same snapshot.
+   */
   #thaw(): void {
     for (const { grant } of this.#holds) grant.expire();
     this.#sessions.clear();
@@ -145,7 +148,8 @@ export class Holds {
           if (each.grant.isReleaseInDoubt) break;
           this.#releasing.delete(each);
         }
-        // By then, it is known whether the grant was passed on in this process.
+        // Check in a microtask, because the queue has yet to decide whether to release the grant
+        // or to pass it to the next caller in this process.
         queueMicrotask(() => hold.grant.isReleaseInDoubt && this.#releasing.add(hold));
       },
       leave,
@@ -158,7 +162,8 @@ export class Holds {
    */
   async close(timeoutMs: number): Promise<CloseReport> {
     const { scope } = this.runtime;
-    // A lease that runs out from here on is no release, so only those before are left out.
+    // Forget the releases that are settled by now. Any other hold stays in the report until the
+    // table confirms its release, even if its lease runs out while this call waits.
     for (const hold of this.#releasing)
       if (!hold.grant.isReleaseInDoubt) this.#releasing.delete(hold);
     scope.stop();
@@ -194,7 +199,8 @@ export class Holds {
     const lastingMs = Math.max(leaseMs, this.client.shortestLeaseMs);
     const session = new Session(this.client, lastingMs, options);
     await session.begin(name, this.runtime.scope.stopping);
-    // With rarer heartbeats, a hold would survive shorter outages than its lease promises.
+    // Don't bind holds to a session with its own interval. Its heartbeats may be rarer, so a hold
+    // would be lost in an outage that its lease promises to survive.
     return options.heartbeatMs === undefined ? this.#remember(session) : session;
   }
 

@@ -151,11 +151,13 @@ export class Locks {
     const acquire = async (call: Call) => {
       const together = await this.#together(lease, call.signal, retry);
       if (together.kind === 'granted') return this.#holdOf(together.holds);
-      // If no transaction was sent, the lack of a response to it is no outage.
+      // Reset the retry loop before taking the locks one by one. Otherwise a timeout could blame
+      // the table for not answering a transaction that was never sent.
       retry.responded();
       for (let number = 0; ; number += 1) {
         const longestMs = Math.min(HOLD_AND_WAIT_MS * 2 ** number, HOLD_AND_WAIT_MS_MAX);
-        // Random, or two callers waiting for each other could keep giving up at the same moment.
+        // Randomize the wait, or two callers that wait for each other could keep giving up at the
+        // same moment.
         const holdAndWaitMs = longestMs * (0.5 + client.random.fraction() / 2);
         const hold = await this.#takeEach(call, lease, holdAndWaitMs, round);
         if (hold !== undefined) return hold;
@@ -169,7 +171,8 @@ export class Locks {
         acquire,
       );
     } catch (error) {
-      // The caller may ask for one of the locks next.
+      // After an abort, wait briefly until the locks taken so far are released. The caller may ask
+      // for one of those locks next, and would otherwise find it held.
       const wait = { atMostMs: GIVE_BACK_MS, keepsAlive: true };
       if (signal?.aborted) await runtime.awaitCleanup(releaseAll(round.holds), wait);
       throw error;
@@ -236,7 +239,8 @@ export class Locks {
       const wasLost = holds.some((hold) => hold.remainingMs() === 0);
       const isTimeout = isHoldfastError(error, 'acquire-timeout');
       if (isTimeout) round.lastTimeout = error;
-      // Work that has outlived its handler has the deadline of another one, which may be earlier.
+      // Work that has outlived its Lambda handler gets the deadline of a later invocation, which
+      // may end the wait early. Fail in that case, because each further round would end early too.
       const isCutShort = isTimeout && clock.monotonicMs() < dueMs - EARLY_MS;
       await releaseAll(holds);
       call.signal.throwIfAborted();

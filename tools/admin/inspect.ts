@@ -44,7 +44,8 @@ export async function inspect(
   using meter = new ScanMeter(runtime);
   let at: number | undefined;
   for await (const page of scanTable(runtime, { filter, isParallel: true })) {
-    // By the time at the end of a long scan, every lease that it has read would seem to be over.
+    // Judge all rows by the time of the first page. By the time of a long scan's last page, the
+    // holders and waiters that were read early would seem to be dead.
     at ??= page.dateMs ?? clock.wallMs();
     builder.add(page.items);
     if (page.next !== undefined) onProgress?.(meter.count(page));

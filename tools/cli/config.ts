@@ -172,7 +172,8 @@ export async function rollback(
   console.error((await differences(document, shown, to)).text);
   const isWanted = await confirm(`Publish version ${to} of ${printable(name)} again?`);
   if (!isWanted) return UNCHANGED;
-  // Not over a version that was published while the question was open.
+  // Expect the version that was shown, or the rollback could overwrite a version that was
+  // published while the question was open.
   return published(await document.rollback({ to, expectedVersion: shown }));
 }
 

@@ -42,7 +42,7 @@ export class ShardSearch {
   readonly #queue: (shard: number) => LocalQueue;
   /** Requests that may still end with a hold. Only one of them is the caller's. */
   readonly #pending = new Set<Promise<Hold | undefined>>();
-  /** Shards that have refused it, with the lengths of their queues. */
+  /** Shards that have refused this caller, with the lengths of their queues. */
   readonly #refusals = new Map<number, number>();
   #waitersSeen = 0;
   #lastAsked: HeldRow | undefined;
@@ -100,7 +100,7 @@ export class ShardSearch {
     return holds.runtime.call({ ...spec, kind: 'acquisition', name }, options, async (call) => {
       const stop = deriveAbort(call.signal);
       try {
-        // Throws without a lease, before anything is declared.
+        // The getter throws if no lease can be chosen. Fail now, before the layout is written.
         void this.#queue(0).request;
         await this.#local.declare({ signal: stop.signal, outageMaxMs: this.#outageMaxMs });
         return await search(stop.signal, call);
@@ -144,7 +144,7 @@ export class ShardSearch {
       return { sights, free: await rows.findFree(sights, this.#units) };
     };
     const { sights, free } = await raceAbort(survey(), stop);
-    // Responses to other callers here may be newer than the read.
+    // Skip a shard if a newer response, to another caller of this process, has shown it full.
     const isStillFree = (shard: number) => {
       const { held, row } = sights[shard] as ShardSight;
       const { revision = 0, free = 0 } = held.last ?? {};
@@ -241,7 +241,8 @@ export class ShardSearch {
     const leftMs = Math.max(0, spec.deadlineMs - clock.monotonicMs());
     const timeoutMs = Number.isFinite(leftMs) ? leftMs : undefined;
     const leaving = deriveAbort(stop);
-    // A queue takes whatever its shard frees, so no other caller here needs to try that one.
+    // Count all permits of the shard as wanted. Its queue takes whatever becomes free, so a try by
+    // another caller of this process would be a wasted write.
     const waiting = this.#ask(shard, permitsOfShard(rows.layout, shard), (queue) =>
       queue.acquire({ timeoutMs, signal: leaving.signal }),
     );
@@ -251,7 +252,7 @@ export class ShardSearch {
       while (true) {
         const lead = await Promise.race([waiting.then(() => undefined), place.nextLead()]);
         if (lead?.kind === 'moving') return lead;
-        // It keeps its place while it tries, because others may be faster.
+        // Stay in this queue while trying the free shard, because a rival may take that shard first.
         const others = lead === undefined ? [] : [this.#try(lead.shard, stop)];
         const hold = await this.#first(waiting, ...others);
         if (hold !== undefined) return hold;
@@ -260,7 +261,8 @@ export class ShardSearch {
       poller.delete(place);
       if (this.#pending.has(waiting)) leaving.abort('it no longer waits here');
       leaving.dispose();
-      // The search may go on for long, and a grant that came just too late must not wait for that.
+      // Release a grant that arrives after the caller has left this queue. Otherwise its permits
+      // would stay unused until the whole search ends.
       if (this.#pending.has(waiting)) waiting.then((hold) => hold?.release()).catch(() => {});
     }
   }

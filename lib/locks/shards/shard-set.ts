@@ -101,7 +101,8 @@ export class ShardSet {
   async countAvailable({ shard, held, row }: ShardSight): Promise<number> {
     const limit = permitsOfShard(this.layout, shard);
     if (row === undefined) return limit;
-    // Waiters watch the holders of their own shard, so only the other sessions are worth a read.
+    // Look for dead holders only in a shard without waiters. Waiters check the sessions of their
+    // shard's holders themselves, so those reads would be wasted.
     if (liveWaiters(row, undefined, held.known.time).length === 0) await held.findDead(row);
     const newcomer = { id: '', units: 1, limit, leaseMs: 0, isNeverRenewed: false };
     const step = decide(row, newcomer, held.known, undefined);
