@@ -1,3 +1,5 @@
+import { labelOf, rowOf } from '../../../lib/hold/rows.ts';
+import { stringOf } from '../../../lib/table/attribute.ts';
 import { NEVER } from './lifetimes.ts';
 import { PERMITS, type Resource, SLOTS } from './program.ts';
 import { open, rowsBehind } from './resources.ts';
@@ -14,12 +16,21 @@ export async function checkEntries(world: World): Promise<void> {
   const excused = new Set(untidy.map(({ instance }) => instance.host.label));
   for (const { label, troubledAtMs } of world.hosts) if (troubledAtMs !== NEVER) excused.add(label);
   for (const resource of usedRows(world)) {
-    const { holders, waiting } = await open(world.library, world.auditor, resource).explain();
+    const { holders } = await open(world.library, world.auditor, resource).explain();
     // An export stays until its lease is over, and so does one that an adopter has put back.
     const held = world.lastExport === undefined ? holders.map(({ label }) => label) : [];
-    const label = [...held, ...waiting].find((each) => !excused.has(each));
+    const label = held.find((each) => !excused.has(each));
     if (label === undefined) continue;
     world.verdict.fail('leftovers', `${label} has left an entry in the row of '${resource}'`);
+  }
+  // Read the queues from the table, because `explain()` hides an entry after a minute of silence.
+  for (const item of world.table.engine.tables.itemsOf('memory')) {
+    const key = stringOf(item.pk);
+    if (!('free' in item) || /#(once|schedule)#/.test(key)) continue;
+    for (const label of rowOf(item).queue.map(({ id }) => labelOf(id))) {
+      if (excused.has(label)) continue;
+      world.verdict.fail('leftovers', `${label} has left an entry in the queue of ${key}`);
+    }
   }
 }
 
