@@ -1,8 +1,7 @@
 import { SharedCalls } from '../runtime/shared-calls.ts';
-import { ageOf } from '../table/age.ts';
 import { errorOf, failureOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS, type RetryLoop } from '../table/retry-loop.ts';
-import { instantOf } from '../table/table-clock.ts';
+import { ageOf, instantOf } from '../util/clock.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { deepFreeze } from '../util/freeze.ts';
 import { host } from '../util/host.ts';

@@ -1,6 +1,7 @@
 import { checkJson, isPlainObject } from '../table/value.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
+import { isRecord } from '../util/record.ts';
 import { describeIssues, type SchemaIssue } from '../util/standard-schema.ts';
 
 /** Thrown with code `config-invalid` when the schema refuses a document. Nothing was written. */
@@ -77,7 +78,7 @@ export function differencesOf(
   if (before === undefined) return [{ kind: 'added', path, after }];
   if (after === undefined) return [{ kind: 'removed', path, before }];
   const bothLists = Array.isArray(before) && Array.isArray(after);
-  if (bothLists || (isMap(before) && isMap(after))) {
+  if (bothLists || (isRecord(before) && isRecord(after))) {
     const [left, right] = [before as Record<string, unknown>, after as Record<string, unknown>];
     const names = new Set([...Object.keys(left), ...Object.keys(right)]);
     return [...names].flatMap((name) =>
@@ -90,8 +91,4 @@ export function differencesOf(
 /** Every object inherits a `constructor`, so a document without one seems to have it. */
 function own(map: Record<string, unknown>, name: string): unknown {
   return Object.hasOwn(map, name) ? map[name] : undefined;
-}
-
-function isMap(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

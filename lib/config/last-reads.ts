@@ -1,4 +1,4 @@
-import type { Instant } from '../table/table-clock.ts';
+import type { Instant } from '../util/clock.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import type { Chain } from './chain.ts';
 import type { Head } from './rows.ts';

@@ -1,8 +1,8 @@
 /** Lets a reader on its fallback look whether an outage is over, without sitting it out again. */
 import type { Runtime } from '../runtime/runtime.ts';
-import { ageOf } from '../table/age.ts';
 import type { TableClient } from '../table/client.ts';
 import { failureOf, isOutage } from '../table/failure.ts';
+import { ageOf } from '../util/clock.ts';
 import type { DocumentCall } from './document-call.ts';
 import type { FailedRead } from './last-reads.ts';
 

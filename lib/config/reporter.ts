@@ -1,8 +1,6 @@
 import type { Runtime } from '../runtime/runtime.ts';
-import { ageOf } from '../table/age.ts';
 import { errorOf } from '../table/failure.ts';
-import { type Instant, instantOf } from '../table/table-clock.ts';
-import type { Timer } from '../util/clock.ts';
+import { ageOf, type Instant, instantOf, type Timer } from '../util/clock.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import type { SchemaIssue } from '../util/standard-schema.ts';
 import type { Chain } from './chain.ts';

@@ -1,5 +1,5 @@
 import { failureOf } from '../table/failure.ts';
-import type { Instant } from '../table/table-clock.ts';
+import type { Instant } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import { checkLength, checkNumber, checkWait, type WaitOptions } from '../util/option-checks.ts';

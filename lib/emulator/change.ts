@@ -1,8 +1,8 @@
-import { type Attributes, attributesBytes } from '../table/attribute.ts';
+import { type Attributes, attributesBytes, ITEM_BYTES_MAX } from '../table/attribute.ts';
 import type { Statement } from '../table/engine.ts';
 import { holds, type Scope, scopeOf } from './condition.ts';
 import { type Condition, parseCondition, parseUpdate } from './expression.ts';
-import { ITEM_BYTES_MAX, itemTooLarge } from './limits.ts';
+import { itemTooLarge } from './limits.ts';
 import { checkCondition, checkUpdate } from './operands.ts';
 import { checkPlaceholders } from './placeholders.ts';
 import type { Place, Row, Table } from './table.ts';

@@ -1,8 +1,8 @@
-import type { Attribute, Attributes } from '../table/attribute.ts';
+import { type Attribute, type Attributes, hexOf, ITEM_BYTES_MAX } from '../table/attribute.ts';
 import { InvalidRequest } from '../table/invalid-request.ts';
 import type { Comparator, Condition, Operand, Path } from './expression.ts';
-import { ITEM_BYTES_MAX, itemTooLarge } from './limits.ts';
-import { attributeNamed, hexOf, isSame, orderOf, typeOf } from './value.ts';
+import { itemTooLarge } from './limits.ts';
+import { attributeNamed, isSame, orderOf, typeOf } from './value.ts';
 
 /** An item, and the values of the placeholders in an expression. All of them have been checked. */
 export interface Scope {

@@ -3,7 +3,6 @@ import { InvalidRequest, invalidValue } from '../table/invalid-request.ts';
 
 /** DynamoDB's limits on items and requests. Texts count by their bytes in UTF-8. */
 
-export const ITEM_BYTES_MAX = 400 * 1_024;
 export const NAME_BYTES_MAX = 65_535;
 export const PAGE_BYTES_MAX = 1_024 * 1_024;
 export const BATCH_BYTES_MAX = 16 * 1_000 * 1_000;

@@ -1,8 +1,8 @@
-import type { Attribute, Attributes } from '../table/attribute.ts';
+import { type Attribute, type Attributes, hexOf } from '../table/attribute.ts';
 import { canonicalNumber } from '../table/decimal.ts';
 import { InvalidRequest } from '../table/invalid-request.ts';
 import { checkKeyLength, type KeyRole } from './limits.ts';
-import { attributeNamed, hexOf, orderOf } from './value.ts';
+import { attributeNamed, orderOf } from './value.ts';
 
 /** Names of a table's key attributes. */
 export type KeyNames = readonly [partitionKey: string, sortKey?: string];

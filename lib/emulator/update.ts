@@ -1,10 +1,10 @@
-import type { Attribute, Attributes } from '../table/attribute.ts';
+import { type Attribute, type Attributes, hexOf } from '../table/attribute.ts';
 import { negated, sumOf } from '../table/decimal.ts';
 import { InvalidRequest, invalidValue } from '../table/invalid-request.ts';
 import { operandIn, type Scope, wrongType } from './condition.ts';
 import type { Assignment, Update } from './expression.ts';
 import { checkApart, resolvePath, type Steps } from './paths.ts';
-import { attributeNamed, hexOf, setAttribute, storedAttribute } from './value.ts';
+import { attributeNamed, setAttribute, storedAttribute } from './value.ts';
 
 /** New value at one path, or `undefined` to remove what is there. */
 interface Change {

@@ -1,4 +1,4 @@
-import { type Attribute, type Attributes, textOfAttributes } from '../table/attribute.ts';
+import { type Attribute, type Attributes, hexOf, textOfAttributes } from '../table/attribute.ts';
 import { canonicalNumber, orderOfNumbers } from '../table/decimal.ts';
 import { InvalidRequest, invalidValue } from '../table/invalid-request.ts';
 import { isLonger, NAME_BYTES_MAX } from './limits.ts';
@@ -127,8 +127,4 @@ function orderOfTexts(left: string, right: string): number {
     return Buffer.compare(Buffer.from(left), Buffer.from(right));
   }
   return left < right ? -1 : 1;
-}
-
-export function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex');
 }

@@ -1,12 +1,10 @@
 import type { Runtime } from '../runtime/runtime.ts';
-import { ageOf } from '../table/age.ts';
 import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { awaitFirstResponse, isPassingFault } from '../table/outlast.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
-import type { Instant } from '../table/table-clock.ts';
-import { instantOf } from '../table/table-clock.ts';
 import { deriveAbort, onAbort, raceAbort } from '../util/abort.ts';
+import { ageOf, type Instant, instantOf } from '../util/clock.ts';
 import { type HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import { invariant } from '../util/invariant.ts';

@@ -1,9 +1,7 @@
 import { aborted, deriveAbort } from '../util/abort.ts';
-import type { Clock, Timer } from '../util/clock.ts';
+import { type Clock, DAY_MS, type Timer } from '../util/clock.ts';
 import type { ClosedError, HoldEndedError } from '../util/errors.ts';
 import { checkKnown, checkSignal, type WaitOptions } from '../util/option-checks.ts';
-
-const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** Node exits when a program waits only for an abort signal, so this keeps a timer running. */
 export function keepProcessAlive(clock: Clock): Timer {

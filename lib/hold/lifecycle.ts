@@ -1,5 +1,5 @@
-import type { Instant } from '../table/table-clock.ts';
 import { type Deadline, msUntil } from '../table/time.ts';
+import type { Instant } from '../util/clock.ts';
 import type { HoldEndReason } from '../util/errors.ts';
 
 /** Reason why units were lost before they were released. */

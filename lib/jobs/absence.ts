@@ -5,9 +5,8 @@
 
 import type { Hold } from '../hold/hold.ts';
 import { wasCreatedWith } from '../hold/rows.ts';
-import { ageOf } from '../table/age.ts';
 import type { Reply, TableClient } from '../table/client.ts';
-import type { Instant } from '../table/table-clock.ts';
+import { ageOf, type Instant } from '../util/clock.ts';
 import type { Result } from './rows.ts';
 
 /** Far below the week for which TTL leaves a lock's row, and above the error of the table's time. */

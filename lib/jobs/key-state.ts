@@ -6,7 +6,7 @@ import type { Scope } from '../scope/scope.ts';
 import type { Reply } from '../table/client.ts';
 import type { Failure, ItemAddress } from '../table/engine.ts';
 import { NO_TIME, OUTAGE_MAX_MS } from '../table/retry-loop.ts';
-import { instantOf } from '../table/table-clock.ts';
+import { instantOf } from '../util/clock.ts';
 import type { HoldfastError } from '../util/errors.ts';
 import { type Absence, isStillAbsent, noteAbsence } from './absence.ts';
 import { type Result, resultOf } from './rows.ts';

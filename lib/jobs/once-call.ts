@@ -10,6 +10,7 @@ import { failureOf } from '../table/failure.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import type { RetryingClient } from '../table/retrying-client.ts';
 import { onAbort } from '../util/abort.ts';
+import { DAY_MS } from '../util/clock.ts';
 import { AcquireTimeoutError, HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
 import { warn } from '../util/warn.ts';
@@ -24,7 +25,6 @@ import { restoreError } from './stored-error.ts';
 
 export const KIND = 'once';
 const FIRST_POLL_MS = 20;
-const DAY_MS = 24 * 60 * 60 * 1_000;
 /** Ends of a hold that the function itself can cause. */
 const OUTLASTED: readonly unknown[] = ['expired', 'paused'];
 

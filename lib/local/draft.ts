@@ -1,6 +1,11 @@
 import { writeUnits } from '../emulator/capacity.ts';
-import { ITEM_BYTES_MAX, itemTooLarge } from '../emulator/limits.ts';
-import { type Attributes, attributesBytes, sameAttributes } from '../table/attribute.ts';
+import { itemTooLarge } from '../emulator/limits.ts';
+import {
+  type Attributes,
+  attributesBytes,
+  ITEM_BYTES_MAX,
+  sameAttributes,
+} from '../table/attribute.ts';
 import type { Charge, Collection } from './consumed.ts';
 import type { Dynalite, Item, Write } from './dynalite.ts';
 import { buildIndexEntry, listIndexes, type Schema, type TableIndex } from './schema.ts';

@@ -1,7 +1,7 @@
 import type { KeyTest } from '../emulator/key-condition.ts';
-import { ITEM_BYTES_MAX, isLonger, itemTooLarge } from '../emulator/limits.ts';
+import { isLonger, itemTooLarge } from '../emulator/limits.ts';
 import { stored } from '../emulator/value.ts';
-import { attributesBytes } from '../table/attribute.ts';
+import { attributesBytes, ITEM_BYTES_MAX } from '../table/attribute.ts';
 import { InvalidRequest, invalidValue } from '../table/invalid-request.ts';
 import { resolveTableName } from '../table/table-name.ts';
 import {

@@ -8,6 +8,7 @@ import { release } from '../hold/statements.ts';
 import { holdsOf } from '../holdable/holds.ts';
 import { type HoldfastInstance, runtimeOf } from '../runtime/runtime.ts';
 import { RetryLoop } from '../table/retry-loop.ts';
+import { DAY_MS } from '../util/clock.ts';
 import { HoldEndedError, InvalidArgumentError } from '../util/errors.ts';
 import {
   checkNumber,
@@ -35,8 +36,6 @@ export interface ExportOptions extends WaitOptions {
   /** Time to adopt the hold, in whole milliseconds from 3,000 to 24 hours. @default 60000 */
   readonly leaseMs?: number | undefined;
 }
-
-const DAY_MS = 24 * 60 * 60 * 1_000;
 
 /** Exports a slot, in the same way as the hold of a lock. */
 export function exportHold(hold: Slot, options?: ExportOptions): Promise<ExportedSlot>;

@@ -1,8 +1,6 @@
-import { ageOf } from '../table/age.ts';
 import type { TableClient } from '../table/client.ts';
-import { type Instant, instantOf } from '../table/table-clock.ts';
 import { backoffMs } from '../util/backoff.ts';
-import type { Clock } from '../util/clock.ts';
+import { ageOf, type Clock, type Instant, instantOf } from '../util/clock.ts';
 import type { Random } from '../util/random.ts';
 import { ROUND_TRIP_US } from './decide.ts';
 import { microseconds } from './rows.ts';

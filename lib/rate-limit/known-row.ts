@@ -1,6 +1,4 @@
-import { ageOf } from '../table/age.ts';
-import { type Instant, instantOf } from '../table/table-clock.ts';
-import type { Clock } from '../util/clock.ts';
+import { ageOf, type Clock, type Instant, instantOf } from '../util/clock.ts';
 import type { BucketRow } from './rows.ts';
 
 /** Leaves a second for a replica to catch up, so that a reset shows within five. */

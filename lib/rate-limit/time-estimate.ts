@@ -1,12 +1,11 @@
 import type { Runtime } from '../runtime/runtime.ts';
-import { FRONT_END_SKEW_MS, type Instant, instantOf } from '../table/table-clock.ts';
+import { FRONT_END_SKEW_MS } from '../table/table-clock.ts';
+import { CLOCKS_APART_MS, type Instant, instantOf } from '../util/clock.ts';
 
 /** Width of the table clock's bounds after one response, without its round trip. */
 const BOUNDS_MS = 2_000;
 /** Longest use of the local clock without a response. Keeps its drift below 300 ms. */
 const UNCONFIRMED_MS_MAX = 600_000;
-/** If the wall clock and the monotonic clock drift further apart, a clock was set or stopped. */
-const CLOCKS_APART_MS = 100;
 
 /** The table's time in epoch milliseconds. */
 export interface Estimate {

@@ -1,7 +1,6 @@
 import type { Call } from '../scope/call.ts';
-import { ageOf } from '../table/age.ts';
 import type { TableClient } from '../table/client.ts';
-import { instantOf } from '../table/table-clock.ts';
+import { ageOf, instantOf } from '../util/clock.ts';
 
 /**
  * Runs the body of a read, and again if the function was frozen meanwhile. A program can't tell that

@@ -17,6 +17,9 @@ export type Attribute =
 /** An item, a key or a map: attributes by name. */
 export type Attributes = Readonly<Record<string, Attribute>>;
 
+/** DynamoDB's limit on the size of an item, as `attributesBytes` counts it. */
+export const ITEM_BYTES_MAX = 400 * 1_024;
+
 /** Returns the text of a string attribute, and an empty text for any other. */
 export function stringOf(attribute: Attribute | undefined): string {
   return attribute !== undefined && 'S' in attribute ? attribute.S : '';
@@ -56,7 +59,7 @@ function textOf(attribute: Attribute): string {
   return textOfAttributes(attribute.M);
 }
 
-function hexOf(bytes: Uint8Array): string {
+export function hexOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('hex');
 }
 

@@ -1,7 +1,5 @@
-import type { Clock } from '../util/clock.ts';
-import { ageOf } from './age.ts';
+import { ageOf, type Clock, type Instant } from '../util/clock.ts';
 import { EVIDENCE_MS } from './request-timeout.ts';
-import type { Instant } from './table-clock.ts';
 
 /** Estimates the round trip to the table without delays. */
 export class RoundTrip {

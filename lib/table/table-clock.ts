@@ -1,4 +1,4 @@
-import type { Clock } from '../util/clock.ts';
+import { CLOCKS_APART_MS, type Clock, type Instant, instantOf } from '../util/clock.ts';
 import { SlidingMaximum } from '../util/sliding-maximum.ts';
 
 /**
@@ -24,16 +24,6 @@ interface ClockSample {
   readonly dateMs: number;
 }
 
-/** The same moment on both local clocks. */
-export interface Instant {
-  readonly monotonicMs: number;
-  readonly wallMs: number;
-}
-
-export function instantOf(clock: Clock): Instant {
-  return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
-}
-
 /** The header has whole seconds only. */
 const DATE_RESOLUTION_MS = 1_000;
 /** Largest assumed error of a front end's clock. */
@@ -42,8 +32,6 @@ export const FRONT_END_SKEW_MS = 500;
 export const DRIFT_RATE = 500e-6;
 const SAMPLE_TTL_MS = 60_000;
 const SAMPLES_MAX = 64;
-/** A larger gap between the local clocks means a suspended host or a changed wall clock. */
-const CLOCKS_APART_MS = 100;
 
 /** Estimates the table's time from the responses that this process receives. */
 export class TableClock {

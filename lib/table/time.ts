@@ -1,14 +1,7 @@
-import type { Clock } from '../util/clock.ts';
+import { type Clock, type Instant, instantOf } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
-import type { TableTime } from './table-clock.ts';
-import {
-  DRIFT_RATE,
-  FRONT_END_SKEW_MS,
-  type Instant,
-  instantOf,
-  type TableClock,
-} from './table-clock.ts';
+import { DRIFT_RATE, FRONT_END_SKEW_MS, type TableClock, type TableTime } from './table-clock.ts';
 
 /** Assumed error of the wall clock until the first response from the table. */
 const INITIAL_CLOCK_ERROR_MS = 2_000;

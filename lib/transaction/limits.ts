@@ -1,4 +1,4 @@
-import { attributesBytes } from '../table/attribute.ts';
+import { attributesBytes, ITEM_BYTES_MAX } from '../table/attribute.ts';
 import type { Statement } from '../table/engine.ts';
 import { TransactionTooLargeError } from './errors.ts';
 
@@ -7,7 +7,6 @@ import { TransactionTooLargeError } from './errors.ts';
 export const EXPRESSION_BYTES_MAX = 4_096;
 /** An expression may have 300 operators, and every comparison but the first needs an AND. */
 export const COMPARISONS_MAX = 150;
-export const ITEM_BYTES_MAX = 400 * 1_024;
 export const TOTAL_BYTES_MAX = 4 * 1_024 * 1_024;
 export const ITEMS_MAX = 100;
 /** One item is the marker. */

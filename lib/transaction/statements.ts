@@ -1,5 +1,10 @@
 import { conjunct } from '../hold/fence.ts';
-import { type Attribute, type Attributes, sameAttribute } from '../table/attribute.ts';
+import {
+  type Attribute,
+  type Attributes,
+  ITEM_BYTES_MAX,
+  sameAttribute,
+} from '../table/attribute.ts';
 import type { ItemAddress, Statement } from '../table/engine.ts';
 import { VERSION } from '../table/schema.ts';
 import { withConditionOf } from './conditions.ts';
@@ -11,7 +16,6 @@ import {
   COMPARISONS_MAX,
   checkBytes,
   EXPRESSION_BYTES_MAX,
-  ITEM_BYTES_MAX,
   TOTAL_BYTES_MAX,
 } from './limits.ts';
 import {

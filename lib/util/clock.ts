@@ -35,6 +35,30 @@ export interface Timer {
   cancel(): void;
 }
 
+export const DAY_MS = 86_400_000;
+
+/** A larger gap between the local clocks means a suspended host or a changed wall clock. */
+export const CLOCKS_APART_MS = 100;
+
+/** The same moment on both local clocks. */
+export interface Instant {
+  readonly monotonicMs: number;
+  readonly wallMs: number;
+}
+
+export function instantOf(clock: Clock): Instant {
+  return { monotonicMs: clock.monotonicMs(), wallMs: clock.wallMs() };
+}
+
+/**
+ * Returns the age of something cached, by the clock that has advanced more. The monotonic clock may
+ * stop while a function is frozen or a host is suspended, and the wall clock may be set back.
+ */
+export function ageOf(clock: Clock, since: Instant | undefined): number {
+  if (since === undefined) return Number.POSITIVE_INFINITY;
+  return Math.max(clock.monotonicMs() - since.monotonicMs, clock.wallMs() - since.wallMs);
+}
+
 /** Node turns longer delays into one millisecond, and so a long lease into a busy loop. */
 const LONGEST_TIMER_MS = 2_147_483_647;
 

@@ -1,12 +1,10 @@
 import type { Hint } from '../runtime/hints.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { ageOf } from '../table/age.ts';
 import type { Attributes } from '../table/attribute.ts';
 import type { Failure, ItemAddress, Sight } from '../table/engine.ts';
 import type { ReadKind } from '../table/slow-history.ts';
-import type { Instant } from '../table/table-clock.ts';
 import { onAbort } from '../util/abort.ts';
-import type { Timer } from '../util/clock.ts';
+import { ageOf, type Instant, type Timer } from '../util/clock.ts';
 import { IdleCache } from '../util/idle-cache.ts';
 import { UnreadChanges } from './announced-changes.ts';
 import { afterRead, type HeadState, msUntilPoll } from './decide.ts';

@@ -1,4 +1,5 @@
 import type { JsonValue } from '@openfeature/server-sdk';
+import { isRecord } from '../../util/record.ts';
 
 type Members = Readonly<Record<string, JsonValue>>;
 
@@ -7,9 +8,9 @@ type FlagdFile = Members & { readonly flags: Members };
 
 /** Tells a whole file from flags alone, one of which may be called `flags`. */
 export function isFlagdFile(document: unknown): document is FlagdFile {
-  if (!isMap(document) || !isMap(document.flags)) return false;
+  if (!isRecord(document) || !isRecord(document.flags)) return false;
   // The `state` of a single flag is a string.
-  return Object.values(document.flags).every(isMap);
+  return Object.values(document.flags).every(isRecord);
 }
 
 /**
@@ -50,7 +51,7 @@ function inlineShared({ flags, $evaluators, metadata }: FlagdFile): Members {
   }
   const inlined: Record<string, { metadata?: Members }> = JSON.parse(json);
   for (const flag of Object.values(inlined)) {
-    if (isMap(metadata)) flag.metadata = { ...metadata, ...flag.metadata };
+    if (isRecord(metadata)) flag.metadata = { ...metadata, ...flag.metadata };
   }
   return inlined;
 }
@@ -62,8 +63,4 @@ export function definitionsIn({ flags, $evaluators = null, metadata = null }: Fl
     return [name, [flag, metadata, hasReference ? $evaluators : null]];
   });
   return Object.fromEntries(definitions);
-}
-
-function isMap(value: unknown): value is Members {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,4 +1,5 @@
 import { Cron } from 'croner';
+import { DAY_MS } from '../../util/clock.ts';
 import { InvalidArgumentError } from '../../util/errors.ts';
 import { IdleCache } from '../../util/idle-cache.ts';
 import { type CronDialect, DAY, dialectOf, fieldsOf, intervalMsOf } from './dialects.ts';
@@ -16,7 +17,6 @@ export interface Timing {
 export type DueAfter = (time: number) => number;
 
 const ZONE_PREFIX = /^(?:CRON_)?TZ=(\S+)\s+/;
-const DAY_MS = 24 * 60 * 60 * 1_000;
 /** February has 29 days at least once in this many months. */
 const MONTHS_TO_LEAP_DAY = 8 * 12 + 1;
 const CACHED_MAX = 100;

@@ -1,6 +1,7 @@
 import type { CreateTableCommandInput } from '@aws-sdk/client-dynamodb';
 import { checkKeyNames } from '../../table/key-names.ts';
 import { HoldfastError, InvalidArgumentError } from '../../util/errors.ts';
+import { isRecord } from '../../util/record.ts';
 import type { LocalClientConfig } from '../local-table.ts';
 
 /**
@@ -47,8 +48,4 @@ function buildInput(TableName: string, definition: LocalTableDefinition): Create
     })),
     AttributeDefinitions: names.map((AttributeName) => ({ AttributeName, AttributeType: 'S' })),
   };
-}
-
-function isRecord(value: unknown): boolean {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

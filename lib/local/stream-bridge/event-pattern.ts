@@ -1,3 +1,5 @@
+import { isRecord } from '../../util/record.ts';
+
 /**
  * Pattern for events, as in the filters of event source mappings and the rules of event buses.
  *
@@ -8,7 +10,9 @@ export type EventPattern = { readonly [field: string]: EventPattern | readonly u
 
 /** True for an object whose fields are all lists of values, or patterns themselves. */
 export function isPattern(value: unknown): value is EventPattern {
-  return isMap(value) && Object.values(value).every((field) => isList(field) || isPattern(field));
+  return (
+    isRecord(value) && Object.values(value).every((field) => isList(field) || isPattern(field))
+  );
 }
 
 /** True if `event` has every field of `pattern` with one of the allowed values. */
@@ -17,7 +21,7 @@ export function matchesPattern(pattern: EventPattern, event: unknown): boolean {
     if (field === '$or' && isList(wanted)) {
       return wanted.some((each) => matchesPattern(each as EventPattern, event));
     }
-    const value = isMap(event) ? event[field] : undefined;
+    const value = isRecord(event) ? event[field] : undefined;
     return isList(wanted) ? matchesAny(wanted, value) : matchesPattern(wanted, value ?? {});
   });
 }
@@ -29,12 +33,12 @@ function matchesAny(matchers: readonly unknown[], value: unknown): boolean {
 }
 
 function matchesOne(matcher: unknown, value: unknown): boolean {
-  if (!isMap(matcher)) return value === matcher;
+  if (!isRecord(matcher)) return value === matcher;
   const [[operator, operand] = []] = Object.entries(matcher);
   switch (operator) {
     case 'exists':
       // As in AWS, `exists` is only true for leaves: a map does not count.
-      return (value !== undefined && !isMap(value)) === operand;
+      return (value !== undefined && !isRecord(value)) === operand;
     case 'anything-but':
       return value !== undefined && !excluded(operand).some((each) => matchesOne(each, value));
     default:
@@ -43,7 +47,7 @@ function matchesOne(matcher: unknown, value: unknown): boolean {
 }
 
 function matchesText(operator: string | undefined, operand: unknown, value: string): boolean {
-  const isIgnoringCase = isMap(operand) && 'equals-ignore-case' in operand;
+  const isIgnoringCase = isRecord(operand) && 'equals-ignore-case' in operand;
   const fold = (text: string) => (isIgnoringCase ? text.toLowerCase() : text);
   const text = fold(`${isIgnoringCase ? operand['equals-ignore-case'] : operand}`);
   switch (operator) {
@@ -68,10 +72,6 @@ function excluded(operand: unknown): readonly unknown[] {
 function wildcard(text: string): RegExp {
   const parts = text.split('*').map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
   return new RegExp(`^${parts.join('.*')}$`, 's');
-}
-
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function isList(value: unknown): value is readonly unknown[] {

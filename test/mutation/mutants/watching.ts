@@ -12,7 +12,7 @@ export const WATCHING_MUTANTS = [
   {
     name: 'age-by-the-monotonic-clock',
     realBug: 'a cache does not age while its function is frozen',
-    file: 'lib/table/age.ts',
+    file: 'lib/util/clock.ts',
     find: 'clock.wallMs() - since.wallMs',
     replace: '0',
   },

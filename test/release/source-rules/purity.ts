@@ -15,6 +15,7 @@ export const PURE_FILES: readonly string[] = [
   'lib/hold/tokens.ts',
   'lib/local/stream-bridge/attempt.ts',
   'lib/local/stream-bridge/event-pattern.ts',
+  'lib/util/record.ts',
   'lib/local/stream-bridge/lineage.ts',
   'lib/local/stream-bridge/outcome.ts',
   'lib/local/stream-bridge/settled.ts',

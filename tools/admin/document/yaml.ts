@@ -13,6 +13,7 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml';
+import { isRecord } from '../../../lib/util/record.ts';
 import { DEPTH_MAX, type DocumentChecks, excerpt, type Path, type Position } from './checks.ts';
 
 /** Without the tags for dates, sets and binary data, which JSON does not have. */
@@ -127,14 +128,14 @@ class Converter {
         this.#checks.addMember(members, key.source, value, position);
         continue;
       }
-      if (![value].flat().every(isObject)) {
+      if (![value].flat().every(isRecord)) {
         throw this.#checks.error(position, 'only maps can be merged');
       }
       if (defaults.length > 0) this.#checks.warn(position, REPEATED_MERGE);
       defaults.push(value);
     }
     // The map's own members win, then those of the first merged map.
-    const layers = [...defaults.flat().filter(isObject).reverse(), members];
+    const layers = [...defaults.flat().filter(isRecord).reverse(), members];
     return Object.fromEntries(layers.flatMap((layer) => Object.entries(layer)));
   }
 
@@ -145,8 +146,4 @@ class Converter {
     const cause = `*${excerpt(node.source)} names no anchor: put it in quotes if it is text`;
     throw this.#checks.error(position, cause);
   }
-}
-
-function isObject(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
