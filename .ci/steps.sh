@@ -113,8 +113,8 @@ slow_tests() {
   step 1800 'npm run test:slow, on Node 24' .ci/with-node-24 npm run test:slow
 }
 
-# check <name>: runs a file of .ci/checks.
+# check <name> [seconds]: runs a file of .ci/checks.
 check() {
   [ "$1" != compatibility ] || expect_report compatibility
-  step 1200 ".ci/checks/$1" ".ci/checks/$1"
+  step "${2:-1200}" ".ci/checks/$1" ".ci/checks/$1"
 }

@@ -49,6 +49,7 @@ export const RELEASE_ONLY: readonly string[] = [
   // Compatibility beyond the API, the rows and single calls.
   'test/release/compatibility/behavior.test.ts',
   'test/release/compatibility/command-line.test.ts',
+  'test/release/compatibility/comparison-controls.test.ts',
   'test/release/compatibility/example.test.ts',
   'test/release/compatibility/manual.test.ts',
   'test/release/compatibility/migration.test.ts',

@@ -1,0 +1,28 @@
+/** A fixed sample of the comparison of releases. `.ci/checks/compare` draws fresh scenarios. */
+import { expect, test } from 'vitest';
+import { ACCEPTED } from '../../behavior/compare/accepted.ts';
+import { describeFinding } from '../../behavior/compare/report.ts';
+import { scenarioIds } from '../../behavior/compare/scenario.ts';
+import { runQuickJobs } from '../../simulation/long-runs/quick-jobs.ts';
+import { COMPARED_RELEASES, LATEST_RELEASE, type Release } from '../../support/releases.ts';
+
+const LONG = { timeout: 600_000 };
+
+async function findingsOf(ids: readonly string[], from: Release) {
+  const [result] = await runQuickJobs([{ kind: 'compare', ids, from: [from], to: 'today' }]);
+  expect(result?.runs).toBeGreaterThanOrEqual(2 * ids.length);
+  return result?.findings ?? [];
+}
+
+test(`no scenario of a sample is worse than on ${LATEST_RELEASE}`, LONG, async () => {
+  const findings = await findingsOf(scenarioIds(1, 660), LATEST_RELEASE);
+  expect(findings.filter(({ verdict }) => verdict === 'worse').map(describeFinding)).toEqual([]);
+});
+
+for (const { example, releases } of ACCEPTED) {
+  const release = COMPARED_RELEASES.findLast((each) => releases.includes(each));
+  if (release === undefined) continue;
+  test(`the accepted difference of ${example} still exists`, LONG, async () => {
+    expect(await findingsOf([example], release)).toMatchObject([{ verdict: 'accepted' }]);
+  });
+}
