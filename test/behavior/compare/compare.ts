@@ -20,7 +20,8 @@ export interface Comparison {
 
 /**
  * - `worse` fails the check.
- * - `inherited`: the latest release has the same harm. Where releases disagree, the newer stays.
+ * - `inherited`: the latest release has the same harm, or a graver one in its place. Where releases
+ *   disagree, the newer stays.
  * - `accepted`: `accepted.ts` lists the difference.
  * - `traded`: the same scenario loses a graver harm.
  */
@@ -97,10 +98,13 @@ async function judge(
   change: Change,
 ): Promise<Verdict> {
   const { harm } = MEASURES[change.measure];
-  if (evidence.gains().some(({ measure }) => MEASURES[measure].harm > harm)) return 'traded';
+  const isGraver = ({ measure }: Change) => MEASURES[measure].harm > harm;
+  if (evidence.gains().some(isGraver)) return 'traded';
   if (to !== 'today') return 'worse';
   if (isAccepted(from, trials.scenario, change)) return 'accepted';
   if (from === LATEST_RELEASE || harm === HARM.damage) return 'worse';
+  const sinceLatest = await trials.evidence(LATEST_RELEASE, to, evidence.seeds);
+  if (sinceLatest.gains().some(isGraver)) return 'inherited';
   // Two steps that each stay below the threshold must not add up, so most of the harm must be old.
   const old = (await trials.evidence(from, LATEST_RELEASE, evidence.seeds)).changeOf(
     change.measure,
