@@ -98,7 +98,7 @@ async function viewRow(holds: Holds, resource: Resource, row: Row): Promise<Held
     result.kind === 'found' ? endOf(sessionRowOf(result.item)) : 0,
   ]);
   const { kind, name, part: sortKey = holdSortKey(kind) } = resource;
-  const more = await moreWaiting(holds.row(resource), current);
+  const more = await moreWaiting(holds.row(resource), row);
   return heldResource({ kind, name, sortKey }, current, new Map(ends), more);
 }
 

@@ -226,7 +226,7 @@ export class OverviewBuilder {
       this.#read(place, () => {
         const { name, part } = counterOf({ ...place, part: partOf(place) });
         const current = withoutLapsedWaiters(row, { earliest: at, latest: at });
-        const more = ticketsWaiting(current, this.#ticketCounters.get(`${name} ${part}`));
+        const more = ticketsWaiting(row, this.#ticketCounters.get(`${name} ${part}`));
         return { row, view: heldResource(place, current, this.#sessionEnds, more) };
       }),
     );

@@ -57,7 +57,7 @@ describe.each<[string, number, (holdfast: Holdfast) => Explained]>([
   });
 });
 
-test("tries and operators' tools drop a dead crowd, with the waiters beyond the queue", async () => {
+test("tries and operators' tools drop a dead queue, but count its tickets, which may be alive", async () => {
   const stage = new Stage();
   const [holder, { holdfast }] = await stage.processes('holder', 'operator');
   await stage.run(holder.holdfast.lock('it').acquire());
@@ -77,5 +77,5 @@ test("tries and operators' tools drop a dead crowd, with the waiters beyond the 
   };
   expect(await stage.run(countWaiters())).toEqual([16, 16, 16, 12, 12]);
   await stage.advance(60_000);
-  expect(await stage.run(countWaiters())).toEqual([0, 0, 0, 0, 0]);
+  expect(await stage.run(countWaiters())).toEqual([4, 4, 4, 0, 0]);
 });
