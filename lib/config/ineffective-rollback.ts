@@ -7,11 +7,10 @@ import { deriveAbort } from '../util/abort.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { type StandardSchema, validate } from '../util/standard-schema.ts';
 import type { Chain, Sender } from './chain.ts';
-import { differencesOf } from './document.ts';
 import { predecessorOf } from './rollout.ts';
 import type { Head, Version, VersionRef } from './rows.ts';
 
-/** Versions that one query reads. It starts small, because a version can have 300 KB. */
+/** Versions that one query reads. The first query is small, because a version can have 300 KB. */
 const BATCH = { first: 4, most: 64 };
 /** The search only improves a warning, so a long history must not hold up the caller. */
 const SEARCH_MS = 2_000;
@@ -29,11 +28,12 @@ interface SearchOptions extends WaitOptions {
   readonly schema?: StandardSchema | undefined;
 }
 
-/** True if both versions have the same values, in whatever order, or both are deletions. */
-export function hasSameContent({ document: one }: Version, { document: other }: Version): boolean {
-  if (one === other) return true;
-  if (one === undefined || one.length !== other?.length) return false;
-  return differencesOf(JSON.parse(one), JSON.parse(other)).length === 0;
+/**
+ * True if both versions have the same text, or both are deletions. The order of fields counts,
+ * because readers see it, as in a list of routes of which the first match wins.
+ */
+export function hasSameContent(one: Version, other: Version): boolean {
+  return one.document === other.document;
 }
 
 /**

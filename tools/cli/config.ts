@@ -158,13 +158,16 @@ export async function rollback(
   const document = config(holdfast, name);
   // Fails if the document doesn't exist.
   await newestOf(document);
-  const to = version ?? (await document.rollbackTarget());
+  // A script that pins a version gets the content it asked for, and needs no warning.
+  if (isSure && version) return published(await document.rollback({ to: version }));
+  const head = await chainOf(runtimeOf(holdfast), name).freshHead();
+  const to = version ?? (await document.rollbackTarget(head));
   if (to === 0) {
     const advice = 'To return its readers to their fallback, use `holdfast config delete`';
     throw new HoldfastError('version-missing', `${title(name)} has no older version. ${advice}`);
   }
   // A failed check must not prevent the rollback, which reports the table's errors itself.
-  const warning = await checkRollback(holdfast, name, to).catch(() => undefined);
+  const warning = await checkRollback(holdfast, name, to, head).catch(() => undefined);
   if (warning !== undefined)
     console.error(`holdfast: warning: ${warning}. Choose a version with --to`);
   if (isSure) return published(await document.rollback({ to }));

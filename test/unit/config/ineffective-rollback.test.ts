@@ -28,7 +28,6 @@ async function publish(values: readonly unknown[], versions = 100) {
 test.each<[string, unknown[], string]>([
   ['a repeated publish', [10, 20, 0, 0], 'differs is 2.'],
   ['90 repeated publishes', [10, 20, ...zeros(90)], 'differs is 2.'],
-  ['reordered fields', [1, { a: 1, b: 2 }, { b: 2, a: 1 }], 'differs is 1.'],
   ['an aborted and a refused version', [20, 'aborted', 'refused', 0, 0], 'differs is 1.'],
   ['two deletions', [20, undefined, undefined], 'differs is 1.'],
   ['an earlier deletion', [20, undefined, 0, 0], 'differs is 2, which deleted'],
@@ -50,6 +49,7 @@ test('the warning of a rollback suggests no version that was removed', async () 
 
 test.each<[string, unknown[], number | undefined]>([
   ['to other content', [20, 20, 10], undefined],
+  ['that restores the order of fields', [1, { a: 1, b: 2 }, { b: 2, a: 1 }], undefined],
   ['of an aborted rollout', [20, 'aborted'], undefined],
   ['of a refused version', [20, 'refused'], undefined],
   ['to a chosen version', [20, 0, 0], 2],

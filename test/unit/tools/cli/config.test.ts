@@ -84,6 +84,8 @@ test('a rollback that changes nothing names the last version that differs', asyn
   printed.mockClear();
   expect((await rollback(holdfast, 'repeated', undefined, true)).data).toEqual({ version: 4 });
   await rollback(holdfast, 'repeated', 1, true);
+  // A script that pins a version may run again.
+  await rollback(holdfast, 'repeated', 1, true);
   expect(printed.mock.calls).toEqual([[warning]]);
   vi.restoreAllMocks();
 });
