@@ -4,7 +4,7 @@ import { Construct } from 'constructs';
 
 /**
  * Adds an info message if a connected program is outside the table's account or regions. A warning
- * would fail strict pipelines, also where the program is set up to reach the table.
+ * would fail strict pipelines, even if the program is set up to reach the table.
  */
 export function noteForeignTable(
   program: unknown,

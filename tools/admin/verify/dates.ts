@@ -52,14 +52,16 @@ function judgeDates(samples: readonly Sample[]): Finding {
   if (samples.length === 0) {
     return broken('no response has a Date header, which tells when leases end');
   }
-  // Against the local clock, some front end is at least `aheadMs` ahead, and some at most `behindMs`.
+  // Both numbers are offsets from the local clock. The fastest front end's offset is at least
+  // `aheadMs`, and the slowest front end's offset is at most `behindMs`.
   const aheadMs = Math.max(...samples.map(({ dateMs, receivedMs }) => dateMs - receivedMs));
   const behindMs = Math.min(...samples.map(({ dateMs, sentMs }) => dateMs + SECOND_MS - sentMs));
   const leastMs = Math.max(0, Math.ceil(aheadMs - behindMs));
   const least = `${samples.length} responses are at least ${leastMs} ms apart`;
   if (leastMs > APART_MS_MAX) return broken(least);
 
-  // The bound misses a round trip, and for each of the two clocks up to one step.
+  // The clocks may be further apart than that: by a round trip, because a header is stamped at an
+  // unknown moment of the trip, and by one step for each clock, whose second changes between bursts.
   const tripsMs = samples.map(({ sentMs, receivedMs }) => receivedMs - sentMs);
   const medianMs = tripsMs.sort((a, b) => a - b)[Math.floor(tripsMs.length / 2)] ?? 0;
   const mostMs = Math.max(leastMs, Math.ceil(aheadMs - behindMs + medianMs + 2 * STEP_MS));

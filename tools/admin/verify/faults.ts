@@ -21,7 +21,7 @@ export class SpoiledError extends Error {
   override readonly name = 'SpoiledError';
 }
 
-/** Returns the passing fault that a response, or one of its items, reports. */
+/** Returns the transient fault that a response, or one of its items, reports. */
 export function faultOf(response: object): Failure | undefined {
   type Part = { readonly failure?: Failure } | undefined;
   const { items = [], reasons = [] } = response as Partial<Record<'items' | 'reasons', Part[]>>;
@@ -34,7 +34,7 @@ export function faultOf(response: object): Failure | undefined {
  * Sends a request again while it meets a fault, and returns the last response. The request must be
  * harmless if an earlier copy was applied, or is applied later.
  *
- * @param expected a reason of failure that the caller wants to see
+ * @param expected a failure with this reason is returned at once, because the check looks for it
  */
 export async function resending<Response extends object>(
   clock: Clock,
