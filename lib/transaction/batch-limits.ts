@@ -11,22 +11,6 @@ const CONFLICTS_PER_HALVING = 32;
 /** Conflicts in a row after which quick functions no longer share a commit with a slow one. */
 const CONFLICTS_BESIDE_SLOW = 8;
 
-/** A step is slow if it takes this share of the call's remaining time, or `alwaysMs`. */
-const SLOW_STEP = { share: 1 / 4, alwaysMs: 5_000 };
-
-/**
- * True if finished runs must be committed before another function starts. If that function outlasted
- * the call, their work would be lost, and every repetition of the call would end the same way.
- * `alwaysMs` is for ends that the call can't foresee, such as that of its signal.
- *
- * @param stepMs time of the last function, without its reads
- * @param leftMs time until the call's timeout, or its invocation's deadline
- */
-export function isSlowStep(stepMs: number, leftMs: number): boolean {
-  const limitMs = Math.min(SLOW_STEP.share * leftMs, SLOW_STEP.alwaysMs);
-  return stepMs > Math.max(RUNNING_MS.most, limitMs);
-}
-
 /** What one attempt at a group commit takes on. */
 export interface BatchSize {
   readonly inputs: number;
