@@ -3,7 +3,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { Call } from '../scope/call.ts';
 import { outlast } from '../table/outlast.ts';
 import type { ValueMap } from '../table/value.ts';
-import { addCause, HoldfastError, InvalidArgumentError } from '../util/errors.ts';
+import { HoldfastError, InvalidArgumentError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
 import { checkWait, WAIT_OPTIONS, type WaitOptions, warnUnknown } from '../util/option-checks.ts';
 import { Balancer, type BalancerOptions } from './balancer.ts';
@@ -213,11 +213,13 @@ export class Group<Meta extends object = ValueMap> {
     this.#needBackground();
     const isEnough = (view: GroupView | undefined): view is GroupView =>
       view !== undefined && activeIn(view) >= count;
-    const timedOut = (limitMs: number) => {
-      const waitedMs = options.timeoutMs ?? limitMs;
-      const error = new TooFewMembersError(this.name, count, activeIn(this.current), waitedMs);
-      return addCause(error, this.#roster.outage);
-    };
+    const timedOut = (limitMs: number) =>
+      new TooFewMembersError(
+        this.name,
+        count,
+        activeIn(this.current),
+        options.timeoutMs ?? limitMs,
+      );
     // After its first read, the poller sends the requests, so none needs time beyond `timeoutMs`.
     const spec = { kind: 'attempt', name: this.#roster.store.title, timedOut } as const;
     return this.#runtime.call(spec, options, async (call) => {

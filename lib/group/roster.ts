@@ -1,11 +1,10 @@
 import type { Runtime } from '../runtime/runtime.ts';
-import type { Failure } from '../table/engine.ts';
 import { errorOf } from '../table/failure.ts';
 import { awaitFirstResponse, isPassingFault } from '../table/outlast.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { deriveAbort, onAbort, raceAbort } from '../util/abort.ts';
 import { ageOf, type Instant, instantOf } from '../util/clock.ts';
-import { type HoldfastError, isHoldfastError } from '../util/errors.ts';
+import { isHoldfastError } from '../util/errors.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
 import { invariant } from '../util/invariant.ts';
 import { HINTED_FACTOR } from '../watch/decide.ts';
@@ -47,7 +46,6 @@ export class Roster {
   #outage: Instant | undefined;
   /** True if the last read of the head or the members had no response. */
   #isFailing = false;
-  #pollFailure: Failure | undefined;
   /** Wake the watchers after the next poll. */
   readonly #waiting = new Set<() => void>();
 
@@ -65,11 +63,6 @@ export class Roster {
   /** The members, or `undefined` if they were never read. */
   get known(): Known | undefined {
     return this.#list.known;
-  }
-
-  /** The table's error, if the last poll has failed. */
-  get outage(): HoldfastError | undefined {
-    return this.store.runtime.client.health.blamePoll(this.store.title, this.#pollFailure);
   }
 
   /** Returns the last known view. The caller's intervals decide when that is stale. */
@@ -255,7 +248,6 @@ export class Roster {
 
   async #take(result: PollResult<GroupHead>, intervals: GroupIntervals): Promise<void> {
     const fail = (error: unknown) => this.#monitor.failed(error, 'the view of the group is stale');
-    this.#pollFailure = result.kind === 'failed' ? result.failure : undefined;
     if (result.kind === 'failed') fail(errorOf(this.store.title, result.failure));
     // If the members can't be read now, the next poll tries again.
     if (result.kind === 'head') {

@@ -78,14 +78,9 @@ export class JobRunner {
    * Polls until the holder with this token has released the lock or died. The reads are eventually
    * consistent: a stale one only ends the wait early or late, and the caller checks again.
    *
-   * @param onPoll gets the failure of each poll, or `undefined` after a response
    * @throws the signal's reason; `store-unavailable` after 30 seconds without a response
    */
-  async waitFor(
-    token: number | undefined,
-    firstPollMs: number,
-    onPoll?: (failure: Failure | undefined) => void,
-  ): Promise<void> {
+  async waitFor(token: number | undefined, firstPollMs: number): Promise<void> {
     const { client } = this.#holds;
     const { clock, random } = client;
     const row = this.#holds.row(this.#resource);
@@ -99,7 +94,6 @@ export class JobRunner {
       await sleep(clock, pollMs * (1 - random.fraction() / 4), this.#signal);
       this.#signal.throwIfAborted();
       const reply = await row.read(false);
-      onPoll?.('failure' in reply ? reply.failure : undefined);
       if ('failure' in reply) {
         leastMs = Math.max(THROTTLED_POLL_MS, 1.5 * leastMs);
         await retry.backOffOrThrow(reply.failure);

@@ -4,10 +4,9 @@ import { SharedCalls } from '../runtime/shared-calls.ts';
 import type { Call } from '../scope/call.ts';
 import type { Scope } from '../scope/scope.ts';
 import type { Reply } from '../table/client.ts';
-import type { Failure, ItemAddress } from '../table/engine.ts';
+import type { ItemAddress } from '../table/engine.ts';
 import { NO_TIME, OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { instantOf } from '../util/clock.ts';
-import type { HoldfastError } from '../util/errors.ts';
 import { type Absence, isStillAbsent, noteAbsence } from './absence.ts';
 import { type Result, resultOf } from './rows.ts';
 
@@ -37,7 +36,6 @@ export class KeyState {
   #watchedSinceMs: number | undefined;
   #failedRun: { readonly token: number; readonly error: unknown } | undefined;
   #fault: Fault | undefined;
-  #pollFailure: Failure | undefined;
 
   /**
    * Adds a caller to the state of a key. The caller must {@link leave} when its call ends.
@@ -74,15 +72,6 @@ export class KeyState {
   /** Label of the process that had the lock at the last attempt. */
   get heldBy(): string | undefined {
     return this.#heldBy;
-  }
-
-  /** The table's error, if the last poll for the end of another process's run has failed. */
-  get outage(): HoldfastError | undefined {
-    return this.#runtime.client.health.blamePoll(this.#name, this.#pollFailure);
-  }
-
-  notePoll(failure: Failure | undefined): void {
-    this.#pollFailure = failure;
   }
 
   /** Reads the result once, with one request for all callers who ask at the same time. */

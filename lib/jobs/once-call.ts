@@ -49,8 +49,7 @@ export async function callOnce(given: Arguments): Promise<Success> {
   const name = `once '${escapeName(key)}'`;
   const shared = KeyState.enter(runtime, key, name);
   try {
-    const timedOut = (limitMs: number) =>
-      new AcquireTimeoutError(name, limitMs, shared.heldBy, shared.outage);
+    const timedOut = (limitMs: number) => new AcquireTimeoutError(name, limitMs, shared.heldBy);
     const unanswered = (limitMs: number) =>
       shared.heldBy === undefined
         ? new HoldfastError('store-unavailable', `${name}: no response within timeoutMs`)
@@ -146,9 +145,7 @@ class OnceCall {
       const attempt = await attempting;
       if (attempt.kind === 'busy') {
         shared.noteHolder(attempt.holder?.label);
-        await runner.waitFor(attempt.holder?.token, FIRST_POLL_MS, (failure) =>
-          shared.notePoll(failure),
-        );
+        await runner.waitFor(attempt.holder?.token, FIRST_POLL_MS);
       }
       // A run that has lost its lock may still have recorded its result.
       if (attempt.kind === 'lost' && this.#applies(shared.newest)) return shared.newest;

@@ -173,7 +173,7 @@ export class RateLimit {
       const policy = { outageMaxMs: OUTAGE_MAX_MS.wait, waitLeftMs: () => call.leftMs };
       retry = new RetryLoop(client, name, policy, signal);
       const aheadMs = options.signal === undefined ? RESERVATION_MS_MAX : 0;
-      return waitForUnits(client, bucket, call, { ...demand, aheadMs, retry, signal });
+      return waitForUnits(client, bucket, call, { ...demand, name, aheadMs, retry, signal });
     });
   }
 

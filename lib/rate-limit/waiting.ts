@@ -3,6 +3,7 @@ import type { TableClient } from '../table/client.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { sleep } from '../util/clock.ts';
+import { AcquireTimeoutError } from '../util/errors.ts';
 import type { Bucket, BucketOutcome, BucketRequest } from './bucket.ts';
 
 /** Bounds the time for which the reservations of callers that have died can block a key. */
@@ -13,6 +14,8 @@ const POLLING = { firstMs: 250, longestMs: 10_000 };
 /** A call that waits for units. */
 export interface Waiter
   extends Omit<BucketRequest, 'reserveUntilMs' | 'waitUntilMs' | 'coolsDown'> {
+  /** For messages. */
+  readonly name: string;
   /** How far ahead it may reserve units. */
   readonly aheadMs: number;
 }
@@ -25,7 +28,8 @@ export async function waitForUnits(
   waiter: Waiter,
 ): Promise<void> {
   const { clock } = client;
-  const { costUs, aheadMs, retry, signal } = waiter;
+  const { name, costUs, aheadMs, retry, signal } = waiter;
+  let hasQueued = false;
 
   function take(reserveUntilMs: number): Promise<BucketOutcome> {
     const waitUntilMs = clock.monotonicMs() + call.leftMs;
@@ -35,8 +39,12 @@ export async function waitForUnits(
   async function ask(): Promise<BucketOutcome> {
     const outcome = await take(clock.monotonicMs() + Math.min(call.leftMs, aheadMs));
     retry.progressed();
-    if (!outcome.isTaken && dueInMs(outcome) > call.leftMs) throw call.timedOut();
-    return outcome;
+    if (outcome.isTaken || dueInMs(outcome) <= call.leftMs) return outcome;
+    // A call that is denied at once has not waited for the table. If another call's single failed or
+    // late request became its `cause`, a limiter that fails open would let the caller through.
+    const isAtOnce = !hasQueued && outcome.isFromCache;
+    if (!isAtOnce || client.health.isFailingRepeatedly) throw call.timedOut();
+    throw new AcquireTimeoutError(name, call.timeoutMs, undefined);
   }
 
   async function poll(): Promise<BucketOutcome> {
@@ -75,6 +83,7 @@ export async function waitForUnits(
   while (true) {
     let outcome = await ask();
     if (!outcome.isTaken) {
+      hasQueued = true;
       const caller = { signal, waitSignal: call.expired, outageMaxMs: OUTAGE_MAX_MS.wait };
       outcome = await bucket.inLine(costUs, aheadMs, (line) => line.queue(caller, poll));
     }

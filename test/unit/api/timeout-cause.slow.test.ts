@@ -169,33 +169,40 @@ test.each([
   [{ kind: 'reject', reason: 'unavailable' }],
   [{ kind: 'reject', reason: 'throttled' }],
   [{ kind: 'drop' }],
-] as const)('one poll of a document with %j gives no other timeout a cause', async (kind) => {
+] as const)('one poll of a document with %j gives a denied take no cause', async (kind) => {
   const stage = new Stage();
   const [{ holdfast, network }] = await stage.processes('own');
   const limit = rateLimit(holdfast, 'it', { limit: 1, perMs: 3_600_000 });
-  const lock = holdfast.lock('it');
   await stage.run(config(holdfast, 'flags', { fallback: {} }).ready());
   await stage.advance(2_000);
-  await stage.run(Promise.all([limit.take(), lock.acquire({ leaseMs: 600_000 })]));
+  await stage.run(limit.take());
   const fault = network.onNext(kind, (call) => JSON.stringify(call).includes('flags'));
   for (let call = 0; call < 50; call += 1) {
     expectBusy(await stage.run(limit.take('', { timeoutMs: 500 }).catch((error) => error)));
-    expectBusy(await stage.run(lock.acquire({ timeoutMs: 200 }).catch((error) => error)));
+    await stage.advance(200);
   }
   expect(fault.hit).toBeTruthy();
 });
 
-test.each([
-  [1_000, true],
-  [2_000, false],
-])(
-  'a silence of 900 ms at the end of a wait of %i ms is its cause: %s',
-  async (timeoutMs, isCause) => {
+test('a take that is denied at once names an outage that other calls keep meeting', async () => {
+  const stage = new Stage();
+  const [{ holdfast, network }] = await stage.processes('own');
+  const limit = rateLimit(holdfast, 'it', { limit: 1, perMs: 3_600_000 });
+  await stage.run(limit.take());
+  network.onEvery({ kind: 'reject', reason: 'unavailable' });
+  limit.take('other').catch(() => {});
+  await stage.advance(200);
+  expectOutage(await stage.run(limit.take('', { timeoutMs: 500 }).catch((error) => error)));
+});
+
+test.each([1_000, 2_000, 10_000])(
+  'an outage in the last 900 ms of a wait of %i ms is its cause',
+  async (timeoutMs) => {
     const { stage, own, start } = await occupy(WAITS.lock as Wait, 'other');
     const waiting = start(timeoutMs);
     await stage.advance(timeoutMs - 900);
     own.network.isolate();
-    (isCause ? expectOutage : expectBusy)(await stage.run(waiting));
+    expectOutage(await stage.run(waiting));
   },
 );
 
