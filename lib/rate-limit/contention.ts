@@ -2,9 +2,10 @@ import type { TableClient } from '../table/client.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { ageOf, type Clock, type Instant, instantOf } from '../util/clock.ts';
 import type { Random } from '../util/random.ts';
-import { ROUND_TRIP_US } from './decide.ts';
 import { microseconds } from './rows.ts';
 
+/** A long round trip. Units that come faster than that need several waiters asking at once. */
+export const ROUND_TRIP_US = 20_000;
 /** Keeps 1,000 processes on one key below DynamoDB's 1,000 writes a second. */
 const COOLDOWN = { firstMs: 250, longestMs: 4_000 };
 /**

@@ -6,10 +6,6 @@ import type { Estimate } from './time-estimate.ts';
 
 /** After this many throttled requests, even a call in a flood backs off. */
 const THROTTLES_AT_SPEED = 2;
-/** A long round trip. Units that come faster than that need several waiters asking at once. */
-export const ROUND_TRIP_US = 20_000;
-/** Time for which a lost race shows that a crowd wants the key's units. */
-const CROWD_MS = 1_000;
 
 /** What a call wants. */
 export interface Demand {
@@ -54,8 +50,6 @@ export interface Seen {
   /** True if a call was denied, and the bucket can't have been full since. */
   readonly isDrained: boolean;
   readonly cooldownUs: number;
-  /** The last write of this process that was refused because others had taken the units. */
-  readonly lostRace: { readonly atMs: number; readonly costUs: number } | undefined;
 }
 
 export type Step =
@@ -111,9 +105,6 @@ export function decide(demand: Demand, progress: Progress, seen: Seen): Step {
     const isOutdated = last === undefined && !progress.isRefreshed && !seen.isTrusted;
     return isOutdated ? { kind: 'refresh' } : { kind: 'deny', dueAt, dueInUs };
   }
-  if (isSettled && isCrowdedOut(demand, progress, seen)) {
-    return { kind: 'deny', dueAt: now + cost, dueInUs: cost };
-  }
   const since = now - microseconds(elapsedMs);
   const debit = { id, size, cost, since, now, ceiling: now + size.refillUs + aheadUs };
   return { kind: 'debit', debit };
@@ -131,29 +122,6 @@ function judgedAsOfMs({ waitUntilMs }: Demand, progress: Progress, seen: Seen): 
   // was lost is exempt: later calls have taken those units, so the fault would cause a denial.
   if (isDrained && !progress.hasTimedOut) return progress.arrivalMs;
   return progress.last === 'refused' && progress.refusals > 1 ? progress.askedMs : nowMs;
-}
-
-/** True for a `take` whose time to wait is up. A `tryTake` has no such time. */
-function isOverdue({ waitUntilMs }: Demand, { nowMs }: Seen): boolean {
-  return Number.isFinite(waitUntilMs) && nowMs >= waitUntilMs;
-}
-
-/**
- * True if an overdue `take` gives up, although a unit seems to be free. On a fast key, the writes of
- * a flood throttle each other, and retries would take a second without serving any more calls.
- * Without a lost race there is no flood, and a single throttled request must change no result.
- */
-function isCrowdedOut(demand: Demand, progress: Progress, seen: Seen): boolean {
-  const { lostRace } = seen;
-  if (lostRace === undefined || lostRace.atMs < progress.arrivalMs - CROWD_MS) return false;
-  // A call that wanted more units may have lost while enough were left for this call.
-  const isFlood = demand.costUs < ROUND_TRIP_US && lostRace.costUs <= demand.costUs;
-  return isFlood && progress.throttles > 1 && isOverdue(demand, seen);
-}
-
-/** True if a pause would only delay the timeout of an overdue `take`. */
-export function timesOutNext(demand: Demand, progress: Progress, seen: Seen): boolean {
-  return isOverdue(demand, seen) && decide(demand, progress, seen).kind === 'deny';
 }
 
 /** @param askedMs when the step's request was sent */

@@ -170,8 +170,7 @@ export class RateLimit {
       new AcquireTimeoutError(name, limitMs, undefined, retry?.outage);
     await this.#runtime.call({ kind: 'wait', name, timedOut }, options, (call) => {
       const { signal } = call;
-      const policy = { outageMaxMs: OUTAGE_MAX_MS.wait, waitLeftMs: () => call.leftMs };
-      retry = new RetryLoop(client, name, policy, signal);
+      retry = new RetryLoop(client, name, OUTAGE_MAX_MS.wait, signal);
       const aheadMs = options.signal === undefined ? RESERVATION_MS_MAX : 0;
       return waitForUnits(client, bucket, call, { ...demand, name, aheadMs, retry, signal });
     });
