@@ -4,9 +4,9 @@ import type { Responded } from '../table/retry-loop.ts';
 import { RetryingClient, type RetryingOptions } from '../table/retrying-client.ts';
 import type { Backoff } from '../util/backoff.ts';
 
-/** Still quicker than new work, which pauses for up to a second. */
+/** Pace of a record behind an older stalled record. New work pauses longer, for up to a second. */
 const BEHIND_OLDEST: Backoff = { ...AHEAD_OF_NEWCOMERS, longestMs: 256, steadyRetries: 30 };
-/** A record with less time than this before it is given up never backs off. */
+/** A record doesn't back off during this time before its retries are given up. */
 const URGENT_MS = 20_000;
 
 /**

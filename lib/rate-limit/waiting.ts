@@ -8,7 +8,7 @@ import type { Bucket, BucketOutcome, BucketRequest } from './bucket.ts';
 
 /** Bounds the time for which the reservations of callers that have died can block a key. */
 export const RESERVATION_MS_MAX = 60_000;
-/** Spreads waiters without a reservation, which are all told the same time. */
+/** Waiters without a reservation all learn the same due time. Random pauses spread their polls. */
 const POLLING = { firstMs: 250, longestMs: 10_000 };
 
 /** A call that waits for units. */
@@ -16,7 +16,7 @@ export interface Waiter
   extends Omit<BucketRequest, 'reserveUntilMs' | 'waitUntilMs' | 'coolsDown'> {
   /** For messages. */
   readonly name: string;
-  /** How far ahead it may reserve units. */
+  /** How far ahead the call may reserve units. */
   readonly aheadMs: number;
 }
 
@@ -62,7 +62,7 @@ export async function waitForUnits(
     }
   }
 
-  /** Waits until a reservation is due. Returns false if a pause has made it void. */
+  /** Waits until a reservation is due. Returns false if `pause()` has canceled the reservation. */
   async function awaitReserved(reserved: BucketOutcome): Promise<boolean> {
     const { known } = bucket;
     const dueMs = clock.monotonicMs() + dueInMs(reserved);

@@ -2,7 +2,7 @@ import type { Clock } from '../util/clock.ts';
 import type { Failure } from './engine.ts';
 import { OUTAGE_MAX_MS, SILENCE } from './retry-loop.ts';
 
-/** Longest pause between two retries. An older failure was not repeated, so it may be over. */
+/** Longest pause between two retries. A failure that hasn't recurred in this time may be over. */
 const RETRY_PAUSE_MS = 1_000;
 
 /**
@@ -28,7 +28,7 @@ export class TableHealth {
     return this.#failuresInARow > 1;
   }
 
-  /** Notes a request until it has its result, which must include a timeout. */
+  /** Tracks a request until its promise settles. The promise must also settle on a timeout. */
   observe(request: Promise<object>): void {
     const sentMs = this.#clock.monotonicMs();
     if (this.#pending === 0) this.#silentSinceMs = sentMs;

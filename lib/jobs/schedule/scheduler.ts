@@ -67,9 +67,9 @@ export class Scheduler {
   readonly #runMonitor: FailureMonitor;
   /** Due times that this process handles, by running the job or by waiting for another process. */
   readonly #handled = new Map<number, Promise<unknown>>();
-  /** The schedules whose `stop()` the jobs of this one have called. */
+  /** The schedules whose `stop()` the jobs of this schedule have called. */
   readonly #awaited: AwaitedStops = new Set();
-  /** The table's last error that `onError` didn't get, until the schedule has caught up. */
+  /** The table's last error, to be named if a run is skipped. Cleared once no run is overdue. */
   #heldUpBy: unknown;
   /** Ends the current sleep of the main loop. */
   #wake = (): void => {};
