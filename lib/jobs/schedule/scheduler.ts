@@ -143,8 +143,13 @@ export class Scheduler {
   #warnIfSkipping({ dueAt }: Task): void {
     const skippedAt = firstDue(this.#cache.state);
     if (this.#heldUpBy === undefined || dueAt <= skippedAt) return;
+    // Due times that pass during another process's long run are skipped on a healthy table too.
+    const { overlap, runtime } = this.#parts;
+    const wasBusy = this.#cache.schedule.last.runs.some(
+      ({ by, endedAt = 0 }) => by !== runtime.client.label && endedAt > skippedAt,
+    );
     const loss = `the run that was due at ${new Date(skippedAt).toISOString()} is skipped`;
-    this.#runMonitor.warnOfLoss(this.#heldUpBy, loss);
+    if (overlap || !wasBusy) this.#runMonitor.warnOfLoss(this.#heldUpBy, loss);
     this.#heldUpBy = undefined;
   }
 

@@ -55,3 +55,24 @@ test('an outage that only delays a run causes no warning', async () => {
 test('an outage is not blamed for due times that pass during a long run', async () => {
   expect(await runThrough(70_000, { jobMs: 200_000 })).toEqual({ hasSkipped: true, warnings: [] });
 });
+
+test("a standby's outage is not blamed for due times during another process's run", async () => {
+  const warnings = captureWarnings();
+  const stage = new Stage();
+  const [runner, standby] = await stage.processes('runner', 'standby');
+  const runs: number[] = [];
+  const job = (_hold: unknown, dueAt: number) => {
+    runs.push(dueAt);
+    return sleep(stage.clock, 70_000);
+  };
+  const first = schedule(runner.holdfast, 'report', '@every 20s', job);
+  while (runs.length === 0) await stage.advance(500);
+  schedule(standby.holdfast, 'report', '@every 20s', job);
+  void first.stop();
+  await stage.advance(5_000);
+  standby.network.isolate();
+  await stage.advance(55_000);
+  standby.network.heal();
+  await stage.advance(30_000);
+  expect([runs.length, warnings]).toEqual([2, []]);
+});
