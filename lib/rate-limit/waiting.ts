@@ -3,17 +3,20 @@ import type { TableClient } from '../table/client.ts';
 import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { backoffMs } from '../util/backoff.ts';
 import { sleep } from '../util/clock.ts';
+import { AcquireTimeoutError } from '../util/errors.ts';
 import type { Bucket, BucketOutcome, BucketRequest } from './bucket.ts';
 
 /** Bounds the time for which the reservations of callers that have died can block a key. */
 export const RESERVATION_MS_MAX = 60_000;
-/** Spreads waiters without a reservation, which are all told the same time. */
+/** Waiters without a reservation all learn the same due time. Random pauses spread their polls. */
 const POLLING = { firstMs: 250, longestMs: 10_000 };
 
 /** A call that waits for units. */
 export interface Waiter
   extends Omit<BucketRequest, 'reserveUntilMs' | 'waitUntilMs' | 'coolsDown'> {
-  /** How far ahead it may reserve units. */
+  /** For messages. */
+  readonly name: string;
+  /** How far ahead the call may reserve units. */
   readonly aheadMs: number;
 }
 
@@ -25,7 +28,8 @@ export async function waitForUnits(
   waiter: Waiter,
 ): Promise<void> {
   const { clock } = client;
-  const { costUs, aheadMs, retry, signal } = waiter;
+  const { name, costUs, aheadMs, retry, signal } = waiter;
+  let hasQueued = false;
 
   function take(reserveUntilMs: number): Promise<BucketOutcome> {
     const waitUntilMs = clock.monotonicMs() + call.leftMs;
@@ -35,8 +39,12 @@ export async function waitForUnits(
   async function ask(): Promise<BucketOutcome> {
     const outcome = await take(clock.monotonicMs() + Math.min(call.leftMs, aheadMs));
     retry.progressed();
-    if (!outcome.isTaken && dueInMs(outcome) > call.leftMs) throw call.timedOut();
-    return outcome;
+    if (outcome.isTaken || dueInMs(outcome) <= call.leftMs) return outcome;
+    // A call that is denied at once has not waited for the table. If another call's single failed or
+    // late request became its `cause`, a limiter that fails open would let the caller through.
+    const isAtOnce = !hasQueued && outcome.isFromCache;
+    if (!isAtOnce || client.health.isFailingRepeatedly) throw call.timedOut();
+    throw new AcquireTimeoutError(name, call.timeoutMs, undefined);
   }
 
   async function poll(): Promise<BucketOutcome> {
@@ -54,7 +62,7 @@ export async function waitForUnits(
     }
   }
 
-  /** Waits until a reservation is due. Returns false if a pause has made it void. */
+  /** Waits until a reservation is due. Returns false if `pause()` has canceled the reservation. */
   async function awaitReserved(reserved: BucketOutcome): Promise<boolean> {
     const { known } = bucket;
     const dueMs = clock.monotonicMs() + dueInMs(reserved);
@@ -75,6 +83,7 @@ export async function waitForUnits(
   while (true) {
     let outcome = await ask();
     if (!outcome.isTaken) {
+      hasQueued = true;
       const caller = { signal, waitSignal: call.expired, outageMaxMs: OUTAGE_MAX_MS.wait };
       outcome = await bucket.inLine(costUs, aheadMs, (line) => line.queue(caller, poll));
     }

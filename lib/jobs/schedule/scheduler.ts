@@ -67,9 +67,9 @@ export class Scheduler {
   readonly #runMonitor: FailureMonitor;
   /** Due times that this process handles, by running the job or by waiting for another process. */
   readonly #handled = new Map<number, Promise<unknown>>();
-  /** The schedules whose `stop()` the jobs of this one have called. */
+  /** The schedules whose `stop()` the jobs of this schedule have called. */
   readonly #awaited: AwaitedStops = new Set();
-  /** The table's last error that `onError` didn't get, until the schedule has caught up. */
+  /** The table's last error, to be named if a run is skipped. Cleared once no run is overdue. */
   #heldUpBy: unknown;
   /** Ends the current sleep of the main loop. */
   #wake = (): void => {};
@@ -143,8 +143,13 @@ export class Scheduler {
   #warnIfSkipping({ dueAt }: Task): void {
     const skippedAt = firstDue(this.#cache.state);
     if (this.#heldUpBy === undefined || dueAt <= skippedAt) return;
+    // Due times that pass during another process's long run are skipped on a healthy table too.
+    const { overlap, runtime } = this.#parts;
+    const wasBusy = this.#cache.schedule.last.runs.some(
+      ({ by, endedAt = 0 }) => by !== runtime.client.label && endedAt > skippedAt,
+    );
     const loss = `the run that was due at ${new Date(skippedAt).toISOString()} is skipped`;
-    this.#runMonitor.warnOfLoss(this.#heldUpBy, loss);
+    if (overlap || !wasBusy) this.#runMonitor.warnOfLoss(this.#heldUpBy, loss);
     this.#heldUpBy = undefined;
   }
 
