@@ -2,7 +2,7 @@ import type { Callback } from '../scope/callback.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { isOutage } from '../table/failure.ts';
 import { Batch } from './batch.ts';
-import type { BatchSize, Built } from './batch-limits.ts';
+import { type BatchSize, type Built, wouldOutlastCall } from './batch-limits.ts';
 import { Draft, type ReadItem } from './draft.ts';
 import { nameOf } from './errors.ts';
 import type { CallParts, Intent, Run } from './intent.ts';
@@ -29,6 +29,8 @@ export class BatchBuilder<Value> {
   #runningMs = 0;
   /** Time of each function. */
   readonly #durationsMs: number[] = [];
+  /** Number of reads under way, the start of that period, and the length of all earlier periods. */
+  readonly #reading = { pending: 0, sinceMs: 0, totalMs: 0 };
 
   constructor(parts: CallParts, callback: Callback<unknown>) {
     this.#parts = parts;
@@ -48,7 +50,12 @@ export class BatchBuilder<Value> {
     const { clock } = this.#parts.runtime.client;
     const batch = this.#batch;
     const byKey = new Map<string | undefined, Run>();
+    let stepStartMs = this.#workClockMs();
     for (const [index, candidate] of candidates.entries()) {
+      // Unlike `#runningMs`, this also covers the first function and the runs that read ahead.
+      const stepMs = this.#workClockMs() - stepStartMs;
+      if (index > 0 && wouldOutlastCall(stepMs, this.#parts.call.stopsInMs)) break;
+      stepStartMs += stepMs;
       const { intent } = candidate;
       const twin = byKey.get(intent.key);
       // A key that comes twice is a replay. After an error, it runs again in the next commit.
@@ -118,10 +125,26 @@ export class BatchBuilder<Value> {
   }
 
   #read(address: ItemAddress): ReturnType<ReadItem> {
-    const { runtime, call } = this.#parts;
     const name = nameOf(address);
-    const read = this.#reads.get(name) ?? readItem(runtime, address, call.signal);
+    const read = this.#reads.get(name) ?? this.#fetch(address);
     this.#reads.set(name, read);
     return read;
+  }
+
+  #fetch(address: ItemAddress): ReturnType<ReadItem> {
+    const { runtime, call } = this.#parts;
+    const { clock } = runtime.client;
+    const reading = this.#reading;
+    if (reading.pending === 0) reading.sinceMs = clock.monotonicMs();
+    reading.pending += 1;
+    return readItem(runtime, address, call.signal).finally(() => {
+      reading.pending -= 1;
+      if (reading.pending === 0) reading.totalMs += clock.monotonicMs() - reading.sinceMs;
+    });
+  }
+
+  /** A clock that leaves out reads. On a slow table, smaller commits would only take longer. */
+  #workClockMs(): number {
+    return this.#parts.runtime.client.clock.monotonicMs() - this.#reading.totalMs;
   }
 }

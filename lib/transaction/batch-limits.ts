@@ -11,6 +11,17 @@ const CONFLICTS_PER_HALVING = 32;
 /** Conflicts in a row after which quick functions no longer share a commit with a slow one. */
 const CONFLICTS_BESIDE_SLOW = 8;
 
+/**
+ * True if a function as slow as the last would outlast the call. The finished runs must then be
+ * committed first. Otherwise the timeout would discard them, in every repetition of the call.
+ *
+ * @param stepMs time of the last function, without its reads
+ * @param stopsInMs time until the call's timeout, or its invocation's deadline
+ */
+export function wouldOutlastCall(stepMs: number, stopsInMs: number): boolean {
+  return stepMs > Math.max(RUNNING_MS.most, stopsInMs);
+}
+
 /** What one attempt at a group commit takes on. */
 export interface BatchSize {
   readonly inputs: number;

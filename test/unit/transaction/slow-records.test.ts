@@ -4,31 +4,58 @@ import { type Transaction, transactions } from '../../../lib/transaction/index.t
 
 const tables = { reports: ['id'] };
 
-/** Returns the write units that a function of 30 seconds spends on records that take these times. */
-async function bill(durationsMs: readonly number[]): Promise<number> {
+/** Delivers records that take these times until the batch succeeds, at most ten times. */
+async function deliver(
+  way: 'loop' | 'group',
+  durationsMs: readonly number[],
+  { timeoutMs = 30_000, reads = false },
+) {
   const table = new VirtualTable({ tables });
   const consumer = table.function(
     'consumer',
     ({ holdfast, sleep }) => {
       const shop = transactions(holdfast, { tables });
-      const count = async (tx: Transaction, durationMs: number) => {
-        await sleep(durationMs);
+      const render = async (tx: Transaction, index: number) => {
+        if (reads) await tx.get('reports', { id: `${index}` });
+        await sleep(durationsMs[index] ?? 0);
+        tx.put('reports', { id: `${index}` });
         tx.update('reports', { id: 'total' }, { add: { count: 1 } });
       };
-      return holdfast.handler(() =>
-        shop.transactAllSettled(durationsMs, count, { key: (_, index) => `${index}` }),
-      );
+      const handler = async () => {
+        const records = [...durationsMs.keys()];
+        if (way === 'group')
+          await shop.transactAllSettled(records, render, { key: (index) => `${index}` });
+        else
+          for (const index of records)
+            await shop.transact((tx) => render(tx, index), { key: `${index}` });
+        return true;
+      };
+      return holdfast.handler(handler);
     },
-    { timeoutMs: 30_000 },
+    { timeoutMs },
   );
-  await table.clock.run(consumer.invoke({}));
-  return table.capacity.bill().writeUnits;
+  let deliveries = 1;
+  while (deliveries < 10 && !(await table.clock.run(consumer.invoke({}).catch(() => false)))) {
+    deliveries += 1;
+    await table.clock.advance(60_000);
+  }
+  return { deliveries, writeUnits: table.capacity.bill().writeUnits };
 }
 
 test.each([
-  [300, 300],
-  [9_000, 9_000],
-  [20_000, 0],
-])('records of %i and %i ms share a commit', async (...durationsMs) => {
-  expect(await bill(durationsMs)).toBe(await bill([0, 0]));
+  [[16_000, 16_000, 16_000], {}],
+  [[16_000, 16_000], {}],
+  [[9_000, 9_000, 9_000, 9_000, 9_000, 9_000], {}],
+  [[0, 0, 16_000, 16_000], { reads: true }],
+  [[1_500, 1_500, 1_500], { timeoutMs: 3_000 }],
+])('group commit of records of %j ms with %j gets on like a loop', async (durationsMs, options) => {
+  const loop = await deliver('loop', durationsMs, options);
+  const group = await deliver('group', durationsMs, options);
+  // Functions that read items of their own first run to fetch those items.
+  expect(group.deliveries).toBeLessThanOrEqual(loop.deliveries + ('reads' in options ? 1 : 0));
+  expect(loop.deliveries).toBeLessThan(5);
+});
+
+test.each([300, 14_000])('two records of %i ms share a commit if there is time', async (ms) => {
+  expect(await deliver('group', [ms, ms], {})).toEqual(await deliver('group', [0, 0], {}));
 });
