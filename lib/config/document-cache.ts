@@ -247,7 +247,7 @@ export class DocumentCache<Output> implements Copy {
     const wasRecheck = outage !== undefined;
     const isRepeated = wasRecheck || this.#isInOutage;
     const fetch = (call: DocumentCall) => {
-      const reading = this.#fetch({ maxAgeMs, retries }, call, options);
+      const reading = this.#fetch({ maxAgeMs, retries }, call);
       return wasRecheck ? recheck(this.chain.runtime, outage, call, reading) : reading;
     };
     try {
@@ -266,11 +266,7 @@ export class DocumentCache<Output> implements Copy {
     }
   }
 
-  async #fetch(
-    { maxAgeMs, retries }: Refresh,
-    call: DocumentCall,
-    options: WaitOptions | undefined,
-  ): Promise<void> {
+  async #fetch({ maxAgeMs, retries }: Refresh, call: DocumentCall): Promise<void> {
     const { title, runtime } = this.chain;
     const { signal, timeoutMs } = call;
     let throttling: RetryLoop | undefined;
@@ -280,7 +276,7 @@ export class DocumentCache<Output> implements Copy {
           maxAgeMs: this.#needsTime ? 0 : maxAgeMs,
           // A process without a value has longer retries below.
           retriesBriefly: LastReads.of(this.chain).view !== undefined && !this.#isInOutage,
-          kind: kindOfRead(this.chain, timeoutMs, options),
+          kind: kindOfRead(this.chain, timeoutMs),
           signal,
         });
         if (sight.kind === 'failed') {
@@ -450,9 +446,8 @@ export class DocumentCache<Output> implements Copy {
     if (isHoldfastError(error, 'closed')) return;
     const { client, resets } = this.chain.runtime;
     const { responses } = client.history;
-    const continuesOutage = this.failed?.responses === responses;
     const at = instantOf(client.clock);
-    const read = { error, at, hadTimeout, isRepeated, responses, continuesOutage, wasRecheck };
+    const read = { error, at, hadTimeout, isRepeated, responses, wasRecheck };
     this.#failed = { read, resets: resets() };
     LastReads.of(this.chain).noteFailure(read);
     this.#notify();

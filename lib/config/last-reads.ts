@@ -22,8 +22,6 @@ export interface FailedRead {
   readonly isRepeated: boolean;
   /** Number of responses that the instance had had from the table by then. */
   readonly responses: number;
-  /** True if the read before it had failed too, however long ago, with no response in between. */
-  readonly continuesOutage: boolean;
   /** True if the read only looked whether an outage was over, and so may have given up early. */
   readonly wasRecheck: boolean;
 }

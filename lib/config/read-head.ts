@@ -1,15 +1,11 @@
 import type { RetryLoop } from '../table/retry-loop.ts';
 import type { ReadKind } from '../table/slow-history.ts';
-import type { WaitOptions } from '../util/option-checks.ts';
 import type { PollResult } from '../watch/head-poller.ts';
 import type { Chain } from './chain.ts';
-import { LastReads } from './last-reads.ts';
 import type { Head } from './rows.ts';
 
 const BRIEF_RETRIES = 2;
 const BRIEF_BACKOFF = { firstMs: 20, longestMs: 40 };
-/** With less time than this in its invocation, a handler may need the rest for its own work. */
-const AMPLE_MS = 9_000;
 
 interface ReadOptions {
   /** Oldest head to accept without asking the table. */
@@ -20,22 +16,9 @@ interface ReadOptions {
   readonly signal: AbortSignal;
 }
 
-/**
- * Decides whether a reader may wait longer for a table that has been slow. A reader with a cached
- * value must not, if its signal or its invocation's deadline could turn that value into an error.
- *
- * @param allowedMs the caller's `timeoutMs`, shortened to the deadline of its invocation
- */
-export function kindOfRead(
-  chain: Chain,
-  allowedMs: number,
-  options: WaitOptions | undefined,
-): ReadKind {
-  const { signal, timeoutMs = Infinity } = options ?? {};
-  const hasTime = allowedMs >= Math.min(AMPLE_MS, timeoutMs);
-  const canSucceed = allowedMs >= chain.runtime.client.history.patienceMs('refresh');
-  const isPatient = signal === undefined && hasTime && canSucceed;
-  return isPatient || LastReads.of(chain).view === undefined ? 'refresh' : 'poll';
+/** Lets a reader wait longer for a slow table only if `timeoutMs` allows for a head and a version. */
+export function kindOfRead({ runtime }: Chain, timeoutMs: number): ReadKind {
+  return timeoutMs >= 2 * runtime.client.history.patienceMs('refresh') ? 'refresh' : 'poll';
 }
 
 /** Reads the head of a document, and tries again after a failure that is no sign of an outage. */

@@ -1,27 +1,31 @@
 /** Lets a reader on its fallback look whether an outage is over, without sitting it out again. */
 import type { Runtime } from '../runtime/runtime.ts';
 import type { TableClient } from '../table/client.ts';
-import { failureOf, isOutage } from '../table/failure.ts';
+import { failureOf } from '../table/failure.ts';
+import { OUTAGE_MAX_MS } from '../table/retry-loop.ts';
 import { ageOf } from '../util/clock.ts';
 import type { DocumentCall } from './document-call.ts';
 import type { FailedRead } from './last-reads.ts';
 
-/** After this long, one failed read is no reason to take the next fault for the same outage. */
-const SAME_OUTAGE_MS = 900_000;
+/** After this long, a failed read is no reason to take the next fault for the same outage. */
+const SAME_OUTAGE_MS = 600_000;
 /** Length of a recheck in request timeouts: time for a lost request and its retry, and no third. */
 const RECHECK_TIMEOUTS = 1.9;
 
-/** Returns `failed` if it has shown an outage, and nothing suggests that the outage has ended. */
+/**
+ * Returns `failed` if that read has recently waited in vain for a silent table, and nothing has
+ * responded since. The rule is narrow, because a recheck misses an outage's end that a longer wait
+ * would have seen.
+ */
 export function lastingOutage(
   { clock, history }: TableClient,
   failed: FailedRead | undefined,
 ): FailedRead | undefined {
   if (failed?.responses !== history.responses) return undefined;
-  const { error, at, hadTimeout, continuesOutage } = failed;
-  if (!isOutage(error) || failureOf(error)?.reason === 'throttled') return undefined;
-  // A read with a timeout may have failed because of a single lost request.
-  const isConclusive = !hadTimeout && ageOf(clock, at) < SAME_OUTAGE_MS;
-  return isConclusive || continuesOutage ? failed : undefined;
+  // With a `timeoutMs`, a few lost requests are enough to fail a read.
+  if (failed.hadTimeout) return undefined;
+  const wasSilent = failureOf(failed.error)?.reason === 'timeout';
+  return wasSilent && ageOf(clock, failed.at) < SAME_OUTAGE_MS ? failed : undefined;
 }
 
 /**
@@ -34,12 +38,20 @@ export function recheck(
   call: DocumentCall,
   reading: Promise<void>,
 ): Promise<void> {
+  // A short call ends soon anyway, and needs all of its time to get past a few lost requests.
+  if (call.timeoutMs < OUTAGE_MAX_MS.try) return reading;
   const { clock, history, timeout } = client;
+  // The recheck's first request must be able to stay open, or a slow table would pass for silent.
+  // Wait a moment first, because the response to the old probe may be unread in its socket.
+  const dropping = clock.startTimer(timeout.currentMs / 2, () => timeout.dropFrozenProbe());
   const { frozenMs } = platform.awakeClock;
   const timer = clock.startTimer(RECHECK_TIMEOUTS * timeout.currentMs, () => {
     // A function that was frozen has not given the table its time.
     const wasFrozen = platform.awakeClock.frozenMs > frozenMs;
     if (!wasFrozen && history.responses === outage.responses) call.abort(outage.error);
   });
-  return reading.finally(() => timer.cancel());
+  return reading.finally(() => {
+    dropping.cancel();
+    timer.cancel();
+  });
 }

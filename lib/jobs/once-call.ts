@@ -55,10 +55,9 @@ export async function callOnce(given: Arguments): Promise<Success> {
       shared.heldBy === undefined
         ? new HoldfastError('store-unavailable', `${name}: no response within timeoutMs`)
         : timedOut(limitMs);
-    // On a slow table, a hedge could bring a function as far as its work, but not to the record of
-    // the result before the deadline. The next delivery would then run the work again.
-    const spec = { kind: 'wait', name, timedOut, unanswered, isUnhedged: !runtime.renews } as const;
-    return await runtime.call(spec, given, (call) => new OnceCall(call, given, shared).finish());
+    return await runtime.call({ kind: 'wait', name, timedOut, unanswered }, given, (call) =>
+      new OnceCall(call, given, shared).finish(),
+    );
   } finally {
     shared.leave();
   }

@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../util/clock.ts';
 import { AwakeClock } from './awake-clock.ts';
+import { OpenCalls } from './open-calls.ts';
 import { Scope } from './scope.ts';
 
 /** Waits end this long before a deadline, so that the handler can still respond. */
@@ -63,10 +64,7 @@ export interface CleanupOptions {
  */
 export class Scopes implements PlatformState {
   readonly instance = new Scope();
-  /** Monotonic start times of the public calls that have not ended, the oldest first. */
-  readonly openCalls = new Map<object, number>();
-  /** Number of open calls during which no request may be hedged. */
-  unhedgedCalls = 0;
+  readonly openCalls = new OpenCalls();
   thaws = 0;
   restores = 0;
   hasSnapshots = false;

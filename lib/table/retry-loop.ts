@@ -38,7 +38,7 @@ export const NO_TIME: Failure = {
   message: "no response has a usable Date header, which is needed for the table's time",
 };
 
-/** The timeout of a hedged request, whose backups have taken the place of the first retries. */
+/** The timeout of a hedged read, whose copies have taken the place of the first retries. */
 export interface RepeatedFailure extends Failure {
   readonly repeated?: { readonly retries: number; readonly forMs: number };
 }

@@ -10,8 +10,6 @@ import { type Bounds, EVIDENCE_MS } from './request-timeout.ts';
  */
 export type ReadKind = 'read' | 'refresh' | 'poll';
 
-export type RequestKind = ReadKind | 'write';
-
 /**
  * Remembers whether the table's latest response was slow, however long ago that was. Such an old
  * observation must not raise the timeout. It only decides which requests get a `Hedge`.
@@ -24,6 +22,8 @@ export class SlowHistory {
   #latestMs = 0;
   /** The last request that was answered after the shortest timeout. A quick response clears it. */
   #late: { readonly sent: Instant; readonly hasOutlastedPause: boolean } | undefined;
+  /** True if a refresh has waited in vain, or would have, and no response has been quicker since. */
+  #isTooSlowToRefresh = false;
 
   constructor(clock: Clock, bounds: Bounds) {
     this.#clock = clock;
@@ -36,24 +36,31 @@ export class SlowHistory {
   }
 
   /** Time from the start of a request for which its response is worth waiting for. */
-  patienceMs(kind: RequestKind): number {
-    const { leastMs, mostMs } = this.#bounds;
-    if (kind === 'poll') return 0;
-    // The hedge of a write costs a read, so a response that was in time is no reason for a hedge.
-    if (kind === 'write' && this.#latestMs <= leastMs) return 0;
+  patienceMs(kind: ReadKind): number {
+    if (kind === 'read') return Math.min(this.#bounds.mostMs, 2 * this.#latestMs);
     // A refresh waits longer only if the table was late both before and after a pause of the program.
-    if (kind === 'refresh' && this.#late?.hasOutlastedPause !== true) return 0;
-    return Math.min(mostMs, 2 * this.#latestMs);
+    const isLasting = this.#late?.hasOutlastedPause === true;
+    return kind === 'refresh' && isLasting && !this.#isTooSlowToRefresh ? this.#refreshMaxMs : 0;
+  }
+
+  /**
+   * On a slower table, the timeout can't grow to twice the round trip. The read of a new version
+   * could then time out again and again, and the caller would get its old value after all.
+   */
+  get #refreshMaxMs(): number {
+    return this.#bounds.mostMs / 2;
   }
 
   /** @param timeoutMs the request's timeout, or `Infinity` if the request stayed open after it */
   responded(sent: Instant, timeoutMs: number): void {
-    const { leastMs } = this.#bounds;
+    const { leastMs, mostMs } = this.#bounds;
     const tookMs = ageOf(this.#clock, sent);
     this.#responses += 1;
     // The request has not timed out, so the process was frozen, and the duration says nothing.
     if (tookMs > timeoutMs) return;
     this.#latestMs = tookMs;
+    // No request stays open longer than `mostMs`, so a longer duration includes a freeze.
+    if (tookMs <= mostMs) this.#isTooSlowToRefresh = tookMs > this.#refreshMaxMs;
     if (2 * tookMs <= leastMs) this.#late = undefined;
     if (tookMs <= leastMs) return;
     const before = this.#late ?? { sent, hasOutlastedPause: false };
@@ -63,9 +70,8 @@ export class SlowHistory {
   }
 
   /** A hedge has had no response. Later requests get no hedge until the table responds again. */
-  fellSilent(waitedMs: number): void {
+  fellSilent(): void {
     this.#latestMs = 0;
-    // Even the longest wait was in vain, so refreshes need new evidence before they wait again.
-    if (waitedMs >= this.#bounds.mostMs) this.#late = undefined;
+    this.#isTooSlowToRefresh = true;
   }
 }

@@ -1,6 +1,5 @@
 /** Every exception to the rules of the sweep, with the sentence that tells users of it. */
 import type { FaultName } from '../faults.ts';
-import type { PastName } from './pasts.ts';
 import type { Change } from './rules.ts';
 import type { Violation } from './sweep.ts';
 
@@ -8,8 +7,6 @@ export interface Exception {
   readonly calls: RegExp;
   /** @default all */
   readonly faults?: readonly FaultName[];
-  /** @default 'none' */
-  readonly past?: PastName;
   readonly what: Change['what'];
   /** What the change must look like. */
   readonly detail: RegExp;
@@ -21,8 +18,7 @@ export const PAGE = 'docs/calls.md';
 
 const SILENCE = ['request lost', 'response lost'] as const;
 
-const ONE_MORE = Array.from({ length: 30 }, (_, count) => `${count + 1} instead of ${count}`);
-
+/** All concern the rule for faults. The rule for pasts has none. */
 export const EXCEPTIONS: readonly Exception[] = [
   {
     calls: /^(Config\.(get|valueFor)$|(get|valueFor): a changed document)/,
@@ -66,26 +62,13 @@ export const EXCEPTIONS: readonly Exception[] = [
     detail: /^HOLDFAST_CONFIG_FALLBACK$/,
     sentence: 'A `timeoutMs` that is too short for a retry ends the call.',
   },
-  {
-    calls: /./,
-    past: 'slow',
-    faults: SILENCE,
-    what: 'requests',
-    detail: new RegExp(`^(${ONE_MORE.join('|')})$`),
-    sentence: 'If the first request after a slow period is lost, it can cost one more read.',
-  },
 ];
 
 export function excuses(exception: Exception, violation: Violation): boolean {
   const { setting, past, fault, what, detail } = violation;
   const fitsFault = fault !== undefined && (exception.faults?.includes(fault.name) ?? true);
   const fitsChange = what === exception.what && exception.detail.test(detail);
-  return (
-    past === (exception.past ?? 'none') &&
-    fitsFault &&
-    fitsChange &&
-    exception.calls.test(setting.call)
-  );
+  return past === 'none' && fitsFault && fitsChange && exception.calls.test(setting.call);
 }
 
 /** Returns the violations that no exception excuses. */

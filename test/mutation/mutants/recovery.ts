@@ -39,17 +39,17 @@ export const RECOVERY_MUTANTS = [
   },
   {
     name: 'hedge-reports-its-own-abort',
-    realBug: "a lost write fails with 'the caller gave up' instead of being retried",
+    realBug: "a lost read fails with 'the caller gave up' instead of being retried",
     file: 'lib/table/client.ts',
-    find: "kind !== 'write' || late.signal.aborted",
-    replace: "kind !== 'write'",
+    find: "if (isProbe && 'failure' in response) return;",
+    replace: '',
   },
   {
     name: 'hedge-starts-work-too-late',
     realBug: 'on a slow table, each delivery runs the work of once, and has no time to record it',
-    file: 'lib/jobs/once-call.ts',
-    find: 'isUnhedged: !runtime.renews',
-    replace: 'isUnhedged: false',
+    file: 'lib/table/client.ts',
+    find: 'if (!openCalls.areAllReads) return false;',
+    replace: '',
   },
   {
     name: 'slow-round-trip-kept',

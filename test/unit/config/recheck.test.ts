@@ -32,7 +32,7 @@ describe.each([{}, { frozenClock: 'stops' }] as const)(
 
     test('sits out the outage only once', async () => {
       const { evaluateAfter } = await startInOutage();
-      for (const pauseMs of [40_000, 0, 600_000, 86_400_000]) {
+      for (const pauseMs of [40_000, 0, 300_000, 590_000]) {
         expect(await evaluateAfter(pauseMs)).toEqual({ value: false, isQuick: true });
       }
     });
@@ -59,6 +59,7 @@ describe.each([{}, { frozenClock: 'stops' }] as const)(
       ['a short outage an hour later', { kind: 'drop' }, 4_000, 3_600_000],
     ] as const)('gets the document despite %s', async (_, fault, forMs, pauseMs) => {
       const { clock, network, evaluateAfter } = await startInOutage();
+      await evaluateAfter(60_000);
       network.heal();
       const line = network.onEvery(fault);
       clock.startTimer(pauseMs + forMs, () => line.end());

@@ -1,25 +1,24 @@
 /** Programs whose timeout does not allow for a slow table: quiet ones, and those that have just started. */
 import { describe, expect, test } from 'vitest';
+import { rateLimit } from '../../../lib/api/rate-limit.ts';
 import { config } from '../../../lib/config/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
+import { VirtualTable } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage.ts';
 import { captureWarnings } from '../../support/warnings.ts';
 
 const PAUSE_MS = 300_000;
-const CALLS = {
-  read: (holdfast: Holdfast) => holdfast.lock('it').explain(),
-  write: (holdfast: Holdfast) => sequence(holdfast, 'it').next(),
-};
+const read = (holdfast: Holdfast) => holdfast.lock('it').explain();
 
 /** Returns a process whose latest response was slow, and that has been idle since. */
 async function afterSlowCall(roundTripMs: number, pauseMs = PAUSE_MS, lib?: Library) {
   const stage = new Stage(lib);
   const process = stage.process('api');
   stage.travelMs = roundTripMs / 2;
-  await stage.run(CALLS.read(process.holdfast));
+  await stage.run(read(process.holdfast));
   await stage.advance(pauseMs);
   process.sent.length = 0;
   return { stage, process, holdfast: process.holdfast, network: process.network };
@@ -31,24 +30,21 @@ async function timed(stage: Stage, call: Promise<unknown>): Promise<number> {
   return Math.round(stage.clock.monotonicMs() - startMs);
 }
 
-describe.each(['read', 'write'] as const)('a %s after a slow call and a pause', (kind) => {
-  const call: (holdfast: Holdfast) => Promise<unknown> = CALLS[kind];
-
+describe('a read after a slow call and a pause', () => {
   test.each([
     [1_100, 130_000],
     [2_500, 3_600_000],
     [4_800, 86_400_000],
   ])('takes one round trip of %i ms after %i ms', async (roundTripMs, pauseMs) => {
-    const { stage, holdfast, process } = await afterSlowCall(roundTripMs, pauseMs);
-    expect(await timed(stage, call(holdfast))).toBe(roundTripMs);
-    expect(process.sent.filter((name) => name !== 'read')).toHaveLength(kind === 'write' ? 1 : 0);
+    const { stage, holdfast } = await afterSlowCall(roundTripMs, pauseMs);
+    expect(await timed(stage, read(holdfast))).toBe(roundTripMs);
   });
 
   test('is repeated after a second if it is lost on a quick table', async () => {
     const { stage, holdfast, network } = await afterSlowCall(3_000);
     stage.travelMs = 100;
     network.onNext({ kind: 'drop' });
-    expect(await timed(stage, call(holdfast))).toBeLessThanOrEqual(1_250);
+    expect(await timed(stage, read(holdfast))).toBeLessThanOrEqual(1_250);
   });
 
   test.each([300, 1_500, 3_500, 5_200])('ends soon after an outage of %i ms', async (outageMs) => {
@@ -56,7 +52,7 @@ describe.each(['read', 'write'] as const)('a %s after a slow call and a pause', 
     stage.travelMs = 5;
     network.isolate();
     stage.clock.startTimer(outageMs, () => network.heal());
-    expect(await timed(stage, call(holdfast))).toBeLessThan(outageMs + 1_500);
+    expect(await timed(stage, read(holdfast))).toBeLessThan(outageMs + 1_500);
   });
 });
 
@@ -66,21 +62,20 @@ guarantee(
   async (lib) => {
     const { stage, holdfast, network } = await afterSlowCall(3_000, PAUSE_MS, lib);
     network.isolate();
-    const failure = expect(CALLS.read(holdfast)).rejects.toThrow('no response');
+    const failure = expect(read(holdfast)).rejects.toThrow('no response');
     return (await timed(stage, failure)) < 8_000;
   },
 );
 
 guarantee(
-  'lost writes are retried if their backups overtake them after the timeout',
+  'a read is still retried after its hedge has hung up',
   { without: 'hedge-reports-its-own-abort' },
   async (lib) => {
     const { stage, holdfast, network } = await afterSlowCall(3_000, PAUSE_MS, lib);
-    stage.travelMs = 400;
-    const outage = network.onEvery({ kind: 'drop' });
-    stage.clock.startTimer(100, () => outage.end());
-    const calls = ['a', 'b', 'c'].map((name) => holdfast.lock(name).acquire());
-    const outcomes = await stage.run(Promise.allSettled(calls));
+    stage.travelMs = 5;
+    network.isolate();
+    stage.clock.startTimer(5_200, () => network.heal());
+    const outcomes = await stage.run(Promise.allSettled([read(holdfast)]));
     return outcomes.every(({ status }) => status === 'fulfilled');
   },
 );
@@ -105,6 +100,33 @@ guarantee(
   },
 );
 
+test('a lost write after a slow call costs no read, and is retried after a second', async () => {
+  const { stage, holdfast, network, process } = await afterSlowCall(3_000);
+  stage.travelMs = 400;
+  network.onNext({ kind: 'drop' });
+  expect(await timed(stage, sequence(holdfast, 'it').next())).toBeLessThanOrEqual(1_850);
+  expect(process.sent).not.toContain('read');
+});
+
+test.each([1_200, 1_800])(
+  'rare takes use replies after %i ms, from a failure until the table is quick',
+  async (ms) => {
+    const { stage, holdfast } = await afterSlowCall(ms);
+    const limit = rateLimit(holdfast, 'it', { limit: 10, perMs: 1_000 });
+    const take = async (timeoutMs: number) => {
+      await stage.advance(PAUSE_MS);
+      return timed(stage, limit.tryTake('key', { timeoutMs }));
+    };
+    expect(await take(9_000)).toBeGreaterThan(2_000);
+    await expect(take(2_000)).rejects.toThrow();
+    expect([await take(2_000), await take(2_000)]).toEqual([ms, ms]);
+    stage.travelMs = 5;
+    await take(2_000);
+    stage.travelMs = ms / 2;
+    expect(await take(9_000)).toBeGreaterThan(2_000);
+  },
+);
+
 test('a hedge sends nothing more once its call has ended', async () => {
   const { stage, holdfast, process } = await afterSlowCall(4_000);
   await expect(stage.run(holdfast.lock('it').explain({ timeoutMs: 1_500 }))).rejects.toThrow();
@@ -115,19 +137,19 @@ test('a hedge sends nothing more once its call has ended', async () => {
 test('a read that is just too late answers its call if another was nearly as slow', async () => {
   const { stage, holdfast } = await afterSlowCall(800, 0);
   stage.travelMs = 600;
-  expect(await timed(stage, CALLS.read(holdfast))).toBe(1_200);
+  expect(await timed(stage, read(holdfast))).toBe(1_200);
 });
 
 describe('a quiet reader of a document on a slow table', () => {
   /** Returns a reader whose last two reads have timed out. */
-  async function staleReader() {
+  async function staleReader(wayMs = 900) {
     captureWarnings();
     const stage = new Stage();
     const admin = config(stage.process('admin').holdfast, 'it');
     const { holdfast, network } = stage.process('api', { mode: 'lambda' });
     const document = config(holdfast, 'it');
     await stage.run(admin.publish('old').then(() => document.get()));
-    network.setLatency({ fromMs: 900, toMs: 900 });
+    network.setLatency({ fromMs: wayMs, toMs: wayMs });
     for (let count = 0; count < 2; count += 1) {
       await stage.advance(PAUSE_MS);
       expect(await timed(stage, document.get())).toBe(1_000);
@@ -150,8 +172,43 @@ describe('a quiet reader of a document on a slow table', () => {
   test('waits longer only once if the table falls silent', async () => {
     const { stage, network, document } = await staleReader();
     network.isolate();
-    expect(await timed(stage, document.get())).toBeLessThan(4_500);
+    expect(await timed(stage, document.get())).toBe(2_500);
     expect(await timed(stage, document.get())).toBe(1_000);
+  });
+
+  test.each([1_400, 2_400, 2_800])('does not wait for a table that is %i ms away', async (ms) => {
+    const { stage, document } = await staleReader(ms);
+    expect(await timed(stage, document.get())).toBe(1_000);
+  });
+
+  test('waits in vain only once if freezes hide how slow the table is', async () => {
+    captureWarnings();
+    const table = new VirtualTable();
+    const { clock } = table;
+    const api = table.function(
+      'api',
+      ({ holdfast }) => {
+        const document = config(holdfast, 'it', { fallback: 0 });
+        return holdfast.handler(() => document.get());
+      },
+      { timeoutMs: 30_000 },
+    );
+    await clock.run(api.invoke({}));
+    table.setLatency({ fromMs: 2_800, toMs: 2_800 });
+    const waits: number[] = [];
+    for (let count = 0; count < 9; count += 1) {
+      await clock.advance(PAUSE_MS);
+      const startMs = clock.monotonicMs();
+      await clock.run(api.invoke({}));
+      waits.push(Math.round(clock.monotonicMs() - startMs));
+    }
+    expect(waits.filter((ms) => ms > 1_100)).toEqual([2_500]);
+  });
+
+  test('does not delay a caller with a signal who shares its request', async () => {
+    const { stage, document } = await staleReader();
+    const calls = [document.get(), document.get({ signal: new AbortController().signal })];
+    expect(await timed(stage, Promise.all(calls))).toBe(1_000);
   });
 
   test('returns its cached value after a second if it has a signal', async () => {
@@ -162,6 +219,6 @@ describe('a quiet reader of a document on a slow table', () => {
   test('leaves a short invocation the time for its own work', async () => {
     const { stage, holdfast, document } = await staleReader();
     const handler = holdfast.handler(() => document.get());
-    expect(await timed(stage, handler({}, { getRemainingTimeInMillis: () => 6_000 }))).toBe(1_000);
+    expect(await timed(stage, handler({}, { getRemainingTimeInMillis: () => 15_000 }))).toBe(1_000);
   });
 });

@@ -1,0 +1,68 @@
+import type { Runtime } from '../runtime/runtime.ts';
+import type { Reply, TableClient } from '../table/client.ts';
+import type { WriteStatement } from '../table/engine.ts';
+import { type Instant, instantOf } from '../util/clock.ts';
+import type { KnownRow } from './known-row.ts';
+import { type BucketRow, bucketRowOf } from './rows.ts';
+
+interface DatedReply {
+  readonly reply: Reply<BucketRow>;
+  readonly asked: Instant;
+}
+
+/**
+ * Sends the writes of one call that wants units. On a slow table, the late success of a write that
+ * has timed out can answer the call before the retry does.
+ *
+ * The retry is then still under way, and takes the units again if the next call overtakes it. So an
+ * instance uses late replies only after a call has run out of time on a slow table.
+ */
+export class DebitWriter {
+  readonly #client: TableClient;
+  readonly #known: KnownRow;
+  readonly #instance: { usesLateReplies: boolean };
+  #writes = 0;
+  #hasSucceededLate = false;
+  /** Resolves if an earlier write, whose outcome is unknown, succeeds late. */
+  #lateSuccess: Promise<DatedReply> | undefined;
+
+  constructor(runtime: Runtime, known: KnownRow) {
+    this.#client = runtime.client;
+    this.#known = known;
+    this.#instance = runtime.shared('late debits', () => ({ usesLateReplies: false }));
+  }
+
+  async write(statement: WriteStatement): Promise<Reply<BucketRow>> {
+    const asked = instantOf(this.#client.clock);
+    let succeedLate = (_: DatedReply) => {};
+    const onLate = (reply: Reply<BucketRow>) => {
+      if (reply.kind !== 'applied') return;
+      this.#hasSucceededLate = true;
+      if (this.#instance.usesLateReplies) succeedLate({ reply, asked });
+    };
+    this.#writes += 1;
+    const own = this.#client
+      .write(statement, bucketRowOf, onLate)
+      .then((reply) => ({ reply, asked }));
+    const first = await (this.#lateSuccess ? Promise.race([own, this.#lateSuccess]) : own);
+    const { reply } = first;
+    if ('failure' in reply) {
+      // Of several writes that time out in a row, only the first stays open.
+      if (reply.kind === 'unknown')
+        this.#lateSuccess ??= new Promise((resolve) => (succeedLate = resolve));
+      return reply;
+    }
+    this.#lateSuccess = undefined;
+    this.#known.learn(reply.row, first.asked);
+    // A first write that is answered within the usual timeout shows that the slow period is over.
+    if (this.#writes === 1 && this.#client.timeout.addedMs === 0)
+      this.#instance.usesLateReplies = false;
+    return reply;
+  }
+
+  /** @param signal the call's signal, which has aborted if the call has run out of time */
+  end(signal: AbortSignal): void {
+    const wasSlow = this.#hasSucceededLate || this.#client.timeout.addedMs > 0;
+    if (wasSlow && signal.aborted) this.#instance.usesLateReplies = true;
+  }
+}
