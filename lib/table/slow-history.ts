@@ -18,7 +18,7 @@ export class SlowHistory {
   readonly #clock: Clock;
   readonly #bounds: Bounds;
   #responses = 0;
-  /** Duration of the latest request that had a response. 0 if the table has since been silent. */
+  /** Duration of the latest request that had a response. 0 if a request has failed since. */
   #latestMs = 0;
   /** The last request that was answered after the shortest timeout. A quick response clears it. */
   #late: { readonly sent: Instant; readonly hasOutlastedPause: boolean } | undefined;
@@ -67,6 +67,14 @@ export class SlowHistory {
     // The raised timeout must still apply when the shortest one ends, or the request times out.
     const pauseMs = ageOf(this.#clock, before.sent) - tookMs + leastMs;
     this.#late = { sent, hasOutlastedPause: before.hasOutlastedPause || pauseMs >= EVIDENCE_MS };
+  }
+
+  /**
+   * A request without a hedge has failed. Its retries must get no hedge either, because a hedge that
+   * begins late would outlast their time limit.
+   */
+  failed(): void {
+    this.#latestMs = 0;
   }
 
   /** A hedge has had no response. Later requests get no hedge until the table responds again. */

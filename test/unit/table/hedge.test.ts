@@ -100,6 +100,21 @@ guarantee(
   },
 );
 
+test.each([
+  ['a raised timeout', { kind: 'drop' }, 0],
+  ['errors', { kind: 'reject', reason: 'unavailable' }, PAUSE_MS],
+] as const)('no hedge prolongs the retries that follow %s', async (_, fault, pauseMs) => {
+  const { stage, holdfast, network } = await afterSlowCall(2_400, pauseMs);
+  stage.travelMs = 5;
+  const first = network.onEvery(fault);
+  stage.clock.startTimer(4_000, () => {
+    first.end();
+    network.isolate();
+  });
+  const tookMs = await timed(stage, expect(read(holdfast)).rejects.toThrow('no response'));
+  expect(tookMs).toBeLessThan(pauseMs === 0 ? 12_000 : 7_000);
+});
+
 test('a lost write after a slow call costs no read, and is retried after a second', async () => {
   const { stage, holdfast, network, process } = await afterSlowCall(3_000);
   stage.travelMs = 400;
