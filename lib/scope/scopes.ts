@@ -18,7 +18,7 @@ interface Context {
   readonly isDetached?: true;
 }
 
-/** One for all instances, because every storage slows down all promises. */
+/** All instances share this storage, because every further storage slows down all promises. */
 const CONTEXT = new AsyncLocalStorage<Context>();
 
 /** What features may know about the platform, which can freeze and copy their process. */
@@ -45,7 +45,7 @@ export interface PlatformState {
   readonly awakeClock: AwakeClock;
   /** Called after {@link thaws} and {@link restores} have changed, before the handler runs. */
   readonly thawListeners: Set<() => void>;
-  /** Called when the last handler has ended. Without the wrapper, only the next one shows that. */
+  /** Called when the last handler has ended. Without the wrapper, only the next handler shows the end. */
   readonly handlerEndListeners: Set<() => void>;
 }
 
@@ -99,12 +99,12 @@ export class Scopes implements PlatformState {
 
   /**
    * Shortens a duration so that it ends before a scope's deadline. Every deadline of the library
-   * comes from here. Within the last half second it is half of the rest, so that the records of a
-   * batch that follow a busy one still work.
+   * comes from here. In the last half second, a call gets half of the remaining time. So one busy
+   * record of a batch leaves time for the records after it.
    */
   allowedMs(wantedMs: number, reserveMs: number = RESERVE_MS.wait, scope = this.current): number {
     const leftMs = scope.remainingMs();
-    // Code that runs after the deadline was evidently not stopped by it.
+    // Code that runs after the deadline was evidently not stopped, so the deadline doesn't apply.
     if (leftMs === 0) return wantedMs;
     const mostMs = Math.floor(Math.max(leftMs - MARGIN_MS, (leftMs - reserveMs) / 2, 0));
     return Math.min(wantedMs, mostMs);

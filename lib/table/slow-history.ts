@@ -56,7 +56,7 @@ export class SlowHistory {
     const { leastMs, mostMs } = this.#bounds;
     const tookMs = ageOf(this.#clock, sent);
     this.#responses += 1;
-    // The request has not timed out, so the process was frozen, and the duration says nothing.
+    // A request outlasts its timeout unnoticed only in a freeze, so its duration says nothing.
     if (tookMs > timeoutMs) return;
     this.#latestMs = tookMs;
     // No request stays open longer than `mostMs`, so a longer duration includes a freeze.
@@ -64,7 +64,8 @@ export class SlowHistory {
     if (2 * tookMs <= leastMs) this.#late = undefined;
     if (tookMs <= leastMs) return;
     const before = this.#late ?? { sent, hasOutlastedPause: false };
-    // The raised timeout must still apply when the shortest one ends, or the request times out.
+    // Measure from the previous late request to the moment at which this request could first time
+    // out. If the raised timeout had expired by then, the program is too quiet to profit from it.
     const pauseMs = ageOf(this.#clock, before.sent) - tookMs + leastMs;
     this.#late = { sent, hasOutlastedPause: before.hasOutlastedPause || pauseMs >= EVIDENCE_MS };
   }
