@@ -6,7 +6,7 @@ import { type Bounds, EVIDENCE_MS } from './request-timeout.ts';
  *
  * - After a `read`, it retries. So a hedge costs no time, even if the table is silent.
  * - After a `refresh`, it goes on with a cached value, but it has the time to wait for a slow table.
- * - After a `poll`, it goes on, and must not be delayed.
+ * - A `poll` gets no hedge: its caller must not be delayed, or shares the request with others.
  */
 export type ReadKind = 'read' | 'refresh' | 'poll';
 

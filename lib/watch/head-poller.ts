@@ -180,8 +180,10 @@ export class HeadPoller<Head> {
   /**
    * Reads the row, consistently. Callers at the same time share one request, which has no deadline
    * of an invocation. So use it only within a call.
+   *
+   * @param kind no hedge by default: callers who share a hedge would run out of retries sooner
    */
-  async fresh(kind: ReadKind = 'read'): Promise<PollResult<Head>> {
+  async fresh(kind: ReadKind = 'poll'): Promise<PollResult<Head>> {
     const { thaws } = this.#runtime.platform;
     const askedMs = this.#nowMs();
     const read = () => this.#poll(true, this.#readAlone(kind));
@@ -193,7 +195,7 @@ export class HeadPoller<Head> {
   }
 
   /** Returns the known row if it {@link isRecent}. Otherwise reads it like {@link fresh}. */
-  async recent(maxAgeMs: number, kind: ReadKind = 'read'): Promise<PollResult<Head>> {
+  async recent(maxAgeMs: number, kind: ReadKind = 'poll'): Promise<PollResult<Head>> {
     const state = this.#state;
     const isYoung = state !== undefined && this.isRecent(maxAgeMs);
     return isYoung ? { kind: 'head', state } : this.fresh(kind);

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { rateLimit } from '../../../lib/api/rate-limit.ts';
 import { config } from '../../../lib/config/index.ts';
+import { group } from '../../../lib/group/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
@@ -113,6 +114,19 @@ test.each([
   });
   const tookMs = await timed(stage, expect(read(holdfast)).rejects.toThrow('no response'));
   expect(tookMs).toBeLessThan(pauseMs === 0 ? 12_000 : 7_000);
+});
+
+test('a slow call does not make callers who share their reads give up sooner', async () => {
+  const failuresAfter = async (roundTripMs: number) => {
+    const { stage, holdfast, network } = await afterSlowCall(roundTripMs, 0);
+    stage.travelMs = 5;
+    network.isolate();
+    stage.clock.startTimer(5_800, () => network.heal());
+    const views = Array.from({ length: 6 }, () => group(holdfast, 'it').view());
+    const outcomes = await stage.run(Promise.allSettled(views));
+    return outcomes.filter(({ status }) => status === 'rejected').length;
+  };
+  expect(await failuresAfter(800)).toBe(await failuresAfter(10));
 });
 
 test('a lost write after a slow call costs no read, and is retried after a second', async () => {
