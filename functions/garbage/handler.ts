@@ -1,6 +1,5 @@
 import { Holdfast } from '../../lib/index.ts';
 import { runtimeOf } from '../../lib/runtime/runtime.ts';
-import { SLOWEST_RESPONSE_MS } from '../../lib/table/request-timeout.ts';
 import { garbageSettings } from '../settings.ts';
 import { measureOf } from './measure.ts';
 import { type SweepReport, sweepGarbage } from './sweep.ts';
@@ -10,8 +9,7 @@ import { worldOf } from './table-access.ts';
 const RESERVE_MS = 10_000;
 
 const { table, unitsPerSecond } = garbageSettings(process.env);
-// Nobody waits for the sweep, and a short timeout would repeat 50 parallel deletions on a slow table.
-const holdfast = new Holdfast({ table, mode: 'lambda', requestTimeoutMs: SLOWEST_RESPONSE_MS });
+const holdfast = new Holdfast({ table, mode: 'lambda' });
 const measure = measureOf(table);
 
 /** Lambda function that deletes expired rows from tables in several regions, which have no TTL. */

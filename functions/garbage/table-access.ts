@@ -1,29 +1,39 @@
 import type { Runtime } from '../../lib/runtime/runtime.ts';
 import type { DynamoConnection } from '../../lib/table/dynamo/connection.ts';
-import type { WriteResult, WriteStatement } from '../../lib/table/engine.ts';
+import type { WriteStatement } from '../../lib/table/engine.ts';
+import { PatientSender } from '../../lib/table/patient-sender.ts';
 import type { RetriedWrite, World } from './sweep.ts';
 import { scanOf } from './table-scan.ts';
 
-/** Gives the sweep an instance's table, with the timeouts and retries of the instance's client. */
+/** Gives the sweep an instance's table, with retries of failed and lost requests. */
 export function worldOf(runtime: Runtime): World {
   const { client } = runtime;
   const { table, clock } = client;
   const scan = scanOf(table, runtime.connection as DynamoConnection);
-  return { table, clock, scan, engine: { write: (statement) => write(runtime, statement) } };
+  const sender = new PatientSender(clock);
+  return {
+    table,
+    clock,
+    scan,
+    engine: { write: (statement) => write(runtime, sender, statement) },
+  };
 }
 
 /** Repeats a write until the table responds. Returns the last failure if the retries give up. */
-async function write(runtime: Runtime, statement: WriteStatement): Promise<RetriedWrite> {
+async function write(
+  runtime: Runtime,
+  sender: PatientSender,
+  statement: WriteStatement,
+): Promise<RetriedWrite> {
   const { client } = runtime;
   const retries = runtime.retrying(`table '${client.table}'`).loop();
-  let isInDoubt = false;
+  let copies = 0;
   while (true) {
-    const result = await client.request<WriteResult>(
-      (signal) => client.engine.write(statement, { signal }),
-      (failure) => ({ kind: 'unknown', failure }),
-    );
-    if (!('failure' in result)) return { ...result, isInDoubt };
-    isInDoubt ||= result.kind === 'unknown';
+    const result = await sender.send((signal) => {
+      copies += 1;
+      return client.engine.write(statement, { signal });
+    });
+    if (!('failure' in result)) return { ...result, isInDoubt: copies > 1 };
     // A throttled deletion waits for the next run, because the application needs the capacity.
     if (statement.kind === 'delete' && result.failure.reason === 'throttled') return result;
     const mayRetry = await retries.backOff(result.failure);

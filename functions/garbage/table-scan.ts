@@ -2,7 +2,7 @@ import type { Attributes } from '../../lib/table/attribute.ts';
 import { decodeItem, encodeItem } from '../../lib/table/codec.ts';
 import type { DynamoConnection } from '../../lib/table/dynamo/connection.ts';
 import { type Scan, scanPage } from '../../lib/table/dynamo/scan.ts';
-import { PageTimeout } from '../../lib/table/page-timeout.ts';
+import { PatientSender } from '../../lib/table/patient-sender.ts';
 import { RetryLoop } from '../../lib/table/retry-loop.ts';
 import { systemClock } from '../../lib/util/clock.ts';
 import { systemRandom } from '../../lib/util/random.ts';
@@ -19,7 +19,7 @@ export function scanOf(
   limit = ROWS_PER_PAGE,
 ): World['scan'] {
   const decode = (item: Attributes): unknown => decodeItem(item, Number);
-  const timeout = new PageTimeout(systemClock);
+  const sender = new PatientSender(systemClock);
   return async (nowMs: number, after: Key | undefined) => {
     const retry = new RetryLoop({ clock: systemClock, random: systemRandom }, `table '${table}'`);
     const scan: Scan = {
@@ -30,7 +30,7 @@ export function scanOf(
       limit,
       after: after && encodeItem(after),
     };
-    const read = () => timeout.read((signal) => scanPage(connection, scan, signal));
+    const read = () => sender.send((signal) => scanPage(connection, scan, signal));
     const { items, next, units } = await retry.send(read);
     return { rows: items.map(decode) as ExpiredRow[], next: next && (decode(next) as Key), units };
   };

@@ -1,6 +1,6 @@
 import type { Runtime } from '../../lib/runtime/runtime.ts';
 import { type Scan, scanPage } from '../../lib/table/dynamo/scan.ts';
-import { PageTimeout } from '../../lib/table/page-timeout.ts';
+import { PatientSender } from '../../lib/table/patient-sender.ts';
 import { InvalidArgumentError } from '../../lib/util/errors.ts';
 import { type PageSource, type ScannedPage, scanPages } from './scan-pages.ts';
 
@@ -21,10 +21,12 @@ export function scanTable(
   if (connection === undefined) throw new InvalidArgumentError('table', 'a DynamoDB table', table);
   const scan = { table, consistent: true, filter, ...(projection && { projection }) };
   const retrying = runtime.retrying(`table '${table}'`, policy);
-  const timeout = new PageTimeout(clock);
+  const sender = new PatientSender(clock, (signal) =>
+    scanPage(connection, { ...scan, limit: 1 }, signal),
+  );
   const source: PageSource = {
     read: (position) =>
-      timeout.read((signal) => scanPage(connection, { ...scan, ...position }, signal)),
+      sender.send((signal) => scanPage(connection, { ...scan, ...position }, signal)),
     retries: () => retrying.loop(),
     clock,
   };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { PageTimeout } from '../../../lib/table/page-timeout.ts';
+import { PatientSender } from '../../../lib/table/patient-sender.ts';
 import { VirtualClock } from '../../../lib/testing/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 
@@ -8,14 +8,16 @@ const LOST = 1e9;
 /** Reads pages whose requests take the given times. The last time holds for all later requests. */
 async function scan(pages: number, ...timesMs: number[]) {
   const clock = new VirtualClock();
-  const timeout = new PageTimeout(clock);
+  const sender = new PatientSender(clock, (signal) =>
+    sleep(clock, timesMs.at(-1) === LOST ? LOST : 2_000, signal),
+  );
   let requests = 0;
   let last: object | undefined;
   const send = async (signal: AbortSignal) => {
     await sleep(clock, timesMs[Math.min(requests++, timesMs.length - 1)] as number, signal);
     return signal.aborted ? { failure: 'aborted' } : { kind: 'page' };
   };
-  for (let page = 0; page < pages; page += 1) last = await clock.run(timeout.read(send));
+  for (let page = 0; page < pages; page += 1) last = await clock.run(sender.send(send));
   expect(clock.pendingTimers).toBe(0);
   return { ...last, requests, tookMs: clock.monotonicMs() };
 }
@@ -28,6 +30,8 @@ test.each([
   [4_900, 10],
   [8_000, 11],
   [50_000, 12],
+  [70_000, 13],
+  [200_000, 15],
 ])('ten pages of %i ms arrive without delay, by %i requests', async (pageMs, requests) => {
   expect(await scan(10, pageMs)).toEqual({ kind: 'page', requests, tookMs: 10 * pageMs });
 });
