@@ -7,12 +7,6 @@ export interface WatchedGroup {
   readonly group: string;
 }
 
-/** A request to search a group for dead members. */
-export interface Check extends WatchedGroup {
-  /** Number of the group's last sweep, if the check before found dead members after that sweep. */
-  readonly unfinishedSweep?: number | undefined;
-}
-
 /**
  * A message of the sentinel's queue.
  *
@@ -21,7 +15,7 @@ export interface Check extends WatchedGroup {
  */
 export type SentinelMessage =
   | (WatchedGroup & { readonly kind: 'start' })
-  | (Check & { readonly kind: 'link'; readonly chain: number });
+  | (WatchedGroup & { readonly kind: 'link'; readonly chain: number });
 
 /** Converts a message to text. Escapes two characters that SQS refuses but names can contain. */
 export function textOfMessage(message: SentinelMessage): string {
@@ -31,8 +25,7 @@ export function textOfMessage(message: SentinelMessage): string {
 
 /** @throws Error if the text is no valid message, which then ends up in the dead-letter queue */
 export function parseMessage(text: string): SentinelMessage {
-  const fields = JSON.parse(text) as Record<string, unknown>;
-  const { v, kind, namespace, group, chain, unfinishedSweep } = fields;
+  const { v, kind, namespace, group, chain } = JSON.parse(text) as Record<string, unknown>;
   const isPlace =
     typeof namespace === 'string' &&
     NAMESPACE_PATTERN.test(namespace) &&
@@ -41,8 +34,7 @@ export function parseMessage(text: string): SentinelMessage {
   if (v === 1 && isPlace) {
     if (kind === 'start') return { kind, namespace, group };
     if (kind === 'link' && Number.isSafeInteger(chain)) {
-      const followUp = typeof unfinishedSweep === 'number' && { unfinishedSweep };
-      return { kind, namespace, group, chain: Number(chain), ...followUp };
+      return { kind, namespace, group, chain: Number(chain) };
     }
   }
   throw new Error(`expected a message of the sentinel, version 1, got ${text.slice(0, 200)}`);

@@ -1,12 +1,12 @@
+import { rosterOf } from '../../lib/group/roster.ts';
 import type { Runtime } from '../../lib/runtime/runtime.ts';
 import type { TableClient } from '../../lib/table/client.ts';
 import { encodeItem } from '../../lib/table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../../lib/table/engine.ts';
+import { errorOf } from '../../lib/table/failure.ts';
 import { OUTAGE_MAX_MS } from '../../lib/table/retry-loop.ts';
 import type { RetryingClient } from '../../lib/table/retrying-client.ts';
-import { sleep } from '../../lib/util/clock.ts';
-import { type CheckResult, checkGroup } from './check.ts';
-import type { Check, SentinelMessage, WatchedGroup } from './queue.ts';
+import type { SentinelMessage, WatchedGroup } from './queue.ts';
 import {
   addressOf,
   advance,
@@ -22,17 +22,14 @@ import {
   turnOf,
 } from './rows.ts';
 
-/** After an outage, a member needs a request timeout, a pause, and a few requests to join again. */
-const REJOIN_MS = 3_000;
-
 interface SentinelParts {
   readonly client: TableClient;
-  /** For the rows of chains. Without retries, one failed request would delay a check by a minute. */
+  /** Writes the rows of chains. Without retries, one failed write would delay a check by a minute. */
   readonly chains: RetryingClient;
   readonly table: string;
   readonly intervalMs: number;
   /** Removes dead members, and tells if the group is empty. Throws if the table is unavailable. */
-  readonly sweep: (check: Check) => Promise<CheckResult>;
+  readonly sweep: (group: WatchedGroup) => Promise<{ readonly isEmpty: boolean }>;
   readonly send: (message: SentinelMessage, delayMs: number) => Promise<void>;
 }
 
@@ -45,7 +42,8 @@ export function partsOf(
     ...options,
     client: runtime.client,
     chains: runtime.retrying('a chain of the sentinel', { outageMaxMs: OUTAGE_MAX_MS.try }),
-    sweep: (check) => checkGroup(runtime, check, options.intervalMs),
+    // If the group has followers, they sweep more often, so there is nothing to do here.
+    sweep: ({ group }) => sweep(runtime, group, options.intervalMs / 2),
   };
 }
 
@@ -76,11 +74,10 @@ export async function serve(
 ): Promise<Served> {
   const row = addressOf(parts.table, message);
   if (message.kind === 'start') return start(row, message, receives, parts);
-  let attempts = 0;
-  const reply = await parts.chains.send(() => {
-    attempts += 1;
-    return parts.client.read(row, true, chainOf);
-  });
+  // Don't retry the reads before a sweep. A retry would succeed just as an outage ends, and the sweep
+  // would remove living members that have not rejoined yet. The queue delivers the message again.
+  const reply = await parts.client.read(row, true, chainOf);
+  if ('failure' in reply) throw errorOf(`the chain of group '${message.group}'`, reply.failure);
   switch (turnOf(reply.row, message.chain, receives)) {
     case 'drop':
       return 'dropped';
@@ -88,10 +85,7 @@ export async function serve(
       await sendLink(message, message.chain + 1, parts);
       return 'resent';
     case 'serve':
-      // The failure may have been the end of an outage, in which living members lost their leases.
-      // A sweep at this moment would report some of them as dead.
-      if (attempts > 1) await sleep(parts.client.clock, REJOIN_MS);
-      return sweepAndContinue(row, { ...message, ...(reply.row as ChainRow) }, receives, parts);
+      return sweepAndContinue(row, reply.row as ChainRow, receives, parts);
   }
 }
 
@@ -121,36 +115,47 @@ async function start(
 
 async function sweepAndContinue(
   row: ItemAddress,
-  seen: ChainRow & Check,
+  seen: ChainRow,
   receives: number,
   parts: SentinelParts,
 ): Promise<Served> {
-  const { isEmpty, followUp } = await parts.sweep(seen);
+  const { isEmpty } = await parts.sweep(seen);
   const now = parts.client.time.latest();
   if (isEmpty) {
     const ended = await write(end(row, seen, now), parts);
     if (ended.isApplied) return 'ended';
     // The end is refused if a member has joined since, or if a copy of the message was faster.
   }
-  const dueAt = now + (followUp?.delayMs ?? parts.intervalMs);
-  const advanced = await write(advance(row, seen.chain, dueAt), parts);
+  const advanced = await write(advance(row, seen.chain, now + parts.intervalMs), parts);
   // A retry after a lost response is like another delivery: the first attempt may have advanced the
   // chain, and nobody else would send the next message.
   const attempts = advanced.isInDoubt ? receives + 1 : receives;
   const isOurs = advanced.isApplied || turnOf(advanced.chain, seen.chain, attempts) === 'resend';
   if (!isOurs) return 'dropped';
-  await sendLink(seen, seen.chain + 1, parts, followUp);
+  await sendLink(seen, seen.chain + 1, parts);
   return advanced.isApplied ? 'passed-on' : 'resent';
+}
+
+/**
+ * Removes dead members, unless the last sweep was less than `freshMs` ago. Members that the sweep
+ * spares have until the next check. An earlier check would report workers that are only cut off.
+ */
+async function sweep(runtime: Runtime, group: string, freshMs: number) {
+  const { store, sweeper } = rosterOf(runtime, group);
+  const sight = await store.poller.fresh();
+  if (sight.kind === 'failed') throw errorOf(`group '${group}'`, sight.failure);
+  await sweeper.sweepForSentinel(freshMs);
+  // A row keeps its details until the departure is announced. An ended session doesn't show that:
+  // a process that takes over a dead member's lock ends the session, and announces nothing.
+  return { isEmpty: !(await store.memberRows()).some((row) => row.member !== undefined) };
 }
 
 function sendLink(
   { namespace, group }: WatchedGroup,
   chain: number,
   { send, intervalMs }: SentinelParts,
-  followUp?: CheckResult['followUp'],
 ): Promise<void> {
-  const { delayMs, ...check } = followUp ?? { delayMs: intervalMs };
-  return send({ kind: 'link', namespace, group, chain, ...check }, delayMs);
+  return send({ kind: 'link', namespace, group, chain }, intervalMs);
 }
 
 /** Writes the row of a chain. Throws in an outage, so that the message is delivered again. */

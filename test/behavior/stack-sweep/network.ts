@@ -28,6 +28,8 @@ export class Network {
   targets: readonly string[] = [];
   /** Returns true for the requests that a scenario's own outage loses. */
   loses: (request: string) => boolean = () => false;
+  /** Time that each response takes. */
+  responseMs = ONE_WAY_MS;
   readonly #clock: Clock;
   readonly #fault: Fault | undefined;
   #down: { readonly request: string; readonly untilMs: number } | undefined;
@@ -46,7 +48,7 @@ export class Network {
     const isRejected = fault === 'throttled' || fault === '500 before' || fault === 'down';
     const result = isRejected ? undefined : apply();
     if (fault === 'response lost') return new Promise(() => {});
-    await sleep(actor.clock, ONE_WAY_MS);
+    await sleep(actor.clock, this.responseMs);
     if (fault === 'throttled') throw serviceError('ThrottlingException', 400);
     if (fault !== undefined) throw serviceError('InternalServerError', 500);
     return result as Result;

@@ -25,9 +25,9 @@ async function leave(trial: Trial, { name, membership }: Worker): Promise<void> 
   trial.expectEvent(`group.member-left ${name} left`);
 }
 
-function kill(trial: Trial, worker: Worker): void {
+function kill(trial: Trial, worker: Worker, graceMs = 0): void {
   worker.clock.stop();
-  trial.expectDeath(worker);
+  trial.expectDeath(worker, graceMs);
 }
 
 /** Starts the checks with a first member, and waits until the trial's phase of an interval. */
@@ -42,7 +42,7 @@ async function openGroup(trial: Trial): Promise<Worker> {
 /** Three workers die beside a living one. A process may sweep once, after `sweepsAfterMs`. */
 async function dieTogether(trial: Trial, sweepsAfterMs?: number): Promise<void> {
   const first = await openGroup(trial);
-  for (const id of ['a', 'b', 'c']) kill(trial, await join(trial, id));
+  for (const id of ['a', 'b', 'c']) kill(trial, await join(trial, id), trial.timing.intervalMs);
   if (sweepsAfterMs !== undefined) {
     await trial.sleep(sweepsAfterMs);
     const { group, holdfast, clock } = await trial.stack.service('sweeper');
@@ -114,10 +114,38 @@ export const OTHER_SCENARIOS: Readonly<Record<string, Scenario>> = {
     await trial.sleep(trial.timing.intervalMs);
     // The workers' own retries come later than the sentinel's.
     network.loses = (request) => !request.startsWith('sentinel');
-    await trial.sleep(1_000);
+    await trial.sleep(7_000);
     network.loses = () => false;
     await trial.sleep(trial.timing.intervalMs);
     for (const worker of workers) await worker.membership.leave();
+  },
+
+  async 'workers are cut off for most of two intervals'(trial) {
+    const { network, events } = trial.stack;
+    const workers = await Promise.all(['a', 'b', 'c'].map((id) => join(trial, id)));
+    network.loses = (request) => /^[abc]:/.test(request);
+    await trial.sleep(1.85 * trial.timing.intervalMs);
+    network.loses = () => false;
+    // The first check removes one worker, and must spare the others until the second.
+    trial.expectEvent([...events.keys()].find((event) => event.endsWith('expired')) ?? 'a death');
+    await trial.sleep(trial.timing.intervalMs);
+    for (const worker of workers) await worker.membership.leave();
+  },
+
+  async 'garbage is swept on a slow table'(trial) {
+    const { stack } = trial;
+    for (const responseMs of [6_000, 65_000]) {
+      const ttl = Math.floor((stack.clock.wallMs() - DAY_MS) / 1_000);
+      stack.tables.write({
+        kind: 'put',
+        table: TABLE,
+        item: encodeItem({ pk: 'a', sk: 'old', ttl }),
+      });
+      stack.network.responseMs = responseMs;
+      await stack.invokeAsync('garbage', {});
+      const stays = stack.tables.itemsOf(TABLE).some((item) => decodeItem(item).sk === 'old');
+      trial.demand(!stays, 'lost: an expired row stays');
+    }
   },
 
   async 'the schedule restarts the checks'(trial) {
@@ -178,7 +206,8 @@ export const OTHER_SCENARIOS: Readonly<Record<string, Scenario>> = {
     stack.network.targets = ['garbage'];
     await stack.invokeAsync('garbage', SCHEDULED);
     trial.demand(stack.network.requests.includes('garbage: Scan'), 'late: a run is skipped');
-    // A throttled deletion is left to the next run.
+    // Only a throttled deletion is left to the next run.
+    trial.demand(trial.isThrottled || count('old') === 0, 'late: the first run leaves rows');
     await trial.sleep(300_000);
     await stack.invokeAsync('garbage', SCHEDULED);
     trial.demand(count('old') === 0, 'lost: expired rows stay');

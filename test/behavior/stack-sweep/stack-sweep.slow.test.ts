@@ -20,7 +20,7 @@ const LOST_UPDATE = /interval 30000,.*response lost at 1?\d, sentinel: UpdateIte
 
 test.each<[MutantName, RegExp, RegExp, string]>([
   ['sentinel-ends-before-the-event', /taken over/, /15000, interval 300000.*0\.[24]/, 'lost'],
-  ['sentinel-follows-up-late', /together/, /^$/, 'late'],
+  ['sentinel-shortens-the-grace', /cut off/, /^$/, 'alive'],
   ['sentinel-yields-to-its-own-claim', /together/, LOST_UPDATE, 'late'],
   ['sentinel-retry-breaks-the-chain', /together/, LOST_UPDATE, 'lost'],
   ['sentinel-sweeps-as-an-outage-ends', /outage/, /^$/, 'alive'],

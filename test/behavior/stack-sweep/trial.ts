@@ -13,7 +13,7 @@ export interface Timing {
 
 /** A poll of the stream, and the requests of the fan-out. */
 const DELIVERY_MS = STREAM_POLL_MS + 250;
-/** What the manual allows for one failed request. */
+/** Time for a failed request that is retried at once. */
 const FAULT_MS = 6_000;
 
 /** One run of a scenario, and what the manual promises its subscriber and its operator. */
@@ -31,6 +31,10 @@ export class Trial {
     this.#fault = fault;
   }
 
+  get isThrottled(): boolean {
+    return this.#fault?.name === 'throttled';
+  }
+
   get nowMs(): number {
     return this.stack.clock.monotonicMs();
   }
@@ -41,7 +45,11 @@ export class Trial {
     const { name, at } = this.#fault;
     const request = this.stack.network.requests[at] ?? '';
     const isCrash = name.startsWith('killed') || (name === 'down' && /SendMessage/.test(request));
-    return FAULT_MS + (isCrash ? VISIBILITY_MS + this.timing.intervalMs : 0);
+    if (isCrash) return FAULT_MS + VISIBILITY_MS + this.timing.intervalMs;
+    // A check whose first reads fail waits for the next delivery of its message.
+    if (request === 'sentinel: GetItem') return FAULT_MS + VISIBILITY_MS;
+    // The sentinel skips a check after another process has claimed a sweep, even if that sweep fails.
+    return FAULT_MS + (request.startsWith('sweeper') ? this.timing.intervalMs : 0);
   }
 
   sleep(ms: number): Promise<void> {
@@ -56,9 +64,13 @@ export class Trial {
     this.#promised.set(event, this.nowMs + withinMs + DELIVERY_MS);
   }
 
-  expectDeath({ name }: Service): void {
+  /** @param graceMs time for which a sweep may spare the worker */
+  expectDeath({ name }: Service, graceMs = 0): void {
     const { leaseMs, intervalMs } = this.timing;
-    this.expectEvent(`group.member-left ${name} expired`, leaseMs + 1.5 * intervalMs + 4_000);
+    this.expectEvent(
+      `group.member-left ${name} expired`,
+      leaseMs + 1.5 * intervalMs + 4_000 + graceMs,
+    );
   }
 
   /** Waits until the promised events have come, or are long overdue. */
