@@ -1,4 +1,3 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
 import type { HintTopic } from '../runtime/hints.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { sharedByCopies } from '../util/copies.ts';
@@ -30,45 +29,13 @@ export async function reactTo<Result>(
   }
 }
 
-/** An event that a subscriber is handling. */
-interface HandledEvent {
-  readonly changes: readonly AnnouncedChange[];
-}
-
-const EVENTS = sharedByCopies('handled events', () => new Set<HandledEvent>());
-
-/**
- * Set in a subscriber's code, so that a service's other requests keep their caches. The context names
- * no event, because a task queue may run the work for one event in the context of an earlier event.
- */
-const IN_SUBSCRIBER = sharedByCopies('subscriber', () => new AsyncLocalStorage<true>());
-
-/**
- * Like {@link reactTo}, and `react` also distrusts the caches of all other documents. Their events
- * may have gone to another process, whose work `react` would undo with an old value.
- */
-export async function handleEvent<Result>(
-  changes: readonly AnnouncedChange[],
-  react: () => Result,
-): Promise<Awaited<Result>> {
-  const event = { changes };
-  EVENTS.add(event);
-  try {
-    return await reactTo(changes, () => IN_SUBSCRIBER.run(true, react));
-  } finally {
-    EVENTS.delete(event);
-  }
-}
-
 /** Tells the cache of one document or group whether it is outdated, however young it is. */
 export class UnreadChanges {
   readonly #runtime: Runtime;
   readonly #kind: string;
   readonly #name: string;
   /** Each change costs one read at most, also if the table has moved on and never shows it. */
-  readonly #read = new WeakSet<AnnouncedChange | HandledEvent>();
-  /** The events during which a read has failed. */
-  readonly #failed = new WeakSet<HandledEvent>();
+  readonly #read = new WeakSet<AnnouncedChange>();
   #resets: number;
 
   constructor(runtime: Runtime, kind: string, name: string) {
@@ -88,45 +55,22 @@ export class UnreadChanges {
     return REACTING.size > 0 && !this.#unread().every(isShown);
   }
 
-  /**
-   * True if the caller is a subscriber, and an event about something else has arrived since the last
-   * read. An event about this resource says what has changed, so {@link lacksAny} can save the read.
-   */
-  get predatesEvent(): boolean {
-    return this.#unreadEvents().some(({ changes }) => !changes.some((each) => this.#isOurs(each)));
-  }
-
-  /** True if the caller is a subscriber, and no read has succeeded or failed since an event arrived. */
-  get isUntriedSinceEvent(): boolean {
-    return this.#unreadEvents().some((event) => !this.#failed.has(event));
-  }
-
-  noteFailure(): void {
-    for (const event of EVENTS) this.#failed.add(event);
-  }
-
   /** Call this before a consistent read, and the returned function when the read has succeeded. */
   beginRead(): () => void {
-    const covered = [...this.#unread(), ...EVENTS];
+    const changes = this.#unread();
     const resets = this.#runtime.resets();
     return () => {
-      for (const each of covered) this.#read.add(each);
+      for (const change of changes) this.#read.add(change);
       this.#resets = resets;
     };
   }
 
   #unread(): readonly AnnouncedChange[] {
-    return [...REACTING].flat().filter((change) => this.#isOurs(change) && !this.#read.has(change));
-  }
-
-  #unreadEvents(): readonly HandledEvent[] {
-    if (EVENTS.size === 0 || IN_SUBSCRIBER.getStore() === undefined) return [];
-    return [...EVENTS].filter((event) => !this.#read.has(event));
-  }
-
-  #isOurs({ namespace, kind, name }: AnnouncedChange): boolean {
-    return (
-      name === this.#name && kind === this.#kind && namespace === this.#runtime.client.namespace
-    );
+    const { namespace } = this.#runtime.client;
+    return [...REACTING].flat().filter((change) => {
+      const isOurs =
+        change.name === this.#name && change.kind === this.#kind && change.namespace === namespace;
+      return isOurs && !this.#read.has(change);
+    });
   }
 }

@@ -140,11 +140,6 @@ export class HeadPoller<Head> {
     return this.#followers.size === 0 && this.#flight === undefined;
   }
 
-  /** Tells whether events have arrived since the row was read. */
-  get unread(): UnreadChanges {
-    return this.#unread;
-  }
-
   /** True while a transport brings hints about the row. */
   get isHinted(): boolean {
     return this.#isConnected;
@@ -447,7 +442,6 @@ export class HeadPoller<Head> {
       );
     this.#flight = undefined;
     if (consistent && result.kind === 'head') endRead();
-    if (result.kind === 'failed') this.#unread.noteFailure();
     if (!consistent) this.#isShared = response.ageMs !== undefined;
     this.#failures = result.kind === 'failed' ? this.#failures + 1 : 0;
     const isStillWanted = result.kind === 'failed' && consistent;
