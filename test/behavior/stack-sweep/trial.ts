@@ -45,7 +45,8 @@ export class Trial {
     const { name, at } = this.#fault;
     const request = this.stack.network.requests[at] ?? '';
     const isCrash = name.startsWith('killed') || (name === 'down' && /SendMessage/.test(request));
-    if (isCrash) return FAULT_MS + VISIBILITY_MS + this.timing.intervalMs;
+    // The sweep after a crashed sweep spares members anew, which takes a second interval.
+    if (isCrash) return FAULT_MS + VISIBILITY_MS + 2 * this.timing.intervalMs;
     // A check whose first reads fail waits for the next delivery of its message.
     if (request === 'sentinel: GetItem') return FAULT_MS + VISIBILITY_MS;
     // The sentinel skips a check after another process has claimed a sweep, even if that sweep fails.
