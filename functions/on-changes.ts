@@ -1,5 +1,5 @@
 import type { InvocationContext } from '../lib/lambda/context.ts';
-import { type AnnouncedChange, reactTo } from '../lib/watch/announced-changes.ts';
+import { type AnnouncedChange, handleEvent } from '../lib/watch/announced-changes.ts';
 import { type DetailByType, type DetailType, EVENT_SOURCE, type Sequenced } from './events.ts';
 import { withPosition } from './position.ts';
 
@@ -34,9 +34,9 @@ const VERSION = 1;
  * types, from other sources or in a newer format. If your function throws, EventBridge delivers the
  * event again. Wrap it in `holdfast.handler` if your functions use Holdfast.
  *
- * While your function runs, `get()`, `valueFor()` and `view()` of the document or group that has
- * changed use no cache that is older than the event. That costs at most one more read. Other
- * documents keep their caches, so read them with `get({ maxAgeMs: 0 })` if they must be current.
+ * In your function, the document or group that has changed comes from no cache that is older than
+ * the event. Other documents are read again too, unless the call has `maxAgeMs` or a `signal`, or the
+ * table is too slow: those reads get a tenth of the invocation's time, and then the cache answers.
  *
  * @example
  * ```ts
@@ -60,7 +60,7 @@ export function onChanges<Context = InvocationContext>(
     const react = reactions[event['detail-type'] as DetailType] as
       | ((detail: object, context?: Context) => unknown)
       | undefined;
-    await reactTo(changesIn(event), () => react?.(withPosition(event, detail), context));
+    await handleEvent(changesIn(event), () => react?.(withPosition(event, detail), context));
   };
 }
 

@@ -336,6 +336,12 @@ export class DocumentCache<Output> implements Copy {
     return this.read(await chain.load(head, choose));
   }
 
+  /** Loads the versions that `head` calls for, without applying them. False if any is missing. */
+  async preload(head: Head, sender: Sender): Promise<boolean> {
+    const percent = percentAt(head, this.chain.runtime.client.time.known()?.earliest);
+    return !('missing' in (await this.#loadView({ head, asOf: undefined, percent }, sender)));
+  }
+
   /** Parses and validates a version. Recent results are cached. */
   read(version: Version): Promise<Accepted<Output> | Rejected> {
     const { id, document } = version;

@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import type { HintTopic } from '../runtime/hints.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { sharedByCopies } from '../util/copies.ts';
@@ -29,13 +30,43 @@ export async function reactTo<Result>(
   }
 }
 
+/** An event that a subscriber is handling. */
+interface HandledEvent {
+  readonly changes: readonly AnnouncedChange[];
+}
+
+const EVENTS = sharedByCopies('handled events', () => new Set<HandledEvent>());
+
+/**
+ * Set in a subscriber's code, so that a service's other requests keep their caches. The context names
+ * no event, because a task queue may run the work for one event in the context of an earlier event.
+ */
+const IN_SUBSCRIBER = sharedByCopies('subscriber', () => new AsyncLocalStorage<true>());
+
+/**
+ * Like {@link reactTo}, and `react` also distrusts the caches of all other documents. Their events
+ * may have gone to another process, whose work `react` would undo with an old value.
+ */
+export async function handleEvent<Result>(
+  changes: readonly AnnouncedChange[],
+  react: () => Result,
+): Promise<Awaited<Result>> {
+  const event = { changes };
+  EVENTS.add(event);
+  try {
+    return await reactTo(changes, () => IN_SUBSCRIBER.run(true, react));
+  } finally {
+    EVENTS.delete(event);
+  }
+}
+
 /** Tells the cache of one document or group whether it is outdated, however young it is. */
 export class UnreadChanges {
   readonly #runtime: Runtime;
   readonly #kind: string;
   readonly #name: string;
   /** Each change costs one read at most, also if the table has moved on and never shows it. */
-  readonly #read = new WeakSet<AnnouncedChange>();
+  readonly #read = new WeakSet<AnnouncedChange | HandledEvent>();
   #resets: number;
 
   constructor(runtime: Runtime, kind: string, name: string) {
@@ -55,22 +86,34 @@ export class UnreadChanges {
     return REACTING.size > 0 && !this.#unread().every(isShown);
   }
 
+  /**
+   * For a subscriber, the last event about something else that has arrived since the last read. An
+   * event about this resource says what has changed, so {@link lacksAny} decides about that read.
+   */
+  get newerEvent(): object | undefined {
+    if (EVENTS.size === 0 || IN_SUBSCRIBER.getStore() === undefined) return undefined;
+    return [...EVENTS].findLast(
+      (event) => !this.#read.has(event) && !event.changes.some((each) => this.#isOurs(each)),
+    );
+  }
+
   /** Call this before a consistent read, and the returned function when the read has succeeded. */
   beginRead(): () => void {
-    const changes = this.#unread();
+    const covered = [...this.#unread(), ...EVENTS];
     const resets = this.#runtime.resets();
     return () => {
-      for (const change of changes) this.#read.add(change);
+      for (const each of covered) this.#read.add(each);
       this.#resets = resets;
     };
   }
 
   #unread(): readonly AnnouncedChange[] {
-    const { namespace } = this.#runtime.client;
-    return [...REACTING].flat().filter((change) => {
-      const isOurs =
-        change.name === this.#name && change.kind === this.#kind && change.namespace === namespace;
-      return isOurs && !this.#read.has(change);
-    });
+    return [...REACTING].flat().filter((change) => this.#isOurs(change) && !this.#read.has(change));
+  }
+
+  #isOurs({ namespace, kind, name }: AnnouncedChange): boolean {
+    return (
+      name === this.#name && kind === this.#kind && namespace === this.#runtime.client.namespace
+    );
   }
 }

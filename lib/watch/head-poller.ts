@@ -140,6 +140,11 @@ export class HeadPoller<Head> {
     return this.#followers.size === 0 && this.#flight === undefined;
   }
 
+  /** Tells whether events have arrived since the row was read. */
+  get unread(): UnreadChanges {
+    return this.#unread;
+  }
+
   /** True while a transport brings hints about the row. */
   get isHinted(): boolean {
     return this.#isConnected;
@@ -203,6 +208,12 @@ export class HeadPoller<Head> {
       this.#want(this.#intervalMs(), false);
     }
     this.#tell(result);
+  }
+
+  /** Like {@link learn}, for a consistent read. Its date keeps earlier freezes out of the row's age. */
+  learnFromRead(item: Attributes | undefined, sent: Instant): void {
+    this.#wallOffsetMs = sent.wallMs - sent.monotonicMs;
+    this.learn(item, sent.monotonicMs);
   }
 
   /** Sends a hint to other processes, if the transport lets writers do that. */

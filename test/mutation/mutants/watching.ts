@@ -31,6 +31,13 @@ export const WATCHING_MUTANTS = [
     replace: 'true',
   },
   {
+    name: 'reaction-trusts-other-documents',
+    realBug: 'a subscriber writes old settings back, because their event went to another process',
+    file: 'lib/config/reader.ts',
+    find: 'this.cache.chain.poller.unread.newerEvent',
+    replace: 'undefined',
+  },
+  {
     name: 'reaction-trusts-its-members',
     realBug: "a subscriber trusts the head's revision, which grows only after the member's event",
     file: 'lib/group/member-list.ts',

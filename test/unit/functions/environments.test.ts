@@ -3,6 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { onChanges } from '../../../functions/index.ts';
 import { type Config, config } from '../../../lib/config/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
+import { sleep } from '../../../lib/util/clock.ts';
+import { guarantee } from '../../mutation/control.ts';
 
 type Read = (limits: Config<number>) => Promise<{ readonly value: number }>;
 
@@ -21,52 +23,133 @@ const RELEASED = eventOf('lock.released', { name: 'job' });
 const changed = (revision: number) => eventOf('config.changed', { name: 'limits', revision });
 
 /** A document with the value 1, and environments that return what their reaction has read. */
-async function setUp(read: Read) {
-  const table = new VirtualTable();
+async function setUp(read: Read, library = { VirtualTable, config }) {
+  let requests = 0;
+  const table = new library.VirtualTable({ onRequest: () => void requests++ });
   const run = <Result>(work: Promise<Result>) => table.clock.run(work);
-  const writer = config<number>(table.process('deploy').holdfast, 'limits');
+  const writer = library.config<number>(table.process('deploy').holdfast, 'limits');
   await run(writer.publish(1));
   const environment = (label: string) => {
     let value: number | undefined;
     const lambda = table.function(label, ({ holdfast }) => {
-      const limits = config<number>(holdfast, 'limits');
+      const limits = library.config<number>(holdfast, 'limits');
       const react = async () => ({ value } = await read(limits));
       return holdfast.handler(onChanges({ 'config.changed': react, 'lock.released': react }));
     });
     const handle = (event = RELEASED) => run(lambda.invoke(event)).then(() => value);
     return { handle, network: lambda.network };
   };
-  return { table, run, writer, environment };
+  return { table, run, writer, environment, requests: () => requests };
 }
 
-const getAfresh: Read = (limits) => limits.get({ maxAgeMs: 0 });
+for (const [name, read] of Object.entries({ get, valueFor })) {
+  guarantee(
+    `${name}() in a reaction shows a change whose event went to another environment`,
+    { without: 'reaction-trusts-other-documents' },
+    async (library) => {
+      const { run, writer, environment } = await setUp(read, library);
+      const [first, second] = [environment('first'), environment('second')];
+      await first.handle();
+      await run(writer.publish(2));
+      expect(await second.handle(changed(2))).toBe(2);
+      return (await first.handle()) === 2;
+    },
+  );
+}
 
 test.each<[string, number, Read]>([
-  ['get()', 1, get],
-  ['get({ maxAgeMs: 0 })', 2, getAfresh],
-  ['valueFor() after that', 2, (limits) => getAfresh(limits).then(() => valueFor(limits))],
-])('if another environment got the event of version 2, %s shows %i', async (_, value, read) => {
-  const { run, writer, environment } = await setUp(read);
-  const [first, second] = [environment('first'), environment('second')];
-  await first.handle();
-  await run(writer.publish(2));
-  expect(await second.handle(changed(2))).toBe(2);
-  expect(await first.handle()).toBe(value);
+  ['several calls', 1, (limits) => get(limits).then(() => valueFor(limits))],
+  ['parallel calls', 1, (limits) => Promise.race([get(limits), valueFor(limits)])],
+  ['a call with a signal', 0, (limits) => limits.get({ signal: new AbortController().signal })],
+  ['a call with maxAgeMs', 0, (limits) => limits.get({ maxAgeMs: 2_000 })],
+])('a reaction with %s makes %i reads', async (_, reads, read) => {
+  const { environment, requests } = await setUp(read);
+  const { handle } = environment('first');
+  await handle();
+  const before = requests();
+  await handle();
+  expect(requests() - before).toBe(reads);
 });
 
-// During any wait, Lambda would give further events to new environments, which have no cache.
-test.each(Object.entries({ get, valueFor }))(
-  'in an outage, %s() of another document answers from its cache at once',
-  async (_, read) => {
+test('one lost read gives no old flag to the next event', async () => {
+  const { run, writer, environment } = await setUp(valueFor);
+  const { handle, network } = environment('first');
+  await handle();
+  network.onNext({ kind: 'drop' });
+  await handle();
+  await run(writer.publish(2));
+  expect(await handle(changed(2))).toBe(2);
+});
+
+describe.each(Object.entries({ get, valueFor }))('the extra read of %s()', (_, read) => {
+  test.each([0, 4_800])(
+    'leaves a batch its time in an outage, %i ms after a read',
+    async (ageMs) => {
+      const { table, run } = await setUp(read);
+      const lambda = table.function(
+        'batch',
+        ({ holdfast, sleep }) => {
+          const documents = ['a', 'b', 'c'].map((name) =>
+            config(holdfast, name, { fallback: 0 as number }),
+          );
+          const subscriber = onChanges({
+            'lock.released': async () => {
+              for (const each of documents)
+                expect(await read(each)).not.toMatchObject({ stale: true });
+            },
+          });
+          return holdfast.handler(
+            async ({ events, workMs }: { events: number; workMs: number }) => {
+              for (let event = 0; event < events; event += 1) await subscriber(RELEASED);
+              await sleep(workMs);
+              return 'done';
+            },
+          );
+        },
+        { timeoutMs: 3_000 },
+      );
+      await run(lambda.invoke({ events: 1, workMs: 0 }));
+      await table.clock.advance(ageMs);
+      lambda.network.isolate();
+      expect(await run(lambda.invoke({ events: 10, workMs: 2_400 }))).toBe('done');
+    },
+  );
+
+  test('delays only the first two events of an outage', async () => {
     const { table, environment } = await setUp(read);
     const { handle, network } = environment('first');
     await handle();
     network.isolate();
-    const beganMs = table.clock.monotonicMs();
-    expect(await handle()).toBe(1);
-    expect(table.clock.monotonicMs()).toBe(beganMs);
-  },
-);
+    for (const mostMs of [301, 301, 1, 1]) {
+      const beganMs = table.clock.monotonicMs();
+      expect(await handle()).toBe(1);
+      expect(table.clock.monotonicMs() - beganMs).toBeLessThan(mostMs);
+    }
+  });
+
+  test('is repeated after a lost request, if there is time', async () => {
+    const { table, run, writer } = await setUp(read);
+    const { holdfast, network } = table.process('web');
+    const limits = config<number>(holdfast, 'limits');
+    await run(limits.get());
+    await run(writer.publish(2));
+    network.onNext({ kind: 'drop' });
+    await run(onChanges({ 'lock.released': () => read(limits) })(RELEASED));
+    expect(limits.current).toBe(2);
+  });
+});
+
+test("a service's other requests keep their cache during a reaction", async () => {
+  const { table, run, writer } = await setUp(get);
+  const limits = config<number>(table.process('web').holdfast, 'limits');
+  await run(limits.ready());
+  await run(writer.publish(2));
+  const react = () => sleep(table.clock, 500).then(() => valueFor(limits));
+  const handled = onChanges({ 'lock.released': react })(RELEASED);
+  for (const read of [get, valueFor]) expect((await run(read(limits))).value).toBe(1);
+  await run(handled);
+  expect(limits.current).toBe(2);
+});
 
 describe('ten environments of a subscriber, during a rollout,', () => {
   async function rollOut(read: Read) {

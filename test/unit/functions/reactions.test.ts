@@ -61,11 +61,11 @@ describe('a reaction to a document', () => {
     expect(subscriber.sent).toHaveLength(sent + 1);
   });
 
-  test('leaves the cache to other documents, and to calls after it', async () => {
+  test('leaves the cache to other documents with maxAgeMs, and to calls after it', async () => {
     const { stage, subscriber, flags, react } = await afterChange();
     const sent = subscriber.sent.length;
-    await react(() => flags.get(), { name: 'other' });
-    await react(() => flags.get(), { namespace: 'other' });
+    await react(() => flags.get({ maxAgeMs: 5_000 }), { name: 'other' });
+    await react(() => flags.get({ maxAgeMs: 5_000 }), { namespace: 'other' });
     await expect(react(() => Promise.reject(new Error('failed')))).rejects.toThrow('failed');
     expect(await stage.run(flags.get())).toMatchObject({ version: 1 });
     expect(subscriber.sent).toHaveLength(sent);
