@@ -35,8 +35,8 @@ const VERSION = 1;
  * event again. Wrap it in `holdfast.handler` if your functions use Holdfast.
  *
  * In your function, the document or group that has changed comes from no cache that is older than
- * the event. Other documents are read again too, unless the call has `maxAgeMs` or a `signal`, or the
- * table is too slow: those reads get a tenth of the invocation's time, and then the cache answers.
+ * the event. Other documents are read again too, unless the call has `maxAgeMs`. Those reads get a
+ * tenth of the invocation's time, and then the cache answers.
  *
  * @example
  * ```ts

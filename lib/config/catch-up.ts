@@ -13,6 +13,8 @@ import { headOf } from './rows.ts';
  * Lambda gives further events to new environments, which have no cache for an outage.
  */
 const WAIT_MAX_MS = { service: 1_500, lambda: 300 };
+/** Shortest wait that is worth a read. With less, a healthy table would often seem to have failed. */
+const WAIT_MIN_MS = 100;
 /** Share of an invocation's remaining time that all of its extra reads may take together. */
 const SHARE = 0.1;
 /** Lambda's default timeout, which is assumed for a handler without the wrapper. */
@@ -38,22 +40,28 @@ interface Miss {
   readonly isRepeated: boolean;
 }
 
-/**
- * Reads a document once for `event`, if its cache is younger than `maxAgeMs` and the budget allows.
- * Returns the age that the caller should accept afterwards. That includes the time spent here, or a
- * cache could expire during the wait, and cause a further read that no budget limits.
- */
+export interface CatchUp {
+  /**
+   * Age that the caller should accept afterwards. It includes the time of the wait, or a cache could
+   * expire during the wait, and cause a further read that no budget limits.
+   */
+  readonly acceptedMs: number;
+  /** True if the table has not answered in time, so that the cache may lack a change. */
+  readonly hasMissed: boolean;
+}
+
+/** Reads a document once for `event`, if its cache is younger than `maxAgeMs` and the budget allows. */
 export async function catchUp<Output>(
   cache: DocumentCache<Output>,
   event: object,
   { maxAgeMs, timeoutMs = Infinity }: { maxAgeMs: number; timeoutMs: number | undefined },
-): Promise<number> {
+): Promise<CatchUp> {
   const { runtime, poller, extraReads } = cache.chain;
   const { clock, history } = runtime.client;
   const budget = budgetOf(cache.chain);
   const { spentMs, totalMs } = budget;
   const waitMaxMs = WAIT_MAX_MS[runtime.renews ? 'service' : 'lambda'];
-  const atMostMs = Math.min(waitMaxMs, timeoutMs, totalMs - spentMs);
+  const atMostMs = Math.min(waitMaxMs, Math.max(WAIT_MIN_MS, timeoutMs), totalMs - spentMs);
   const last = runtime.cached('missed extra read', (): { miss?: Miss } => ({}));
   const miss = last.miss?.responses === history.responses ? last.miss : undefined;
   // One miss may be one lost request, so the next invocation tries again.
@@ -62,8 +70,9 @@ export async function catchUp<Output>(
   // The invocation's earlier waits have aged only a cache that was filled before them.
   const wasDelayed = budget.isForInvocation && poller.ageMs > ageOf(clock, budget.since);
   const acceptedMs = maxAgeMs + (wasDelayed ? spentMs : 0);
-  const mayRead = atMostMs > 0 && !isTableOut && poller.isRecent(acceptedMs);
-  if (!mayRead || runtime.scope.stopping.aborted) return acceptedMs;
+  const isNeeded = poller.isRecent(acceptedMs) && !runtime.scope.stopping.aborted;
+  if (isNeeded && isTableOut) return { acceptedMs, hasMissed: true };
+  if (!isNeeded || atMostMs < WAIT_MIN_MS) return { acceptedMs, hasMissed: false };
 
   const beganMs = clock.monotonicMs();
   const over = new AbortController();
@@ -78,7 +87,7 @@ export async function catchUp<Output>(
   const waitedMs = clock.monotonicMs() - beganMs;
   // Callers that wait at the same time spend that time only once.
   budget.spentMs = Math.max(budget.spentMs, spentMs + waitedMs);
-  return acceptedMs + waitedMs;
+  return { acceptedMs: acceptedMs + waitedMs, hasMissed: !hasRead };
 }
 
 function budgetOf({ runtime, title }: Chain): Budget {

@@ -60,7 +60,7 @@ for (const [name, read] of Object.entries({ get, valueFor })) {
 test.each<[string, number, Read]>([
   ['several calls', 1, (limits) => get(limits).then(() => valueFor(limits))],
   ['parallel calls', 1, (limits) => Promise.race([get(limits), valueFor(limits)])],
-  ['a call with a signal', 0, (limits) => limits.get({ signal: new AbortController().signal })],
+  ['a call with a signal', 1, (limits) => limits.get({ signal: new AbortController().signal })],
   ['a call with maxAgeMs', 0, (limits) => limits.get({ maxAgeMs: 2_000 })],
 ])('a reaction with %s makes %i reads', async (_, reads, read) => {
   const { environment, requests } = await setUp(read);
@@ -69,6 +69,23 @@ test.each<[string, number, Read]>([
   const before = requests();
   await handle();
   expect(requests() - before).toBe(reads);
+});
+
+test('an extra read that fails, or outlasts its signal, gives the cache as stale', async () => {
+  const { table, run } = await setUp(get);
+  const { holdfast, network } = table.process('web');
+  const limits = config<number>(holdfast, 'limits');
+  await run(limits.get());
+  network.isolate();
+  const caller = new AbortController();
+  table.clock.startTimer(50, () => caller.abort());
+  const readings: unknown[] = [];
+  const react = async () => {
+    readings.push(await limits.get({ signal: caller.signal }), await limits.get());
+    readings.push(await valueFor(limits));
+  };
+  await run(onChanges({ 'lock.released': react })(RELEASED));
+  expect(readings).toMatchObject(Array(3).fill({ value: 1, stale: true }));
 });
 
 test('one lost read gives no old flag to the next event', async () => {
@@ -94,8 +111,7 @@ describe.each(Object.entries({ get, valueFor }))('the extra read of %s()', (_, r
           );
           const subscriber = onChanges({
             'lock.released': async () => {
-              for (const each of documents)
-                expect(await read(each)).not.toMatchObject({ stale: true });
+              for (const each of documents) await read(each);
             },
           });
           return holdfast.handler(
