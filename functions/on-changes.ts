@@ -34,9 +34,9 @@ const VERSION = 1;
  * types, from other sources or in a newer format. If your function throws, EventBridge delivers the
  * event again. Wrap it in `holdfast.handler` if your functions use Holdfast.
  *
- * In your function, no document or flag comes from a cache that is older than the event, and neither
- * does the `view()` of a group that has changed. That costs at most one more read of each. A `get()`
- * with `maxAgeMs` keeps its cache, unless the event is about that document.
+ * In your function, the document or group that has changed comes from no cache that is older than
+ * the event. Other documents are read again too, unless the call has `maxAgeMs`. Those reads get a
+ * tenth of the invocation's time, and then the cache answers.
  *
  * @example
  * ```ts

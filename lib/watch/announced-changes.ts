@@ -67,8 +67,6 @@ export class UnreadChanges {
   readonly #name: string;
   /** Each change costs one read at most, also if the table has moved on and never shows it. */
   readonly #read = new WeakSet<AnnouncedChange | HandledEvent>();
-  /** The events during which a read has failed. */
-  readonly #failed = new WeakSet<HandledEvent>();
   #resets: number;
 
   constructor(runtime: Runtime, kind: string, name: string) {
@@ -89,20 +87,14 @@ export class UnreadChanges {
   }
 
   /**
-   * True if the caller is a subscriber, and an event about something else has arrived since the last
-   * read. An event about this resource says what has changed, so {@link lacksAny} can save the read.
+   * For a subscriber, the last event about something else that has arrived since the last read. An
+   * event about this resource says what has changed, so {@link lacksAny} decides about that read.
    */
-  get predatesEvent(): boolean {
-    return this.#unreadEvents().some(({ changes }) => !changes.some((each) => this.#isOurs(each)));
-  }
-
-  /** True if the caller is a subscriber, and no read has succeeded or failed since an event arrived. */
-  get isUntriedSinceEvent(): boolean {
-    return this.#unreadEvents().some((event) => !this.#failed.has(event));
-  }
-
-  noteFailure(): void {
-    for (const event of EVENTS) this.#failed.add(event);
+  get newerEvent(): object | undefined {
+    if (EVENTS.size === 0 || IN_SUBSCRIBER.getStore() === undefined) return undefined;
+    return [...EVENTS].findLast(
+      (event) => !this.#read.has(event) && !event.changes.some((each) => this.#isOurs(each)),
+    );
   }
 
   /** Call this before a consistent read, and the returned function when the read has succeeded. */
@@ -117,11 +109,6 @@ export class UnreadChanges {
 
   #unread(): readonly AnnouncedChange[] {
     return [...REACTING].flat().filter((change) => this.#isOurs(change) && !this.#read.has(change));
-  }
-
-  #unreadEvents(): readonly HandledEvent[] {
-    if (EVENTS.size === 0 || IN_SUBSCRIBER.getStore() === undefined) return [];
-    return [...EVENTS].filter((event) => !this.#read.has(event));
   }
 
   #isOurs({ namespace, kind, name }: AnnouncedChange): boolean {

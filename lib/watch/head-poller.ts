@@ -212,6 +212,12 @@ export class HeadPoller<Head> {
     this.#tell(result);
   }
 
+  /** Like {@link learn}, for a consistent read. Its date keeps earlier freezes out of the row's age. */
+  learnFromRead(item: Attributes | undefined, sent: Instant): void {
+    this.#wallOffsetMs = sent.wallMs - sent.monotonicMs;
+    this.learn(item, sent.monotonicMs);
+  }
+
   /** Sends a hint to other processes, if the transport lets writers do that. */
   announce(revision: number): void {
     const { kind, name } = this.spec;
@@ -449,7 +455,6 @@ export class HeadPoller<Head> {
       );
     this.#flight = undefined;
     if (consistent && result.kind === 'head') endRead();
-    if (result.kind === 'failed') this.#unread.noteFailure();
     if (!consistent) this.#isShared = response.ageMs !== undefined;
     this.#failures = result.kind === 'failed' ? this.#failures + 1 : 0;
     const isStillWanted = result.kind === 'failed' && consistent;

@@ -34,8 +34,8 @@ export const WATCHING_MUTANTS = [
     name: 'reaction-trusts-other-documents',
     realBug: 'a subscriber writes old settings back, because their event went to another process',
     file: 'lib/config/reader.ts',
-    find: 'this.cache.chain.poller.unread.predatesEvent',
-    replace: 'false',
+    find: 'this.cache.chain.poller.unread.newerEvent',
+    replace: 'undefined',
   },
   {
     name: 'reaction-trusts-its-members',

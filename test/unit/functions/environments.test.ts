@@ -59,6 +59,8 @@ for (const [name, read] of Object.entries({ get, valueFor })) {
 
 test.each<[string, number, Read]>([
   ['several calls', 1, (limits) => get(limits).then(() => valueFor(limits))],
+  ['parallel calls', 1, (limits) => Promise.race([get(limits), valueFor(limits)])],
+  ['a call with a signal', 1, (limits) => limits.get({ signal: new AbortController().signal })],
   ['a call with maxAgeMs', 0, (limits) => limits.get({ maxAgeMs: 2_000 })],
 ])('a reaction with %s makes %i reads', async (_, reads, read) => {
   const { environment, requests } = await setUp(read);
@@ -67,6 +69,23 @@ test.each<[string, number, Read]>([
   const before = requests();
   await handle();
   expect(requests() - before).toBe(reads);
+});
+
+test('an extra read that fails, or outlasts its signal, gives the cache as stale', async () => {
+  const { table, run } = await setUp(get);
+  const { holdfast, network } = table.process('web');
+  const limits = config<number>(holdfast, 'limits');
+  await run(limits.get());
+  network.isolate();
+  const caller = new AbortController();
+  table.clock.startTimer(50, () => caller.abort());
+  const readings: unknown[] = [];
+  const react = async () => {
+    readings.push(await limits.get({ signal: caller.signal }), await limits.get());
+    readings.push(await valueFor(limits));
+  };
+  await run(onChanges({ 'lock.released': react })(RELEASED));
+  expect(readings).toMatchObject(Array(3).fill({ value: 1, stale: true }));
 });
 
 test('one lost read gives no old flag to the next event', async () => {
@@ -79,18 +98,61 @@ test('one lost read gives no old flag to the next event', async () => {
   expect(await handle(changed(2))).toBe(2);
 });
 
-test('in an outage, the flags of two events wait for one request each, and the next for none', async () => {
-  const { table, environment } = await setUp((limits) =>
-    valueFor(limits).then(() => valueFor(limits)),
+describe.each(Object.entries({ get, valueFor }))('the extra read of %s()', (_, read) => {
+  test.each([0, 4_800])(
+    'leaves a batch its time in an outage, %i ms after a read',
+    async (ageMs) => {
+      const { table, run } = await setUp(read);
+      const lambda = table.function(
+        'batch',
+        ({ holdfast, sleep }) => {
+          const documents = ['a', 'b', 'c'].map((name) =>
+            config(holdfast, name, { fallback: 0 as number }),
+          );
+          const subscriber = onChanges({
+            'lock.released': async () => {
+              for (const each of documents) await read(each);
+            },
+          });
+          return holdfast.handler(
+            async ({ events, workMs }: { events: number; workMs: number }) => {
+              for (let event = 0; event < events; event += 1) await subscriber(RELEASED);
+              await sleep(workMs);
+              return 'done';
+            },
+          );
+        },
+        { timeoutMs: 3_000 },
+      );
+      await run(lambda.invoke({ events: 1, workMs: 0 }));
+      await table.clock.advance(ageMs);
+      lambda.network.isolate();
+      expect(await run(lambda.invoke({ events: 10, workMs: 2_400 }))).toBe('done');
+    },
   );
-  const { handle, network } = environment('first');
-  await handle();
-  network.isolate();
-  for (const seconds of [1, 1, 0, 0]) {
-    const beganMs = table.clock.monotonicMs();
-    expect(await handle()).toBe(1);
-    expect(Math.round((table.clock.monotonicMs() - beganMs) / 1_000)).toBe(seconds);
-  }
+
+  test('delays only the first two events of an outage', async () => {
+    const { table, environment } = await setUp(read);
+    const { handle, network } = environment('first');
+    await handle();
+    network.isolate();
+    for (const mostMs of [301, 301, 1, 1]) {
+      const beganMs = table.clock.monotonicMs();
+      expect(await handle()).toBe(1);
+      expect(table.clock.monotonicMs() - beganMs).toBeLessThan(mostMs);
+    }
+  });
+
+  test('is repeated after a lost request, if there is time', async () => {
+    const { table, run, writer } = await setUp(read);
+    const { holdfast, network } = table.process('web');
+    const limits = config<number>(holdfast, 'limits');
+    await run(limits.get());
+    await run(writer.publish(2));
+    network.onNext({ kind: 'drop' });
+    await run(onChanges({ 'lock.released': () => read(limits) })(RELEASED));
+    expect(limits.current).toBe(2);
+  });
 });
 
 test("a service's other requests keep their cache during a reaction", async () => {
