@@ -6,7 +6,6 @@ import { HoldfastError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
 import { warn } from '../util/warn.ts';
 import { Cleanup } from './cleanup.ts';
-import { Companions, type SharesWanted } from './companions.ts';
 import {
   type Contender,
   decide,
@@ -18,23 +17,14 @@ import {
 } from './decide.ts';
 import type { Granted } from './grant.ts';
 import { handOverSpec } from './hand-over.ts';
-import type { HeldRow, Proposal } from './held-row.ts';
-import { Rivals } from './rivals.ts';
-import { accepts, type Entry, isWhole, type Row, sizesOf } from './rows.ts';
-import { amend, checkIn, join, take, takeFromQueue, takeWithCompanions } from './statements.ts';
+import type { HeldRow } from './held-row.ts';
+import { accepts, type Entry, type Row, sizesOf } from './rows.ts';
+import { amend, checkIn, join, take, takeFromQueue } from './statements.ts';
 import { proposeToken, TOKENS_PER_MS } from './tokens.ts';
 import { Waiting } from './waiting.ts';
 
-/** A grant, and what else the turn of its process needs. */
-export interface GrantedTurn extends Granted {
-  /** Further shares, if {@link Attempt.sharesWanted} has asked for them. */
-  readonly companions: readonly Granted[];
-  /** Longest single hold that the acquisition has watched. */
-  readonly awaitedHoldMs: number;
-}
-
 type Acquired =
-  | GrantedTurn
+  | Granted
   /** Another process holds it or waits for it. Only tries end this way. */
   | { readonly kind: 'refused'; readonly row: Row | undefined }
   /** The caller gave up first. */
@@ -56,8 +46,6 @@ export interface Attempt {
   readonly idSuffix?: string | undefined;
   /** Called when it has to wait for others, or for the table. It may abort `stop`. */
   readonly onWait?: () => void;
-  /** Lets the turn take shares for further callers. @default one share */
-  readonly sharesWanted?: SharesWanted;
   /** Runs a repeated take after those of the other tries in this process. */
   readonly inTurn?: InTurn;
   /** Makes closing wait for background work. */
@@ -85,8 +73,6 @@ export class Acquisition {
   readonly #attempt: Attempt;
   readonly #retry: RetryLoop;
   readonly #waiting: Waiting;
-  readonly #rivals = new Rivals();
-  readonly #companions: Companions;
   /** Deadlines of the entries proposed so far, by their `until`. Any of them may be granted. */
   readonly #deadlines = new Map<number, Deadline>();
   #contender: Contender;
@@ -106,7 +92,6 @@ export class Acquisition {
     const policy = isTry ? { readBackOutageMaxMs: outageMaxMs } : { outageMaxMs };
     this.#retry = new RetryLoop(row.client, row.name, policy);
     this.#waiting = new Waiting(row, attempt.stop);
-    this.#companions = new Companions(row, attempt.sharesWanted);
     this.#contender = { ...request, id: this.#newId() };
   }
 
@@ -149,9 +134,7 @@ export class Acquisition {
       this.#waiting.end();
       const { entry } = step;
       const granted = { claim: this.#contender, entry, deadline: this.#deadlineOf(entry) };
-      const companions = this.#companions.grantedIn(next.row, this.#contender);
-      const turn = { companions, awaitedHoldMs: this.#rivals.longestHoldMs };
-      return { kind: 'done', value: { kind: 'granted', ...granted, ...turn, row: next.row } };
+      return { kind: 'done', value: { kind: 'granted', ...granted, row: next.row } };
     }
     const mustWait = ['join', 'draw', 'wait'].includes(step.kind);
     // Report a wait only after a response or a failure. The first step comes from a remembered row,
@@ -182,9 +165,6 @@ export class Acquisition {
       return { kind: 'failed', failure, isReadBack };
     }
     this.#next = { kind: 'seen', row: reply.row };
-    if (reply.row !== undefined && this.hasQueued) {
-      this.#rivals.observe(reply.row, this.#attempt.row.client.clock.monotonicMs());
-    }
     if (reply.kind === 'refused' && !this.#queuesNext(step.kind, reply.row)) {
       return { kind: 'refused', backoff: step.kind === 'take' ? TAKE_BACKOFF : undefined };
     }
@@ -257,10 +237,12 @@ export class Acquisition {
     switch (step.kind) {
       case 'take':
         return this.#take();
-      case 'take-turn':
-        return this.#takeTurn(step, now);
+      case 'take-turn': {
+        const turn = { ...step, isInDoubt: this.#takeInDoubt };
+        return row.write(takeFromQueue(address, claim, this.#propose(), turn, now));
+      }
       case 'clear': {
-        const hold = { ...this.#propose().entry, id: claim.id };
+        const hold = { ...this.#propose(), id: claim.id };
         return row.replace(step.row, { event: 'taken', gone: step.gone, hold }, step.gone);
       }
       case 'complete': {
@@ -301,9 +283,7 @@ export class Acquisition {
   #take(): Promise<Reply<Row>> {
     const { row, inTurn } = this.#attempt;
     const send = () =>
-      row.write(
-        take(row.address, this.#contender, this.#propose().entry, row.client.time.latest()),
-      );
+      row.write(take(row.address, this.#contender, this.#propose(), row.client.time.latest()));
     if (inTurn === undefined || this.#asked === 0) return send();
     return inTurn(async () => {
       // The try before ours may have taken the last unit, or met an outage. Use its result, so that
@@ -313,32 +293,16 @@ export class Acquisition {
     });
   }
 
-  #takeTurn(step: Extract<Step, { kind: 'take-turn' }>, now: number): Promise<Reply<Row>> {
-    const { row } = this.#attempt;
-    const claim = this.#contender;
-    const proposal = this.#propose();
-    const turn = { ...step, isInDoubt: this.#takeInDoubt };
-    // Among rivals of the same size, each freed share moves the queue, and one share a turn is fair.
-    // A take in doubt needs the statement that raises the revision, which adds no companions.
-    const isAlone = this.#rivals.mostUnits <= claim.units || isWhole(claim) || turn.isInDoubt;
-    const company = isAlone ? undefined : this.#companions.propose(claim, proposal, step.need);
-    return row.write(
-      company === undefined
-        ? takeFromQueue(row.address, claim, proposal.entry, turn, now)
-        : takeWithCompanions(row.address, claim, proposal.entry, { ...turn, ...company }, now),
-    );
-  }
-
   #newId(): string {
     const { row, idSuffix = '' } = this.#attempt;
     return row.client.newId() + idSuffix;
   }
 
-  #propose(): Proposal {
+  #propose(): Entry {
     const { entry, deadline } = this.#attempt.row.propose(this.#contender, this.#asked);
     this.#asked = entry.token;
     if (!this.#deadlines.has(entry.until)) this.#deadlines.set(entry.until, deadline);
-    return { entry, deadline };
+    return entry;
   }
 
   /** Removes our entries from the row. After 5 seconds, that continues in the background. */
@@ -347,8 +311,7 @@ export class Acquisition {
     entries = { mayBeQueued: this.#mayBeQueued, mayHold: this.#takeInDoubt },
   ): Promise<void> {
     const { row, track } = this.#attempt;
-    const companions = this.#companions.abandon();
-    const removal = new Cleanup(row).withdraw(claim, { ...entries, companions });
+    const removal = new Cleanup(row).withdraw(claim, entries);
     const waiting = row.runtime.awaitCleanup(removal, { keepsAlive: true });
     track(waiting);
     await waiting;

@@ -18,8 +18,6 @@ export type Removal = Reply<Row> & { readonly isInDoubt: boolean };
 interface Leftovers {
   readonly mayBeQueued: boolean;
   readonly mayHold: boolean;
-  /** Ids of the further shares that its takes have asked for. */
-  readonly companions?: readonly string[];
 }
 
 /**
@@ -58,8 +56,7 @@ export class Cleanup {
   }
 
   /** Gives up a place in the queue, and any units that were granted or still may be. */
-  async withdraw(claim: Contender, leftovers: Leftovers): Promise<void> {
-    const { mayBeQueued, mayHold, companions = [] } = leftovers;
+  async withdraw(claim: Contender, { mayBeQueued, mayHold }: Leftovers): Promise<void> {
     const row = this.#row;
     if (row.failure?.retryable === false) return;
     let seen = row.last;
@@ -74,19 +71,6 @@ export class Cleanup {
       const removal = await this.release(claim.id, this.#within(claim.leaseMs));
       if ('row' in removal) await this.#cancelTakes(claim, removal.row);
     }
-    // Only a take from our place adds companions. The place is gone, so `seen` shows all of them.
-    await this.releaseShown(companions, seen, claim.leaseMs);
-  }
-
-  /** Removes those of the entries `ids` that `seen` shows. They must not be bound to a session. */
-  async releaseShown(
-    ids: readonly string[],
-    seen: Row | undefined,
-    leaseMs: number,
-  ): Promise<void> {
-    const shown = seen?.holders.filter(({ id }) => ids.includes(originalId(id))) ?? [];
-    const mayBlock = this.#within(leaseMs);
-    await Promise.all(shown.map(({ id }) => new Cleanup(this.#row).release(id, mayBlock)));
   }
 
   /**

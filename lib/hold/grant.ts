@@ -6,14 +6,14 @@ import type { Deadline } from '../table/time.ts';
 import { instantOf, type Timer } from '../util/clock.ts';
 import { Queue } from '../util/queue.ts';
 import { Cleanup, type Removal } from './cleanup.ts';
-import { type HoldRequest, liveWaiters } from './decide.ts';
+import { liveWaiters } from './decide.ts';
 import { planHandOver } from './hand-over.ts';
 import type { HeldRow } from './held-row.ts';
 import { type GrantEvent, type GrantState, LOSSES, type Loss, transition } from './lifecycle.ts';
 import { type Claim, type Entry, type Holder, isWhole, type Row } from './rows.ts';
 import { holderBackoff, type Session, type SessionListener } from './session.ts';
-import { bind, isHeld, reissue, release } from './statements.ts';
-import { proposeToken, SPARE_TOKENS, timeOfToken } from './tokens.ts';
+import { bind, isHeld, release } from './statements.ts';
+import { proposeToken, timeOfToken } from './tokens.ts';
 import { isRevoked } from './tombstone.ts';
 
 /** Keeps DynamoDB from deleting the row of a lock that is held for weeks. */
@@ -37,13 +37,6 @@ export interface Granted {
   readonly row?: Row | undefined;
   /** Replaces the plain release, for units that go back to an export. */
   readonly releasing?: (() => UpdateStatement) | undefined;
-}
-
-/** The next caller in this process, for which a release reissues the units. */
-export interface Heir {
-  readonly request: HoldRequest;
-  /** Gets the new grant, and must use or release it. Not called if the units were released. */
-  readonly receive: (granted: Granted) => void;
 }
 
 /** Services of the process that holds a grant. */
@@ -267,13 +260,11 @@ export class Grant implements SessionListener {
   /**
    * Releases the units, or hands them over to the first waiter. Stop using them before the call:
    * others can get them before the response arrives.
-   *
-   * @param heir gets the units instead of the first waiter, if they can be reissued
    */
-  async release(heir?: Heir): Promise<ReleaseResult> {
+  async release(): Promise<ReleaseResult> {
     this.#dispatch({ kind: 'released' });
     this.#timers.watch?.cancel();
-    this.#removal ??= heir && this.#canBeReissued ? this.#reissue(heir) : this.#remove(true);
+    this.#removal ??= this.#remove(true);
     const result = await this.row.runtime.awaitCleanup(this.#removal, { keepsAlive: true });
     return result ?? { outcome: 'unknown', failure: this.row.failure };
   }
@@ -433,41 +424,6 @@ export class Grant implements SessionListener {
     this.#isRemoved = !('failure' in removal);
     const isOusted = this.loss === LOSSES.revoked || this.loss === LOSSES.gone;
     return isWorkOver && !isOusted ? this.#resultOf(removal) : { outcome: 'lost' };
-  }
-
-  /**
-   * True for a plain entry that was held until its release. A bound entry may have an operator's
-   * mark, a changed one may have other units, and a leader's place belongs to the next candidate.
-   */
-  get #canBeReissued(): boolean {
-    const isPlain =
-      this.#session === undefined && !this.isAmended && this.entry.value === undefined;
-    return isPlain && this.#state.kind === 'released' && this.row.client.time.isKnown;
-  }
-
-  /** Replaces the entry with one for the heir. Tries only once, and otherwise releases the units. */
-  async #reissue({ request, receive }: Heir): Promise<ReleaseResult> {
-    const { row, id } = this;
-    const { token } = this.entry;
-    // Without this sample, a wait of this process would poll at the pace of the long hold before.
-    row.grantRate.held(row.client.clock.monotonicMs() - this.#sinceMs);
-    const claim = { ...request, id: row.client.newId() };
-    const proposal = row.propose(request, token + SPARE_TOKENS);
-    const now = row.client.time.latest();
-    const statement = reissue(row.address, { id, token }, claim, proposal.entry, now);
-    const reply = await row.write(statement);
-    if (reply.kind === 'applied') {
-      this.#isRemoved = true;
-      receive({ kind: 'granted', claim, ...proposal, row: reply.row });
-      return { outcome: 'released' };
-    }
-    // The old entry goes first. From then on no copy of the reissue can apply, so the response
-    // shows for certain whether there is a new entry to remove.
-    const cleanup = new Cleanup(row);
-    const removal = await cleanup.release(id, () => this.#mayBlock());
-    if ('row' in removal) await cleanup.releaseShown([claim.id], removal.row, request.leaseMs);
-    this.#isRemoved = 'row' in removal;
-    return this.#resultOf(removal);
   }
 
   #resultOf(removal: Removal): ReleaseResult {

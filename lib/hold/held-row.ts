@@ -43,8 +43,6 @@ export class HeldRow {
   front: FirstWaiterSeen | undefined;
   /** Failure of the last request, if it failed. */
   failure: Failure | undefined;
-  /** True once a function that holds units of the row has waited for more of them. */
-  hasNestedCalls = false;
 
   constructor(runtime: Runtime, others: OtherSessions, resource: Resource) {
     const { client } = runtime;

@@ -97,12 +97,12 @@ const TAKE_TURN = updateText(
  *
  * - `#wait < :behind`: a late copy must not take from a place that a late copy of the join has made.
  */
-const MAY_TAKE_SHARE = '#wait < :behind AND #free >= :need';
-const TAKING_SHARE =
-  '#held = :entry, #free = #free - :units, waiting = waiting - :one, ' +
-  'revision = revision + :one, changedAt = :now, #ttl = if_not_exists(keep, :ttl), ' +
-  'event = :event REMOVE #wait';
-const TAKE_SHARE = updateText(`SET ${TAKING_SHARE}`, MAY_TAKE_SHARE);
+const TAKE_SHARE = updateText(
+  'SET #held = :entry, #free = #free - :units, waiting = waiting - :one, ' +
+    'revision = revision + :one, changedAt = :now, #ttl = if_not_exists(keep, :ttl), ' +
+    'event = :event REMOVE #wait',
+  '#wait < :behind AND #free >= :need',
+);
 
 interface Turn {
   readonly need: number;
@@ -122,32 +122,6 @@ export function takeFromQueue(
   const text = isInDoubt || isWhole(claim) ? TAKE_TURN : TAKE_SHARE;
   return updateOf(row, text, namesOf(claim), {
     ...granting(entry, now),
-    ':need': need,
-    ':behind': Math.floor(order) + 1,
-  });
-}
-
-/**
- * Takes a share from the queue, and adds the entries of its companions in the same write. The write
- * uses up the place, so a late copy can't bring back a companion that has been released.
- */
-export function takeWithCompanions(
-  row: ItemAddress,
-  claim: Claim,
-  entry: Entry,
-  { need, order, companions }: Turn & { readonly companions: readonly Holder[] },
-  now: number,
-): WriteStatement {
-  const adding = companions.map((_, at) => `#held${at} = :entry${at}, `).join('');
-  const text = updateText(`SET ${adding}${TAKING_SHARE}`, MAY_TAKE_SHARE);
-  const names = {
-    ...namesOf(claim),
-    ...Object.fromEntries(companions.map(({ id }, at) => [`#held${at}`, HELD + id])),
-  };
-  return updateOf(row, text, names, {
-    ...granting(entry, now),
-    ...Object.fromEntries(companions.map((each, at) => [`:entry${at}`, plainEntry(each)])),
-    ':units': unitsOf([entry, ...companions]),
     ':need': need,
     ':behind': Math.floor(order) + 1,
   });
@@ -186,34 +160,6 @@ export function handOver(
 ): WriteStatement {
   const names = { '#held': HELD + id, '#next': HELD + to.id, '#wait': placeName(to) };
   return updateOf(row, HAND_OVER, names, granting(entry, now));
-}
-
-/**
- * Replaces an entry with one for the next caller in the same process. The new entry has another id
- * and token, so DynamoDB refuses every late write that the old hold has guarded.
- *
- * - `#held.token`: we still have the units, and a late copy finds the old entry gone.
- * - `revision < :token`, only for all units: tokens of exclusive holds only grow.
- */
-const MAY_REISSUE = '#held.#token = :replaced';
-const REISSUING =
-  '#heir = :entry, changedAt = :now, #ttl = if_not_exists(keep, :ttl), event = :event REMOVE #held';
-const REISSUE_SHARE = updateText(`SET revision = revision + :one, ${REISSUING}`, MAY_REISSUE);
-const REISSUE_WHOLE = updateText(
-  `SET revision = :token + :spare, ${REISSUING}`,
-  `${MAY_REISSUE} AND revision < :token`,
-);
-
-export function reissue(
-  row: ItemAddress,
-  replaced: Pick<Holder, 'id' | 'token'>,
-  heir: Claim,
-  entry: Entry,
-  now: number,
-): WriteStatement {
-  const names = { '#held': HELD + replaced.id, '#heir': HELD + heir.id };
-  const values = { ...granting(entry, now), ':replaced': replaced.token };
-  return updateOf(row, isWhole(heir) ? REISSUE_WHOLE : REISSUE_SHARE, names, values);
 }
 
 /**

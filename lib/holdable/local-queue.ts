@@ -1,6 +1,6 @@
-import { Acquisition, type Attempt, type GrantedTurn, type InTurn } from '../hold/acquire.ts';
+import { Acquisition, type Attempt, type InTurn } from '../hold/acquire.ts';
 import { FULL_LEASE, type HoldRequest } from '../hold/decide.ts';
-import { Grant, type Granted, type Heir, type ReleaseResult } from '../hold/grant.ts';
+import { Grant, type Granted, type ReleaseResult } from '../hold/grant.ts';
 import type { HeldRow } from '../hold/held-row.ts';
 import type { Hold, HoldOrigin, HoldParts } from '../hold/hold.ts';
 import { HOLD_MESSAGES, type HoldEvent } from '../hold/messages.ts';
@@ -15,7 +15,6 @@ import { escapeName } from '../util/escape.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { avoidSelfDeadlock } from '../work/own-holds.ts';
 import { planOvertaking } from './overtaking.ts';
-import { Turns } from './turns.ts';
 
 /** Even a new hold has about this much less than its lease, as a safety margin. */
 const MARGIN_MS = 250;
@@ -86,7 +85,6 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   /** True if the callers wait for others or for an outage, and not only for a first attempt. */
   #isWaiting = false;
   readonly #grants = new Set<Grant>();
-  readonly #turns: Turns;
   /** The acquisition in progress, for the first caller in the queue. */
   #acquisition: Acquisition | undefined;
   /** Settles when the last acquisition has ended, and has removed its unused entries. */
@@ -96,7 +94,6 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
 
   constructor(options: QueueOptions<Made>) {
     this.#options = options;
-    this.#turns = new Turns(options.row);
   }
 
   get row(): HeldRow {
@@ -207,7 +204,6 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       };
       this.#callers.add(caller);
       if (caller.own.length > 0) this.#nested.add(caller);
-      row.hasNestedCalls ||= caller.own.length > 0;
       call.onStop((reason) => {
         if (!this.#callers.has(caller)) return;
         this.#dequeue(caller, 'given-up');
@@ -260,7 +256,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       const grant = this.#keep(result);
       grant.passes = passes;
       if (this.#callers.has(caller)) caller.granted(this.#hold(grant, 0, caller.callback));
-      else await this.#release(grant);
+      else await this.#give(grant);
     });
     // A failure of this try needs no handling: the caller is still queued, and the queue's own
     // acquisition reports the faults of the table.
@@ -306,7 +302,6 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       outageMaxMs: OUTAGE_MAX_MS.wait,
       stop: stop.signal,
       onWait: () => void (stop.signal.aborted || this.#wait()),
-      sharesWanted: (room: number) => this.#turns.sharesFor(this.#callers.size, room),
       track,
     };
     this.#acquisition = new Acquisition(attempt);
@@ -314,7 +309,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       .run()
       .then((result) => {
         this.#stop = undefined;
-        return result.kind === 'granted' ? this.#beginTurn(result) : undefined;
+        return result.kind === 'granted' ? this.#give(this.#keep(result), 0) : undefined;
       })
       .catch((error: unknown) => {
         for (const caller of [...this.#callers]) caller.failed(error);
@@ -324,16 +319,6 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
         this.#pursue();
       });
     track(this.#work);
-  }
-
-  /** Gives the grants of an acquisition to the first callers, and releases those left over. */
-  #beginTurn(granted: GrantedTurn): Promise<unknown> {
-    const grant = this.#keep(granted);
-    const companions = granted.companions.map((companion) => this.#keep(companion));
-    this.#turns.begin([grant, ...companions], granted.awaitedHoldMs);
-    // The acquisition has checked the lease of its own grant, and extended it if needed.
-    const first = this.#give(grant, 0, 0);
-    return Promise.all([first, ...companions.map((companion) => this.#give(companion, 0))]);
   }
 
   /** Accepts units acquired elsewhere: with other rows, or by another process. */
@@ -382,48 +367,22 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   giveUp(hold: Hold): Promise<ReleaseResult> {
     this.#publish(() => (hold.grant.loss === undefined ? { event: 'ended' } : undefined));
     this.#options.holds.delete(hold);
-    const result = this.#passOn(hold);
+    const result = this.#give(hold.grant, hold.nextTokenOffset);
     this.#options.track(result);
     return result;
   }
 
-  /** Lets the next caller here have the units of a released hold, if the turn includes it. */
-  async #passOn({ grant, nextTokenOffset }: Hold): Promise<ReleaseResult> {
+  /** Passes a grant on to the first caller here, or releases it in the table. */
+  async #give(grant: Grant, number = TOKENS_PER_GRANT): Promise<ReleaseResult> {
     const [caller] = this.#callers;
-    const turns = this.#turns;
-    const isInheritable = nextTokenOffset !== undefined;
-    turns.holdEnded(grant, { isInheritable });
-    if (caller !== undefined && isInheritable && turns.mayPassOn(grant, caller.startMs)) {
-      return this.#give(grant, nextTokenOffset);
-    }
-    if (caller === undefined || isInheritable || !turns.mayReissue(grant, caller.startMs)) {
-      return this.#release(grant);
-    }
-    const receive = (granted: Granted) => {
-      const reissued = this.#keep(granted);
-      turns.reissued(grant, reissued);
-      this.#options.track(this.#give(reissued, 0));
-    };
-    return this.#release(grant, { request: this.request, receive });
-  }
-
-  /**
-   * Gives a grant to the first caller here. Releases the grant instead if nobody waits, its tokens
-   * are used up, or less than `leasePart` of a lease is left.
-   */
-  async #give(grant: Grant, number: number, leasePart = FULL_LEASE): Promise<ReleaseResult> {
-    const [caller] = this.#callers;
+    // A new grant has a full lease. One that earlier callers have used may not.
     const neededMs =
-      leasePart === 0 || caller === undefined ? 0 : leasePart * this.request.leaseMs - MARGIN_MS;
+      number === 0 || caller === undefined ? 0 : FULL_LEASE * this.request.leaseMs - MARGIN_MS;
     if (caller !== undefined && number < TOKENS_PER_GRANT && grant.remainingMs() > neededMs) {
       caller.granted(this.#hold(grant, number, caller.callback));
       return { outcome: 'released' };
     }
-    return this.#release(grant);
-  }
-
-  async #release(grant: Grant, heir?: Heir): Promise<ReleaseResult> {
-    const result = await grant.release(heir);
+    const result = await grant.release();
     this.#letGo(grant);
     return result;
   }
@@ -432,7 +391,6 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     const { row, make, holds } = this.#options;
     const hold = make({ name: row.name, grant, number, origin: this });
     hold.callback = callback;
-    this.#turns.holdBegan(grant);
     this.#publish(() => ({ event: 'held' }));
     grant.onLoss = () => {
       this.#publish(() => ({ event: 'lost', reason: grant.loss?.reason }));

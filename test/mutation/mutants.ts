@@ -26,7 +26,6 @@ import { SHARING_MUTANTS } from './mutants/sharing.ts';
 import { STREAK_MUTANTS } from './mutants/streaks.ts';
 import { STREAM_MUTANTS } from './mutants/streams.ts';
 import { TRANSACTION_MUTANTS } from './mutants/transaction.ts';
-import { TURN_MUTANTS } from './mutants/turns.ts';
 import { UNKNOWN_MUTANTS } from './mutants/unknown.ts';
 import { WAITING_MUTANTS } from './mutants/waiting.ts';
 import { WATCHING_MUTANTS } from './mutants/watching.ts';
@@ -40,7 +39,6 @@ export const MUTANTS = [
   ...HOLD_MUTANTS,
   ...UNKNOWN_MUTANTS,
   ...WAITING_MUTANTS,
-  ...TURN_MUTANTS,
   ...ELECTION_MUTANTS,
   ...FENCING_MUTANTS,
   ...LAMBDA_MUTANTS,

@@ -46,7 +46,6 @@ export const RESOURCES = {
 const LAYOUTS = {
   'one process': () => 0,
   'three uneven servers': (request: number) => Math.max(0, ((3 * request) % 10) - 7),
-  'four even servers': (request: number) => request % 4,
   'a process each': (request: number) => request,
 } as const;
 

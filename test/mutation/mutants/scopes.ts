@@ -124,8 +124,8 @@ export const SCOPE_MUTANTS = [
     name: 'share-from-a-later-place',
     realBug: 'late copies of a join and a take make an entry that a late bind keeps alive',
     file: 'lib/hold/statements.ts',
-    find: "'#wait < :behind AND #free >= :need';",
-    replace: "'attribute_exists(#wait) AND #free >= :need';",
+    find: "'#wait < :behind AND #free >= :need',",
+    replace: "'attribute_exists(#wait) AND #free >= :need',",
   },
   {
     name: 'bind-any-token',

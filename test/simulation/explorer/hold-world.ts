@@ -1,7 +1,7 @@
 import { MemoryEngine } from '../../../lib/emulator/engine.ts';
 import type { ItemChange } from '../../../lib/emulator/tables.ts';
 import type { Hold } from '../../../lib/hold/hold.ts';
-import { labelOf, type Row, rowOf, unitsOf } from '../../../lib/hold/rows.ts';
+import { rowOf, unitsOf } from '../../../lib/hold/rows.ts';
 import { originalId } from '../../../lib/hold/tombstone.ts';
 import { Holdable } from '../../../lib/holdable/holdable.ts';
 import { Holds } from '../../../lib/holdable/holds.ts';
@@ -51,8 +51,6 @@ export interface Job {
   readonly restMs?: number;
   readonly timeoutMs?: number;
   readonly isTry?: boolean;
-  /** Asks for a guard, so that the next caller in its process needs a new entry. */
-  readonly isGuarded?: boolean;
   readonly leaseMs?: number;
   /** Number of conversions between reading and writing, for a read-write lock with 64 units. */
   readonly changes?: number;
@@ -192,7 +190,6 @@ export class HoldWorld {
   async #use(belief: Belief, job: Job): Promise<void> {
     const { workMs = 50, changes = 0, changeAfterMs = workMs } = job;
     const { process } = belief;
-    if (job.isGuarded && belief.hold.remainingMs() > 0) belief.hold.guard();
     this.#beliefs.add(belief);
     for (let change = 0; change <= changes; change += 1) {
       await sleep(process.clock, change < changes ? changeAfterMs : workMs, belief.hold.signal);
@@ -316,7 +313,6 @@ export class HoldWorld {
       if (holder.units === this.#limit) this.#checkToken(JSON.stringify(key), holder.token);
       if (earlier !== undefined) continue;
       const place = old?.queue.findIndex(({ id }) => id === holder.id) ?? -1;
-      if (place < 0 && old !== undefined && sharesTurn(holder.id, old, row)) continue;
       const ahead = old?.queue.slice(0, place < 0 ? undefined : place) ?? [];
       if (this.#network.calmMs === 0 && unitsOf(ahead) > (old?.free ?? 0)) {
         this.#fail(`${holder.id} took before ${ahead.map(({ id }) => id).join()}`);
@@ -334,15 +330,6 @@ export class HoldWorld {
   #fail(violation: string): void {
     this.#violation ??= violation;
   }
-}
-
-/** True if the write that added an entry has used up a place or an entry of the same process. */
-function sharesTurn(id: string, before: Row, after: Row): boolean {
-  return (['queue', 'holders'] as const).some((list) =>
-    before[list].some(
-      (old) => labelOf(old.id) === labelOf(id) && !after[list].some((each) => each.id === old.id),
-    ),
-  );
 }
 
 function isAlive({ clock }: Process): boolean {

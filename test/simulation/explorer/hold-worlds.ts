@@ -216,24 +216,4 @@ export const HOLD_WORLDS = {
     options: { slackMs: 12 },
     jobs: [{}, { with: 0 }, { with: 0 }, { startMs: 2 }],
   },
-  'turns of several permits': {
-    options: { slackMs: 4, limit: 5 },
-    jobs: [
-      { units: 5, rounds: 2, restMs: 0 },
-      { startMs: 20 },
-      { with: 1, startMs: 20 },
-      { with: 1, startMs: 20, timeoutMs: 700 },
-      { startMs: 25, timeoutMs: 700 },
-      { with: 4, startMs: 25, timeoutMs: 700 },
-    ],
-  },
-  'a turn of guarded callers': {
-    options: { slackMs: 4 },
-    jobs: [
-      { workMs: 150, rounds: 2, restMs: 0 },
-      { startMs: 20, workMs: 5, isGuarded: true },
-      { with: 1, startMs: 20, workMs: 5, isGuarded: true },
-      { with: 1, startMs: 20, workMs: 5, isGuarded: true, timeoutMs: 700 },
-    ],
-  },
 } satisfies Readonly<Record<string, HoldWorldPlan>>;

@@ -1,10 +1,8 @@
 import { expect, test } from 'vitest';
-import { expectFound } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { type Load, meanWaitMs, playArrivals } from '../../support/arrivals.ts';
 
 const GUARDED = { rate: 3, holdMs: 30, isGuarded: true };
-const LONG_LEASE = { rate: 2, holdMs: 2_100, leaseMs: 120_000, jobMs: 50, restMs: 3_000 };
 
 const LOADS = {
   'callers of a lock': { resource: 'a lock', rate: 3, holdMs: 30 },
@@ -18,9 +16,7 @@ const LOADS = {
   'rare campaigns': { resource: 'a leadership', rate: 0.5, holdMs: 30 },
   'quick readers': { resource: 'a read lock', rate: 10, holdMs: 50 },
   'slow readers': { resource: 'a read lock', rate: 2, holdMs: 2_000 },
-  'readers with a long lease': { resource: 'a read lock', ...LONG_LEASE },
   'callers of one permit': { resource: '1 of 10 permits', rate: 3, holdMs: 500 },
-  'callers of one permit with a long lease': { resource: '1 of 10 permits', ...LONG_LEASE },
   'callers of two permits': { resource: '2 of 10 permits', rate: 3, holdMs: 500 },
   'callers of a large pool': { resource: '1 of 500 permits', rate: 4, holdMs: 500 },
   'callers of a sharded pool': { resource: 'a sharded permit', rate: 4, holdMs: 500 },
@@ -47,17 +43,31 @@ async function findHarms(library: Library, load: Load): Promise<string[]> {
 }
 
 test.each(Object.entries(LOADS))(
-  'beside a job, %s fare about as well in shared processes as in their own',
+  'beside a job that pauses, %s fare about as well in shared processes as in their own',
   async (_, load) => {
-    expect(await findHarms(await loadLibrary(), load)).toEqual([]);
+    expect(await findHarms(await loadLibrary(), { ...load, restMs: 3_000 })).toEqual([]);
   },
 );
 
-test.each([
-  ['turn-takes-one-share', 'callers of one permit', 'requests'],
-  ['guard-ends-the-turn', 'guarded callers of a lock', 'requests'],
-  ['turn-admits-later-callers', 'readers with a long lease', 'job'],
-] as const)('the comparison of layouts finds the bug %s', async (bug, name, who) => {
-  const harms = await findHarms(await loadLibrary(bug), LOADS[name]);
-  expectFound(bug, harms, new RegExp(`one process, ${who}: \\d+ timeouts`));
+test.each(['slow readers', 'callers of one permit', 'guarded callers of a lock'] as const)(
+  'beside a job that never pauses, %s starve in one process, as the manual says',
+  async (name) => {
+    const harms = await findHarms(await loadLibrary(), LOADS[name]);
+    expect(harms.join()).toMatch(/one process, requests: \d+ timeouts/);
+  },
+);
+
+test('a writer times out beside readers with a long lease, but not with the default', async () => {
+  const library = await loadLibrary();
+  const load: Load = { resource: 'a read lock', rate: 2, holdMs: 2_100, jobMs: 50, restMs: 3_000 };
+  const long = await playArrivals(library, { ...load, leaseMs: 120_000 }, 'one process');
+  const usual = await playArrivals(library, load, 'one process');
+  expect(long.job.timeouts).toBeGreaterThan(0);
+  expect(usual.job.timeouts).toBe(0);
+});
+
+test('a job waits for one guarded hold, and not for the backlog of a server', async () => {
+  const load: Load = { resource: 'a lock', rate: 10, holdMs: 100, isGuarded: true, seconds: 5 };
+  const { job } = await playArrivals(await loadLibrary(), load, 'one process');
+  expect(meanWaitMs(job)).toBeLessThan(2 * load.holdMs);
 });
