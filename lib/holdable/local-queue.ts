@@ -285,7 +285,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     const { row, request, sessionNow, canGrow, track } = this.#options;
     if (this.#acquisition !== undefined || this.#callers.size === 0) return;
     // If a caller in this process holds all units, wait for its release instead of asking the
-    // table. Don't where nothing runs in the background: its lease could expire unnoticed.
+    // table. That needs background timers: without them, the lease could expire unnoticed.
     const isHeldHere = this.#grants.size > 0 && isWhole(request()) && !canGrow;
     if (isHeldHere && sessionNow !== undefined) {
       this.#wait();
@@ -372,10 +372,13 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     return result;
   }
 
-  /** Passes a grant on to the first caller here, or releases it in the table. */
+  /**
+   * Gives a grant to the first caller here. Releases the grant instead if nobody waits, its tokens
+   * are used up, or too little of its lease is left.
+   */
   async #give(grant: Grant, number = TOKENS_PER_GRANT): Promise<ReleaseResult> {
     const [caller] = this.#callers;
-    // A new grant has a full lease. One that earlier callers have used may not.
+    // The acquisition has checked the lease of a new grant. Only a used grant needs a check here.
     const neededMs =
       number === 0 || caller === undefined ? 0 : FULL_LEASE * this.request.leaseMs - MARGIN_MS;
     if (caller !== undefined && number < TOKENS_PER_GRANT && grant.remainingMs() > neededMs) {
