@@ -108,8 +108,7 @@ export function createRuntime(parts: RuntimeParts): Runtime {
   const mayFreeze = () => !renews && !scopes.isInHandler;
   const noResponse = (name: string) => errorOf(name, OUT_OF_TIME);
   const outage = (name: string, waitedMs: number) => {
-    // Even a healthy table often has a poll under way when a wait ends.
-    const failure = client.health.findFailure(waitedMs, client.timeout.currentMs / 2);
+    const failure = client.health.findFailure(waitedMs);
     return failure && errorOf(name, failure);
   };
   const host: CallHost = { scopes, clock, requestTimeoutMs, mayFreeze, noResponse, outage };

@@ -4,6 +4,8 @@ import { OUTAGE_MAX_MS, SILENCE } from './retry-loop.ts';
 
 /** Longest pause between two retries. A failure that hasn't recurred in this time may be over. */
 const RETRY_PAUSE_MS = 1_000;
+/** Time for which a late response shows that the table has a slow tail. */
+const TAIL_MS = 300_000;
 
 /**
  * What the latest requests of an instance say about the table. A wait often sends no requests of its
@@ -11,16 +13,20 @@ const RETRY_PAUSE_MS = 1_000;
  */
 export class TableHealth {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #lateMs: () => number;
   #pending = 0;
   /** Start of the time in which requests have been under way, and none has ended. */
   #silentSinceMs = 0;
   #servedAtMs = Number.NEGATIVE_INFINITY;
+  #servedLateAtMs = Number.NEGATIVE_INFINITY;
   /** The last failure, unless a request has succeeded since. */
   #fault: { readonly failure: Failure; readonly atMs: number } | undefined;
   #failuresInARow = 0;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+  /** @param timeoutMs returns the timeout of a request. A response is late after half of it */
+  constructor(clock: Pick<Clock, 'monotonicMs'>, timeoutMs: () => number) {
     this.#clock = clock;
+    this.#lateMs = () => timeoutMs() / 2;
   }
 
   /** True if several requests have failed since the table last served a request. */
@@ -46,6 +52,7 @@ export class TableHealth {
     this.#silentSinceMs = atMs;
     if (failure === undefined) {
       this.#servedAtMs = atMs;
+      if (atMs - sentMs >= this.#lateMs()) this.#servedLateAtMs = atMs;
       this.#fault = undefined;
       this.#failuresInARow = 0;
     } else if (this.#servedAtMs <= sentMs) {
@@ -59,9 +66,8 @@ export class TableHealth {
    * Returns the failure that may have kept a wait from succeeding.
    *
    * @param waitedMs length of the wait, which ends now
-   * @param silenceMs time after which a request without a response counts as failed
    */
-  findFailure(waitedMs: number, silenceMs: number): Failure | undefined {
+  findFailure(waitedMs: number): Failure | undefined {
     const nowMs = this.#clock.monotonicMs();
     const fault = this.#fault;
     if (fault !== undefined && nowMs - fault.atMs <= waitedMs + RETRY_PAUSE_MS) {
@@ -70,6 +76,13 @@ export class TableHealth {
       // Throttling or a denial may concern only another key, while the wait's own polls succeed.
       if (nowMs - this.#servedAtMs >= Math.min(waitedMs, OUTAGE_MAX_MS.try)) return fault.failure;
     }
-    return this.#pending > 0 && nowMs - this.#silentSinceMs >= silenceMs ? SILENCE : undefined;
+    // Even a healthy table often has a poll under way when a wait ends, so the poll must be late.
+    const silentMs = this.#pending > 0 ? nowMs - this.#silentSinceMs : 0;
+    if (silentMs < this.#lateMs()) return undefined;
+    // A table with a slow tail is often late. Don't blame it if it has served most of the wait, and
+    // the request can still succeed.
+    const hasTail = nowMs - this.#servedLateAtMs < TAIL_MS;
+    const isBrief = silentMs < Math.min(waitedMs / 2, 2 * this.#lateMs());
+    return hasTail && isBrief && nowMs - this.#servedAtMs < waitedMs ? undefined : SILENCE;
   }
 }

@@ -219,3 +219,15 @@ test.each([
     expectOutage(await stage.run(waiting));
   },
 );
+
+test.each([
+  [900, false],
+  [1_500, true],
+])('after a late response, %i ms of silence are a cause: %s', async (silentMs, isCause) => {
+  const { stage, own, start } = await occupy(WAITS.lock as Wait, 'other');
+  own.network.onNext({ kind: 'delay', byMs: 700 });
+  const waiting = start(4_000);
+  await stage.advance(4_000 - silentMs);
+  own.network.isolate();
+  (isCause ? expectOutage : expectBusy)(await stage.run(waiting));
+});
