@@ -117,7 +117,7 @@ async function read<Output>(cache: DocumentCache<Output>, signal: AbortSignal): 
   const sent = instantOf(client.clock);
   const endRead = poller.unread.beginRead();
   try {
-    const { row } = await table.send(() => client.read(address, true, (item) => item, 'poll'));
+    const { row } = await table.send(() => client.read(address, true, (item) => item));
     if (!(await cache.preload(headOf(row), table)) || signal.aborted) return false;
     endRead();
     poller.learnFromRead(row, sent);
