@@ -101,7 +101,7 @@ async function judge(
   const isGraver = ({ measure }: Change) => MEASURES[measure].harm > harm;
   if (evidence.gains().some(isGraver)) return 'traded';
   if (to !== 'today') return 'worse';
-  if (isAccepted(from, trials.scenario, change)) return 'accepted';
+  if (isAccepted(from, trials.scenario, change, evidence)) return 'accepted';
   if (from === LATEST_RELEASE || harm === HARM.damage) return 'worse';
   const sinceLatest = await trials.evidence(LATEST_RELEASE, to, evidence.seeds);
   if (sinceLatest.gains().some(isGraver)) return 'inherited';
