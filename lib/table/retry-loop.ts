@@ -89,8 +89,6 @@ export interface RetryPolicy {
    * @default `backoff`
    */
   readonly throttledBackoff?: (leftMs: number) => Backoff;
-  /** Returns the time until the caller's wait ends. A pause that begins before then ends by then. */
-  readonly waitLeftMs?: () => number;
   /** No caller waits: pauses don't keep the process alive, and no invocation's deadline applies. */
   readonly isBackground?: boolean;
 }
@@ -266,8 +264,7 @@ export class RetryLoop {
     // A loop that has outlived its invocation is no longer bound by that deadline.
     const isBound = this.#invocation === scopes?.invocation;
     const leftMs = isBound ? this.#deadlineMs - this.#awakeMs() : Infinity;
-    const waitLeftMs = this.#policy.waitLeftMs?.() || Infinity;
-    const pauseMs = Math.min(backoffMs(random, retry, backoff), Math.ceil(waitLeftMs));
+    const pauseMs = backoffMs(random, retry, backoff);
     const keepsProcessAlive = this.#policy.isBackground !== true;
     await sleep(clock, Math.min(pauseMs, leftMs), signal, { keepsProcessAlive });
     // After an abort, return true so that the caller throws the signal's reason. The signal often
