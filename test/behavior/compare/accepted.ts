@@ -47,9 +47,22 @@ export const ACCEPTED: readonly Accepted[] = [
     releases: ['1.0.0-rc.5', '1.0.0-rc.6'],
     programs: ['subscriber'],
     measures: ['failed', 'stale', 'meanMs', 'slowestMs', 'failingMs', 'warnings'],
-    applies: ({ load, history }) =>
-      load.lambdaMs !== undefined && load.gapMs < 1_000 && history.length > 0,
+    applies: ({ load, history }, { measure }, evidence) =>
+      load.lambdaMs !== undefined &&
+      load.gapMs < 1_000 &&
+      history.length > 0 &&
+      (measure !== 'failed' || fallOf(evidence, 'stale') > 0),
     example: 'subscriber/871/1129',
+  },
+  {
+    reason:
+      'A call whose signal aborts during that read returns the cache as stale. It used to fail.',
+    releases: ['1.0.0-rc.5', '1.0.0-rc.6'],
+    programs: ['subscriber'],
+    measures: ['stale'],
+    applies: ({ load }, { before, after }, evidence) =>
+      load.signalMs !== undefined && after - before <= fallOf(evidence, 'failed') + 1,
+    example: 'subscriber/871/441',
   },
   {
     reason:
@@ -66,6 +79,11 @@ export const ACCEPTED: readonly Accepted[] = [
     example: 'valueFor/92/4279',
   },
 ];
+
+function fallOf(evidence: Evidence, measure: Measure): number {
+  const { before, after } = evidence.changeOf(measure);
+  return before - after;
+}
 
 export function isAccepted(
   release: Release,

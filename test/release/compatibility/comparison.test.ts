@@ -19,6 +19,18 @@ test(`no scenario of a sample is worse than on ${LATEST_RELEASE}`, LONG, async (
   expect(findings.filter(({ verdict }) => verdict === 'worse').map(describeFinding)).toEqual([]);
 });
 
+// Drafts of repairs have made these scenarios worse.
+test.each([
+  'groupCommit/7/7',
+  'groupCommit/7/11',
+  'once/7/314',
+  'readWriteLock/7/22',
+  'subscriber/871/986',
+  'subscriber/871/1383',
+])(`the scenario %s is no worse than on ${LATEST_RELEASE}`, LONG, async (id) => {
+  expect(await findingsOf([id], LATEST_RELEASE)).not.toMatchObject([{ verdict: 'worse' }]);
+});
+
 for (const { example, releases } of ACCEPTED) {
   const release = COMPARED_RELEASES.findLast((each) => releases.includes(each));
   if (release === undefined) continue;
