@@ -1,16 +1,17 @@
 /**
  * Lets a subscriber look for a change whose event went to another process. Its cache could answer at
- * once, so this extra read must never fail the call, nor use up the time of the invocation.
+ * once, so this extra read must never fail the call, mark its value as stale, or use up the time of
+ * the invocation.
  */
 
-import { ageOf, type Instant, instantOf } from '../util/clock.ts';
+import { ageOf, type Instant, instantOf, sleep } from '../util/clock.ts';
 import type { Chain } from './chain.ts';
 import type { DocumentCache } from './document-cache.ts';
 import { headOf } from './rows.ts';
 
 /**
- * Longest wait for one document. A service has time to retry a lost request. While a function waits,
- * Lambda gives further events to new environments, which have no cache for an outage.
+ * Longest wait for one document. A function waits less than a service, because meanwhile Lambda gives
+ * further events to new environments, which have no cache for an outage.
  */
 const WAIT_MAX_MS = { service: 1_500, lambda: 300 };
 /** Shortest wait that is worth a read. With less, a healthy table would often seem to have failed. */
@@ -19,8 +20,13 @@ const WAIT_MIN_MS = 100;
 const SHARE = 0.1;
 /** Lambda's default timeout, which is assumed for a handler without the wrapper. */
 const ASSUMED_TIMEOUT_MS = 3_000;
-/** Outside an invocation, a new budget begins after this long. A miss counts as long. */
+/** Outside an invocation, a new budget begins after this long. An outage pauses the reads as long. */
 const PERIOD_MS = 5_000;
+/**
+ * If two extra reads are throttled within this time, extra reads pause for as long. Otherwise a busy
+ * subscriber would use up a provisioned table, and the reads of other processes would fail.
+ */
+const OVERLOAD_MS = 60_000;
 
 /** Time for the extra reads of all documents and events in one invocation, or one period. */
 interface Budget {
@@ -40,54 +46,64 @@ interface Miss {
   readonly isRepeated: boolean;
 }
 
-export interface CatchUp {
-  /**
-   * Age that the caller should accept afterwards. It includes the time of the wait, or a cache could
-   * expire during the wait, and cause a further read that no budget limits.
-   */
-  readonly acceptedMs: number;
-  /** True if the table has not answered in time, so that the cache may lack a change. */
-  readonly hasMissed: boolean;
+/** What an instance has learned from its extra reads. */
+interface Setbacks {
+  miss?: Miss;
+  /** The last throttled extra read. */
+  throttled?: Instant;
+  /** The last throttled extra read that followed another within `OVERLOAD_MS`. */
+  overloaded?: Instant;
 }
 
-/** Reads a document once for `event`, if its cache is younger than `maxAgeMs` and the budget allows. */
+/**
+ * Reads a document once for `event`, if its cache is younger than `maxAgeMs` and the budget allows.
+ *
+ * @returns the age that the caller should accept afterwards. It includes the time of the wait, or a
+ *   cache could expire during the wait, and cause a further read that no budget limits
+ */
 export async function catchUp<Output>(
   cache: DocumentCache<Output>,
   event: object,
   { maxAgeMs, timeoutMs = Infinity }: { maxAgeMs: number; timeoutMs: number | undefined },
-): Promise<CatchUp> {
+): Promise<number> {
   const { runtime, poller, extraReads } = cache.chain;
   const { clock, history } = runtime.client;
   const budget = budgetOf(cache.chain);
   const { spentMs, totalMs } = budget;
   const waitMaxMs = WAIT_MAX_MS[runtime.renews ? 'service' : 'lambda'];
   const atMostMs = Math.min(waitMaxMs, Math.max(WAIT_MIN_MS, timeoutMs), totalMs - spentMs);
-  const last = runtime.cached('missed extra read', (): { miss?: Miss } => ({}));
-  const miss = last.miss?.responses === history.responses ? last.miss : undefined;
-  // One miss may be one lost request, so the next invocation tries again.
+  const setbacks = setbacksOf(cache.chain);
+  const miss = setbacks.miss?.responses === history.responses ? setbacks.miss : undefined;
+  // After a first miss, the next invocation tries again, because the fault may have been brief.
   const isTableOut =
     miss && ageOf(clock, miss.at) < PERIOD_MS && (miss.isRepeated || miss.budget === budget);
-  // The invocation's earlier waits have aged only a cache that was filled before them.
+  const isOverloaded = ageOf(clock, setbacks.overloaded) < OVERLOAD_MS;
+  // Don't count this invocation's extra reads toward the cache's age, unless the cache was filled
+  // after they began.
   const wasDelayed = budget.isForInvocation && poller.ageMs > ageOf(clock, budget.since);
   const acceptedMs = maxAgeMs + (wasDelayed ? spentMs : 0);
   const isNeeded = poller.isRecent(acceptedMs) && !runtime.scope.stopping.aborted;
-  if (isNeeded && isTableOut) return { acceptedMs, hasMissed: true };
-  if (!isNeeded || atMostMs < WAIT_MIN_MS) return { acceptedMs, hasMissed: false };
+  if (!isNeeded || isTableOut || isOverloaded || atMostMs < WAIT_MIN_MS) return acceptedMs;
 
   const beganMs = clock.monotonicMs();
   const over = new AbortController();
-  const reading = extraReads.get(event) ?? runtime.detached(() => read(cache, over.signal));
+  const reading =
+    extraReads.get(event) ?? runtime.detached(() => readWithCopy(cache, atMostMs / 2, over.signal));
   extraReads.set(event, reading);
   const hasRead = await runtime.awaitCleanup(reading, { atMostMs, keepsAlive: true });
   over.abort();
   if (!hasRead) {
     const { responses } = history;
-    last.miss = { at: instantOf(clock), budget, responses, isRepeated: miss !== undefined };
+    setbacks.miss = { at: instantOf(clock), budget, responses, isRepeated: miss !== undefined };
   }
   const waitedMs = clock.monotonicMs() - beganMs;
   // Callers that wait at the same time spend that time only once.
   budget.spentMs = Math.max(budget.spentMs, spentMs + waitedMs);
-  return { acceptedMs: acceptedMs + waitedMs, hasMissed: !hasRead };
+  return acceptedMs + waitedMs;
+}
+
+function setbacksOf({ runtime }: Chain): Setbacks {
+  return runtime.cached('setbacks of extra reads', (): Setbacks => ({}));
 }
 
 function budgetOf({ runtime, title }: Chain): Budget {
@@ -107,23 +123,53 @@ function budgetOf({ runtime, title }: Chain): Budget {
 }
 
 /**
+ * Reads a second time if the first read fails, or has not succeeded after `copyAfterMs`. The whole
+ * wait can be shorter than a request's timeout, so an ordinary retry would come too late, and one lost
+ * request would leave the subscriber with an old value.
+ */
+async function readWithCopy<Output>(
+  cache: DocumentCache<Output>,
+  copyAfterMs: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { clock } = cache.chain.runtime.client;
+  const first = read(cache, signal);
+  if (await Promise.race([first, sleep(clock, copyAfterMs, signal)])) return true;
+  if (signal.aborted) return false;
+  const second = read(cache, signal);
+  return (await Promise.race([first, second])) || (await first) || second;
+}
+
+/**
  * Reads the head and its versions, and only then tells the poller. A read through the poller would
  * make other callers wait for a lost request, or for a version that this read could not load.
  */
 async function read<Output>(cache: DocumentCache<Output>, signal: AbortSignal): Promise<boolean> {
   const { runtime, poller, address, title } = cache.chain;
   const { client } = runtime;
-  const table = runtime.retrying(title, { signal });
   const sent = instantOf(client.clock);
   const endRead = poller.unread.beginRead();
   try {
-    const { row } = await table.send(() => client.read(address, true, (item) => item));
-    if (!(await cache.preload(headOf(row), table)) || signal.aborted) return false;
+    const reply = await client.read(address, true, (item) => item);
+    if ('failure' in reply) {
+      if (reply.failure.reason === 'throttled') noteThrottling(cache.chain);
+      return false;
+    }
+    if (signal.aborted) return false;
+    const table = runtime.retrying(title, { signal });
+    if (!(await cache.preload(headOf(reply.row), table)) || signal.aborted) return false;
     endRead();
-    poller.learnFromRead(row, sent);
+    poller.learnFromRead(reply.row, sent);
     return true;
   } catch {
     // The cache is still valid. When it expires, an ordinary read reports a failure that lasts.
     return false;
   }
+}
+
+function noteThrottling(chain: Chain): void {
+  const { clock } = chain.runtime.client;
+  const setbacks = setbacksOf(chain);
+  if (ageOf(clock, setbacks.throttled) < OVERLOAD_MS) setbacks.overloaded = instantOf(clock);
+  setbacks.throttled = instantOf(clock);
 }

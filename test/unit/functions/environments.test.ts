@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { onChanges } from '../../../functions/index.ts';
 import { type Config, config } from '../../../lib/config/index.ts';
-import { VirtualTable } from '../../../lib/testing/index.ts';
+import { type Fault, VirtualTable } from '../../../lib/testing/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 
@@ -71,7 +71,7 @@ test.each<[string, number, Read]>([
   expect(requests() - before).toBe(reads);
 });
 
-test('an extra read that fails, or outlasts its signal, gives the cache as stale', async () => {
+test('an extra read that fails, or outlasts its signal, leaves a young cache valid', async () => {
   const { table, run } = await setUp(get);
   const { holdfast, network } = table.process('web');
   const limits = config<number>(holdfast, 'limits');
@@ -85,7 +85,45 @@ test('an extra read that fails, or outlasts its signal, gives the cache as stale
     readings.push(await valueFor(limits));
   };
   await run(onChanges({ 'lock.released': react })(RELEASED));
-  expect(readings).toMatchObject(Array(3).fill({ value: 1, stale: true }));
+  expect(readings).toMatchObject([{ value: 1 }, { value: 1 }, { value: 1 }]);
+  expect(readings).not.toContainEqual(expect.objectContaining({ stale: true }));
+});
+
+test.each<[string, Fault]>([
+  ['is lost', { kind: 'drop' }],
+  ['is throttled', { kind: 'reject', reason: 'throttled' }],
+])('a function reads the present although its extra read %s', async (_, fault) => {
+  const { run, writer, environment } = await setUp(get);
+  const { handle, network } = environment('first');
+  await handle();
+  await run(writer.publish(2));
+  network.onNext(fault);
+  expect(await handle()).toBe(2);
+  await run(writer.publish(3));
+  expect(await handle()).toBe(3);
+});
+
+test("a busy subscriber leaves a provisioned table's capacity to others", async () => {
+  const { table, run, writer } = await setUp(get);
+  const limits = config<number>(table.process('web').holdfast, 'limits');
+  await run(limits.ready());
+  table.capacity.capTable({ readUnitsPerSecond: 25 });
+  const subscriber = onChanges({ 'lock.released': () => limits.get() });
+  const events: Promise<unknown>[] = [];
+  const others: Promise<{ stale: boolean }>[] = [];
+  for (let event = 0; event < 800; event += 1) {
+    events.push(subscriber(RELEASED));
+    if (event % 40 === 0) others.push(writer.get({ maxAgeMs: 0 }));
+    await table.clock.advance(25);
+  }
+  await run(Promise.all(events));
+  expect((await run(Promise.all(others))).filter(({ stale }) => stale)).toEqual([]);
+  expect(table.capacity.bill().throttled).toBeLessThan(10);
+
+  await table.clock.advance(60_000);
+  await run(writer.publish(2));
+  await run(subscriber(RELEASED));
+  expect(limits.current).toBe(2);
 });
 
 test('one lost read gives no old flag to the next event', async () => {
