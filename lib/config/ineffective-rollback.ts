@@ -4,6 +4,7 @@
  */
 
 import { deriveAbort } from '../util/abort.ts';
+import type { Timer } from '../util/clock.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
 import { type StandardSchema, validate } from '../util/standard-schema.ts';
 import type { Chain, Sender } from './chain.ts';
@@ -14,6 +15,8 @@ import type { Head, Version, VersionRef } from './rows.ts';
 const BATCH = { first: 4, most: 64 };
 /** The search only improves a warning, so a long history must not hold up the caller. */
 const SEARCH_MS = 2_000;
+/** Share of an invocation's remaining time for the search. The handler may need the rest. */
+const INVOCATION_SHARE = 0.1;
 
 /** A rollback whose target has the content of the version that it replaces. */
 export interface IneffectiveRollback {
@@ -68,9 +71,11 @@ async function findLastDifferent(
   const { clock } = chain.runtime.client;
   // Each response prolongs a call's `timeoutMs`, so only a signal bounds a series of queries.
   const stop = deriveAbort(signal);
-  const timer = clock.startTimer(Math.min(timeoutMs, SEARCH_MS), () => stop.abort('time is up'));
+  let timer: Timer | undefined;
   try {
     return await chain.call('read', { signal: stop.signal }, async (call) => {
+      const limitMs = Math.min(timeoutMs, SEARCH_MS, INVOCATION_SHARE * call.timeoutMs);
+      timer = clock.startTimer(limitMs, () => stop.abort('time is up'));
       for await (const version of predecessors(chain, rollback, call)) {
         call.signal.throwIfAborted();
         if (hasSameContent(version, rollback.replaced)) continue;
@@ -81,7 +86,7 @@ async function findLastDifferent(
       return undefined;
     });
   } finally {
-    timer.cancel();
+    timer?.cancel();
     stop.dispose();
   }
 }

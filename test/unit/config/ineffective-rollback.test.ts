@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
+import { VirtualTable } from '../../../lib/testing/index.ts';
 import { Stage } from '../../support/stage.ts';
 import { captureWarnings } from '../../support/warnings.ts';
 
@@ -68,5 +69,24 @@ test.each([
   const startMs = stage.clock.monotonicMs();
   expect(await stage.run(document.rollback({ timeoutMs }))).toEqual({ version: 4 });
   expect(stage.clock.monotonicMs() - startMs).toBeLessThanOrEqual(mostMs);
+  expect(warnings).toEqual([expect.stringContaining('Look in the history')]);
+});
+
+test('on a slow table, the search for the warning leaves a function its time', async () => {
+  const table = new VirtualTable({ latency: { fromMs: 200, toMs: 200 } });
+  const pipeline = config(table.process('pipeline').holdfast, 'alarmed');
+  for (const value of [1, ...zeros(6)]) await table.clock.run(pipeline.publish(value));
+  const alarm = table.function(
+    'alarm',
+    ({ holdfast, sleep }) =>
+      holdfast.handler(async () => {
+        const { version } = await config(holdfast, 'alarmed').rollback();
+        await sleep(400);
+        return version;
+      }),
+    { timeoutMs: 3_000 },
+  );
+  const warnings = captureWarnings();
+  expect(await table.clock.run(alarm.invoke(undefined))).toBe(8);
   expect(warnings).toEqual([expect.stringContaining('Look in the history')]);
 });
