@@ -1,6 +1,6 @@
 import type { Runtime } from '../runtime/runtime.ts';
 import { escapeName } from '../util/escape.ts';
-import { Bucket, FullnessPredictor } from './bucket.ts';
+import { Bucket, FullnessPredictor, type LimitMemory } from './bucket.ts';
 import { bucketResource } from './rows.ts';
 import { TimeEstimator } from './time-estimate.ts';
 
@@ -12,7 +12,7 @@ export class Buckets {
   readonly #runtime: Runtime;
   readonly #time: TimeEstimator;
   readonly #buckets = new Map<string, Bucket>();
-  readonly #predictors = new Map<string, FullnessPredictor>();
+  readonly #limits = new Map<string, LimitMemory>();
 
   static of(runtime: Runtime): Buckets {
     return runtime.cached('rate-limits', () => new Buckets(runtime));
@@ -25,9 +25,11 @@ export class Buckets {
 
   get(name: string, key: string, refillUs: number): Bucket {
     const resource = bucketResource(name, key, refillUs);
-    const predictor = recall(this.#predictors, name, () => new FullnessPredictor());
-    const create = () =>
-      new Bucket(this.#runtime, buildTitle(name), resource, this.#time, predictor);
+    const memory = recall(this.#limits, name, () => ({
+      predictor: new FullnessPredictor(),
+      lateReplies: { areUsed: false },
+    }));
+    const create = () => new Bucket(this.#runtime, buildTitle(name), resource, this.#time, memory);
     return recall(this.#buckets, `${resource.part}#${resource.name}`, create);
   }
 }

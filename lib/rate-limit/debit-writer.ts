@@ -1,4 +1,3 @@
-import type { Runtime } from '../runtime/runtime.ts';
 import type { Reply, TableClient } from '../table/client.ts';
 import type { WriteStatement } from '../table/engine.ts';
 import { type Instant, instantOf } from '../util/clock.ts';
@@ -10,26 +9,31 @@ interface DatedReply {
   readonly asked: Instant;
 }
 
+/** Shared by all keys of one rate limit. */
+export interface LateReplies {
+  areUsed: boolean;
+}
+
 /**
  * Sends the writes of one call that wants units. On a slow table, the late success of a write that
  * has timed out can answer the call before the retry does.
  *
- * The retry is then still under way, and takes the units again if the next call overtakes it. So an
- * instance uses late replies only after a call has run out of time on a slow table.
+ * The retry is then still under way, and takes the units again if the next call overtakes it. So a
+ * rate limit uses late replies only after one of its own calls has run out of time on a slow table.
  */
 export class DebitWriter {
   readonly #client: TableClient;
   readonly #known: KnownRow;
-  readonly #instance: { usesLateReplies: boolean };
+  readonly #lateReplies: LateReplies;
   #writes = 0;
   #hasSucceededLate = false;
   /** Resolves if an earlier write, whose outcome is unknown, succeeds late. */
   #lateSuccess: Promise<DatedReply> | undefined;
 
-  constructor(runtime: Runtime, known: KnownRow) {
-    this.#client = runtime.client;
+  constructor(client: TableClient, known: KnownRow, lateReplies: LateReplies) {
+    this.#client = client;
     this.#known = known;
-    this.#instance = runtime.shared('late debits', () => ({ usesLateReplies: false }));
+    this.#lateReplies = lateReplies;
   }
 
   async write(statement: WriteStatement): Promise<Reply<BucketRow>> {
@@ -38,7 +42,7 @@ export class DebitWriter {
     const onLate = (reply: Reply<BucketRow>) => {
       if (reply.kind !== 'applied') return;
       this.#hasSucceededLate = true;
-      if (this.#instance.usesLateReplies) succeedLate({ reply, asked });
+      if (this.#lateReplies.areUsed) succeedLate({ reply, asked });
     };
     this.#writes += 1;
     const own = this.#client
@@ -55,14 +59,13 @@ export class DebitWriter {
     this.#lateSuccess = undefined;
     this.#known.learn(reply.row, first.asked);
     // A first write that is answered within the usual timeout shows that the slow period is over.
-    if (this.#writes === 1 && this.#client.timeout.addedMs === 0)
-      this.#instance.usesLateReplies = false;
+    if (this.#writes === 1 && this.#client.timeout.addedMs === 0) this.#lateReplies.areUsed = false;
     return reply;
   }
 
   /** @param signal the call's signal, which has aborted if the call has run out of time */
   end(signal: AbortSignal): void {
     const wasSlow = this.#hasSucceededLate || this.#client.timeout.addedMs > 0;
-    if (wasSlow && signal.aborted) this.#instance.usesLateReplies = true;
+    if (wasSlow && signal.aborted) this.#lateReplies.areUsed = true;
   }
 }

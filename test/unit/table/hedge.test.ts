@@ -156,6 +156,19 @@ test.each([1_200, 1_800])(
   },
 );
 
+test("one rate limit's timeout doesn't make another use late replies", async () => {
+  const { stage, holdfast } = await afterSlowCall(1_200);
+  const take = async (name: string, timeoutMs: number) => {
+    await stage.advance(PAUSE_MS);
+    const limit = rateLimit(holdfast, name, { limit: 10, perMs: 1_000 });
+    return timed(stage, limit.tryTake('key', { timeoutMs }));
+  };
+  await expect(take('requests', 2_000)).rejects.toThrow();
+  // A late reply would leave the retry under way, which the next call could overtake.
+  expect(await take('mails', 9_000)).toBeGreaterThan(2_000);
+  expect(await take('requests', 2_000)).toBe(1_200);
+});
+
 test('a hedge sends nothing more once its call has ended', async () => {
   const { stage, holdfast, process } = await afterSlowCall(4_000);
   await expect(stage.run(holdfast.lock('it').explain({ timeoutMs: 1_500 }))).rejects.toThrow();
