@@ -48,13 +48,14 @@ export class BatchBuilder<Value> {
   async build(all: readonly Candidate<Value>[], max: BatchSize): Promise<Batch<Value>> {
     const candidates = all.slice(0, max.inputs);
     const { clock } = this.#parts.runtime.client;
+    const { runtime, call } = this.#parts;
     const batch = this.#batch;
     const byKey = new Map<string | undefined, Run>();
     let stepStartMs = this.#workClockMs();
     for (const [index, candidate] of candidates.entries()) {
       // Unlike `#runningMs`, this also covers the first function and the runs that read ahead.
       const stepMs = this.#workClockMs() - stepStartMs;
-      if (index > 0 && wouldOutlastCall(stepMs, this.#parts.call.stopsInMs)) break;
+      if (index > 0 && wouldOutlastCall(stepMs, call.stopsInMs, runtime.client.roundTripMs)) break;
       stepStartMs += stepMs;
       const { intent } = candidate;
       const twin = byKey.get(intent.key);

@@ -59,3 +59,10 @@ test.each([
 test.each([300, 14_000])('two records of %i ms share a commit if there is time', async (ms) => {
   expect(await deliver('group', [ms, ms], {})).toEqual(await deliver('group', [0, 0], {}));
 });
+
+test('quick records share the commit of a slow record if only one commit fits', async () => {
+  const quick = await deliver('group', [0, 0, 0], { timeoutMs: 3_000 });
+  for (let ms = 2_260; ms <= 2_460; ms += 20) {
+    expect(await deliver('group', [ms, 0, 0], { timeoutMs: 3_000 })).toEqual(quick);
+  }
+});
