@@ -1,4 +1,4 @@
-import { type Clock, sleep } from '../util/clock.ts';
+import type { Clock, Timer } from '../util/clock.ts';
 import type { Failed } from './engine.ts';
 import { SLOWEST_RESPONSE_MS } from './request-timeout.ts';
 
@@ -34,6 +34,7 @@ export class PatientSender {
     const beganMs = this.#clock.monotonicMs();
     const over = new AbortController();
     const copies: Promise<Reply>[] = [];
+    let timer: Timer | undefined;
     try {
       for (let isReachable = true; isReachable; timeoutMs *= SLOWDOWN_MAX) {
         for (const timeouts of PAUSES) {
@@ -42,13 +43,20 @@ export class PatientSender {
             isReachable = false;
             void Promise.allSettled([this.#probe(over.signal)]).then(() => (isReachable = true));
           }
-          const pause = sleep(this.#clock, timeouts * timeoutMs, over.signal);
+          const pause = new Promise<void>((resolve) => {
+            timer = this.#clock.startTimer(timeouts * timeoutMs, resolve, {
+              keepsProcessAlive: true,
+            });
+          });
           const response = await Promise.race([...copies, pause]);
           if (response !== undefined) return response;
         }
       }
     } finally {
-      over.abort();
+      timer?.cancel();
+      // Abort only if a request can still be open. An abort builds an error with a stack trace, and
+      // the garbage sweep is limited by its processor time.
+      if (copies.length > 1) over.abort();
     }
     const message = `no response within ${Math.round(this.#clock.monotonicMs() - beganMs)} ms`;
     // The retries are over, so the caller's retry loop must not begin another minute.

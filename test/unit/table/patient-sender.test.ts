@@ -40,3 +40,17 @@ test('the scan of a silent table fails after a minute', async () => {
   const failure = { reason: 'timeout', retryable: false };
   expect(await scan(1, LOST)).toMatchObject({ failure, requests: 3, tookMs: 60_000 });
 });
+
+test.each([
+  ['a single request that was answered is not aborted', [10], [false]],
+  ['a lost request is aborted once its copy has been answered', [LOST, 10], [true, true]],
+])('%s', async (_, timesMs, aborted) => {
+  const clock = new VirtualClock();
+  const signals: AbortSignal[] = [];
+  const send = async (signal: AbortSignal) => {
+    await sleep(clock, timesMs[signals.push(signal) - 1] as number, signal);
+    return { kind: 'page' };
+  };
+  await clock.run(new PatientSender(clock).send(send));
+  expect(signals.map((signal) => signal.aborted)).toEqual(aborted);
+});
