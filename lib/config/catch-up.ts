@@ -14,7 +14,9 @@ import { headOf } from './rows.ts';
  * further events to new environments, which have no cache for an outage.
  */
 const WAIT_MAX_MS = { service: 1_500, lambda: 300 };
-/** Shortest wait that is worth a read. With less, a healthy table would often seem to have failed. */
+/**
+ * Shortest wait that is worth a read. With less, a healthy table would often seem to have failed.
+ */
 const WAIT_MIN_MS = 100;
 /** Share of an invocation's remaining time that all of its extra reads may take together. */
 const SHARE = 0.1;
@@ -97,7 +99,7 @@ export async function catchUp<Output>(
     setbacks.miss = { at: instantOf(clock), budget, responses, isRepeated: miss !== undefined };
   }
   const waitedMs = clock.monotonicMs() - beganMs;
-  // Callers that wait at the same time spend that time only once.
+  // Add to the amount from before the wait, so that overlapping waits are charged only once.
   budget.spentMs = Math.max(budget.spentMs, spentMs + waitedMs);
   return acceptedMs + waitedMs;
 }
@@ -162,7 +164,8 @@ async function read<Output>(cache: DocumentCache<Output>, signal: AbortSignal): 
     poller.learnFromRead(reply.row, sent);
     return true;
   } catch {
-    // The cache is still valid. When it expires, an ordinary read reports a failure that lasts.
+    // Don't fail the call: the cache is still valid. If the failure lasts, an ordinary read reports
+    // it once the cache has expired.
     return false;
   }
 }

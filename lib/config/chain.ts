@@ -33,7 +33,10 @@ import {
 
 /** Rows to read when looking for one version. Publishers that lost a race may have left some. */
 const FEW = 10;
-/** More than the versions published between two compactions, so that a backlog shrinks. */
+/**
+ * Most rows that one compaction removes. More than the number of versions published between two
+ * compactions, so that a backlog shrinks.
+ */
 const REMOVED_MAX = 100;
 
 /** Repeats requests: with the chain's usual limits, or with those of one caller. */
@@ -57,7 +60,7 @@ interface CachedVersion {
   found?: Version | undefined;
 }
 
-/** Returns the chain of a document. One instance is shared within a `Holdfast` instance. */
+/** Returns the chain of a document. All callers within a `Holdfast` instance share one chain. */
 export function chainOf(runtime: Runtime, name: string): Chain {
   const { client } = runtime;
   const address = client.addressOf({ kind: 'config', name, part: HEAD });
@@ -100,7 +103,8 @@ export class Chain {
     this.name = name;
     this.title = `config '${escapeName(name)}'`;
     this.runtime = runtime;
-    // Also if throttled: a reader that has a value uses that, and others try again themselves.
+    // Keep the short retry limit even when throttled. A reader that has a value uses that value
+    // instead of waiting, and a reader without a value has its own retries.
     this.table = runtime.retrying(this.title, { outageMaxMs: OUTAGE_MAX_MS.try });
     this.address = address;
     this.poller = poller;
@@ -130,7 +134,8 @@ export class Chain {
   ): Promise<Result> {
     return this.call(kind, options, async (call) => {
       const result = await body(call);
-      // The change is made, so a slow schema must not turn it into a timeout.
+      // Apply the write without a time limit. The change has been made, so a slow schema must not
+      // make the call fail with a timeout.
       await call.untimed(this.showOwnWrite(writer, call));
       return result;
     });
@@ -280,7 +285,10 @@ export class Chain {
     return this.#versions.get(id, () => ({ reads: new SharedCalls(this.runtime, this.title) }));
   }
 
-  /** A version never changes, so a read at half the price is right if it finds the row at all. */
+  /**
+   * Tries an eventually consistent read first, at half the price. A version never changes, so any
+   * row that the read finds is right. Only a missing row needs a consistent read.
+   */
   async #read(wanted: VersionRef): Promise<Reply<Version>> {
     const address = addressOf(this.address, wanted);
     const reply = await this.#client.read(address, false, versionOf);

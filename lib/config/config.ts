@@ -317,8 +317,8 @@ export class Config<Output, Input = Output> {
     let ineffective: IneffectiveRollback | undefined;
     const publication = await this.#chain.change('wait', this.#cache, options, async (call) => {
       const head = await this.#chain.freshHead(call);
-      // A caller that passes `to` gets the content it asked for, and needs no warning. Without `to`,
-      // `rollbackTarget` needs the newest version anyway, so the comparison costs no request.
+      // A caller that passes `to` gets the content it asked for, and needs no warning. Without
+      // `to`, `rollbackTarget` needs the newest version anyway, so the comparison costs no request.
       const replaced = to === undefined && (await this.#chain.load(head, (known) => known, call));
       const target = to ?? (await this.rollbackTarget(head, call));
       if (target === 0) throw this.#noOlderVersion(head);
@@ -444,7 +444,8 @@ export class Config<Output, Input = Output> {
 
   /**
    * Waits until enough of the processes with the option `report` run a version or a later one, one
-   * of them rejects it, or an abort, a rollback or a deletion undoes it. Costs two queries and two reads a second.
+   * of them rejects it, or an abort, a rollback or a deletion undoes it. Costs two queries and two
+   * reads a second.
    *
    * @returns the outcome; a timeout is an outcome, not an error
    * @throws `invalid-argument`; the signal's reason; `closed`; `store-unavailable`;
@@ -498,7 +499,10 @@ export class Config<Output, Input = Output> {
     return found;
   }
 
-  /** Runs the schema, and returns the part of a draft that spares `current` a second run. */
+  /**
+   * Validates a document. Returns a hook for the draft that caches the schema's output, so that the
+   * schema need not run again when the version becomes `current`.
+   */
   async #check(document: string): Promise<Pick<Draft, 'onVersion'>> {
     const result = await validate(this.#options.schema, JSON.parse(document));
     if (result.issues !== undefined) throw new ConfigInvalidError(this.name, result.issues);

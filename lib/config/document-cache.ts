@@ -50,7 +50,9 @@ interface View<Output> extends Due, Choice<Output> {
    * between the old and the new version.
    */
   readonly sides: ReadonlyMap<string, Choice<Output>>;
-  /** Orders views that were loaded at the same time. */
+  /**
+   * Grows with each load that starts, so that a slow load can't replace the view of a later load.
+   */
   readonly number: number;
 }
 
@@ -59,7 +61,9 @@ export interface Refresh {
   readonly maxAgeMs: number;
   /** False to give up after the first failed request. */
   readonly retries: boolean;
-  /** The failure that has put the reader on its fallback. The read ends early if that outage lasts. */
+  /**
+   * The failure that has put the reader on its fallback. The read ends early if that outage lasts.
+   */
   readonly outage?: FailedRead | undefined;
 }
 
@@ -69,7 +73,10 @@ const NO_DOCUMENT = { version: 0, id: '', value: undefined };
 /** Limits a step to the versions that this process has at hand. */
 const NO_REQUESTS: Sender = { send: () => Promise.reject(new Error('the version is not at hand')) };
 
-/** This process's copy of a document: the version that is due, or an older one if its schema refuses that. */
+/**
+ * This process's copy of a document: the version that is due, or an older one if its schema refuses
+ * that.
+ */
 export class DocumentCache<Output> implements Copy {
   readonly chain: Chain;
   readonly pollMs: number;
@@ -82,7 +89,10 @@ export class DocumentCache<Output> implements Copy {
   readonly #polls: SharedCalls<void>;
   #newest: { readonly view: View<Output>; readonly resets: number } | undefined;
   #views = 0;
-  /** False while the program has only published, or has stopped reading. Then it reports nothing. */
+  /**
+   * False while the program has only published, or has stopped reading. The cache then doesn't tell
+   * its listeners of new versions, so no report is written.
+   */
   #isRead = false;
   /** Number of background polls and watches that keep the cache up to date. */
   #users = 0;
@@ -138,7 +148,7 @@ export class DocumentCache<Output> implements Copy {
     return this.#failed?.resets === this.chain.runtime.resets() ? this.#failed.read : undefined;
   }
 
-  /** {@link failed}, while it still says something about the table. */
+  /** {@link failed}, if the failure is recent enough to say something about the table. */
   get justFailed(): FailedRead | undefined {
     return this.#ifRecent(this.failed);
   }
@@ -160,8 +170,9 @@ export class DocumentCache<Output> implements Copy {
   }
 
   /**
-   * Takes over the version that this process last ran, and the failure since, unless this copy has a
-   * version already. Programs may call `config()` for each request. Sends no requests, and never rejects.
+   * Takes over the version that this process last ran, and the failure since, unless this copy has
+   * a version already. Programs may call `config()` for each request. Sends no requests, and never
+   * rejects.
    */
   async inherit(): Promise<void> {
     const { runtime } = this.chain;
@@ -228,7 +239,8 @@ export class DocumentCache<Output> implements Copy {
   }
 
   applyOwnWrite(sender: Sender): Promise<void> {
-    // The write has succeeded even if this fails, and the next read tries again.
+    // Load the new version from the table only if this copy is being read or has a value. Ignore a
+    // failure: the write has succeeded, and the next read loads the version.
     const hasValueToReplace = this.#isRead || this.#view !== undefined;
     return this.#apply(hasValueToReplace ? sender : NO_REQUESTS).catch(() => undefined);
   }
@@ -241,7 +253,7 @@ export class DocumentCache<Output> implements Copy {
   async refresh({ maxAgeMs, retries, outage }: Refresh, options?: WaitOptions): Promise<void> {
     const { poller } = this.chain;
     this.#isRead = true;
-    // Most reads need no request, and so have nothing to wait for.
+    // If the cache is recent and up to date, as for most reads, return without opening a call.
     const isAtHand = poller.isRecent(maxAgeMs) && this.#isUpToDate;
     if (isAtHand && options?.signal?.aborted !== true) return this.#notify();
     const wasRecheck = outage !== undefined;
@@ -274,7 +286,7 @@ export class DocumentCache<Output> implements Copy {
       try {
         const sight = await readHead(this.chain, {
           maxAgeMs: this.#needsTime ? 0 : maxAgeMs,
-          // A process without a value has longer retries below.
+          // Brief retries are only for a process that has a value. Others retry for longer below.
           retriesBriefly: LastReads.of(this.chain).view !== undefined && !this.#isInOutage,
           kind: kindOfRead(this.chain, timeoutMs),
           signal,
@@ -289,7 +301,8 @@ export class DocumentCache<Output> implements Copy {
         return await this.#apply(call);
       } catch (error) {
         const failure = failureOf(error);
-        // Throttling is no outage. Many processes are starting, and each gets its turn.
+        // Keep retrying if throttled. That is no outage: many processes are starting at once, and
+        // each gets its turn.
         if (!retries || failure?.reason !== 'throttled') throw error;
         const usualMs = OUTAGE_MAX_MS.wait - 2 * OUTAGE_MAX_MS.try;
         const outageMaxMs = timeoutMs < Infinity ? Math.max(timeoutMs, usualMs) : usualMs;
@@ -366,7 +379,8 @@ export class DocumentCache<Output> implements Copy {
       throw chain.missing(view.missing.version);
     }
     if (view.number < (this.#view?.number ?? 0)) return;
-    // A head from the cache doesn't show that the table is back.
+    // Clear the failure only if the table has confirmed the head anew. A head from the cache
+    // doesn't show that the table is back.
     if (asOf !== this.#view?.asOf) this.#failed = undefined;
     this.#newest = { view, resets: chain.runtime.resets() };
     LastReads.of(chain).noteView(view);
@@ -382,7 +396,8 @@ export class DocumentCache<Output> implements Copy {
     const { own, all } = this.#dueVersions(head, percent);
     const sides = new Map<string, Choice<Output>>();
     for (const wanted of all) {
-      // Callers can compare values by identity: the object changes only with the version.
+      // Reuse the earlier choice for the same version. The value's object then changes only with
+      // the version, so callers can compare values by identity.
       const choice = this.#view?.sides.get(wanted.id) ?? (await this.#choose(wanted, head, sender));
       if (choice === undefined) return { missing: wanted };
       sides.set(wanted.id, choice);

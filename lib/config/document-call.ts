@@ -11,7 +11,9 @@ import { HoldfastError } from '../util/errors.ts';
 /** Backoff after losing a race to another publisher. */
 const BACKOFF = { firstMs: 40, longestMs: 1_000 };
 
-/** The requests and turns of one call of a document, which may have to wait for other publishers. */
+/**
+ * The requests and turns of one call of a document, which may have to wait for other publishers.
+ */
 export class DocumentCall {
   readonly #call: Call;
   readonly #title: string;
@@ -25,7 +27,8 @@ export class DocumentCall {
   ) {
     this.#call = call;
     this.#title = title;
-    // A reader decides by itself whether to sit out throttling, because it may have a value to use.
+    // Give a read only the short retry limit, even when throttled. The reader may have a value to
+    // use instead, so it decides by itself whether to wait longer.
     const policy = kind === 'read' ? { outageMaxMs: OUTAGE_MAX_MS.try } : {};
     this.#table = runtime.retrying(title, { ...policy, signal: call.signal });
     this.#races = this.#table.loop();
@@ -49,10 +52,13 @@ export class DocumentCall {
     return this.#call.untimed(step);
   }
 
-  /** Runs `work` after the earlier calls in a queue, or never if the caller has given up by then. */
+  /**
+   * Runs `work` after the earlier calls in a queue, or never if the caller has given up by then.
+   */
   inTurn<Result>(queue: SharedCalls, work: () => Promise<Result>): Promise<Result> {
     const call = this.#call;
-    // Work that has started reports its own outcome, so only the wait for the turn can end here.
+    // Let the timeout end only the wait for the turn. Once `work` has started, it reports its own
+    // outcome.
     const caller = { waitSignal: call.expired, outageMaxMs: OUTAGE_MAX_MS.try };
     let hasStarted = false;
     const start = () => {

@@ -88,7 +88,7 @@ export function differencesOf(
   return before === after ? [] : [{ kind: 'changed', path, before, after }];
 }
 
-/** Every object inherits a `constructor`, so a document without one seems to have it. */
+/** Reads an own property. Otherwise every document would seem to have a `constructor`. */
 function own(map: Record<string, unknown>, name: string): unknown {
   return Object.hasOwn(map, name) ? map[name] : undefined;
 }

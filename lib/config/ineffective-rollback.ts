@@ -69,7 +69,8 @@ async function findLastDifferent(
   { schema, signal, timeoutMs = SEARCH_MS }: SearchOptions,
 ): Promise<Version | undefined> {
   const { clock } = chain.runtime.client;
-  // Each response prolongs a call's `timeoutMs`, so only a signal bounds a series of queries.
+  // Limit the search with a signal. A `timeoutMs` would not end a series of queries, because each
+  // response extends it.
   const stop = deriveAbort(signal);
   let timer: Timer | undefined;
   try {

@@ -111,7 +111,8 @@ async function publishNow(chain: Chain, draft: Draft, call: DocumentCall): Promi
     }
     const next = successorOf(chain, draft, head);
     draft.onVersion?.(next.version);
-    // Both run beside the write of the version, so that publishing takes no longer for them.
+    // Read and store the `versions` setting in parallel with the write of the version, so that
+    // publishing takes no longer.
     const keep = chain.retention.dueAfter(next.version, draft.versions);
     await Promise.all([
       chain.write(next.version, call),
@@ -122,7 +123,8 @@ async function publishNow(chain: Chain, draft: Draft, call: DocumentCall): Promi
       await call.untimed(compactIfDue(chain, head, keep));
       return { version: next.version.version };
     }
-    // Compaction would remove the row too, but until then every query of the history reads it.
+    // Another write has won the race, so remove this version's row. Compaction would remove the row
+    // too, but until then every query of the history would read it.
     await chain.remove(next.version);
     if (draft.expectedVersion !== undefined) continue;
     await call.pauseAfterRace();
@@ -170,7 +172,7 @@ export function publicationOf(chain: Chain, draft: Draft, writer: Copy): Joining
 async function knownHead(chain: Chain, call: DocumentCall): Promise<Head> {
   const { poller, runtime } = chain;
   const { state } = await call.send(() => poller.recent(HEAD_AGE_MAX_MS));
-  // A rollout also needs the table's time. If that is unknown, another read tells it.
+  // A rollout also needs the table's time. If the time is unknown, read the head again to get it.
   return runtime.client.time.known() === undefined ? chain.freshHead(call) : state.head;
 }
 
@@ -206,7 +208,8 @@ function successorOf({ runtime }: Chain, draft: Draft, head: Head) {
   const ref = { version: head.version + 1, id: random.id() };
   const publishedAt = client.time.latest();
   const ending = { by, endedAt: publishedAt };
-  // By the upper bound: if any reader may have seen the last step end, no unit must go back.
+  // Judge the previous rollout by the upper bound of the table's time. If any reader may have seen
+  // its last step end, it counts as finished, so that no unit returns to the old version.
   const parentOutcome = finalOutcome(head, time.known()?.latest, ending);
   const isSuperseding = parentOutcome?.state === 'superseded';
   const from = (isSuperseding && head.rollout?.from) || standing(head);
@@ -256,6 +259,6 @@ async function compactIfDue(
   };
   const work = compact().catch(() => undefined);
   chain.runtime.track(work);
-  // AWS Lambda would freeze background work after the invocation.
+  // In Lambda mode, wait for the compaction, which would be frozen after the invocation.
   if (!chain.runtime.renews) await work;
 }

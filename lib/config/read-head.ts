@@ -16,7 +16,9 @@ interface ReadOptions {
   readonly signal: AbortSignal;
 }
 
-/** Lets a reader wait longer for a slow table only if `timeoutMs` allows for a head and a version. */
+/**
+ * Lets a reader wait longer for a slow table only if `timeoutMs` allows for a head and a version.
+ */
 export function kindOfRead({ runtime }: Chain, timeoutMs: number): ReadKind {
   return timeoutMs >= 2 * runtime.client.history.patienceMs('refresh') ? 'refresh' : 'poll';
 }

@@ -7,7 +7,7 @@ import { ageOf } from '../util/clock.ts';
 import type { DocumentCall } from './document-call.ts';
 import type { FailedRead } from './last-reads.ts';
 
-/** After this long, a failed read is no reason to take the next fault for the same outage. */
+/** If a read failed longer ago than this, the next fault counts as a new outage. */
 const SAME_OUTAGE_MS = 600_000;
 /** Length of a recheck in request timeouts: time for a lost request and its retry, and no third. */
 const RECHECK_TIMEOUTS = 1.9;
@@ -22,15 +22,15 @@ export function lastingOutage(
   failed: FailedRead | undefined,
 ): FailedRead | undefined {
   if (failed?.responses !== history.responses) return undefined;
-  // With a `timeoutMs`, a few lost requests are enough to fail a read.
+  // A read with a `timeoutMs` proves no outage, because a few lost requests are enough to fail it.
   if (failed.hadTimeout) return undefined;
   const wasSilent = failureOf(failed.error)?.reason === 'timeout';
   return wasSilent && ageOf(clock, failed.at) < SAME_OUTAGE_MS ? failed : undefined;
 }
 
 /**
- * Awaits `reading`, but ends its call with the error of `outage` if the table still doesn't respond.
- * After any response, even a late or a throttled one, the read takes as long as it needs.
+ * Awaits `reading`, but ends its call with the error of `outage` if the table still doesn't
+ * respond. After any response, even a late or a throttled one, the read takes as long as it needs.
  */
 export function recheck(
   { client, platform }: Runtime,
@@ -41,12 +41,13 @@ export function recheck(
   // A short call ends soon anyway, and needs all of its time to get past a few lost requests.
   if (call.timeoutMs < OUTAGE_MAX_MS.try) return reading;
   const { clock, history, timeout } = client;
-  // The recheck's first request must be able to stay open, or a slow table would pass for silent.
-  // Wait a moment first, because the response to the old probe may be unread in its socket.
+  // Drop any probe that a freeze has left behind. Only one request can stay open after its timeout,
+  // and the recheck's first request must be able to, or a slow table would pass for silent. Wait a
+  // moment first, because the old probe's response may be unread in its socket.
   const dropping = clock.startTimer(timeout.currentMs / 2, () => timeout.dropFrozenProbe());
   const { frozenMs } = platform.awakeClock;
   const timer = clock.startTimer(RECHECK_TIMEOUTS * timeout.currentMs, () => {
-    // A function that was frozen has not given the table its time.
+    // Don't give up after a freeze, because the table has not had the full time to respond.
     const wasFrozen = platform.awakeClock.frozenMs > frozenMs;
     if (!wasFrozen && history.responses === outage.responses) call.abort(outage.error);
   });

@@ -36,7 +36,10 @@ interface OwnRow {
 
 /** Beyond this many rows, those that no longer count as alive are left to their TTL. */
 const ROWS_KEPT = 1_000;
-/** A program that starts and stops a reader for each request must not write twice for each. */
+/**
+ * Time for which a row stays after its last reader has stopped. Otherwise a program that starts and
+ * stops a reader for each request would write and remove the row each time.
+ */
 const LINGER_MS = 5_000;
 
 /** Writes and removes the reports of one instance. */
@@ -46,7 +49,9 @@ export class Reporter {
   /** In the order of their last writes. */
   readonly #rows = new Map<string, OwnRow>();
   readonly #rowOfReader = new WeakMap<object, OwnRow>();
-  /** One function, so that the scope keeps it once. */
+  /**
+   * Always the same function, so that the scope keeps one exit handler however often it is added.
+   */
   readonly #removeAll = () => Promise.all([...this.#rows.values()].map((row) => this.#remove(row)));
 
   private constructor(runtime: Runtime) {
@@ -65,7 +70,8 @@ export class Reporter {
     const { version = 0 } = rejected ?? applied ?? {};
     const issues = summarizeIssues(rejected?.issues ?? []);
     const runningVersion = applied?.version === version ? undefined : applied?.version;
-    // A test that empties the table removes the report, too.
+    // Include the count of resets, so that the report is written again after a test has emptied the
+    // table.
     const content = JSON.stringify([version, issues, runningVersion, resets()]);
     const key = this.#keyOf(chain);
     const row = this.#rows.get(key) ?? this.#createRow(chain);
@@ -85,7 +91,7 @@ export class Reporter {
     row.writing = writing;
     const reply = await writing;
     if (row.writing === writing) row.writing = undefined;
-    // Report again after the next poll.
+    // If the write wasn't applied, forget its content, so that the next poll reports again.
     if (reply.kind !== 'applied') row.content = undefined;
     if (!('failure' in reply)) return this.#monitor.succeeded();
     const effect = 'readers() and converged() miss the `report` of this process';
@@ -93,8 +99,8 @@ export class Reporter {
   }
 
   /**
-   * Ends the report of a reader. The row goes soon after the last reader of the process. That of a
-   * function stays, because its next invocation will read again.
+   * Ends the report of a reader. The row is removed soon after the process's last reader has ended.
+   * In Lambda mode the row stays, because the next invocation will read again.
    */
   end(reader: object, chain: Chain): void {
     const row = this.#rowOfReader.get(reader);
@@ -111,10 +117,14 @@ export class Reporter {
     });
   }
 
-  /** Never rejects: a row that stays no longer counts after a while. */
+  /**
+   * Removes the row once any write under way has ended. Never rejects: a row that is left behind
+   * counts as dead after a while.
+   */
   async #removeAfterWrite(row: OwnRow, { table }: Chain): Promise<void> {
     await row.writing;
-    // The first attempt is made also if the instance has begun to close meanwhile.
+    // Make the first attempt outside `table.send`, which sends nothing once the instance is
+    // closing.
     if (!('failure' in (await this.#remove(row)))) return;
     await table.send(() => this.#remove(row)).catch(() => undefined);
   }
@@ -125,7 +135,10 @@ export class Reporter {
     return client.write(removeReport(head, id), reportOf);
   }
 
-  /** Copies of a snapshot share a row from before the first invocation, so each needs another. */
+  /**
+   * Returns the key of a document in `#rows`. With snapshots, the key changes at the first
+   * invocation, so that each restored process gets its own row instead of sharing the snapshot's.
+   */
   #keyOf({ name }: Chain): string {
     const { hasSnapshots, thaws } = this.#runtime.platform;
     return `${hasSnapshots && thaws > 0 ? 1 : 0}${name}`;
@@ -138,7 +151,7 @@ export class Reporter {
       this.#rows.delete(key);
     }
     this.#runtime.scope.onExit(this.#removeAll);
-    // A copy, because V8 keeps a string that was built by appending as 300 bytes of pieces.
+    // Copy the id to save memory: V8 keeps a string built by appending as 300 bytes of pieces.
     const id = Buffer.from(random.id()).toString();
     const unwritten = { content: undefined, sentAt: undefined, writing: undefined };
     return { name, id, readers: 0, removal: undefined, ...unwritten };

@@ -48,7 +48,9 @@ export class Retention {
     this.noteStored(version, versions);
   }
 
-  /** Returns the write of {@link store} for a transaction. Call {@link noteStored} after the commit. */
+  /**
+   * Returns the write of {@link store} for a transaction. Call {@link noteStored} after the commit.
+   */
   plan(version: Version, versions: number | undefined): ExtraWrite | undefined {
     if (!this.#needsWrite(version, versions)) return undefined;
     const statement = putRetention(this.#head, versions, version);
@@ -78,8 +80,9 @@ export class Retention {
 
   #needsWrite({ parent }: Version, versions: number | undefined): versions is number {
     if (versions === undefined) return false;
-    // Only publishers write the setting. If the new version follows this process's own last version,
-    // nobody else has published in between, so the stored setting is still the one in `#stored`.
+    // Only publishers write the setting. If the new version follows this process's own last
+    // version, nobody else has published in between, so the stored setting is still the one in
+    // `#stored`.
     return this.#stored?.versions !== versions || this.#stored.id !== parent;
   }
 

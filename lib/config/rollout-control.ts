@@ -108,7 +108,10 @@ const ALARM_TIME_ERROR_MS = 3_000;
 export class RolloutControl {
   readonly #chain: Chain;
   readonly #copy: Copy;
-  /** When the head had last been confirmed after the last attempt to abort for a rejection. */
+  /**
+   * The poller's `asOf` at the end of the last attempt to abort for a rejection. No further attempt
+   * is made until the table has confirmed the head again.
+   */
   #triedAsOf: Instant | 'trying' | undefined;
 
   /** @internal */
@@ -264,7 +267,8 @@ export class RolloutControl {
       head = await chain.moveHead(head, next, sender);
     }
     const from = await this.#oldVersion(to, first, sender);
-    // An earlier release that has published since has not recorded the outcome.
+    // No outcome is recorded if a process with an earlier release of Holdfast has published since.
+    // Count the rollout as finished then.
     const state = (await chain.rolloutOf(to, head, sender)) ?? { state: 'finished' };
     return this.#resultOf(command.order, { ...state, from, to });
   }
@@ -292,7 +296,9 @@ export class RolloutControl {
 /** True for an alarm that went off before a version was published, and arrives late or again. */
 function isOlderThan({ name, raisedAt }: Alarm, { publishedAt, parentOutcome }: Version): boolean {
   if (raisedAt === undefined) return false;
-  // A pipeline can publish within the error, but the same alarm can't go off twice in it.
+  // Allow for the error of the two times, unless this alarm has aborted the previous version. A
+  // pipeline can publish again within those seconds, but an alarm can't go off twice in them, so
+  // this must be a repeated delivery.
   const isHandled = parentOutcome?.cause === 'alarm' && parentOutcome.note === name;
   return raisedAt < publishedAt - (isHandled ? 0 : ALARM_TIME_ERROR_MS);
 }

@@ -52,7 +52,8 @@ export function transition(
   if (rollout === undefined || rollout.state === 'aborted') return undefined;
   const isOver = !isUnderWay(rollout, now.earliest);
   if (isOver && now.earliest - endOf(rollout) >= graceMs) return undefined;
-  // The upper bound, because a reader whose estimate is better may have come that far.
+  // Use the upper bound of the table's time. A reader with a better estimate of the time may have
+  // come that far in the rollout, and a pause must not send it back.
   const nowMs = Math.ceil(now.latest);
   const ending = { cause, by, note, issues, endedAt: nowMs };
   const changed = { by, revision: revision + 1 };
@@ -98,7 +99,8 @@ export function finalOutcome(
 
 /** How the rollout of the version before this one ended. `undefined` if it had none. */
 export function outcomeBefore(next: Version | undefined): RolloutOutcome | undefined {
-  // 1.0.0-rc.2 records only that the fleet did not get that version.
+  // A row from 1.0.0-rc.2 has no `parentOutcome`. Its `replaces` says only that the fleet did not
+  // get the previous version, which is reported as an abort.
   return next?.parentOutcome ?? (next?.replaces && { state: 'aborted' });
 }
 
@@ -118,7 +120,8 @@ function endOf({ startedAt, steps }: Rollout): number {
 
 /** Label of the process that last paused, resumed, aborted or finished the rollout, if known. */
 export function rolloutChangedBy({ rollout, revision, finishedBy }: Head): string | undefined {
-  // 1.0.0-rc.1 copies the previous author along with its own change.
+  // Trust `changed` only if it names the head's revision. A process with 1.0.0-rc.1 copies the
+  // previous author along with its own change.
   return rollout?.changed?.revision === revision ? rollout.changed.by : finishedBy;
 }
 

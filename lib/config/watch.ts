@@ -165,13 +165,14 @@ async function* polls(
         continue;
       }
       monitor.succeeded();
-      // A watch must not start with a head that was read before it.
+      // Skip a head from before the watch began, or the watch could start with an outdated version.
       if (sight.state.consistentAsOfMs >= startMs) yield end.signal;
     }
   } finally {
     end.dispose();
     release();
-    // A function would pay for a removal and a new report in each invocation.
+    // End the reader's report only in a service. A Lambda function would pay for a removal and a
+    // new report in each invocation.
     if (runtime.renews) cache.rest();
   }
 }
@@ -193,7 +194,8 @@ async function* eventsSince<Output>(cache: DocumentCache<Output>, from: VersionR
       yield { place, event };
     }
     if (place.id === head.id) return;
-    // The known head may be older than `place`, or than the last compaction.
+    // The versions don't lead from `place` to the head. Read the head again before reporting a gap,
+    // because the known head may be older than `place`, or than the last compaction.
     head = await chain.freshHead();
     const next = await chain.find(place.version + 1, head);
     if (place.id === head.id || next?.parent === place.id) continue;

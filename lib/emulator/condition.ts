@@ -121,7 +121,8 @@ export function operandIn(operand: Operand, scope: Scope): Attribute | undefined
       const [first, second] = [operandIn(operand.first, scope), operandIn(operand.second, scope)];
       if (first === undefined || second === undefined) return undefined;
       if (!('L' in first) || !('L' in second)) throw wrongType();
-      // Each member takes a byte or more. Nested calls could otherwise build a huge list.
+      // Refuse a list that can't fit into an item, where each member takes at least a byte. Nested
+      // calls of `list_append` could otherwise build a huge list before the item's size is checked.
       if (first.L.length + second.L.length > ITEM_BYTES_MAX) throw itemTooLarge('update');
       return { L: [...first.L, ...second.L] };
     }

@@ -12,7 +12,7 @@ const KEY_BYTES_MAX = { partition: 2_048, sort: 1_024 };
 export type KeyRole = keyof typeof KEY_BYTES_MAX;
 
 export function isLonger(text: string, bytesMax: number): boolean {
-  // A character has at most three bytes, so short texts need no counting.
+  // A UTF-16 code unit takes at most three bytes in UTF-8, so short texts need no counting.
   return text.length * 3 > bytesMax && Buffer.byteLength(text) > bytesMax;
 }
 

@@ -106,7 +106,7 @@ function changed(item: Attributes, changes: readonly Change[]): Attributes {
   const after = copyWithout(item, changes);
   const copies = new Map<Attribute, MutableList | MutableMap>();
   for (const { steps, value } of changes) {
-    // Within another value, a value can be nested too deeply.
+    // Check the depth of the value at its new place, where it may be nested too deeply.
     if (value !== undefined && steps.length > 1) storedAttribute(value, steps.length - 1);
     const holder = steps.length === 1 ? after : holderOf(after, steps, copies);
     const last = steps[steps.length - 1] as string | number;

@@ -18,7 +18,7 @@ export function attributeNamed(attributes: Attributes, name: string): Attribute 
   return Object.hasOwn(attributes, name) ? attributes[name] : undefined;
 }
 
-/** A plain assignment to `__proto__` would not add an attribute. */
+/** Sets an attribute, even one named `__proto__`, which a plain assignment would not add. */
 export function setAttribute(
   attributes: Record<string, Attribute>,
   name: string,

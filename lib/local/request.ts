@@ -55,7 +55,7 @@ export function parseRequest(
   ) {
     throw invalidValue('A tag must have a key and a value');
   }
-  // dynalite overlooks segment 0.
+  // Check segment 0 here, because dynalite overlooks a missing `TotalSegments` in that case.
   if (input.Segment === 0 && input.TotalSegments === undefined) {
     throw new InvalidRequest(
       'The TotalSegments parameter is required but was not present in the request when Segment ' +

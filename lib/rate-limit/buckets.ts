@@ -4,7 +4,10 @@ import { Bucket, FullnessPredictor, type LimitMemory } from './bucket.ts';
 import { bucketResource } from './rows.ts';
 import { TimeEstimator } from './time-estimate.ts';
 
-/** Keys often come from requests, so their number has no limit. Forgetting one costs a request. */
+/**
+ * Most buckets to remember. Keys often come from requests, so their number has no limit. Forgetting
+ * a bucket only costs an extra request at its next use.
+ */
 const REMEMBERED_MAX = 5_000;
 
 /** The buckets that an instance has used recently, shared by all of its `RateLimit` objects. */

@@ -4,16 +4,22 @@ import { ageOf, type Clock, type Instant, instantOf } from '../util/clock.ts';
 import type { Random } from '../util/random.ts';
 import { microseconds } from './rows.ts';
 
-/** A long round trip. Units that come faster than that need several waiters asking at once. */
+/**
+ * Duration of a slow round trip to the table. If units become available faster than this, several
+ * waiters must ask at once, or units would go unused.
+ */
 export const ROUND_TRIP_US = 20_000;
-/** Keeps 1,000 processes on one key below DynamoDB's 1,000 writes a second. */
+/**
+ * Bounds of the cooldown after repeated losses. They keep 1,000 processes on one key below
+ * DynamoDB's limit of 1,000 writes a second.
+ */
 const COOLDOWN = { firstMs: 250, longestMs: 4_000 };
 /**
  * On a fast key, a cooldown ends after this many calls. Lambda sends most traffic to a few
  * environments, and units would go unused while those cool down.
  */
 const CALLS_PER_COOLDOWN = 16;
-/** After this time without a loss, the crowd has gone. */
+/** Losses are forgotten after this time without a new loss, because the crowd has gone. */
 const REMEMBERED_MS = 300_000;
 
 /** How this process has fared against others for the units of one key. */

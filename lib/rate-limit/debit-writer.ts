@@ -51,7 +51,8 @@ export class DebitWriter {
     const first = await (this.#lateSuccess ? Promise.race([own, this.#lateSuccess]) : own);
     const { reply } = first;
     if ('failure' in reply) {
-      // Of several writes that time out in a row, only the first stays open.
+      // Let the retry wait for a late success of this write, too. If several writes in a row have
+      // an unknown outcome, only the first is awaited.
       if (reply.kind === 'unknown')
         this.#lateSuccess ??= new Promise((resolve) => (succeedLate = resolve));
       return reply;

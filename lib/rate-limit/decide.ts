@@ -15,7 +15,9 @@ export interface Demand {
   readonly reserveUntilMs: number;
   /** From this time on, a denial ends the call. Until then, the caller would only ask again. */
   readonly waitUntilMs: number;
-  /** False if the caller paces itself. */
+  /**
+   * True if the cooldown after lost races applies. False for a waiter, which has its own pauses.
+   */
   readonly coolsDown: boolean;
 }
 

@@ -1,7 +1,10 @@
 import { ageOf, type Clock, type Instant, instantOf } from '../util/clock.ts';
 import type { BucketRow } from './rows.ts';
 
-/** Leaves a second for a replica to catch up, so that a reset shows within five. */
+/**
+ * Time for which a row may deny calls without a request. A reset must show within five seconds, and
+ * one of those is left for a replica to catch up.
+ */
 const TRUSTED_MS = 4_000;
 
 /** A bucket's row as this process last saw it. Only a reset or a refund can have added units. */
@@ -29,7 +32,7 @@ export class KnownRow {
     return this.#row?.pausedUntil ?? 0;
   }
 
-  /** Time for which it still answers calls without a request. */
+  /** Time for which the known row may still deny calls without a request. */
   get trustedForMs(): number {
     if (this.#asked === undefined) return 0;
     return Math.max(0, Math.floor(TRUSTED_MS - ageOf(this.#clock, this.#asked)));
@@ -57,7 +60,9 @@ export class KnownRow {
     return drained !== undefined && drained.resets === this.resets && now < drained.fullAt;
   }
 
-  /** Goes on trusting it, so that an outage doesn't turn denials into errors. */
+  /**
+   * Trusts the known row for another period, so that an outage doesn't turn denials into errors.
+   */
   extend(): void {
     this.#asked = instantOf(this.#clock);
   }

@@ -100,7 +100,7 @@ export function rateLimit(
   const { limit, perMs, burst = limit } = options;
   checkWhole('limit', limit, 1, 1e9);
   checkWhole('perMs', perMs, 1_000, YEAR_MS);
-  // A year's worth keeps all times exact.
+  // Limit the burst to a year's worth of units, so that all times in microseconds stay exact.
   checkWhole('burst', burst, 1, Math.max(limit, Math.floor((YEAR_MS * limit) / perMs)));
   return new RateLimit(runtimeOf(holdfast), name, { limit, perMs, burst });
 }
@@ -178,7 +178,8 @@ export class RateLimit {
 
   /**
    * Gives back units that were taken and not used. They count at most once, and only as far as the
-   * bucket has room. During a pause, they are dropped. Other processes see them within five seconds.
+   * bucket has room. During a pause, they are dropped. Other processes see them within five
+   * seconds.
    *
    * Costs one read and usually one write. If it throws, it may still take effect, so don't repeat
    * it: a lost refund only costs allowance. Refunds that one process makes together share their
@@ -260,12 +261,14 @@ export class RateLimit {
     let retry: RetryLoop | undefined;
     const timedOut = () =>
       retry?.outage ?? new HoldfastError('store-unavailable', `${name}: timed out`);
-    // Also bounds the time behind other calls of this process, each of which may retry.
+    // Set a timeout even if the caller has none. The call may queue behind other calls of this
+    // process, each of which may retry, and its own retry loop doesn't limit that wait.
     const options = {
       timeoutMs: timeoutMs ?? longestTryMs(client),
       signal,
     };
-    // A call may need a read and three writes.
+    // On a slow table, extend the default timeout by the extra time of four requests, because a
+    // call may need a read and three writes.
     const graceMs = timeoutMs === undefined ? () => 4 * client.timeout.addedMs : undefined;
     return this.#runtime.call({ kind, name, timedOut, graceMs }, options, (call) => {
       retry = new RetryLoop(client, name, OUTAGE_MAX_MS.try, call.signal);
@@ -284,7 +287,8 @@ export class RateLimit {
   #demandOf({ units = 1 }: TryTakeOptions): Pick<BucketRequest, 'costUs' | 'size'> {
     checkWhole('units', units, 1, this.#size.burst);
     const costUs = this.#size.costUs(units);
-    // Only a call shows this: a high limit is fine if each call takes many units.
+    // Warn here and not when the limit is created, because only a call shows how many units it
+    // takes. A high limit is fine if each call takes many units.
     if (costUs < Math.floor(1e6 / CALLS_PER_SECOND_MAX)) {
       warn(
         'HOLDFAST_RATE_LIMIT_TOO_HIGH',

@@ -12,7 +12,10 @@ import { type BucketRow, type Credit, mayHaveCounted, microseconds, refundUnits 
 import type { BucketSize } from './size.ts';
 import { RESERVATION_MS_MAX } from './waiting.ts';
 
-/** Short, so that the row stays within one write unit. A collision only loses a refund. */
+/**
+ * Length of a refund's id. Short, so that the row stays within one write unit. If two ids collide,
+ * only a refund is lost.
+ */
 const ID_LENGTH = 4;
 const AFTER_LOST_RACE = { firstMs: 50, longestMs: 1_000 };
 

@@ -6,7 +6,7 @@ import { sleep } from '../util/clock.ts';
 import { AcquireTimeoutError } from '../util/errors.ts';
 import type { Bucket, BucketOutcome, BucketRequest } from './bucket.ts';
 
-/** Bounds the time for which the reservations of callers that have died can block a key. */
+/** How far ahead a call may reserve units. Limits how long dead callers can block a key. */
 export const RESERVATION_MS_MAX = 60_000;
 /** Waiters without a reservation all learn the same due time. Random pauses spread their polls. */
 const POLLING = { firstMs: 250, longestMs: 10_000 };
@@ -40,8 +40,8 @@ export async function waitForUnits(
     const outcome = await take(clock.monotonicMs() + Math.min(call.leftMs, aheadMs));
     retry.progressed();
     if (outcome.isTaken || dueInMs(outcome) <= call.leftMs) return outcome;
-    // A call that is denied at once has not waited for the table. If another call's single failed or
-    // late request became its `cause`, a limiter that fails open would let the caller through.
+    // A call that is denied at once has not waited for the table. If another call's single failed
+    // or late request became its `cause`, a limiter that fails open would let the caller through.
     const isAtOnce = !hasQueued && outcome.isFromCache;
     if (!isAtOnce || client.health.isFailingRepeatedly) throw call.timedOut();
     throw new AcquireTimeoutError(name, call.timeoutMs, undefined);

@@ -67,7 +67,9 @@ export interface Runtime extends RuntimeParts {
   mayFreeze(): boolean;
   /** Starts work that several callers share, outside the scope of the caller's invocation. */
   detached<Result>(work: () => Result): Result;
-  /** Returns the result of a cleanup, or `undefined` if that takes too long. The cleanup goes on. */
+  /**
+   * Returns the result of a cleanup, or `undefined` if that takes too long. The cleanup goes on.
+   */
   awaitCleanup<Result>(
     cleanup: Promise<Result>,
     options?: CleanupOptions,
@@ -84,7 +86,10 @@ export interface Runtime extends RuntimeParts {
   resets(): number;
 }
 
-/** Counts by the name of the table, because a local stack can't reach the instances of handlers. */
+/**
+ * Number of resets of each table. Kept by the table's name, because a local stack can't reach the
+ * `Holdfast` instances that handlers have created.
+ */
 const RESETS = sharedByCopies('table resets', () => new Map<string, number>());
 
 /** Makes all instances of this process forget what they have cached of tables with this name. */

@@ -15,11 +15,12 @@ interface NestOptions<Held> {
 }
 
 /**
- * A function that runs under holds, such as that of `using`, or a whole call that has such a function.
+ * A function that runs under holds, such as that of `using`, or a whole call that has such a
+ * function.
  *
  * A function that returns is done: the asynchronous context can't tell a forgotten `await` from a
- * background job. A function that throws stays under way until the calls that it has made have ended,
- * because it had no chance to await them, as when one branch of a `Promise.all` fails.
+ * background job. A function that throws stays under way until the calls that it has made have
+ * ended, because it had no chance to await them, as when one branch of a `Promise.all` fails.
  *
  * Members that other callbacks use aren't private. Those callbacks may come from another copy of
  * the package, whose class can't reach this class's private members.
@@ -49,8 +50,8 @@ export class Callback<Held> {
   static around<Held>(): readonly Callback<Held>[] {
     const around: Callback<Held>[] = [];
     for (let each = CURRENT.getStore() as Callback<Held> | undefined; each; each = each.outer) {
-      // Unlink outer callbacks that have ended. Otherwise a loop in which each round starts the next
-      // would keep the callbacks of all rounds in memory.
+      // Unlink outer callbacks that have ended. Otherwise a loop in which each round starts the
+      // next would keep the callbacks of all rounds in memory.
       while (each.outer?.isUnderWay === false) each.outer = each.outer.outer;
       if (each.isUnderWay) around.push(each);
     }
@@ -154,7 +155,7 @@ export class Callback<Held> {
     call.onEnd(() => this.letGo(call));
   }
 
-  /** Stops waiting for a call. */
+  /** Stops keeping this callback under way for a nested call. */
   letGo(call: Callback<Held>): void {
     if (this.#calls.delete(call)) this.finishOne();
   }

@@ -41,11 +41,14 @@ export interface PlatformState {
   readonly isAwake: boolean;
   /** True if the running code belongs to a wrapped handler. */
   readonly isInHandler: boolean;
-  /** Leaves out the freezes that a read has sat through. */
+  /** A clock that doesn't count the freezes that happen while a read is under way. */
   readonly awakeClock: AwakeClock;
   /** Called after {@link thaws} and {@link restores} have changed, before the handler runs. */
   readonly thawListeners: Set<() => void>;
-  /** Called when the last handler has ended. Without the wrapper, only the next handler shows the end. */
+  /**
+   * Called when the last handler has ended. Without the wrapper, only the next handler shows the
+   * end.
+   */
   readonly handlerEndListeners: Set<() => void>;
 }
 
@@ -110,13 +113,17 @@ export class Scopes implements PlatformState {
     return Math.min(wantedMs, mostMs);
   }
 
-  /** Starts work that several callers share. It has no deadline: each caller limits its own wait. */
+  /**
+   * Starts work that several callers share. It has no deadline: each caller limits its own wait.
+   */
   detached<Result>(work: () => Result): Result {
     if (this.invocation === undefined) return work();
     return CONTEXT.run({ invocations: CONTEXT.getStore()?.invocations, isDetached: true }, work);
   }
 
-  /** Returns the result of a cleanup, or `undefined` if that takes too long. The cleanup goes on. */
+  /**
+   * Returns the result of a cleanup, or `undefined` if that takes too long. The cleanup goes on.
+   */
   awaitCleanup<Result>(
     cleanup: Promise<Result>,
     { atMostMs = CLEANUP_MS, keepsAlive = false, scope }: CleanupOptions = {},

@@ -9,10 +9,13 @@ const CODES: Partial<Record<FailureReason, HoldfastErrorCode>> = {
   unsupported: 'native-unsupported',
 };
 
-/** Registered, so that another bundle of the package finds the failure, too. */
+/**
+ * Key under which an error keeps its failure. A registered symbol, so that another bundle of the
+ * package finds the failure, too.
+ */
 const FAILURE = Symbol.for('holdfast.failure');
 
-/** A mock of the SDK's client can't play the table, however often it is asked. */
+/** Failure for a mocked SDK client. Not retryable, because a mock never acts like the table. */
 export const MOCKED: Failure = {
   reason: 'unavailable',
   retryable: false,
@@ -48,7 +51,7 @@ export function isContention({ reason }: Failure): boolean {
 /** True if an error means that the table is down or overloaded, so that waiting can help. */
 export function isOutage(error: unknown): boolean {
   const failure = failureOf(error);
-  // So that a test with a mocked client gets a document's fallback.
+  // Count a mocked client as an outage, so that a test gets a document's fallback, not an error.
   if (failure === MOCKED) return true;
   return failure !== undefined && !(failure.reason in CODES) && !isSetupMistake(failure);
 }

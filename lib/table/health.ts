@@ -8,8 +8,8 @@ const RETRY_PAUSE_MS = 1_000;
 const TAIL_MS = 300_000;
 
 /**
- * What the latest requests of an instance say about the table. A wait often sends no requests of its
- * own, because a poller, an earlier caller or a holder in this process does.
+ * What the latest requests of an instance say about the table. A wait often sends no requests of
+ * its own, because a poller, an earlier caller or a holder in this process does.
  */
 export class TableHealth {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -73,10 +73,12 @@ export class TableHealth {
     if (fault !== undefined && nowMs - fault.atMs <= waitedMs + RETRY_PAUSE_MS) {
       const { reason } = fault.failure;
       if (reason === 'timeout' || reason === 'unavailable') return fault.failure;
-      // Throttling or a denial may concern only another key, while the wait's own polls succeed.
+      // Throttling or a denial may concern only another key, while the wait's own polls succeed. So
+      // blame such a failure only if the table has served no request for a while.
       if (nowMs - this.#servedAtMs >= Math.min(waitedMs, OUTAGE_MAX_MS.try)) return fault.failure;
     }
-    // Even a healthy table often has a poll under way when a wait ends, so the poll must be late.
+    // Blame a silent table only if a response is late. Even a healthy table often has a poll under
+    // way when a wait ends.
     const silentMs = this.#pending > 0 ? nowMs - this.#silentSinceMs : 0;
     if (silentMs < this.#lateMs()) return undefined;
     // A table with a slow tail is often late. Don't blame it if it has served most of the wait, and

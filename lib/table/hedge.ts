@@ -67,7 +67,8 @@ export class Hedge {
     const limitMs = Math.min(allowedMs, kind === 'refresh' ? patienceMs : Infinity);
     if (limitMs < Infinity)
       this.#timers.push(clock.startTimer(limitMs - afterMs, () => this.end()));
-    // A table that is slower than the longest timeout would fail the call's next request anyway.
+    // Let the original request be closed at the longest timeout. A table that is slower than that
+    // would fail the call's next request anyway.
     this.#timers.push(
       clock.startTimer(SLOWEST_RESPONSE_MS - afterMs, () => this.#released.abort()),
     );

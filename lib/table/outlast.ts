@@ -38,7 +38,8 @@ export async function outlast<Result>(
       monitor.succeeded();
       return result;
     } catch (error) {
-      // Somebody awaits this call, and a test would time out before it saw the remedy.
+      // Throw at once for a mocked client. If the call kept retrying, the test that awaits the call
+      // would time out, and never show the error that explains how to fix the test.
       if (failureOf(error) === MOCKED) throw error;
       if (isPassingFault(client, error)) {
         // If the table has responded during the step, count this failure as a new outage. A

@@ -2,7 +2,9 @@ import type { Clock, Timer } from '../util/clock.ts';
 import type { Failed } from './engine.ts';
 import { SLOWEST_RESPONSE_MS } from './request-timeout.ts';
 
-/** Parallel requests share a slow line, so a response can take several times as long as the last. */
+/**
+ * Parallel requests share a slow line, so a response can take several times as long as the last.
+ */
 const SLOWDOWN_MAX = 5;
 /** The pauses after the first, second, and third copy of a request, counted in timeouts. */
 const PAUSES = [1, 3, 8];
@@ -10,16 +12,18 @@ const PAUSES = [1, 3, 8];
 type Request<Reply> = (signal: AbortSignal) => Promise<Reply>;
 
 /**
- * Repeats the lost requests of a scan or a garbage sweep without failing the slow ones. A page has up
- * to a megabyte, and on a slow line no page would ever arrive if a timeout ended its request. A late
- * request therefore stays open beside its copies, and the first response counts.
+ * Repeats the lost requests of a scan or a garbage sweep without failing the slow ones. A page has
+ * up to a megabyte, and on a slow line no page would ever arrive if a timeout ended its request. A
+ * late request therefore stays open beside its copies, and the first response counts.
  */
 export class PatientSender {
   readonly #clock: Clock;
   readonly #probe: Request<unknown> | undefined;
   #lastResponseMs = 0;
 
-  /** @param probe a small request that tells a slow line from a dead line. Without it, no wait ends. */
+  /**
+   * @param probe a small request that tells a slow line from a dead line. Without it, no wait ends.
+   */
   constructor(clock: Clock, probe?: Request<unknown>) {
     this.#clock = clock;
     this.#probe = probe;

@@ -31,7 +31,7 @@ const CONTENTION: Failure = {
   message: 'other writes kept coming first',
 };
 
-/** A response whose age is unknown. */
+/** Failure for a response that has not shown the table's time. */
 export const NO_TIME: Failure = {
   reason: 'unavailable',
   retryable: true,
@@ -80,7 +80,9 @@ export interface RetryPolicy {
    * @default 5000, or 30000 if throttled; no limit in the background
    */
   readonly outageMaxMs?: number;
-  /** The same for the reads between the writes of {@link RetryLoop.repeat}. @default `outageMaxMs` */
+  /**
+   * The same for the reads between the writes of {@link RetryLoop.repeat}. @default `outageMaxMs`
+   */
   readonly readBackOutageMaxMs?: number;
   /** @default from 50 ms to 1 s */
   readonly backoff?: Backoff;
@@ -166,7 +168,8 @@ export class RetryLoop {
 
   /**
    * Calls `round` until it is done. Each round makes one request and says how that went, and the
-   * loop pauses as that requires. `round` is told if the row that it last saw is from before a pause.
+   * loop pauses as that requires. `round` is told if the row that it last saw is from before a
+   * pause.
    *
    * @param signal only ends pauses: `round` must check it
    * @throws `store-unavailable`, or the error of a failure that retries can't mend
@@ -176,7 +179,8 @@ export class RetryLoop {
     signal = this.#signal,
   ): Promise<Value> {
     const { readBackOutageMaxMs, outageMaxMs } = this.#policy;
-    // Reads have their own capacity, so their success must not prolong the retries of a write.
+    // Give read-backs their own retry loop. Reads have their own capacity, and can succeed while
+    // writes keep failing. In a shared loop, each success would restart the write's time limit.
     const readBacks = new RetryLoop(this.#parts, this.#name, readBackOutageMaxMs ?? outageMaxMs);
     let isOutdated = false;
     while (true) {
@@ -228,7 +232,8 @@ export class RetryLoop {
     this.#failingSinceMs ??= nowMs - (failure.repeated?.forMs ?? 0);
     this.#pauses += failure.repeated?.retries ?? 0;
     this.#lastFailure = failure;
-    // Throttling is no outage: a crowd that starts together is served one after the other.
+    // Retry for longer if throttled. Throttling is no outage: when a crowd starts together, the
+    // table serves one process after the other.
     const isThrottled = failure.reason === 'throttled';
     const usualMs = OUTAGE_MAX_MS[isThrottled ? 'wait' : 'try'];
     const { isBackground, outageMaxMs = isBackground ? Infinity : usualMs } = this.#policy;

@@ -9,7 +9,10 @@ export class RoundTrip {
   #quickestMs: number;
   #measuredAt: Instant | undefined;
 
-  /** @param longestMs anything longer was a pause of this process, which must not raise its leases */
+  /**
+   * @param longestMs upper limit of the estimate. A longer round trip includes a pause of this
+   * process, which must not make the process's leases longer
+   */
   constructor(clock: Clock, longestMs: number) {
     this.#clock = clock;
     this.#longestMs = longestMs;
@@ -21,7 +24,10 @@ export class RoundTrip {
     return this.#measuredAt !== undefined;
   }
 
-  /** Without recent requests, a slow period counts as over. */
+  /**
+   * The estimate. Without recent requests, a slow period counts as over, and the quickest round
+   * trip so far applies.
+   */
   get ms(): number {
     const isRecent = ageOf(this.#clock, this.#measuredAt) < EVIDENCE_MS;
     return isRecent ? this.#recentMs : Math.min(this.#recentMs, this.#quickestMs);
@@ -29,9 +35,10 @@ export class RoundTrip {
 
   observe(sent: Instant, received: Instant, { hasFailed }: { readonly hasFailed: boolean }): void {
     const tookMs = received.monotonicMs - sent.monotonicMs;
-    // Ignores single slow responses, and adapts to a way that has become longer.
+    // Follow a quicker response at once, but rise by only about a quarter with each response. A
+    // single slow response then changes little, while a lasting slowdown still shows.
     this.#recentMs = Math.min(tookMs, 1 + 1.25 * this.#recentMs, this.#longestMs);
-    // A request can fail without having left the machine.
+    // A failed request may never have left the machine, so don't take it for the quickest.
     if (!hasFailed) this.#quickestMs = Math.min(this.#quickestMs, tookMs);
     this.#measuredAt = sent;
   }

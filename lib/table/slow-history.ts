@@ -5,7 +5,8 @@ import { type Bounds, EVIDENCE_MS } from './request-timeout.ts';
  * What the caller of a read does after a timeout:
  *
  * - After a `read`, it retries. So a hedge costs no time, even if the table is silent.
- * - After a `refresh`, it goes on with a cached value, but it has the time to wait for a slow table.
+ * - After a `refresh`, it goes on with a cached value, but it has the time to wait for a slow
+ *   table.
  * - A `poll` gets no hedge: its caller must not be delayed, or shares the request with others.
  */
 export type ReadKind = 'read' | 'refresh' | 'poll';
@@ -22,7 +23,9 @@ export class SlowHistory {
   #latestMs = 0;
   /** The last request that was answered after the shortest timeout. A quick response clears it. */
   #late: { readonly sent: Instant; readonly hasOutlastedPause: boolean } | undefined;
-  /** True if a refresh has waited in vain, or would have, and no response has been quicker since. */
+  /**
+   * True if a refresh has waited in vain, or would have, and no response has been quicker since.
+   */
   #isTooSlowToRefresh = false;
 
   constructor(clock: Clock, bounds: Bounds) {
@@ -38,7 +41,8 @@ export class SlowHistory {
   /** Time from the start of a request for which its response is worth waiting for. */
   patienceMs(kind: ReadKind): number {
     if (kind === 'read') return Math.min(this.#bounds.mostMs, 2 * this.#latestMs);
-    // A refresh waits longer only if the table was late both before and after a pause of the program.
+    // A refresh waits longer only if the table was late both before and after a pause of the
+    // program.
     const isLasting = this.#late?.hasOutlastedPause === true;
     return kind === 'refresh' && isLasting && !this.#isTooSlowToRefresh ? this.#refreshMaxMs : 0;
   }
@@ -56,10 +60,12 @@ export class SlowHistory {
     const { leastMs, mostMs } = this.#bounds;
     const tookMs = ageOf(this.#clock, sent);
     this.#responses += 1;
-    // A request outlasts its timeout unnoticed only in a freeze, so its duration says nothing.
+    // Ignore a request that took longer than its timeout without timing out. That happens only in a
+    // freeze, so the duration says nothing about the table.
     if (tookMs > timeoutMs) return;
     this.#latestMs = tookMs;
-    // No request stays open longer than `mostMs`, so a longer duration includes a freeze.
+    // Judge only by durations up to `mostMs`. No request stays open for longer, so a longer
+    // duration includes a freeze.
     if (tookMs <= mostMs) this.#isTooSlowToRefresh = tookMs > this.#refreshMaxMs;
     if (2 * tookMs <= leastMs) this.#late = undefined;
     if (tookMs <= leastMs) return;
@@ -71,8 +77,8 @@ export class SlowHistory {
   }
 
   /**
-   * A request without a hedge has failed. Its retries must get no hedge either, because a hedge that
-   * begins late would outlast their time limit.
+   * A request without a hedge has failed. Its retries must get no hedge either, because a hedge
+   * that begins late would outlast their time limit.
    */
   failed(): void {
     this.#latestMs = 0;

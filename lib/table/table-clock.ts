@@ -38,7 +38,7 @@ export class TableClock {
   readonly #clock: Clock;
   /** Lower bounds of (table time - monotonic time), made comparable across ages. */
   readonly #lower = new SlidingMaximum(SAMPLE_TTL_MS, SAMPLES_MAX);
-  /** Upper bounds, negated: the smallest one is their maximum. */
+  /** Upper bounds, negated, so that the sliding maximum finds the smallest bound. */
   readonly #upper = new SlidingMaximum(SAMPLE_TTL_MS, SAMPLES_MAX);
   /** False after two responses contradicted each other, until a third confirms the newer one. */
   #trusted = true;
@@ -142,7 +142,7 @@ export class TableClock {
 }
 
 function clocksPartedMs(from: Instant, to: Instant): number {
-  // A date that stands still, as in a test with fake timers, shows no suspension.
+  // A wall clock that stands still, as in a test with fake timers, is no sign of a suspension.
   if (to.wallMs === from.wallMs) return 0;
   const monotonicMs = to.monotonicMs - from.monotonicMs;
   return Math.abs(monotonicMs - (to.wallMs - from.wallMs));

@@ -5,7 +5,7 @@ import { DRIFT_RATE, FRONT_END_SKEW_MS, type TableClock, type TableTime } from '
 
 /** Assumed error of the wall clock until the first response from the table. */
 const INITIAL_CLOCK_ERROR_MS = 2_000;
-/** A right wall clock is at most this far behind a guess of the latest time. */
+/** A correct wall clock is at most this far behind the estimate of the table's latest time. */
 const GUESS_AHEAD_MAX_MS = 3_000;
 
 /**
@@ -73,9 +73,9 @@ export class TimeKeeper {
 
   /**
    * Returns the time for a fencing token, on which processes agree as well as they can. After a few
-   * responses, {@link latest} differs between them by up to a second, and a token behind that of the
-   * last holder is refused. So this is the value that `latest` approaches with many responses, by
-   * the wall clock as far as the bounds allow. It must not decide that anything has expired.
+   * responses, {@link latest} differs between them by up to a second, and a token behind that of
+   * the last holder is refused. So this is the value that `latest` approaches with many responses,
+   * by the wall clock as far as the bounds allow. It must not decide that anything has expired.
    */
   forToken(): number {
     const { earliest, latest } = this.now();

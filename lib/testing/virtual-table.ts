@@ -22,7 +22,10 @@ import {
   type VirtualInit,
 } from './virtual-function.ts';
 
-/** Enough for a stale read of a row that a crowd has been changing for seconds. */
+/**
+ * Most old versions of an item to keep. Enough for a stale read of a row that a crowd has been
+ * changing for seconds.
+ */
 const VERSIONS_MAX = 1_000;
 const DEFAULT_TTL_DELAY_MS = 2 * 86_400_000;
 
@@ -136,7 +139,8 @@ export class VirtualTable {
       onRequest: options.onRequest,
       onChange: (change: ItemChange) => {
         this.#history.record(change);
-        // Nothing says which attribute is the TTL of a user's table, or that it has one.
+        // Expire only rows of Holdfast's table. Nothing says whether a user's table has a TTL, or
+        // in which attribute.
         if (Object.hasOwn(MEMORY_TABLES, change.table)) timeToLive.record(change);
       },
     };
@@ -174,7 +178,8 @@ export class VirtualTable {
     options: Pick<HoldfastOptions, 'namespace' | 'mode'> = {},
   ): VirtualProcess {
     const { clock, network, random } = this.connect();
-    // Not by the environment, which may be that of a local stack's functions.
+    // Default to service mode instead of detecting the mode. The environment variables may have
+    // been set for the functions of a local stack.
     const { mode = 'service' } = options;
     const holdfast = new Holdfast({ ...options, mode, label, engine: network, clock, random });
     return { holdfast, clock, network };

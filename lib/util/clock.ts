@@ -59,7 +59,10 @@ export function ageOf(clock: Clock, since: Instant | undefined): number {
   return Math.max(clock.monotonicMs() - since.monotonicMs, clock.wallMs() - since.wallMs);
 }
 
-/** Node turns longer delays into one millisecond, and so a long lease into a busy loop. */
+/**
+ * Longest delay of a Node timer. Node turns a longer delay into one millisecond, so a long lease
+ * would be renewed in a busy loop.
+ */
 const LONGEST_TIMER_MS = 2_147_483_647;
 
 /** The clock of this machine. Of a test runner's fake timers, it follows only the date. */

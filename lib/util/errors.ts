@@ -106,7 +106,7 @@ export class HoldfastError extends Error {
     // Derived from the code, for example `HoldEndedError`: minifiers change the name of the class.
     this.name = `-${code}Error`.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
     this.code = code;
-    // Not enumerable, so that `{ ...error }` and `Object.assign` don't pass it on.
+    // The brand isn't enumerable, so that `{ ...error }` and `Object.assign` don't copy it.
     Object.defineProperty(this, BRAND, { value: true });
   }
 }
@@ -134,7 +134,10 @@ export type HoldfastErrorWith<Code> = Code extends keyof HoldfastErrorTypes
   ? HoldfastError & Omit<HoldfastErrorTypes[Code], 'code'>
   : HoldfastError & WithoutFields;
 
-/** Differs from `HoldfastError`, or a failed test for one code would rule out all others. */
+/**
+ * Makes the type for a code without fields differ from `HoldfastError`. Otherwise, after a failed
+ * test for one code, TypeScript would conclude that the error is no `HoldfastError` at all.
+ */
 interface WithoutFields {
   readonly [BRAND]?: true;
 }
@@ -163,7 +166,8 @@ export function isHoldfastError(
   code?: HoldfastErrorCode | 'lease-lost',
 ): error is HoldfastError;
 export function isHoldfastError(error: unknown, code?: string): boolean {
-  // Not `instanceof Error`: test runners and Next.js load bundles in contexts with their own.
+  // Don't test `instanceof Error`: test runners and Next.js load bundles in contexts that have
+  // their own `Error` class.
   if (typeof error !== 'object' || error === null || !(BRAND in error)) return false;
   return (
     code === undefined ||
@@ -252,7 +256,7 @@ export class AcquireTimeoutError extends HoldfastError {
 export function addCause(error: Error, cause: HoldfastError | undefined): Error {
   if (cause === undefined || error.cause !== undefined) return error;
   const message = `${error.message}; ${cause.message}`;
-  // Logs print the stack, which begins with a copy of the message.
+  // Update the stack too: logs print the stack, which begins with a copy of the message.
   const stack = error.stack?.replace(error.message, () => message);
   Object.defineProperty(error, 'cause', { value: cause, writable: true, configurable: true });
   return Object.assign(error, { message, stack });

@@ -11,7 +11,8 @@ const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\u202d\u202e]/gu;
  * Don't pass the whole message of an error, in which a schema's text may have several lines.
  */
 export function escapeName(name: string): string {
-  // A caller without types may pass another value, which must not hide the error about it.
+  // Convert to a string first. A JavaScript caller may pass another type, and a `TypeError` here
+  // would hide the error that reports the invalid argument.
   return String(name).replace(CONTROLS, escapeCharacter);
 }
 

@@ -1,6 +1,6 @@
 import { escapeCharacter } from './escape.ts';
 
-/** Messages may contain users' names, so the set of them has to be bounded. */
+/** Most messages to remember. They may contain users' names, so their number has no limit. */
 const REMEMBERED_MAX = 1_000;
 const emitted = new Set<string>();
 
@@ -23,7 +23,8 @@ export function warn(code: WarningCode, message: string): boolean {
 
 /** Emits a warning even if it was emitted before. The caller must keep it from flooding the log. */
 export function emitWarning(code: WarningCode, message: string): void {
-  // Node prints it to a terminal, which would obey the control characters of a name.
+  // Escape control characters, which a name in the message may contain. Node prints the warning to
+  // a terminal, which would obey them.
   const text = message.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, escapeCharacter);
   process.emitWarning(text, 'HoldfastWarning', code);
 }

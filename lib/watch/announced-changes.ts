@@ -38,8 +38,9 @@ interface HandledEvent {
 const EVENTS = sharedByCopies('handled events', () => new Set<HandledEvent>());
 
 /**
- * Set in a subscriber's code, so that a service's other requests keep their caches. The context names
- * no event, because a task queue may run the work for one event in the context of an earlier event.
+ * Set in a subscriber's code, so that a service's other requests keep their caches. The context
+ * names no event, because a task queue may run the work for one event in the context of an earlier
+ * event.
  */
 const IN_SUBSCRIBER = sharedByCopies('subscriber', () => new AsyncLocalStorage<true>());
 
@@ -65,7 +66,10 @@ export class UnreadChanges {
   readonly #runtime: Runtime;
   readonly #kind: string;
   readonly #name: string;
-  /** Each change costs one read at most, also if the table has moved on and never shows it. */
+  /**
+   * The changes and events that a read has covered. Each causes one read at most, even if the row
+   * has changed again and never shows the announced change.
+   */
   readonly #read = new WeakSet<AnnouncedChange | HandledEvent>();
   #resets: number;
 

@@ -86,7 +86,7 @@ const SHARED_INTERVAL_MIN_MS = 4_000;
 /** Largest age of a shared copy, as a part of the interval. */
 const SHARED_AGE_MAX = 0.6;
 
-/** Spreads the reads of a fleet that a hint wakes at the same moment. */
+/** Longest random delay after a hint, so that a fleet doesn't read at the same moment. */
 const SPLAY_MS = 20;
 /** After this many polls that returned an older row than before, the next one is consistent. */
 const LAGGING_POLLS_MAX = 3;
@@ -116,7 +116,10 @@ export class HeadPoller<Head> {
   #timer: Timer | undefined;
   /** Time of the next poll. */
   #dueMs = Number.POSITIVE_INFINITY;
-  /** In [0, 1). Rows that were read together share it, so that they stay together. */
+  /**
+   * Random number in [0, 1) that varies the poll interval. Rows that were read together get the
+   * same number, so that they keep sharing a request.
+   */
   #jitter: number;
   #failures = 0;
   #laggingPolls = 0;
@@ -173,7 +176,8 @@ export class HeadPoller<Head> {
   /** True if {@link state} is younger than `maxAgeMs`, and nothing says that it is outdated. */
   isRecent(maxAgeMs: number): boolean {
     if (this.ageMs >= maxAgeMs || this.#unread.wasReset) return false;
-    // A larger revision proves nothing, because the row may have been deleted and written anew.
+    // The known row must have exactly the announced revision. A larger revision proves nothing,
+    // because the row may have been deleted and written anew.
     return !this.#unread.lacksAny(({ revision }) => revision === this.#state?.revision);
   }
 
@@ -212,7 +216,10 @@ export class HeadPoller<Head> {
     this.#tell(result);
   }
 
-  /** Like {@link learn}, for a consistent read. Its date keeps earlier freezes out of the row's age. */
+  /**
+   * Like {@link learn}, for a consistent read. Takes the wall time from `sent`, so that a freeze
+   * before the read doesn't count toward the row's age.
+   */
   learnFromRead(item: Attributes | undefined, sent: Instant): void {
     this.#wallOffsetMs = sent.wallMs - sent.monotonicMs;
     this.learn(item, sent.monotonicMs);
@@ -242,7 +249,8 @@ export class HeadPoller<Head> {
     const asOfMs = isFirst ? this.#state?.consistentAsOfMs : this.#state?.asOfMs;
     const ageMs = Math.max(this.ageMs, this.#nowMs() - (asOfMs ?? Number.NEGATIVE_INFINITY));
     const delayMs = this.#intervalMs() - ageMs;
-    // A consistent poll that is under way will do, and schedules the next one when it ends.
+    // Schedule a poll, unless a consistent poll is under way. That poll serves the new follower
+    // too, and schedules the next poll when it ends.
     if (this.#flight?.consistent !== true) this.#want(delayMs, isFirst && delayMs <= 0);
     return () => {
       if (!this.#followers.delete(follower)) return;
@@ -322,7 +330,8 @@ export class HeadPoller<Head> {
 
   #onConnection(isConnected: boolean): void {
     this.#isConnected = isConnected;
-    // Hints that were sent before the connection are lost, and the next poll may be far away.
+    // Poll right after connecting, because hints from before the connection are lost. After a
+    // disconnection, return to the usual interval: the next poll may have been planned far ahead.
     if (isConnected) this.#want(this.#splayMs(), true);
     else this.#want(this.#intervalMs(), false);
   }

@@ -9,7 +9,8 @@ type FlagdFile = Members & { readonly flags: Members };
 /** Tells a whole file from flags alone, one of which may be called `flags`. */
 export function isFlagdFile(document: unknown): document is FlagdFile {
   if (!isRecord(document) || !isRecord(document.flags)) return false;
-  // The `state` of a single flag is a string.
+  // In a whole file, each member of `flags` is an object. A single flag that is called `flags`
+  // fails this test, because its `state` is a string.
   return Object.values(document.flags).every(isRecord);
 }
 
@@ -45,7 +46,8 @@ export function createFrom<Evaluator>(
 
 function inlineShared({ flags, $evaluators, metadata }: FlagdFile): Members {
   let json = JSON.stringify(flags);
-  // In the order of the file, as flagd does it: a rule can refer to a later one.
+  // Replace references in the order of the file, as flagd does. A shared rule can then refer to a
+  // later rule.
   for (const [$ref, rule] of Object.entries($evaluators ?? {})) {
     json = json.replaceAll(JSON.stringify({ $ref }), () => JSON.stringify(rule));
   }

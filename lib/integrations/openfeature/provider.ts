@@ -87,7 +87,8 @@ export class HoldfastProvider implements Provider {
    * @param flags document with the flags; give it a `fallback`, in case there is none yet
    */
   constructor(flags: Config<HoldfastFlags>, options: HoldfastProviderOptions = {}) {
-    // Older versions, which lack this code, never call `initialize`, so no event would be emitted.
+    // Refuse an old OpenFeature SDK, recognized by its lack of the error code `PROVIDER_FATAL`.
+    // Such an SDK never calls `initialize`, so no event would be emitted.
     if (!('PROVIDER_FATAL' in ErrorCode)) {
       const message =
         'holdfast/openfeature needs @openfeature/server-sdk 1.13 or newer: ' +
@@ -164,8 +165,9 @@ export class HoldfastProvider implements Provider {
   }
 
   /**
-   * Waits for the flags, but not beyond the end of a handler. OpenFeature asks no provider that isn't
-   * ready, so later handlers would return their defaults at once, and never leave time for the read.
+   * Waits for the flags, but not beyond the end of a handler. OpenFeature asks no provider that
+   * isn't ready, so later handlers would return their defaults at once, and never leave time for
+   * the read.
    */
   #awaitFirstRead(): Promise<void> {
     const { handlerEndListeners } = this.#flags.reader.cache.chain.runtime.platform;

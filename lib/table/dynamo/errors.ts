@@ -189,7 +189,8 @@ const RULES: readonly Rule[] = [
       `the key of table '${table}'${where} is not ${TABLE_KEY}: ${CREATION}`,
   },
   {
-    // By the name, because each operation and each emulator has its own words for this.
+    // Recognize an invalid table name by checking the name itself, because each operation and each
+    // emulator words this error differently.
     matches: (error, table) =>
       error.name === 'ValidationException' && findInvalidName(table) !== undefined,
     outcome: 'failed',
@@ -225,7 +226,8 @@ const RULES: readonly Rule[] = [
     explain: () => 'no AWS region is configured: set one in clientConfig or AWS_REGION',
   },
   {
-    // From esbuild, whose ES modules give the SDK's CommonJS no way to load Node's modules.
+    // This error comes from a bundle that esbuild has built as an ES module. Such a bundle has no
+    // `require`, which the SDK's CommonJS code needs to load Node's modules.
     matches: ({ message }) => message.startsWith('Dynamic require of'),
     outcome: 'failed',
     reason: 'unavailable',
@@ -256,7 +258,8 @@ const RULES: readonly Rule[] = [
     retryable: false,
   },
   {
-    // Must come before the timeouts, because the SDK calls these TimeoutError, too.
+    // This rule must come before the rule for timeouts, because the SDK also gives a broken
+    // connection the name TimeoutError.
     matches: (error) => error.code === 'ECONNRESET' || error.code === 'EPIPE',
     outcome: 'unknown',
     reason: 'unavailable',

@@ -33,7 +33,8 @@ export interface Scan {
 
 /**
  * Reads one page of a table. The policy for operators allows this, the one for applications does
- * not. Rows that do not match cost read units too. Only `signal` limits the wait: see `PatientSender`.
+ * not. Rows that do not match cost read units too. Only `signal` limits the wait: see
+ * `PatientSender`.
  */
 export async function scanPage(
   connection: DynamoConnection,
