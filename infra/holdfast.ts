@@ -104,8 +104,8 @@ export class Holdfast extends Construct {
 
   /**
    * Uses an existing table, such as one that was restored from a backup, or the `table` of an
-   * instance in another stack. The parts are created in `scope`, so they can use a topic or an event
-   * bus of that stack.
+   * instance in another stack. The parts are created in `scope`, so they can use a topic or an
+   * event bus of that stack.
    *
    * @param table the table or its attributes; `fanOut` needs its `tableStreamArn`
    * @param parts functions, alarms and dashboard to create

@@ -43,7 +43,9 @@ function isGlobalTable(resource: unknown): resource is CfnGlobalTable {
   );
 }
 
-/** Returns `undefined` if the template has no name for the table, or a name that the app has set. */
+/**
+ * Returns `undefined` if the template has no name for the table, or a name that the app has set.
+ */
 function generatedNameOf(table: ITableV2, resource: CfnGlobalTable): string | undefined {
   const naming = table as unknown as Naming;
   const { tableName } = resource;

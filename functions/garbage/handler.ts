@@ -20,7 +20,7 @@ export async function handler(
   holdfast.beginInvocation(context);
   const world = worldOf(runtimeOf(holdfast));
   const budgetMs = context.getRemainingTimeInMillis() - RESERVE_MS;
-  // An invocation by hand sweeps at once.
+  // A manual invocation sweeps at once. A scheduled invocation begins a pass only if that is due.
   const isScheduled = event?.source === 'aws.events';
   const report = await sweepGarbage(world, { budgetMs, unitsPerSecond, isScheduled });
   measure(report);

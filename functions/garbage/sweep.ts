@@ -23,7 +23,9 @@ export interface Page {
   readonly units: number;
 }
 
-/** Result of a write's last attempt. `isInDoubt` means that an earlier one may have taken effect. */
+/**
+ * Result of a write's last attempt. `isInDoubt` means that an earlier one may have taken effect.
+ */
 export type RetriedWrite = WriteResult & { readonly isInDoubt?: boolean };
 
 /** The table to sweep. */
@@ -65,7 +67,7 @@ export interface SweepReport {
   readonly passAgeMs: number;
 }
 
-/** More parallel requests would only wait for a connection. */
+/** Parallel deletions. More would only wait for a free connection. */
 const DELETIONS_AT_ONCE = 50;
 
 const HOUR_MS = 3_600_000;
@@ -116,7 +118,9 @@ export async function sweepGarbage(world: World, limits: Limits): Promise<SweepR
   }
 }
 
-/** Claims a run, and returns its cursor. `undefined` if another run is active, or no pass is due. */
+/**
+ * Claims a run, and returns its cursor. `undefined` if another run is active, or no pass is due.
+ */
 async function claim(
   { table, engine, clock }: World,
   limits: Limits,
@@ -131,7 +135,9 @@ async function claim(
   return isOurs ? cursorOf(result.item) : undefined;
 }
 
-/** Time between the starts of two passes: an hour, and up to a day if reading the table is costly. */
+/**
+ * Time between the starts of two passes: an hour, and up to a day if reading the table is costly.
+ */
 function passIntervalMs(readUnits: number): number {
   return Math.round(HOUR_MS * Math.min(24, Math.max(1, readUnits / READ_UNITS_PER_HOUR)));
 }
@@ -161,7 +167,8 @@ async function deleteRows(
       else if (result.kind === 'refused') tally.spared += 1;
       else if (result.failure.retryable) tally.failed += 1;
       else requireApplied(result);
-      // The retries have given up, so the table is out. Each further row would wait as long.
+      // Stop this worker if the retries have given up for a reason other than throttling. The table
+      // is unavailable then, and each further row would wait just as long.
       if ('failure' in result && result.failure.reason !== 'throttled') return;
     }
   };

@@ -24,7 +24,9 @@ import {
 
 interface SentinelParts {
   readonly client: TableClient;
-  /** Writes the rows of chains. Without retries, one failed write would delay a check by a minute. */
+  /**
+   * Writes the rows of chains. Without retries, one failed write would delay a check by a minute.
+   */
   readonly chains: RetryingClient;
   readonly table: string;
   readonly intervalMs: number;
@@ -74,8 +76,9 @@ export async function serve(
 ): Promise<Served> {
   const row = addressOf(parts.table, message);
   if (message.kind === 'start') return start(row, message, receives, parts);
-  // Don't retry the reads before a sweep. A retry would succeed just as an outage ends, and the sweep
-  // would remove living members that have not rejoined yet. The queue delivers the message again.
+  // Don't retry the reads before a sweep. A retry would succeed just as an outage ends, and the
+  // sweep would remove living members that have not rejoined yet. The queue delivers the message
+  // again.
   const reply = await parts.client.read(row, true, chainOf);
   if ('failure' in reply) throw errorOf(`the chain of group '${message.group}'`, reply.failure);
   switch (turnOf(reply.row, message.chain, receives)) {
@@ -100,7 +103,8 @@ async function start(
     const now = parts.client.time.latest();
     const begun = await write(begin(row, chain, now, now + parts.intervalMs), parts);
     chain = begun.chain;
-    // After a lost response, the first copy of this write may be what has refused the retry.
+    // A refusal after a lost response may come from this write's own first copy. Treat the chain as
+    // begun here, or nobody might send its first message.
     if (begun.isApplied || (begun.isInDoubt && chain.runs)) {
       await sendLink(group, chain.chain, parts);
       return 'begun';

@@ -135,9 +135,9 @@ export class Holdfast implements AsyncDisposable {
    * Wraps a Lambda handler, so that each invocation has its own scope and deadline.
    *
    * Holds have the ordinary lease and are renewed while the invocation runs. Waits and retries end
-   * shortly before its deadline. When `handler` returns or throws, the wrapper aborts the signals of
-   * its holds, waits for their callbacks, and releases what was forgotten, before Lambda freezes the
-   * process. Exported holds stay. Sends no requests of its own.
+   * shortly before its deadline. When `handler` returns or throws, the wrapper aborts the signals
+   * of its holds, waits for their callbacks, and releases what was forgotten, before Lambda freezes
+   * the process. Exported holds stay. Sends no requests of its own.
    *
    * @returns a handler with the same arguments and result. Without Lambda's `context`, as in a unit
    *   test, it has no deadline. In Lambda mode, it then throws `invalid-argument`.

@@ -24,10 +24,10 @@ export interface CountDownResult {
   readonly remaining: number;
 }
 
-/** Decides by the row how a party takes part. */
+/** Rules that tell from the row whether a party may arrive, or has already passed. */
 interface Admission {
   readonly mayCome: (row: Row) => boolean;
-  /** True if the last generation has let it through already. */
+  /** True if the last generation has already let the party through. */
   readonly hasPassed?: (row: Row) => boolean;
 }
 
@@ -41,7 +41,10 @@ interface Place {
 interface Wait {
   readonly call: Call;
   readonly retry: RetryLoop;
-  /** No limit if `timeoutMs` ends the wait. Otherwise undefined, for the usual limits. */
+  /**
+   * How long to retry in an outage: `Infinity` if `timeoutMs` ends the wait anyway, and otherwise
+   * `undefined`, for the usual limits.
+   */
   readonly outageMaxMs: number | undefined;
 }
 
@@ -105,7 +108,8 @@ export class BarrierRow {
     try {
       call.signal.throwIfAborted();
       return await call.finish(inDoubt, (_, prolong) => {
-        // The end of the wait doesn't end the arrival, so even the shortest one can open the barrier.
+        // The arrival gets `call.signal`, which outlasts the wait's timeout. So even a caller with
+        // the shortest timeout is counted, and can open the barrier.
         const work = this.#attend(id, rules, call.signal, { ...wait, prolong });
         // Closing the instance waits until the party is counted out.
         this.#runtime.track(work);
@@ -136,7 +140,8 @@ export class BarrierRow {
    */
   async wait(isOver: (row: Row) => boolean, { timeoutMs, signal }: WaitOptions): Promise<void> {
     const wait = this.#startWait({ timeoutMs, signal });
-    // Without a second poll, an outdated row would hide that the wait is over.
+    // With a timeout of 0 there is no second poll, so read consistently. An outdated row would hide
+    // that the wait is over.
     await wait.call.run((call) =>
       this.#poll(isOver, wait, { consistent: timeoutMs === 0 }).catch((error: unknown) => {
         throw updateTimeout(call, error);
@@ -188,12 +193,14 @@ export class BarrierRow {
       // A poll that gets no response must not use up the time for leaving.
       await raceAbort(polling, wait.call.expired);
     } catch (error) {
-      // Only the table knows if the barrier opened before we left. If it does not respond,
-      // throw that error: after a mere timeout, the party would believe that it no longer counts.
+      // The wait has failed, so leave. Only the table knows if the barrier opened before that. If
+      // the table does not respond, its error is thrown instead of the timeout, which would make
+      // the party believe that it no longer counts.
       const place = { generation: party.generation, changes: new Set([party.change]) };
       const opened = await this.#withdraw(id, place, wait.prolong);
       if (opened === undefined) throw error;
-      // It has left without a response, and a spare party has taken its place.
+      // The barrier has opened without this party: its withdrawal was applied without a response,
+      // and a spare party has taken its place. So the wait has failed.
       if (opened.generation === party.generation + 1 && !opened.parties.has(id)) throw error;
     }
     return party.generation;
@@ -214,7 +221,8 @@ export class BarrierRow {
       while (true) {
         const { generation } = row;
         const own = row.parties.get(id);
-        // The opening may have included its earlier place before our request arrived.
+        // The barrier may have opened before our request arrived, and counted the place that this
+        // id had from an earlier call. The party has then passed, and must not arrive again.
         const hasMet = sent !== undefined && sent.generation < generation;
         const isOwn = own?.change === change || (hasMet && own?.generation === sent?.generation);
         if (own !== undefined && isOwn) return own;
@@ -222,12 +230,14 @@ export class BarrierRow {
         if (!mayCome(row)) throw this.#error('not-a-party', `'${escapeName(id)}' is not inside`);
         sent = { generation, change };
         const isBack = own?.generation === generation;
-        // The place that it resumes is its own, whether or not this request is applied.
+        // A resumed place belongs to this caller even if the request below is never applied. Note
+        // the place's change, so that a withdrawal recognizes the place and counts it out.
         if (isBack) changes.add(own.change);
         row = await this.#move(row, { id, party: sent, ...(isBack ? BACK : NEW) }, retry);
       }
     } catch (error) {
-      // The request may have taken effect without a response.
+      // An arrival that was sent may have taken effect without a response. Withdraw it, or the
+      // party would still count after its call has failed.
       if (sent === undefined) throw error;
       const place = { generation: sent.generation, changes };
       const opened = await this.#withdraw(id, place).catch(() => undefined);
@@ -242,7 +252,8 @@ export class BarrierRow {
     { generation, changes }: Place,
     onRead?: () => void,
   ): Promise<Row | undefined> {
-    // Not stopped by closing the instance: a party that stayed behind would count.
+    // These retries go on while the instance closes. A party that stayed in the row would still
+    // count toward opening the barrier.
     const retry = new RetryLoop(this.#runtime.client, this.#name);
     const party = this.#newParty(GONE);
     let row = await this.#read(retry);
@@ -254,7 +265,8 @@ export class BarrierRow {
       if (before === party.change) return undefined;
       // Another process has resumed the place, and counts.
       if (own?.generation === generation && !isCounted) return undefined;
-      // If it was not counted, its unconfirmed arrival may still come, and must be refused.
+      // Write even if the party is not counted. Its unconfirmed arrival may still reach the table,
+      // and this write makes DynamoDB refuse that arrival.
       const change = isCounted ? 1 : 0;
       row = await this.#move(row, { id, party, change, least: -1 }, retry);
     }
@@ -298,7 +310,10 @@ export class BarrierRow {
   }
 }
 
-/** A short wait can expire before its first response. Only that shows if the table is at fault. */
+/**
+ * Builds a timeout error anew. A short wait can expire before its first response, and only that
+ * response shows whether the error should name an outage as its cause.
+ */
 function updateTimeout(call: Call, error: unknown): unknown {
   const isTimeout = error === call.expired.reason && isHoldfastError(error, 'acquire-timeout');
   return isTimeout ? call.timedOut() : error;

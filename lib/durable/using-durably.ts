@@ -37,7 +37,10 @@ export interface DurableOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** Of the hold between its acquisition and its export. Without the wrapper, there is no default. */
+/**
+ * Lease of the hold between its acquisition and its export. It is explicit because a Lambda
+ * function without the wrapper has no default lease.
+ */
 const ACQUIRING_LEASE_MS = 15_000;
 
 const STILL_WORKING =
@@ -112,7 +115,10 @@ type Body<Result> = (hold: DurableHold, context: DurableContextLike) => Promise<
 type Failure = { readonly error: StoredError } | { readonly loss: Loss; readonly token: number };
 
 interface Check {
-  /** It came after the body, so a replay must check no more: the lock may be released. */
+  /**
+   * True if the check ran after the body. A replay must then run no further check, because the lock
+   * may already be released.
+   */
   readonly isLast: boolean;
   readonly failure: Failure | undefined;
 }
@@ -132,7 +138,10 @@ class Block<Result> {
   /** False if the acquisition was replayed, so that any time may have passed since. */
   #isJustAcquired = false;
   #isLost = false;
-  /** Set once a step was refused. A later response can narrow the table's time to before the end. */
+  /**
+   * Set once a step was refused because the lease seemed over. Remembered because a later response
+   * can narrow the bounds on the table's time, so that the lease would seem valid again.
+   */
   #expiry: Failure | undefined;
 
   constructor(
@@ -177,7 +186,8 @@ class Block<Result> {
     try {
       return 'error' in acquired ? acquired : await this.#use(context, acquired.value);
     } finally {
-      // An acquisition that has failed may have left its export. If this fails too, the lease ends.
+      // Release even after a failed acquisition, which may have left its export in the row. That
+      // release is not retried: if it fails too, the export ends with its lease.
       const retriesUntil = 'error' in acquired ? 0 : acquired.value.until;
       const held = 'error' in acquired ? undefined : acquired.value;
       const release = () => this.#freeIfFinished(id, held, steps);
@@ -186,7 +196,10 @@ class Block<Result> {
     }
   }
 
-  /** An execution can end before its block, as when a branch beside it throws. No replay follows. */
+  /**
+   * Frees the lock if the execution ends before this block does, as when a parallel branch throws.
+   * No replay follows then, so the release step would never run.
+   */
   #freeIfAbandoned(id: string, steps: RunningSteps): (() => void) | undefined {
     const { invocation } = invocationsOf(this.row.runtime);
     return invocation?.onExit(async () => {
@@ -196,7 +209,10 @@ class Block<Result> {
     });
   }
 
-  /** Without a record of the reservation, any shard may have it. */
+  /**
+   * Frees the export, unless work that the block has started may still run. Without `held`, the
+   * shard of a sharded semaphore is unknown, so any shard may have the export.
+   */
   async #freeIfFinished(
     id: string,
     held: Reservation | undefined,
@@ -219,14 +235,15 @@ class Block<Result> {
   async #use(context: DurableContextLike, held: Reservation): Promise<Outcome<Result> | Failure> {
     const checked = createDeferred<Failure | undefined>();
     const bodyEnded = createDeferred<void>();
-    // Their number differs between replays, so the checks have a context of their own.
+    // Run the checks in a child context of their own. Their number differs between replays, and
+    // would otherwise shift the numbers by which the SDK recognizes the later steps.
     const checks = context.runInChildContext('checks', async (child) => {
       const first = this.#isJustAcquired ? undefined : await this.#checkAnew(child, held);
       if (first?.isLast) return first;
       checked.resolve(first?.failure);
       await bodyEnded.promise;
-      // The SDK waits until a step is recorded, and with it the end of the body. Only then may the
-      // release follow.
+      // The last check is a step, so the SDK waits until it is recorded, and with it the end of the
+      // body. The release must not come before that record.
       return this.#check(child, held, { isLast: true, known: first?.failure ?? this.#expiry });
     });
     const early = await Promise.race([checked.promise, checks.then(() => 'ended' as const)]);
@@ -269,7 +286,8 @@ class Block<Result> {
     try {
       return await this.#body(buildHold(this.#rowOf(held), held), steps.watch(context));
     } finally {
-      // Its invokes are awaited by its context, which is a child of the block's own.
+      // Wait for the body's running steps here. The body's invokes are awaited by the body's
+      // context, which is a child of the block's context.
       await steps.finish();
     }
   }

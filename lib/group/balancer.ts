@@ -215,7 +215,8 @@ export class Balancer {
   /** Returns the members to pick from. Rebuilt when the group changes and when a rest ends. */
   #current(): Selection {
     const members = this.#source() ?? NO_MEMBERS;
-    // Reading the clock takes longer than the rest of a pick, and usually no member is resting.
+    // Read the clock only if a member is resting, which is rare. Reading it takes longer than the
+    // rest of a pick.
     const isRestOver =
       this.#returnMs !== Number.POSITIVE_INFINITY && this.#returnMs <= this.#nowMs();
     if (this.#members === members && !isRestOver) return this.#choice;
@@ -223,7 +224,8 @@ export class Balancer {
     const known = new Map(this.#all.map((each) => [each.member.incarnation, each]));
     const weighted = members.filter(({ weight }) => weight > 0);
     this.#all = weighted.map((member) => {
-      // Keep the object of a known member, because picks under way still count on it.
+      // Reuse the candidate object of a known member. Picks that are under way will report their
+      // results to that object, and a new object would lose the counts.
       const before = known.get(member.incarnation);
       const candidate = before ?? {
         inFlight: 0,
@@ -331,7 +333,10 @@ export class PickedMember implements Disposable {
   }
 }
 
-/** Refuses objects and `NaN`: they have the same text, so one member would own them all. */
+/**
+ * Converts a key to text. Refuses objects and `NaN`, because different keys would get the same
+ * text, and so the same owner.
+ */
 function textOfKey(key: unknown): string {
   if (typeof key === 'string' || typeof key === 'bigint' || Number.isFinite(key)) return `${key}`;
   throw new InvalidArgumentError('key', 'a string or a number', key);

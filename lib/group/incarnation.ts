@@ -154,8 +154,8 @@ export class Incarnation implements SessionListener {
     try {
       const out = await store.write(leave(row, client.time.latest()), abandoned);
       if (out.kind !== 'applied' && !out.isInDoubt) return { outcome: 'already-gone' };
-      // The refusal may also come from a process that has found this member dead. Leave such a row to
-      // the next sweep, because removing the details here would lose the event of the death.
+      // The refusal may also come from a process that has found this member dead. Leave such a row
+      // to the next sweep, because removing the details here would lose the event of the death.
       if (out.row && hasExpired(memberRowOf(out.row))) return { outcome: 'already-gone' };
       await store.announce(abandoned);
       await store.write(this.#lastWrite(), abandoned);

@@ -207,7 +207,9 @@ export class Roster {
     }
   }
 
-  /** Follows until `signal` aborts, and yields each new state that was confirmed after `sinceMs`. */
+  /**
+   * Follows until `signal` aborts, and yields each new state that was confirmed after `sinceMs`.
+   */
   async *states(
     intervals: GroupIntervals,
     signal: AbortSignal,
@@ -257,7 +259,9 @@ export class Roster {
     for (const wake of [...this.#waiting]) wake();
   }
 
-  /** Makes the members as new as the newest known head. Returns the query that this took, if any. */
+  /**
+   * Makes the members as new as the newest known head. Returns the query that this took, if any.
+   */
   async #catchUp(reader: Reader, purpose: Purpose): Promise<Listing | undefined> {
     const { poller, runtime } = this.store;
     const { state, asOf, ageMs } = poller;

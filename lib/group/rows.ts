@@ -64,7 +64,10 @@ export interface GroupHead {
   readonly sweeps: number;
   /** Start of the last sweep, in epoch milliseconds on the table's clock. */
   readonly sweptAt: number;
-  /** Number of the last sweep that found too many dead members to believe it. */
+  /**
+   * Number of the last sweep that spared members, because so many seemed dead at once that an
+   * outage was more likely.
+   */
   readonly heldBack: number;
 }
 
@@ -115,7 +118,10 @@ const CLAIM = updateText(
   'attribute_not_exists(#sweeps) OR #sweeps = :seen',
 );
 
-/** Records that a sweep held back. If the next one finds as many dead members, it believes them. */
+/**
+ * Records that a sweep has spared members that seemed dead. If the next sweep also finds unusually
+ * many, it removes them all.
+ */
 const HOLD_BACK = updateText('SET #heldBack = :sweep REMOVE #event');
 
 /** @throws HoldfastError `row-invalid` if the library didn't write the row */
@@ -249,7 +255,10 @@ export function isUnannounced(row: MemberRow): boolean {
   return row.member !== undefined && !isPresent(row);
 }
 
-/** A first heartbeat can arrive this late. Without its row, the dead session would come back. */
+/**
+ * Time for which the row of an ended session is kept. A copy of the first heartbeat can arrive this
+ * late, and would bring the dead session back if the row were gone.
+ */
 const LATEST_MS = 15 * 60_000;
 
 /** Another process's lower bound of the table's time may be this far behind ours. */

@@ -92,7 +92,10 @@ export class Sweeper {
     return state !== undefined && this.#untilDueMs(state.head, intervalMs) + ageMs <= 0;
   }
 
-  /** True if for `intervalMs` no process has swept, and no read here has found that needless. */
+  /**
+   * True if, during the last `intervalMs`, no process has swept and no read in this process has
+   * found that there is nothing to sweep.
+   */
   isDueForReads(intervalMs: number): boolean {
     const head = this.#store.poller.state?.head;
     if (head === undefined || this.#untilDueMs(head, intervalMs) > 0) return false;
@@ -135,9 +138,9 @@ export class Sweeper {
   }
 
   /**
-   * Like {@link sweepIfDue}, for a caller whose next turn may be minutes away. If the response to its
-   * claim is lost, the retry is refused by the first copy, and no process would do the sweep. So it
-   * sweeps anyway, which at worst repeats the requests of another sweeper.
+   * Like {@link sweepIfDue}, for a caller whose next turn may be minutes away. If the response to
+   * its claim is lost, the retry is refused by the first copy, and no process would do the sweep.
+   * So it sweeps anyway, which at worst repeats the requests of another sweeper.
    */
   sweepForSentinel(intervalMs: number): Promise<void> {
     return this.#sweepIfDue(intervalMs, { sweepsInDoubt: true });
@@ -162,7 +165,7 @@ export class Sweeper {
         monitor.succeeded();
       } catch (error) {
         this.#skipNextEviction = true;
-        // A follower may be read-only on purpose.
+        // Don't warn of denied access: a follower may have read-only credentials on purpose.
         if (!isHoldfastError(error, 'access-denied')) monitor.failed(error, 'dead members stay');
       }
       const dueMs = clock.monotonicMs() + this.#untilTurnMs();
@@ -199,7 +202,8 @@ export class Sweeper {
       this.#mayHaveMissedOutage = poller.isHinted;
       return;
     }
-    // Only a poll that was sent after the sweep was due can show that it is missing.
+    // Poll again unless the last poll was sent after the sweep was due. An older poll can't show
+    // whether another process has done the sweep.
     const result = await poller.recent(lateMs);
     if (this.#mayHaveMissedOutage && this.isOverdue(this.#intervalMs))
       this.#skipNextEviction = true;
@@ -217,7 +221,8 @@ export class Sweeper {
     }
     const { head } = this.#store.poller.state ?? {};
     const untilDueMs = head === undefined ? 0 : this.#untilDueMs(head, this.#intervalMs);
-    // Later than the current sweeper, and with jitter, so that followers do not take over at once.
+    // Wake up after the current sweeper's turn, so that it keeps the job while it is alive. The
+    // random part keeps all followers from trying to take over at the same moment.
     const waitMs = Math.min(Math.max(0, untilDueMs), this.#intervalMs);
     return waitMs + this.#intervalMs * (0.25 + random.fraction());
   }
@@ -257,7 +262,8 @@ export class Sweeper {
     const plan = planEviction(rows, head, doubts ? Number.NEGATIVE_INFINITY : earliest);
     if (plan.holdsBack) await store.writeHead(holdBack(store.head, head.sweeps));
     await this.#evict(plan.dead, rows.filter(isUnannounced));
-    // Nothing else announces a row that TTL or an operator has deleted.
+    // Announce a change if TTL or an operator has deleted a member's row. Nothing else would, so
+    // followers would keep that member in their views.
     if (lacksMember(rows, known, head)) await store.announce();
     const garbage = rows.filter((row) => isGarbage(row, earliest));
     await inBatches(garbage, async (row) => {

@@ -42,9 +42,9 @@ export interface Attempt {
   /** Longest time without any response. */
   readonly outageMaxMs: number;
   readonly stop: AbortSignal;
-  /** Ends the ids of its entries, so that another process can recognize them. */
+  /** Suffix for the ids of this attempt's entries, so that another process can recognize them. */
   readonly idSuffix?: string | undefined;
-  /** Called when it has to wait for others, or for the table. It may abort `stop`. */
+  /** Called when the attempt has to wait for others, or for the table. May abort `stop`. */
   readonly onWait?: () => void;
   /** Runs a repeated take after those of the other tries in this process. */
   readonly inTurn?: InTurn;
@@ -103,7 +103,7 @@ export class Acquisition {
     return this.#retry.outage ?? (failure && errorOf(name, failure));
   }
 
-  /** True if it has joined the queue, or drawn a ticket for it. */
+  /** True if this acquisition may have joined the queue, or has drawn a ticket for it. */
   get hasQueued(): boolean {
     return this.#mayBeQueued || this.#hasDrawn;
   }
@@ -175,7 +175,10 @@ export class Acquisition {
     return { kind: 'progressed' };
   }
 
-  /** True if a refusal sends us on to a place or a ticket. A pause would let newcomers overtake. */
+  /**
+   * True if the step after a refused write is to join the queue or to draw a ticket. That step
+   * follows without the usual pause, during which newcomers would overtake.
+   */
   #queuesNext(refused: string, row: Row | undefined): boolean {
     const { kind } = this.#decide(row);
     return kind !== refused && (kind === 'join' || kind === 'draw');
@@ -194,10 +197,12 @@ export class Acquisition {
 
   #firstStep(): Step {
     const { row, isTry, request } = this.#attempt;
-    // The row may have been deleted since, and declared anew with another number of units.
+    // Use the remembered row only if it accepts our number of units. The row may have been deleted
+    // and declared anew since, so an old mismatch must not fail the call.
     const isUseful = !isTry && row.last !== undefined && accepts(row.last, request.limit);
     const step = this.#decide(isUseful ? row.last : undefined);
-    // Right after a release, the crowd that its response showed is still there.
+    // Draw a ticket at once if the row was seen less than a round trip ago, as after our own
+    // release. The crowd in that row is still there, so a take would only be refused.
     const { clock, roundTripMs } = row.client;
     if (step.kind === 'draw' && clock.monotonicMs() - row.lastSeenMs < roundTripMs) return step;
     // The remembered row may be outdated. If it says to wait, check by trying to take.
@@ -216,7 +221,10 @@ export class Acquisition {
     return isSpent ? { kind: 'release' } : step;
   }
 
-  /** Returns the deadline of an entry, unless another write has given it its end. */
+  /**
+   * Returns the deadline that this acquisition proposed with an entry. `undefined` if another
+   * write, such as a hand-over, has set the entry's end.
+   */
   #deadlineOf({ until, guess }: Entry): Deadline | undefined {
     return this.#deadlines.get(guess?.until ?? until);
   }
@@ -224,7 +232,8 @@ export class Acquisition {
   /** Takes one step, which usually means one request. */
   async #ask(step: Step | typeof READ_BACK): Promise<Reply<Row>> {
     const reply = await this.#send(step);
-    // Without the table's time, nobody can tell which holds have expired.
+    // Treat a response as a failure while the table's time is unknown. Without that time, `decide`
+    // can't tell which holds have expired.
     if ('failure' in reply || this.#attempt.row.client.time.isKnown) return reply;
     return { kind: 'unknown', failure: NO_TIME };
   }
@@ -252,7 +261,9 @@ export class Acquisition {
       case 'join': {
         this.#mayBeQueued = true;
         const { time, timeout } = row.client;
-        // Each grant raises the revision to its time, so grants after our timeout exceed this.
+        // DynamoDB refuses the join once the row's revision has reached `stale`. Each grant raises
+        // the revision to the time of the grant, so a grant after this request's timeout makes
+        // DynamoDB refuse a late copy of the join.
         const stale = proposeToken(time.forToken(), row.last) + TOKENS_PER_MS * timeout.currentMs;
         const spec = handOverSpec(claim);
         return row.write(join(address, claim, step.most, now, spec, step.called, stale));
@@ -279,7 +290,10 @@ export class Acquisition {
     }
   }
 
-  /** Takes that are sent together refuse each other by their tokens, so they repeat in turn. */
+  /**
+   * Sends a take. A repeated take waits for those of the other tries in this process, because takes
+   * that are sent together arrive with their tokens out of order, and are refused again.
+   */
   #take(): Promise<Reply<Row>> {
     const { row, inTurn } = this.#attempt;
     const send = () =>

@@ -43,7 +43,8 @@ export class Cleanup {
     const remove = (entry: string) =>
       this.#send(() => release(address, entry, client.time.latest()), mayBlock, true);
     const removal = await (statement ? this.#send(statement, mayBlock, true) : remove(id));
-    // An operator's end renames the entry, or marks it so that `statement` is refused.
+    // The hold's entry may still be in the row after an operator has ended it: that renames the
+    // entry, or marks it so that `statement` is refused. Remove the entry by its present id.
     const holders = 'row' in removal ? removal.row?.holders : undefined;
     const ended = holders?.find((holder) => originalId(holder.id) === id);
     if (ended !== undefined) await remove(ended.id);
@@ -102,7 +103,8 @@ export class Cleanup {
     let isInDoubt = false;
     while (true) {
       const reply = await this.#row.runtime.detached(() => this.#row.write(statement()));
-      // A holder's session keeps its entry alive, so even a denied request is worth repeating.
+      // Retry a holder's removal even after a permanent failure, such as denied access. The
+      // holder's session keeps the entry alive, so giving up would leave others blocked.
       const isFinal = !('failure' in reply) || !(isHolder || reply.failure.retryable);
       if (isFinal || !isNeeded()) return { ...reply, isInDoubt };
       isInDoubt ||= reply.kind === 'unknown';

@@ -16,13 +16,19 @@ import { bind, isHeld, release } from './statements.ts';
 import { proposeToken, timeOfToken } from './tokens.ts';
 import { isRevoked } from './tombstone.ts';
 
-/** Keeps DynamoDB from deleting the row of a lock that is held for weeks. */
+/**
+ * A bound hold is bound again this often, which renews the row's TTL. DynamoDB would otherwise
+ * delete the row of a lock that is held for weeks.
+ */
 const BIND_AGAIN_MS = 2 * 24 * 60 * 60 * 1_000;
 /** Heartbeats don't touch the row, so a holder reads it this often to notice a deletion. */
 const VERIFY_MS = 9 * 60_000;
 /** Time for the work to stop between the end of a lease and the removal of the entry. */
 const GRACE_MS = 1_000;
-/** A bind may take a read of the table's time, a heartbeat and the write. One more is spare. */
+/**
+ * Round trips to reserve for a bind before the lease ends: a read of the table's time, a heartbeat,
+ * the bind itself, and one to spare.
+ */
 const BIND_ROUND_TRIPS = 4;
 const TICK = { kind: 'tick' } as const;
 
@@ -82,7 +88,10 @@ export class Grant implements SessionListener {
   #entry: Entry;
   /** The first row that showed the entry. Used to notice that the row was deleted and recreated. */
   #firstRow: Row | undefined;
-  /** Final once a bind was sent: a late copy must not bind the entry to another session. */
+  /**
+   * The session to bind the entry to. Never replaced once a bind was sent, or a late copy of that
+   * bind could tie the entry to another session than the one that this grant relies on.
+   */
   #session: Session | undefined;
   #isInDoubt = false;
   #isRemoved = false;
@@ -155,12 +164,15 @@ export class Grant implements SessionListener {
     return 'deadline' in state ? Math.max(0, this.row.client.time.untilMs(state.deadline)) : 0;
   }
 
-  /** Notices a deadline that has passed before its timer does, as after a pause. */
+  /** Loses the hold if its deadline has passed. After a pause, the timer may not have fired yet. */
   checkDeadline(): void {
     this.#dispatch(TICK);
   }
 
-  /** Makes sure that a timer notices the deadline. Without renewals, only a signal needs one. */
+  /**
+   * Starts a timer for the deadline of a grant that nothing renews. Called when its hold's signal
+   * is first used, because only that signal needs the timer.
+   */
   watchDeadline(): void {
     if (this.#state.kind === 'expiring') this.#watch();
   }
@@ -184,7 +196,8 @@ export class Grant implements SessionListener {
    * @throws `store-unavailable` if the table does not respond for 5 seconds
    */
   async convert(units: number, signal?: AbortSignal): Promise<boolean> {
-    // Even if the request fails, it may still arrive and leave us with fewer units.
+    // When giving up units, note the smaller number before sending. Even a request that fails may
+    // still arrive, and others could then take those units.
     if (units < this.entry.units) this.#entry = { ...this.entry, units };
     let asked = Number.POSITIVE_INFINITY;
     const plan = (own: Holder, row: Row) => {
@@ -298,8 +311,9 @@ export class Grant implements SessionListener {
     this.#timers.watch?.cancel();
     if ('deadline' in state) this.#watch();
     if (state.kind !== 'lost') return;
-    // No caller has to release a lost hold, and its session could keep the entry alive forever.
-    // But the work may still rely on the time that `remainingMs()` promised before a clock step.
+    // Remove the entry of a lost hold here: no caller has to release it, and its session could keep
+    // it alive forever. Unless an operator has ended the hold, first wait out the time that
+    // `remainingMs()` promised before a clock step, because the work may still rely on it.
     const promisedMs = before.deadline.monotonicMs - this.row.client.clock.monotonicMs();
     const delayMs = state.loss === LOSSES.revoked ? 0 : Math.max(0, promisedMs) + GRACE_MS;
     this.#startTimer('watch', delayMs, () => this.#removeLost());
@@ -344,7 +358,10 @@ export class Grant implements SessionListener {
     });
   }
 
-  /** Finds a session with a recent heartbeat. An idle one may lapse before it sends the next. */
+  /**
+   * Joins a session, and waits until that has a recent heartbeat. An idle session may lapse before
+   * its next heartbeat, and then another session is tried.
+   */
   async #joinSession(sessionNow: () => Session): Promise<void> {
     while (this.#renews && this.#session?.state !== 'open') {
       this.#session?.remove(this);
@@ -360,7 +377,8 @@ export class Grant implements SessionListener {
     const retry = new RetryLoop(row.client, row.name, { isBackground: true });
     let { token } = this.entry;
     while (this.#renews) {
-      // The row must outlive the time of its tokens, or later tokens could be smaller.
+      // The bind computes the row's TTL from `now`, so use no time before that of the token. If the
+      // row were deleted before that time, a new row could give out smaller tokens.
       const now = Math.max(row.client.time.latest(), timeOfToken(this.entry.token));
       const statement = session && bind(row.address, { id: this.id, token }, session.id, now);
       // Detach the request from the invocation. Just before the invocation's deadline, each request
@@ -369,7 +387,8 @@ export class Grant implements SessionListener {
         statement ? row.write(statement) : row.read(true),
       );
       if ('row' in reply) {
-        // An export that is under way removes the entry, and its response may come after this one.
+        // If the entry is missing, wait for changes under way before declaring the hold lost. Our
+        // own export removes the entry too, and its response may come after this response.
         const isMissing = !reply.row?.holders.some(({ id }) => id === this.id);
         if (isMissing) await this.changes.run(async () => undefined);
         const own = this.verify(reply.row);
@@ -411,7 +430,11 @@ export class Grant implements SessionListener {
     return isLeased || this.#session?.mayBeAlive === true;
   }
 
-  /** @param isWorkOver true if the caller asked for it, and so has stopped using the units */
+  /**
+   * Removes the entry from the row.
+   *
+   * @param isWorkOver true if the caller asked for the release, and so has stopped using the units
+   */
   async #remove(isWorkOver: boolean): Promise<ReleaseResult> {
     if (this.#state.kind === 'released' && this.#granted.releasing === undefined) {
       const heldMs = this.row.client.clock.monotonicMs() - this.#sinceMs;
@@ -432,7 +455,8 @@ export class Grant implements SessionListener {
     const loss = this.#lossShownBy(removal.row) ?? this.loss;
     // The entry is gone, and nothing shows a loss. So an earlier write of ours has removed it.
     if (loss === undefined) return { outcome: 'released' };
-    // An attempt without a response may have released it before anything else happened.
+    // An earlier attempt without a response may have released the hold before the loss happened. So
+    // the hold may have ended in order, and the outcome is unknown.
     if (removal.isInDoubt && loss !== LOSSES.revoked)
       return { outcome: 'unknown', failure: undefined };
     this.#dispatch({ kind: 'refuted', loss });

@@ -121,7 +121,8 @@ export class HeldRow {
     let isBusy = false;
     while (row !== undefined) {
       const dead = await this.findDead(row);
-      // Plans write expirations, which must not come from a guess.
+      // Don't plan while the table's time is unknown. A plan may write the end of a lease, which
+      // would then come from a local clock that may be wrong.
       if (!time.isKnown) {
         await retry.backOffOrThrow(NO_TIME);
         row = await this.load({ signal });
@@ -170,7 +171,8 @@ export class HeldRow {
       at: client.time.latest(),
       isConfirmed,
     };
-    // The end of a tombstone's hold was recorded when the operator asked for it.
+    // Skip tombstones, whose ids differ from the original. The end of their holds was already
+    // recorded when the operator asked for it.
     const writes = holders
       .filter(({ id }) => id === originalId(id))
       .map(({ id, token }) => {

@@ -9,7 +9,10 @@ import { escapeName } from '../util/escape.ts';
 import { beat, sessionRowOf } from './session-rows.ts';
 
 const BEATS_PER_LEASE = 3;
-/** A throttled key serves those that ask most often, and a crowd of newcomers asks all the time. */
+/**
+ * Very short pauses for throttled writes of work that has already begun. A throttled key serves
+ * those that ask most often, so with longer pauses a crowd of newcomers would get all capacity.
+ */
 export const AHEAD_OF_NEWCOMERS: Backoff = { firstMs: 8, longestMs: 8 };
 
 /**
@@ -183,7 +186,8 @@ export class Session {
   /** Sends one heartbeat. Returns false if the response does not extend the session. */
   async #beat(): Promise<boolean> {
     const { clock, time, label } = this.#client;
-    // With a guessed time, the session could be over at once, or outlive a crash by hours.
+    // Learn the table's time before sending a heartbeat. With an end computed from a wrong local
+    // clock, the session could be over at once, or outlive a crash by hours.
     if (!time.isKnown) {
       this.#failure = await this.#askForTime();
       if (!time.isKnown) return false;
@@ -192,7 +196,8 @@ export class Session {
     this.#sentMs = sentMs;
     this.#beats += 1;
     const until = time.latest() + this.leaseMs;
-    // We rely on one lease from now. No later heartbeat promises less, however the bounds narrow.
+    // This process relies on the session for one lease from now. No later heartbeat promises less,
+    // even if the bounds on the table's time get narrower.
     const deadline = time.deadlineIn(this.leaseMs);
     const isKnown = this.#deadline !== undefined;
     const address = this.#client.sessionAddressOf(this.id);
@@ -203,7 +208,8 @@ export class Session {
     );
     this.#failure = 'failure' in reply ? reply.failure : undefined;
     if ('failure' in reply) return false;
-    // If a proxy sent it twice, the response is a refusal although the row has our heartbeat.
+    // Judge by the row, not by whether the write was applied. If a proxy has sent the heartbeat
+    // twice, the response is a refusal although the row has our heartbeat.
     const isInRow = reply.row?.endedAt === undefined && reply.row?.expiresAt === until;
     if (!isInRow) this.#end('ended');
     if (!time.isKnown || this.state !== 'open') return false;
@@ -218,7 +224,8 @@ export class Session {
   /** Random spread keeps processes that started together from sending all heartbeats together. */
   #intervalMs(): number {
     const fraction = this.#client.random.fraction();
-    // Never later than asked, because the rest of the lease is all that is left for an outage.
+    // Only shorten an interval that the caller has chosen. A later heartbeat would leave less of
+    // the lease for sitting out an outage.
     if (this.#heartbeatMs !== undefined) return this.#heartbeatMs * (1 - 0.02 * fraction);
     return (this.leaseMs / BEATS_PER_LEASE) * (0.96 + 0.1 * fraction);
   }

@@ -95,7 +95,8 @@ const TAKE_TURN = updateText(
 /**
  * The same for a part of the units. Without the last condition, so that many can take at once.
  *
- * - `#wait < :behind`: a late copy must not take from a place that a late copy of the join has made.
+ * - `#wait < :behind`: a late copy must not take from a place that a late copy of the join has
+ *   made.
  */
 const TAKE_SHARE = updateText(
   'SET #held = :entry, #free = #free - :units, waiting = waiting - :one, ' +
@@ -313,7 +314,7 @@ export function amend(
   const free = row.free + growth + unitsOf(row.holders) - unitsOf(holders);
   const isTurn = free !== row.free || gone.length > 0 || first !== undefined;
   const isGrant = hold !== undefined && hold.token > row.revision;
-  // A resized number of units must not be forgotten with the row.
+  // Keep a resized row forever. If TTL deleted it, the new number of units would be lost.
   const isKept = growth !== 0 || row.item.keep !== undefined;
   const others = Object.entries(row.item).filter(([name]) => !/^(held|wait):/.test(name));
   const revision = Math.max(isGrant ? hold.token + SPARE_TOKENS : row.revision + 1, tokenInDoubt);

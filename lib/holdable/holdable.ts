@@ -313,7 +313,8 @@ export async function explainRow(
   row: Row | undefined,
 ): Promise<HoldStatus> {
   const current = row && withoutLapsedWaiters(row, held.known.time);
-  // Count tickets by the whole row: live processes may wait behind a queue of dead waiters.
+  // Count tickets from `row`, which still has its lapsed waiters, and not from `current`. Live
+  // processes may hold tickets behind a queue of dead waiters.
   const more = holds.countUnlistedCallers(held.resource) + (await moreWaiting(held, row));
   return { ...statusOf(current), ...(more > 0 && { moreWaiting: more }) };
 }

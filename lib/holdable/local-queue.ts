@@ -224,7 +224,8 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   #dequeue(caller: Caller<Made>, event: 'granted' | 'given-up'): void {
     this.#publish(() => {
       const waitedMs = this.row.client.clock.monotonicMs() - caller.startMs;
-      // A hold passed on by another caller here comes without an acquisition.
+      // Without an acquisition, the hold was passed on by another caller in this process. That
+      // counts as contended.
       return { event, waitedMs, isContended: this.#acquisition?.hasQueued ?? true };
     });
     this.#callers.delete(caller);

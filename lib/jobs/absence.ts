@@ -9,9 +9,15 @@ import type { Reply, TableClient } from '../table/client.ts';
 import { ageOf, type Instant } from '../util/clock.ts';
 import type { Result } from './rows.ts';
 
-/** Far below the week for which TTL leaves a lock's row, and above the error of the table's time. */
+/**
+ * Oldest read to trust, on the table's clock. Far below the week after which TTL deletes a lock's
+ * row, and above the error of the table's time.
+ */
 const TABLE_AGE_MAX_MS = 60_000;
-/** A deletion by hand keeps no such distance, so leave it as little time as a cold start allows. */
+/**
+ * Oldest read to trust, on the local clocks. An operator can delete a lock's row at any moment, so
+ * this is as short as a cold start allows.
+ */
 const LOCAL_AGE_MAX_MS = 1_000;
 
 /** A consistent read that found no result. */
@@ -38,7 +44,8 @@ export function isStillAbsent(
 ): boolean {
   if (absence === undefined || !wasCreatedWith(hold.grant.row.last, hold.token)) return false;
   const { sent, seenAt } = absence;
-  // Both local clocks may have stopped while the process was frozen.
+  // Check the read's age on the table's clock too. Both local clocks may have stopped while the
+  // process was frozen, and would make an old read look fresh.
   const tableAgeMs = (time.known()?.latest ?? Infinity) - seenAt;
   return ageOf(clock, sent) < LOCAL_AGE_MAX_MS && tableAgeMs < TABLE_AGE_MAX_MS;
 }

@@ -60,7 +60,8 @@ export class KeyState {
 
   leave(): void {
     this.#callers -= 1;
-    // A run may go on without its caller. It keeps its lock, where later calls find it.
+    // Forget the state when its last caller leaves, even if a run goes on without its caller. That
+    // run keeps the key's lock, so later calls find it in the table.
     if (this.#callers === 0) statesOf(this.#runtime).delete(this.#key);
   }
 

@@ -25,7 +25,10 @@ import { restoreError } from './stored-error.ts';
 
 export const KIND = 'once';
 const FIRST_POLL_MS = 20;
-/** Ends of a hold that the function itself can cause. */
+/**
+ * Reasons for a hold's end that the function itself can cause, by running longer than a lease that
+ * nothing renews, or by blocking the event loop.
+ */
 const OUTLASTED: readonly unknown[] = ['expired', 'paused'];
 
 /** The checked arguments of one call. */
@@ -72,7 +75,10 @@ class OnceCall {
   readonly #beganMs: number;
   /** Token of the result that was recorded when this call began. */
   #since = 0;
-  /** Error of the function after its lock was lost, unless it has only passed the signal's on. */
+  /**
+   * Error that the function threw after its lock was lost. Not set if the function has only passed
+   * on the abort of the hold's signal.
+   */
   #ownError: { readonly error: unknown } | undefined;
 
   constructor(call: Call, given: Arguments, shared: KeyState) {
@@ -115,7 +121,8 @@ class OnceCall {
     try {
       return await this.#runOrWait(endTurn);
     } catch (error) {
-      // The time may have run out before the first response showed the holder.
+      // Build the timeout error anew. The time may have run out before the first response showed
+      // the holder, so the original error may not name it.
       if (error === this.#call.expired.reason && isHoldfastError(error, 'acquire-timeout'))
         throw this.#call.timedOut();
       if (failureOf(error) !== undefined) this.#shared.noteFault(error, scope, turnMs);
@@ -135,7 +142,8 @@ class OnceCall {
       holds.push(hold);
       // The caller's own run has no time limit, and neither has its release.
       void this.#call.untimed(Promise.allSettled([attempting]));
-      // A function that goes on after its lock is lost must not keep the others from taking over.
+      // End this caller's turn as soon as the lock is lost. A function that goes on regardless
+      // would otherwise keep the other callers in this process from taking over.
       onAbort([hold.signal], endTurn);
       return this.#run(hold);
     };
@@ -152,7 +160,8 @@ class OnceCall {
       if (this.#applies(last)) return last;
       signal.throwIfAborted();
       if (this.#ownError !== undefined) throw this.#ownError.error;
-      // Work that has outlasted its lease twice, unrenewed or blocking, would do so forever.
+      // Give up once the function has outlasted its lease twice, because nothing renewed the lease
+      // or the function blocked the process. Running it again would repeat that forever.
       const [, second] = holds.filter(({ ended }) => OUTLASTED.includes(ended?.reason));
       if (second !== undefined) throw second.ended;
     }
@@ -164,7 +173,8 @@ class OnceCall {
     const { time, label } = runtime.client;
     const { token } = hold;
     this.#shared.noteRun();
-    // Another run may have ended before this process got the lock.
+    // Read the result again, because another run may have ended before this process got the lock.
+    // The read is skipped only if no such run is possible.
     const before = this.#shared.isStillAbsent(hold) ? undefined : await this.#read();
     if (this.#applies(before)) return before;
     signal?.throwIfAborted();
@@ -208,7 +218,8 @@ class OnceCall {
       seen = this.#shared.learn(row) ?? (await this.#read(table));
       const isReplaceable = seen === undefined || supersedes(own, seen, time.now().earliest);
       if (kind === 'applied' || !isReplaceable) {
-        // The caller whose function has just run must not run it again because of `forget()`.
+        // If `forget()` has erased the result, return this run's own result. Otherwise the caller
+        // would run its function a second time.
         return seen !== undefined && isForgotten(seen, this.#given.key) ? own : seen;
       }
       await retry.refused();
@@ -221,7 +232,9 @@ class OnceCall {
     return this.#shared.learn(await table.read(this.#address, resultOf));
   }
 
-  /** Reads the result with one request for all callers, and retries with this caller's own limits. */
+  /**
+   * Reads the result with one request for all callers, and retries with this caller's own limits.
+   */
   async #readTogether(): Promise<Result | undefined> {
     const { runtime } = this.#given;
     const { signal } = this.#call;
@@ -234,7 +247,8 @@ class OnceCall {
   #applies(result: Result | undefined): result is Result {
     if (result === undefined) return false;
     if (result.outcome.kind === 'threw' && this.#isForOtherPayload(result)) return false;
-    // What `forget()` leaves is no outcome, so a caller that has waited goes on like a new one.
+    // The record that `forget()` leaves is not the result of a run. A caller that has waited
+    // ignores it, and goes on like a new caller.
     if (isForgotten(result, this.#given.key)) return false;
     // A run with a larger token ended after this call began, so its result is fresh enough.
     return result.token > this.#since || this.#given.runtime.client.time.latest() < result.until;
@@ -247,7 +261,7 @@ class OnceCall {
 }
 
 function warnOfLoss(description: string): void {
-  // Without indexes, so that a long list causes one warning.
+  // Replace array indexes by `[]`, so that a long list causes one warning, not one for each item.
   const part = description.replace(/\.\d+\b/g, '[]');
   warn('HOLDFAST_LOSSY_RESULT', `once() stores results as JSON, which loses data: ${part}`);
 }

@@ -30,7 +30,10 @@ export interface Result {
   readonly endedAt?: number | undefined;
 }
 
-/** The row outlives all late copies of its write, which would otherwise create it again. */
+/**
+ * Extra time for which the row is kept. It must outlive all late copies of its write, which would
+ * otherwise create the row again.
+ */
 const COPIES_MS = 60 * 60 * 1_000;
 
 export function resultOf(item: Attributes): Result {
@@ -68,7 +71,8 @@ export function isForgotten({ outcome }: Result, key: string): boolean {
 /** True if the result of a run may replace one that another run has recorded since it began. */
 export function supersedes(own: Result, recorded: Result, now: number): boolean {
   if (now < recorded.until) return false;
-  // A second run often fails just because the first one has done the work.
+  // A result that is kept replaces a recorded error, whatever their tokens. Of two runs, the second
+  // often fails only because the first has already done the work.
   if (recorded.outcome.kind === 'threw' && now < own.until) return true;
   return own.token > recorded.token;
 }

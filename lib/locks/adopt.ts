@@ -35,7 +35,10 @@ export interface AdoptOptions extends LeaseOptions, WaitOptions {
   readonly repeatable?: boolean | undefined;
 }
 
-/** On a network that is always slow, further attempts at a full lease would gain nothing. */
+/**
+ * Times that an adoption is repeated because a late response has cost much of its lease. On a
+ * network that is always slow, more attempts would gain nothing.
+ */
 const RETAKES_MAX = 2;
 const NOT_UNDONE: Failure = {
   reason: 'timeout',
@@ -96,7 +99,7 @@ export async function adopt<From extends Exported = ExportedHold>(
 /** A write that adopts an export. */
 type Attempt = SentMove & Proposal;
 
-/** An adoption that is not undone yet. It may be that of another copy of the package. */
+/** A failed adoption that is not undone yet. It may come from another copy of this package. */
 interface FailedAdoption {
   readonly exportId: string;
   /** Returns true once the export is back. */
@@ -110,7 +113,7 @@ class Adoption implements FailedAdoption {
   readonly exportId: string;
   readonly #isRepeatable: boolean;
   readonly #failed: Set<FailedAdoption>;
-  /** Of several writes without a response, any one may have been applied. */
+  /** Every write sent so far. If several had no response, any of them may have been applied. */
   readonly #sent: Attempt[] = [];
   #undoing: Promise<boolean> | undefined;
 
@@ -144,7 +147,10 @@ class Adoption implements FailedAdoption {
     }
   }
 
-  /** A retry must not take the entry of its own failed attempt for that of another adopter. */
+  /**
+   * Waits until earlier failed adoptions of this export are undone. Otherwise a retry would mistake
+   * the entry of its own failed attempt for that of another adopter.
+   */
   async #undoEarlier(): Promise<void> {
     const { runtime, name } = this.#row;
     for (const earlier of this.#failed) {
@@ -205,7 +211,8 @@ class Adoption implements FailedAdoption {
     const row = this.#row;
     const exportId = this.exportId;
     const { entry: proposed, deadline } = row.propose(this.#queue.request);
-    // The token of a part of the units can be ahead of the row's revision.
+    // Make sure that the new token exceeds the tokens of `from`. The row's revision isn't enough
+    // for that: a hold of only some of the units can have a token ahead of the revision.
     const next = proposeToken(row.client.time.forToken(), seen);
     const token = Math.max(next, from.token + TOKENS_PER_GRANT);
     const entry = { ...proposed, token };

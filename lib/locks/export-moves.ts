@@ -38,7 +38,8 @@ export function changeEntry(
     if (seen !== undefined && statement === undefined) return { kind: 'done', value: seen.row };
     const isReadBack = statement === undefined;
     const reply = await (statement ? row.write(statement) : row.read(true));
-    // Plans write expirations, which must not come from a guess.
+    // Treat a response as a failure while the table's time is unknown. `plan` may write the end of
+    // a lease, which would then come from a local clock that may be wrong.
     if ('failure' in reply || !client.time.isKnown) {
       seen = undefined;
       return { kind: 'failed', failure: 'failure' in reply ? reply.failure : NO_TIME, isReadBack };
@@ -77,7 +78,8 @@ export async function undoMoves(row: HeldRow, moves: readonly SentMove[]): Promi
   if (last === undefined) return true;
   const { address, client } = row;
   const cleanup = new Cleanup(row);
-  // Earlier moves depend on the same entry, or on one that has changed for good.
+  // Cancelling the last move is enough. Earlier moves depend on the same entry, or on an entry that
+  // has changed for good, so DynamoDB refuses them too.
   const cancelled = await cleanup.cancel(cancelMove(address, last.from));
   if ('failure' in cancelled) return false;
   const { move } = findMoved(cancelled.row, moves) ?? {};
@@ -85,7 +87,8 @@ export async function undoMoves(row: HeldRow, moves: readonly SentMove[]): Promi
   const restore = restoreEntry(address, move.to.id, move.restored, client.time.latest());
   const restored = await cleanup.cancel(restore);
   if ('failure' in restored) return false;
-  // It stays if an operator has ended it, or if the export was released meanwhile.
+  // The restore is refused if an operator has ended the moved entry, or if the export was released
+  // meanwhile. That entry is then still in the row, so release it.
   const { entry } = findMoved(restored.row, moves) ?? {};
   if (entry === undefined) return true;
   return !('failure' in (await cleanup.cancel(release(address, entry.id, client.time.latest()))));

@@ -49,14 +49,17 @@ interface Round {
   lastTimeout: AcquireTimeoutError | undefined;
 }
 
-/** Longest delay of an abort by the release of the locks that the caller has got so far. */
+/** After an abort, the call waits at most this long for the release of the locks taken so far. */
 const GIVE_BACK_MS = 200;
 /** Timers of Node can fire this much too early. */
 const EARLY_MS = 5;
 const LOCKS_MAX = 100;
 /** Longest wait for a further lock while holding others, in the first round. */
 const HOLD_AND_WAIT_MS = 2_000;
-/** A caller would never get through a queue that takes longer than this. */
+/**
+ * Upper limit of that wait, which doubles in each round. A caller would never get through a queue
+ * that takes longer than this.
+ */
 const HOLD_AND_WAIT_MS_MAX = 86_400_000;
 
 /**
@@ -266,7 +269,8 @@ export class LocksHold implements AsyncDisposable {
 
   constructor(holds: ReadonlyMap<string, Hold>) {
     this.#holds = holds;
-    // No caller has to release a lost hold, so the other locks must not be renewed forever.
+    // When one lock is lost, stop renewing the others. No caller has to release a lost hold, so
+    // they could otherwise stay held forever.
     for (const { grant } of holds.values()) {
       const { onLoss } = grant;
       grant.onLoss = () => {

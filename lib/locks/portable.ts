@@ -66,7 +66,8 @@ export async function exportHold(hold: SharedHold, options: ExportOptions = {}):
   if (hold?.grant === undefined) throw new InvalidArgumentError('hold', 'a single hold', hold);
   hold.throwIfEnded();
   const { row } = hold.grant;
-  // Uses a new id, because a late `bind` must not tie it to this process's session.
+  // Give the export a new id. Under the hold's id, a late `bind` could tie the export to this
+  // process's session.
   const exported = exportedOf(hold, row.client.newId());
   const discard = () => freeExport(row, exported.id).catch(() => undefined);
   const spec = { kind: 'write', name: row.name, worksWhile: 'closed', discard } as const;
@@ -109,7 +110,8 @@ export async function replaceByExport(
       if (from === undefined || from.isEnding || isTaken) return undefined;
       if (sent.length === 0) {
         if (hold.ended !== undefined) return undefined;
-        // The write may shorten the lease without a response to say so, so the hold ends before it.
+        // End the hold before the first write. The write may shorten the lease, and if its response
+        // is lost, the holder would go on relying on the longer lease.
         hold.spend();
       }
       const now = row.client.time.latest();
@@ -144,7 +146,8 @@ async function withdrawExport(grant: Grant, sent: readonly SentMove[]): Promise<
   const { row } = grant;
   const undo = async () => {
     if (!(await undoMoves(row, sent))) return false;
-    // The release beside this one may have come before the entry was back.
+    // Release once more. The release that runs in parallel may have reached the table before the
+    // undo put the hold's entry back.
     return !('failure' in (await new Cleanup(row).cancel(grant.releasing())));
   };
   const removals = Promise.all([grant.release(), undo()]);

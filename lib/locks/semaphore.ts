@@ -181,7 +181,7 @@ export class Semaphore {
     throw new HoldfastError('permits-held', message);
   }
 
-  /** Changes the size unless more permits are held. Returns the number of those. */
+  /** Changes the size, unless more permits are held than the new size. Returns the permits held. */
   async #resize(permits: number, signal: AbortSignal): Promise<number> {
     let held = 0;
     let firstRevision: number | undefined;
@@ -190,7 +190,8 @@ export class Semaphore {
         if (parseLayout(row) !== undefined) throw this.#notResizable();
         held = unitsOf(row.holders);
         const growth = permits - row.free - held;
-        // Even the present size needs one write, or an earlier resize that arrives late undoes it.
+        // Write once even if the row already has the wanted size. Without that write, a late copy
+        // of an earlier resize could still be applied, and undo this call.
         firstRevision ??= row.revision;
         const isDone = growth === 0 && numberOf(row.item.resizedAt) > firstRevision;
         if (isDone || held > permits) return undefined;

@@ -136,7 +136,8 @@ export class Slots {
         const slot = await this.#take(number, lease, signal);
         if (slot !== undefined) return slot;
       }
-      // The next query shows if the other callers here have got the slots that were left to them.
+      // Wait for the other callers in this process that are trying the slots which this caller has
+      // skipped. The next query then shows whether those slots are still free.
       await Promise.allSettled(left);
       if (free.length > 0 && reads < READS_MAX) continue;
       throw new SlotsFullError(this.name, this.size, holdersOf(rows));
@@ -146,8 +147,8 @@ export class Slots {
   /**
    * Takes a slot, runs `body`, releases the slot and returns the result of `body`.
    *
-   * @throws whatever `body` throws, `hold-ended` if `body` succeeded although the slot was lost, and
-   *   the errors of {@link acquire}
+   * @throws whatever `body` throws, `hold-ended` if `body` succeeded although the slot was lost,
+   *   and the errors of {@link acquire}
    */
   async using<Result>(
     body: (slot: Slot) => Promise<Result> | Result,
@@ -245,7 +246,8 @@ export class Slots {
     const numbers = Array.from({ length: this.size }, (_, number) => number);
     const isFree = (number: number) => this.#isFree(rows.get(number));
     const taken = numbers.slice(0, numbers.find(isFree));
-    // Some holders may have died with their session.
+    // Check the sessions of the holders below the first free number. A slot whose holder has died
+    // is free too, and the smallest free number must be tried first.
     for (let from = 0; from < taken.length; from += SESSIONS_AT_ONCE) {
       signal.throwIfAborted();
       const some = taken.slice(from, from + SESSIONS_AT_ONCE);

@@ -45,7 +45,10 @@ export class IdReservation {
   readonly #spec: ReservationSpec;
   /** This process's slot, as last written. */
   #slot: IdSlot | undefined;
-  /** A write without a response. If it was applied, the slot would look like another process's. */
+  /**
+   * A write that had no response, to be sent again first. If it was applied, this process would
+   * otherwise mistake its own slot for another process's.
+   */
   #inDoubt: Bid | undefined;
   #hasLayout = false;
 
@@ -61,7 +64,8 @@ export class IdReservation {
     const { random } = client;
 
     const retry = this.#runtime.retrying(this.#spec.title).loop();
-    // The response also tells the table's time.
+    // Check the layout on first use, and again if the table's time is unknown. A reservation needs
+    // that time, and the check's response brings it.
     if (!this.#hasLayout || !client.time.isKnown) await this.#checkLayout(retry);
     if (this.#inDoubt !== undefined) await this.#send(this.#inDoubt, retry);
     if (this.#slot !== undefined && (await this.#take(this.#slot, retry))) return;
@@ -71,7 +75,7 @@ export class IdReservation {
     const { items } = await retry.send(() => client.list(this.#address('layout'), ID_SLOT));
     const slots = items.map(idSlotOf);
     const free = freeSlots(slots, size, client.time.latest());
-    // Processes that start together would all try the first one.
+    // Start at a random free slot, or processes that start together would all race for the first.
     const start = Math.floor(random.fraction() * free.length);
     for (const slot of [...free.slice(start), ...free.slice(0, start)]) {
       if (await this.#take(slot, retry)) return;
@@ -147,7 +151,8 @@ export class IdReservation {
     this.#inDoubt = bid;
     const { row } = await retry.send(() => client.write(request, idSlotOf));
     this.#inDoubt = undefined;
-    // If the snapshot was taken meanwhile, every copy finds its id in the row.
+    // Don't use the reservation if the process was restored from a snapshot since the bid. Every
+    // copy of that snapshot would find its id in the row, and issue the same ids.
     if (row?.id !== slot.id || restores !== this.#runtime.platform.restores) return false;
     this.#slot = slot;
     this.#issuer.add(slot, from, client.time.sure(this.#spec.title).earliest);

@@ -142,7 +142,8 @@ export class Ids<Id extends bigint | string | number> {
     this.#restores = platform.restores;
     platform.thawListeners.add(() => {
       issuer.catchUp();
-      // A mere chance of a snapshot must not make next() throw, so that case is left to ready().
+      // Suspend the issuer here only if the platform is known to use snapshots. Otherwise leave
+      // that to `ready()`, because the mere chance of a snapshot must not make `next()` throw.
       if (platform.hasSnapshots) this.#suspendIfRestored();
     });
   }
@@ -163,7 +164,8 @@ export class Ids<Id extends bigint | string | number> {
     const { client, scope } = this.#runtime;
     await this.#runtime.call({ kind: 'attempt', name: this.#title }, options, ({ signal }) => {
       const reserve = () => this.#ensureReserved(signal);
-      // A program that can't get through its start should say so.
+      // Wait through an outage only if the table has responded before, or the caller has set a
+      // timeout. Otherwise a program with a wrong setup would hang at its start without an error.
       const mayWait = client.hasResponded || options?.timeoutMs !== undefined;
       return mayWait ? outlast(client, signal, reserve, options) : reserve();
     });
@@ -214,7 +216,10 @@ export class Ids<Id extends bigint | string | number> {
     }
   }
 
-  /** Every copy of a snapshot has the timestamps. They go to the first that renews the slot. */
+  /**
+   * Suspends the issuer after a restore from a snapshot. Every copy of the snapshot has the same
+   * reserved timestamps, and only the first copy that renews the slot may use them.
+   */
   #suspendIfRestored(): void {
     const { restores } = this.#runtime.platform;
     if (this.#restores !== restores) this.#issuer.suspend();
@@ -240,7 +245,8 @@ export class Ids<Id extends bigint | string | number> {
       await this.#reservation.renew();
       this.#monitor.succeeded();
     } catch (error) {
-      // Other failures of the table may pass too, such as a denial while a key is replaced.
+      // Once the table has responded, retry soon after any of its failures. Even a failure that
+      // looks permanent may pass, such as a denial while a key is replaced.
       const mayPass = client.hasResponded && failureOf(error) !== undefined;
       if (mayPass) delayMs = isPassingFault(client, error) ? RETRY_MS : 4 * RETRY_MS;
       throw error;

@@ -75,7 +75,8 @@ function blockOf(runtime: Runtime, name: string): Block {
   const blocks = runtime.cached('sequence blocks', () => new Map<string, Block>());
   const known = blocks.get(name);
   const { restores } = runtime.platform;
-  // Every copy of a snapshot has the blocks that were taken before it.
+  // Drop a block that was taken before a restore from a snapshot. Every copy of the snapshot has
+  // that block, and would give out the same numbers.
   if (known?.restores === restores) return known;
   thinOut(blocks, BLOCKS_MAX, ({ loading }) => loading === undefined);
   const takenMs = Number.NEGATIVE_INFINITY;
@@ -93,8 +94,8 @@ function blockOf(runtime: Runtime, name: string): Block {
  * without gaps, such as those of invoices, call `tx.next(sequence)` in a transaction.
  *
  * Costs one write unit for each block. Blocks have 10 to 100,000 numbers, enough for one to ten
- * seconds. If the process dies, the rest of its block is never used. An instance keeps the blocks of
- * 100,000 sequences. Beyond that it forgets some, and each costs another write and leaves a gap.
+ * seconds. If the process dies, the rest of its block is never used. An instance keeps the blocks
+ * of 100,000 sequences. Beyond that it forgets some, and each costs another write and leaves a gap.
  *
  * @example
  * ```ts
@@ -244,7 +245,8 @@ export class Sequence {
     if ('failure' in reply) return reply;
     const { kind, row: end } = reply;
     if (kind === 'refused' || end === undefined) throw this.#exhausted();
-    // The sequence was in use before it got its `start`.
+    // The sequence was in use before it got its `start`, and is still below it. Jump ahead, instead
+    // of taking block after block of numbers that are too small.
     if (end < this.#start) await this.advanceTo(this.#start);
     block.next = end - size;
     block.end = end;

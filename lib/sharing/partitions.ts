@@ -150,7 +150,8 @@ async function takePart(set: PartitionSet, membership: Hold, signal: AbortSignal
   let seen: Row | undefined;
   let assignedFor = '';
   let owners: readonly string[] = [];
-  // The work must learn of the end at once, also while the table is slow to respond.
+  // Stop waiting for a request when the signal aborts. Otherwise a slow table would delay the abort
+  // of the partitions' work.
   const unlessStopped = <Value>(request: Promise<Value>) =>
     raceAbort(request, signal).catch(() => undefined);
   while (!signal.aborted && membership.remainingMs() > 0) {
@@ -160,11 +161,13 @@ async function takePart(set: PartitionSet, membership: Hold, signal: AbortSignal
       polls.failed(errorOf(members.name, reply.failure), "partitions don't move");
     } else polls.succeeded();
     const ids = row?.holders.map((member) => member.id) ?? [];
-    // Ignore replicas that lag, or partitions would move back and forth.
+    // Use only a row that is newer than the last and lists this member. The read is eventually
+    // consistent, and an outdated row would make partitions move back and forth.
     if (row !== undefined && row.revision > (seen?.revision ?? 0) && ids.includes(id)) {
       seen = row;
       const rotation = rotationOf(row.holders);
-      // Standbys change the row too, and computing the owners takes members times partitions.
+      // Compute the owners only if the members or the rotation have changed. Standbys change the
+      // row too, and the computation takes a step for each pair of member and partition.
       const inputs = JSON.stringify([rotation, ids.toSorted()]);
       if (inputs !== assignedFor) owners = ownersOf(ids, set.count, rotation);
       assignedFor = inputs;
@@ -245,7 +248,8 @@ async function own(set: PartitionSet, number: number, signal: AbortSignal): Prom
 async function evictDeadNeighbor({ grant }: Hold, row: Row): Promise<void> {
   const { holders } = row;
   const watched = [...neighborOf(row, grant.id)];
-  // Members that run 1.0.0-rc.1 form their ring in the order of the row. It must have no gap.
+  // Also watch the next holder in the row if a member runs 1.0.0-rc.1. Such members choose their
+  // neighbor in that order, so a dead member might otherwise be watched by nobody.
   if (holders.some(({ value }) => value === undefined)) {
     const next = (holders.findIndex(({ id }) => id === grant.id) + 1) % holders.length;
     watched.push(...holders.slice(next, next + 1));

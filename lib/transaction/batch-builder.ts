@@ -53,13 +53,15 @@ export class BatchBuilder<Value> {
     const byKey = new Map<string | undefined, Run>();
     let stepStartMs = this.#workClockMs();
     for (const [index, candidate] of candidates.entries()) {
-      // Unlike `#runningMs`, this also covers the first function and the runs that read ahead.
+      // Time the whole previous step, and stop if another such step would outlast the call. Unlike
+      // `#runningMs`, this time also covers the first function and the runs that read ahead.
       const stepMs = this.#workClockMs() - stepStartMs;
       if (index > 0 && wouldOutlastCall(stepMs, call.stopsInMs, runtime.client.roundTripMs)) break;
       stepStartMs += stepMs;
       const { intent } = candidate;
       const twin = byKey.get(intent.key);
-      // A key that comes twice is a replay. After an error, it runs again in the next commit.
+      // Skip an input whose key is already in this batch: it is a replay of that run. If that run
+      // has thrown, end the batch instead, so that the input runs in the next commit.
       if (twin?.kind === 'returned') continue;
       if (twin !== undefined || candidate.isAlone) break;
       const [startMs, readsBefore, roomBefore] = [
@@ -118,7 +120,8 @@ export class BatchBuilder<Value> {
     };
     const draft = new Draft(read, this.#batch.rows);
     const run = await intent.run(draft);
-    // A function that outlives the call relies on the locks around it.
+    // If the function is still running after an abort, keep the locks around this call until it
+    // ends. The function may still rely on them.
     if (intent.running !== undefined) this.#callback.extendUntil(intent.running);
     signal.throwIfAborted();
     if (run.kind === 'threw' && isOutage(run.error)) throw run.error;
@@ -144,7 +147,10 @@ export class BatchBuilder<Value> {
     });
   }
 
-  /** A clock that leaves out reads. On a slow table, smaller commits would only take longer. */
+  /**
+   * A clock that stands still during reads. If reads counted as work, a slow table would cause
+   * smaller commits, and the call would only take longer.
+   */
   #workClockMs(): number {
     return this.#parts.runtime.client.clock.monotonicMs() - this.#reading.totalMs;
   }

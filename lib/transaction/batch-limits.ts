@@ -1,6 +1,9 @@
 import { ITEMS_MAX } from './limits.ts';
 
-/** Slow functions get smaller commits, or a timeout or one conflict would cost all their work. */
+/**
+ * Bounds on the time that the functions of one commit may run. Slow functions get smaller commits,
+ * or a timeout or one conflict would cost all their work.
+ */
 const RUNNING_MS = { most: 250, least: 10 };
 /**
  * Conflicts in a row after which even quick functions get a smaller commit. One tireless rival also
@@ -62,7 +65,8 @@ export class BatchLimits {
   /** Takes note of an attempt of this size that has ended in a conflict. */
   shrink({ inputs, runningMs, durationsMs }: Built): void {
     this.#conflicts += 1;
-    // A single slow function would take about as long alone, so the quick ones may stay with it.
+    // If one function takes most of the time, the quick functions may go on sharing its commit for
+    // a few conflicts. That function would take about as long in a commit of its own.
     const totalMs = durationsMs.reduce((sum, ms) => sum + ms, 0);
     const isOneSlow = totalMs < 1.5 * Math.max(...durationsMs);
     const mayStay = durationsMs.length > 1 && isOneSlow && this.#conflicts < CONFLICTS_BESIDE_SLOW;

@@ -125,7 +125,8 @@ export class Intent<Value> {
     const { commit } = this.marker;
     if (commit === undefined) return undefined;
     if (commit.id === this.id) return this.committed(commit.attempts);
-    // The marker of that commit refuses every request of this call.
+    // Another call has committed under this key. Its marker refuses every request of this call, so
+    // this call has nothing left to close.
     this.isOpen = false;
     const [own, stored] = [this.#spec.fingerprint, this.marker.fingerprint];
     if (own === undefined || stored === undefined || own === stored)

@@ -49,7 +49,8 @@ export function statementsOf(
   const statements = [...rows.map((row) => statementOf(row, commit)), ...markers];
   const bytes = bytesOf(statements);
   if (bytes <= ITEM_BYTES_MAX) return statements;
-  // The values that were read must not make a transaction too large.
+  // The transaction may be too large, so build it again without comparing the values that were
+  // read. Check the limits on that form, and send it if the comparisons would exceed the total.
   const bare = [
     ...rows.map((row) => statementOf(row, { ...commit, comparesValues: false })),
     ...markers,
@@ -77,7 +78,8 @@ function statementOfItem(row: ItemRow, commit: Commit): Statement {
     );
   if (added !== undefined && change === undefined) {
     const { statement } = added;
-    // Strict schemas refuse a version, so an item without one must not gain it.
+    // Write a new version only if the item already has a version. Otherwise the item would gain an
+    // attribute that a strict schema refuses.
     const version = hasWrittenVersion(seen?.item) ? commit.version : undefined;
     if (statement.kind !== 'put') return checked(withVersion(statement, version));
     return checked({ ...statement, item: { ...statement.item, ...keep(statement.item) } });
@@ -141,7 +143,8 @@ function withExpected(statement: Statement, expected: Values): Statement {
   const names = { ...statement.names };
   const values = { ...statement.values };
   let condition = statement.condition ? conjunct(statement.condition) : '';
-  // The user's own condition has no more comparisons than it has words.
+  // Leave room for the comparisons in the user's own condition. Its number of words is an upper
+  // bound for them, which saves parsing it.
   const room = COMPARISONS_MAX - (condition.match(/\w+/g)?.length ?? 0);
   for (const [index, [name, value]] of [...expected].entries()) {
     const alias = `hf${index}`;

@@ -53,7 +53,10 @@ export async function inspect(
   return builder.build(at ?? clock.wallMs());
 }
 
-/** Rows that don't match cost read units all the same, but no transfer. */
+/**
+ * Makes the scan's filter for a namespace. Rows that don't match still cost read units, but are not
+ * transferred.
+ */
 function namespaceFilter(namespace: string, ignoredKinds: readonly string[]): Scan['filter'] {
   const prefixes = [`${namespace}#`, ...ignoredKinds.map((kind) => `${namespace}#${kind}#`)];
   return {

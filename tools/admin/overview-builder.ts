@@ -136,11 +136,13 @@ export class OverviewBuilder {
 
   #shows(list: OverviewList): boolean {
     const { only = list } = this.#options;
-    // Each session lists its holds.
+    // The list of sessions needs the held resources too, because each session shows its holds.
     return only === list || (only === 'sessions' && list === 'held');
   }
 
-  /** Returns the view of a row, or nothing if the row is damaged, which must not hide the others. */
+  /**
+   * Returns the view of a row, or nothing if the row is damaged, which must not hide the others.
+   */
   #read<View>({ key }: Pick<Place, 'key'>, view: () => View): View[] {
     try {
       return [view()];
@@ -209,7 +211,8 @@ export class OverviewBuilder {
     } else if ('parent' in item) {
       const { id, publishedAt, by, note, document } = versionOf(item);
       checkTimes(publishedAt);
-      // DynamoDB sends a head before its versions, so only the newest is kept.
+      // Keep only the version that the head names. DynamoDB sends a head before its versions, so
+      // the head is known by now.
       const isShown = this.#shows('documents') && (this.#heads.get(name)?.head.id ?? id) === id;
       if (isShown)
         this.#versions.set(id, { publishedAt, by, note, isDeleted: document === undefined });

@@ -32,7 +32,8 @@ export async function get(
   name: string,
   version?: number,
 ): Promise<CommandResult> {
-  // A role that may only get items must still be able to print the document.
+  // Ignore a failure to read the rejections. A role that may only get items must still be able to
+  // print the document.
   const rejections = readRejections(holdfast, name).catch(() => []);
   const value =
     version === undefined
@@ -247,7 +248,9 @@ async function currentOf(document: Config<unknown>): Promise<unknown> {
   }
 }
 
-/** The version that the next one follows. During a rollout, a program may still get an older one. */
+/**
+ * The version that the next one follows. During a rollout, a program may still get an older one.
+ */
 async function baseOf(holdfast: Holdfast, name: string) {
   const chain = chainOf(runtimeOf(holdfast), name);
   const { version, document } = await chain.load(await chain.freshHead(), standing);
@@ -255,7 +258,10 @@ async function baseOf(holdfast: Holdfast, name: string) {
   return { version, value };
 }
 
-/** A mistyped name creates a document, and most schemas reject a value of another type. */
+/**
+ * Prints a note if the document is new, as after a mistyped name, and warns of each value whose
+ * type has changed, which most schemas reject.
+ */
 function pointOutSurprises(name: string, before: unknown, after: unknown): void {
   if (before === undefined) console.error(`holdfast: created the new ${title(name)}`);
   const warnings = differencesOf(before, after).flatMap((difference) => {

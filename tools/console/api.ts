@@ -96,7 +96,8 @@ export function mutationsOf(holdfast: Holdfast) {
     control: (request: ScheduleRequest) => controlSchedule(holdfast, request),
     forget: async ({ key }: { readonly key: string }) => {
       const control = onceControl(holdfast, key);
-      // A run that has begun since the page asked will store a result, so nothing would run again.
+      // Don't forget the key if a run has begun since the page asked. That run will store a result,
+      // so the function would not run again, although the operator expects it to.
       return (await control.status())?.state !== 'running' && control.forget();
     },
     reset: (target: RateLimitKey) => resetRateLimit(holdfast, target),

@@ -18,7 +18,9 @@ export type Checks = Readonly<Record<string, (deployment: Deployment) => Promise
 
 /** What the manual promises with the default lease. */
 const TAKEOVER_MS_MAX = 20_000;
-/** Events should take seconds. After a fault, Lambda waits a minute before it retries a subscriber. */
+/**
+ * Events should take seconds. After a fault, Lambda waits a minute before it retries a subscriber.
+ */
 const EVENT_MS_MAX = 180_000;
 const MEMBER_LEASE_MS = 10_000;
 /** How long a live member and a healthy rollout must be left alone: two leases, four sweeps. */
@@ -148,7 +150,8 @@ async function checkTimeout(deployment: Deployment): Promise<Finding> {
   const name = `abandoned/${crypto.randomUUID()}`;
   const lock = holdfast.lock(name);
   let hasEnded = false;
-  // Only once: a second invocation would compete for the lock, and end at another time.
+  // Invoke without the SDK's retries. A second invocation would compete for the lock, and end at
+  // another time.
   const ending = deployment
     .invoke('Holder', { abandons: name }, { once: true })
     .then(

@@ -123,7 +123,8 @@ function surviveInterruptions(): AbortSignal {
       interruption.abort();
     });
   }
-  // Ignore errors of the output, so that a closed terminal or an ended `tee` can't stop the cleanup.
+  // Ignore errors of the output, so that a closed terminal or an ended `tee` can't stop the
+  // cleanup.
   for (const output of [process.stdout, process.stderr]) output.on('error', () => {});
   // A fault outside any check must not leave the stack behind either.
   process.on('uncaughtException', (error) => {
@@ -137,7 +138,10 @@ function record(result: Result): void {
   console.log(lineOf(result, VERDICTS));
 }
 
-/** A check that an interruption prevents or ends has shown nothing. */
+/**
+ * Runs a check and records its result. A check that an interruption prevents or ends has shown
+ * nothing, so it doesn't count as failed.
+ */
 async function check(title: string, run: () => Promise<Finding>): Promise<void> {
   const result = await runCheck(title, async () => (signal.aborted ? INTERRUPTED : run()));
   const isCut = signal.aborted && result.finding.kind === 'broken';

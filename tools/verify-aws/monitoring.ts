@@ -1,4 +1,7 @@
-/** Checks that the stack's alarms could go off but are quiet, and that its functions have lost nothing. */
+/**
+ * Checks that the stack's alarms could go off but are quiet, and that its functions have lost
+ * nothing.
+ */
 import { CloudWatch, type MetricAlarm } from '@aws-sdk/client-cloudwatch';
 import { SQS } from '@aws-sdk/client-sqs';
 import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
@@ -10,11 +13,15 @@ const STAND_INS: Readonly<Record<string, string>> = {
   WriteThrottleEvents: 'ConsumedWriteCapacityUnits',
   Throttles: 'Invocations',
 };
-/** The check of throttling overloads a row on purpose, which may set off the alarm on this metric. */
+/**
+ * The check of throttling overloads a row on purpose, which may set off the alarm on this metric.
+ */
 const PROVOKED_METRIC = 'WriteThrottleEvents';
 /** SQS can take 15 minutes to report an idle queue. */
 const METRICS_MS_MAX = 20 * 60_000;
-/** The alarm for an unread stream is evaluated after 15 minutes of data, or else after 30 minutes. */
+/**
+ * The alarm for an unread stream is evaluated after 15 minutes of data, or else after 30 minutes.
+ */
 const EVALUATED_AT_AGE_MS = 35 * 60_000;
 const POLL_MS = 20_000;
 const HOUR_MS = 3_600_000;
@@ -55,7 +62,9 @@ export function judgeMetrics(all: readonly Series[]): Finding {
   return hasEmptyPoll ? holds(detail) : skipped(detail);
 }
 
-/** Waits until CloudWatch has evaluated every alarm. An alarm that is seen in ALARM fails at once. */
+/**
+ * Waits until CloudWatch has evaluated every alarm. An alarm that is seen in ALARM fails at once.
+ */
 export async function checkAlarms(deployment: Deployment): Promise<Finding> {
   const cloudWatch = new CloudWatch(deployment.clientConfig);
   while (true) {

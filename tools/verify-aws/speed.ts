@@ -1,6 +1,6 @@
 /**
- * The checks that measure speed. AWS's real figures are unknown, so each limit is at least ten times
- * worse than what our model predicts. Beyond that, the manual would mislead.
+ * The checks that measure speed. AWS's real figures are unknown, so each limit is at least ten
+ * times worse than what our model predicts. Beyond that, the manual would mislead.
  */
 import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
 import { ROUNDS, type Timing } from './app/latency.ts';
@@ -33,7 +33,8 @@ export async function checkGroupCommit(deployment: Deployment): Promise<Finding>
   const rush = await deployment.invoke<CountedRush>('Probe', { rush: 'grouped' });
   const { commits, requests } = rush;
   const detail = `the same transactions in batches of ${BATCH_SIZE}, with ${requests} commit requests: ${describe(rush)}`;
-  // The rate can't tell: one writer that commits each transaction alone is fast enough too.
+  // Count the requests to see whether commits were shared. The rate can't show that, because one
+  // writer that commits each transaction alone is fast enough too.
   const unshared = requests > commits / 2 ? 'The transactions did not share commits' : undefined;
   return judge(deployment, detail, findShortfall(rush, PER_SECOND_MIN.grouped) ?? unshared);
 }

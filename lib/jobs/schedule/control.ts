@@ -144,9 +144,11 @@ export class ScheduleControl {
     return this.#command(options, (control, now, schedule) => {
       const lastAt = control.request?.at ?? 0;
       previousAt ??= lastAt;
-      // A request that has appeared meanwhile may be this one, if a response was lost.
+      // Add no request if one is pending, or has appeared since the first attempt. The latter may
+      // be this call's own, written by an attempt whose response was lost.
       if (lastAt !== previousAt || pendingRequest(schedule, control, now)) return undefined;
-      // Just after a whole second, so that it differs from every scheduled time.
+      // Date the request just after a whole second. Scheduled runs are due at whole seconds, so the
+      // extra run can't be mistaken for a scheduled run.
       const at = Math.max(now - (now % 1_000), lastAt) + 1;
       return { ...control, request: { at, by } };
     });

@@ -65,7 +65,8 @@ export function dueTimesOf(name: string, { cron, timeZone, dialect }: Timing): D
 function parse(fields: readonly string[], timeZone: string, dialect: CronDialect): DueAfter {
   const [, offset, weekday] = /^L-(\d+)(W?)$/i.exec(fields[DAY] ?? '') ?? [];
   if (offset !== undefined && dialect !== 'standard') {
-    // croner lacks Quartz's `L-3`. That is a fixed day for each length that a month can have.
+    // croner lacks Quartz's `L-3`, three days before the end of the month. That is a fixed day for
+    // each length of month, so parse one expression for each length, and take the earliest time.
     const lengths = [28, 29, 30, 31].filter((length) => length > Number(offset));
     const parts = lengths.map((length) => {
       const fixed = fields.with(DAY, `${length - Number(offset)}${weekday}`);
@@ -97,7 +98,7 @@ function inMonthsOf(length: number, timeZone: string, dueAfter: DueAfter): DueAf
   };
 }
 
-/** Time zone arithmetic is slow, and every poll asks the same question. */
+/** Caches due times. Time zone arithmetic is slow, and polls keep asking about the same time. */
 function memoized(dueAfter: DueAfter): DueAfter {
   const known = new IdleCache<number>(CACHED_MAX, () => true);
   return (time) => {

@@ -28,7 +28,9 @@ const FIELDS: readonly Field[] = [
   { min: 1, max: 9_999 },
 ];
 
-/** For each field but the year: the period in which its steps start over, and its unit for `@every`. */
+/**
+ * For each field but the year: the period in which its steps start over, and its unit for `@every`.
+ */
 const STEPS: readonly { readonly period: string; readonly every?: (step: number) => string }[] = [
   { period: 'minute', every: (step) => `${step}s` },
   { period: 'hour', every: (step) => `${step}m` },
@@ -61,7 +63,8 @@ export function dialectOf(cron: string, chosen: CronDialect | undefined): CronDi
     throw new InvalidArgumentError('dialect', "'standard', 'quartz' or 'eventbridge'", chosen);
   }
   const fields = cron.split(/\s+/);
-  // `?` stands for a day. With the seconds first, these fields would be the hour and the month.
+  // `?` is only valid for the day and the weekday. If the seconds came first, the third and fifth
+  // field would be the hour and the month, so a `?` there means that the minutes come first.
   const startsWithMinutes = fields.length === 6 && (fields[2] === '?' || fields[4] === '?');
   if (!startsWithMinutes && !/^(cron|rate)\(/.test(cron)) return chosen ?? 'standard';
   if (chosen === undefined || chosen === 'eventbridge') return 'eventbridge';

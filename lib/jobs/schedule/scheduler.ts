@@ -44,7 +44,10 @@ interface Parts extends RunPolicy {
   readonly job: Job;
 }
 
-/** Stands for a schedule in the wait-for graph of `stop()`, and contains those that it waits for. */
+/**
+ * A schedule's node in the wait-for graph of `stop()`: the set of the schedules whose stop its jobs
+ * wait for.
+ */
 type AwaitedStops = Set<AwaitedStops>;
 
 /** Returns the schedule of each job that is running in an instance. */
@@ -143,7 +146,8 @@ export class Scheduler {
   #warnIfSkipping({ dueAt }: Task): void {
     const skippedAt = firstDue(this.#cache.state);
     if (this.#heldUpBy === undefined || dueAt <= skippedAt) return;
-    // Due times that pass during another process's long run are skipped on a healthy table too.
+    // Don't blame the table if another process's long run was still going at the due time. Without
+    // `overlap`, that due time would have been skipped on a healthy table too.
     const { overlap, runtime } = this.#parts;
     const wasBusy = this.#cache.schedule.last.runs.some(
       ({ by, endedAt = 0 }) => by !== runtime.client.label && endedAt > skippedAt,
@@ -217,7 +221,10 @@ export class Scheduler {
     return new JobRunner(holdsOf(runtime), resource, this.#stop.signal);
   }
 
-  /** Waits until a run doesn't have the lock. Returns true if it has not recorded its end by then. */
+  /**
+   * Waits until a run no longer has the lock. Returns true if the run has not recorded its end by
+   * then.
+   */
   async #staysOpen(runner: JobRunner, id: RunId, watchMs: number): Promise<boolean> {
     await runner.waitFor(id.token, watchMs);
     await this.#cache.refresh();
@@ -235,7 +242,8 @@ export class Scheduler {
     // Mark a manual run's request as served now. A process of 1.0.0-rc.1 may push the run out of
     // the history, and the request would then be served again.
     void this.#attempt(() => control.amend((commands) => acknowledge(schedule.last, commands)));
-    // Recorded at once, because the process may exit before the job reacts to its signal.
+    // Record the interruption as soon as the instance closes, because the process may exit before
+    // the job reacts to its signal.
     let interruption: Promise<unknown> | undefined;
     const stopListening = onAbort([runtime.scope.stopping], () => {
       interruption = this.#attempt(() => schedule.amend((row) => interrupt(row, id)));
@@ -249,13 +257,14 @@ export class Scheduler {
     const hasThrown = outcome?.kind === 'threw';
     const isInterrupted = outcome === undefined || (hasThrown && hold.signal.aborted);
     if (hasThrown && !isInterruption(outcome.error, hold.signal)) onError(outcome.error);
-    // The job was not completed, so another process has to start it again.
+    // Record no end for an interrupted job. Its run stays open, so another process starts it again.
     if (isInterrupted) {
       await interruption;
       return;
     }
     if (!hasThrown) warnIfInterrupted(hold);
-    // Even if the lock was lost: the result counts unless another process has taken over.
+    // Record the end even if the lock was lost. The result counts unless another process has taken
+    // the run over.
     const record = () =>
       schedule.amend((row, now) => end(row, id, outcome, now), { outlastsMs: hold.remainingMs() });
     while (!this.#stop.signal.aborted) if (await this.#attempt(record)) return;
@@ -269,10 +278,11 @@ export class Scheduler {
     const { schedule, control } = this.#cache;
     const written = await schedule.amend(async (row, startedAt) => {
       if (row.revision === 0 || findOpen(row, id) !== undefined) return undefined;
-      // Read after the runs, so that neither a pause nor a served request can be overlooked.
+      // Read the commands after the runs. In the other order, a pause or a request that was already
+      // served could be overlooked.
       await control.read();
       await control.amend((commands) => acknowledge(row, commands));
-      // Nobody wants a run that `stop()` has overtaken.
+      // Start no run if `stop()` was called during the requests above.
       if (this.#stop.signal.aborted) return undefined;
       const start = { ...id, by: runtime.client.label, startedAt };
       return begin(this.#cache.state, start, attempts, deadToken);
@@ -308,11 +318,13 @@ export class Scheduler {
       onError(error);
     } else if (runtime.client.hasResponded) {
       monitor.failed(error, "this process can't run the job");
-      // Due times that pass during a long run are skipped on a healthy table too.
+      // Don't blame the table while this process is still running the job. Without `overlap`, due
+      // times that pass meanwhile are skipped on a healthy table too.
       const isBusy = !overlap && [...jobsIn(runtime).values()].includes(this.#awaited);
       if (!isBusy) this.#heldUpBy = error;
     } else {
-      // Before the first response the setup may be wrong, and somebody is waiting to hear that.
+      // Report at once if the table has never responded. The setup may be wrong, and whoever has
+      // started the program needs to hear that now.
       monitor.reportAtOnce(error, 'start of a schedule', () => onError(error));
     }
   }

@@ -22,11 +22,17 @@ import { findShardNumber, mergeStatus, type ShardSight } from './shard-set.ts';
 
 /** Shards that are tried without a read. At 80% load, one caller in a hundred finds all full. */
 const TRIES = 4;
-/** Refusals that show this many waiters mean overload, in which further tries only cost writes. */
+/**
+ * Stop trying shards once the refusals have shown this many waiters in total. The semaphore is then
+ * overloaded, and further tries would only cost writes.
+ */
 const CROWD = 4;
 /** A caller with no more time than this can't count on the poller, and reads all shards first. */
 const HURRY_MS = 2_000;
-/** Time in a queue that stands still until a waiter changes. It doubles, so that changes end. */
+/**
+ * Time after which a waiter may leave a queue that stands still for a queue that moves. It doubles
+ * with each change, so that a waiter doesn't keep changing queues.
+ */
 const PATIENCE_MS = 10_000;
 
 /** What a caller wants from any one shard. */
@@ -136,7 +142,9 @@ export class ShardSearch {
     throw new HoldfastError('already-held', `${rows.title}: ${message}`);
   }
 
-  /** Reads all shards, and tries those with enough permits. Returns the hold, or what it has read. */
+  /**
+   * Reads all shards, and tries those with enough permits. Returns the hold, or what it has read.
+   */
   async #tryAll(stop: AbortSignal): Promise<Hold | readonly ShardSight[]> {
     const { rows } = this.#local;
     const survey = async () => {
@@ -252,7 +260,8 @@ export class ShardSearch {
       while (true) {
         const lead = await Promise.race([waiting.then(() => undefined), place.nextLead()]);
         if (lead?.kind === 'moving') return lead;
-        // Stay in this queue while trying the free shard, because a rival may take that shard first.
+        // Stay in this queue while trying the free shard, because a rival may take that shard
+        // first.
         const others = lead === undefined ? [] : [this.#try(lead.shard, stop)];
         const hold = await this.#first(waiting, ...others);
         if (hold !== undefined) return hold;

@@ -64,7 +64,9 @@ export class ShardSet {
     return shard !== undefined && row === this.row(shard);
   };
 
-  /** Reads shards once, with one request for every 100. Leaves out those that it gets no reply for. */
+  /**
+   * Reads shards once, with one request for every 100. Leaves out those that it gets no reply for.
+   */
   async read(
     shards: readonly number[],
     { consistent }: { readonly consistent: boolean },

@@ -29,7 +29,10 @@ export function parseYaml(text: string, checks: DocumentChecks): unknown {
   return document && new Converter(document, checks).convert(document.contents, []);
 }
 
-/** Stops at the first excess. A megabyte of brackets would take 600 MB, and then the stack. */
+/**
+ * Yields the tokens, and stops as soon as the nesting is too deep. Parsing a megabyte of brackets
+ * would take 600 MB of memory, and then overflow the stack.
+ */
 function* parseTokens(text: string, checks: DocumentChecks): Generator<CST.Token> {
   const parser = new Parser();
   for (const lexeme of new Lexer().lex(text)) {
@@ -58,7 +61,7 @@ function parseOnlyDocument(text: string, checks: DocumentChecks): Document.Parse
       const [found = ''] = text.slice(offset).split('\n', 1);
       throw refuse(offset, `not YAML at ${excerpt(found)}: ${excerpt(error.message)}`);
     }
-    // For example a tag such as `!Ref`, which would be dropped.
+    // Refuse a document with a warning, such as for the tag `!Ref`, which the parser would drop.
     if (warning !== undefined) {
       throw refuse(
         warning.pos[0],

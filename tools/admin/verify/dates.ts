@@ -61,7 +61,8 @@ function judgeDates(samples: readonly Sample[]): Finding {
   if (leastMs > APART_MS_MAX) return broken(least);
 
   // The clocks may be further apart than that: by a round trip, because a header is stamped at an
-  // unknown moment of the trip, and by one step for each clock, whose second changes between bursts.
+  // unknown moment of the trip, and by one step for each clock, whose second changes between
+  // bursts.
   const tripsMs = samples.map(({ sentMs, receivedMs }) => receivedMs - sentMs);
   const medianMs = tripsMs.sort((a, b) => a - b)[Math.floor(tripsMs.length / 2)] ?? 0;
   const mostMs = Math.max(leastMs, Math.ceil(aheadMs - behindMs + medianMs + 2 * STEP_MS));

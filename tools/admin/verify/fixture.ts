@@ -80,8 +80,8 @@ export class Fixture {
   }
 
   /**
-   * Runs a check, and repeats it if a fault spoils it. Each attempt gets new names, so that the rows
-   * and late requests of an earlier attempt can't disturb it. Run one check at a time.
+   * Runs a check, and repeats it if a fault spoils it. Each attempt gets new names, so that the
+   * rows and late requests of an earlier attempt can't disturb it. Run one check at a time.
    */
   run(check: (fixture: Fixture) => Promise<Finding>): Promise<Finding> {
     return repeatIfSpoiled(this.clock, () => {
@@ -106,7 +106,10 @@ export class Fixture {
     return keys.length;
   }
 
-  /** AWS does not document the error with which a strongly consistent table refuses transactions. */
+  /**
+   * Wraps an engine so that a table without transactions reports them as `unsupported`. AWS does
+   * not document the error with which a strongly consistent table refuses them.
+   */
   #explaining(engine: Engine): Engine {
     const isInvalid = (response: object) =>
       'failure' in response && (response.failure as Failure).reason === 'invalid-request';

@@ -265,7 +265,10 @@ function isBlocking(resource: HeldResource): boolean {
   return resource.kind !== 'election' && waiterCount(resource) > 0;
 }
 
-/** Ignores the number of waiters, because rows would move while the user is about to click. */
+/**
+ * Sorts what blocks others first, and then by age. Ignores the number of waiters, or rows would
+ * move while the user is about to click.
+ */
 function byUrgency(one: HeldResource, other: HeldResource): number {
   const since = ({ holders }: HeldResource) => holders[0]?.since ?? Number.POSITIVE_INFINITY;
   return Number(isBlocking(other)) - Number(isBlocking(one)) || since(one) - since(other);

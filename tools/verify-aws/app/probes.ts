@@ -1,4 +1,6 @@
-/** The checks of primitives that run inside Lambda. Tests run them on tables with planted faults. */
+/**
+ * The checks of primitives that run inside Lambda. Tests run them on tables with planted faults.
+ */
 import assert from 'node:assert/strict';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
@@ -31,10 +33,12 @@ const nothing = async () => {};
 export const PROBES = {
   async Naming({ holdfast, open, id }) {
     await using rival = open();
-    // One instance would take both numbers from the block that it has reserved.
+    // Take the second number from another instance. A single instance would take both from the
+    // block that it has reserved, and never test the table.
     const first = await sequence(holdfast, id).next();
     assert((await sequence(rival, id).next()) > first, 'the sequence does not grow');
-    // At the same time, because a later claim reads the owner and never tests the table's condition.
+    // Claim from both instances at the same time. A later claim would read the owner, and never
+    // test the table's condition.
     const claims = await Promise.allSettled(
       [holdfast, rival].map((each, n) => names(each, id).claim('ada', { owner: `${n}` })),
     );
