@@ -94,8 +94,8 @@ export function isGarbage(nowMs: number) {
 
 /**
  * Deletes a row, unless it was written since it was read, which changes its `ttl`. A missing row
- * passes the condition, so that a retry after a lost response succeeds. A refusal without a row
- * would make the engine look for the row, and the function has no permission to read one.
+ * passes the condition, so that a retry after a lost response succeeds. If a missing row
+ * failed the condition, the engine would read the row to learn why, which this function may not do.
  */
 export function deleteExpired(table: string, { pk, sk, ttl }: ExpiredRow): WriteStatement {
   return {

@@ -128,8 +128,8 @@ async function claim(
   const nowMs = clock.wallMs();
   const result = await engine.write(claimRun(table, nowMs, limits));
   if (result.kind !== 'refused') return cursorOf(requireApplied(result));
-  // After a lost response, the claim's first copy refuses the retry. The row then has the
-  // `busyUntil` that this run has sent.
+  // If a response was lost, the first attempt has claimed the run, so the retry is refused. The
+  // claim is ours if the row has the `busyUntil` that we sent.
   const { busyUntil } = decodeItem(result.item ?? {}, Number);
   const isOurs = result.isInDoubt && busyUntil === nowMs + limits.budgetMs;
   return isOurs ? cursorOf(result.item) : undefined;

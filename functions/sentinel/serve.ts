@@ -141,16 +141,17 @@ async function sweepAndContinue(
 }
 
 /**
- * Removes dead members, unless the last sweep was less than `freshMs` ago. Members that the sweep
- * spares have until the next check. An earlier check would report workers that are only cut off.
+ * Removes dead members, unless the last sweep was less than `freshMs` ago. If many leases have
+ * expired at once, the sweep leaves some of those members in place. They stay until the next check,
+ * because a worker that was only cut off needs time to rejoin.
  */
 async function sweep(runtime: Runtime, group: string, freshMs: number) {
   const { store, sweeper } = rosterOf(runtime, group);
   const sight = await store.poller.fresh();
   if (sight.kind === 'failed') throw errorOf(`group '${group}'`, sight.failure);
   await sweeper.sweepForSentinel(freshMs);
-  // A row keeps its details until the departure is announced. An ended session doesn't show that:
-  // a process that takes over a dead member's lock ends the session, and announces nothing.
+  // The group is empty only when every departure has been announced, which clears `row.member`.
+  // Don't judge by sessions: taking over a dead member's lock ends its session without an event.
   return { isEmpty: !(await store.memberRows()).some((row) => row.member !== undefined) };
 }
 

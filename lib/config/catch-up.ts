@@ -1,7 +1,7 @@
 /**
- * Lets a subscriber look for a change whose event went to another process. Its cache could answer at
- * once, so this extra read must never fail the call, mark its value as stale, or use up the time of
- * the invocation.
+ * Lets a subscriber look for a change whose event went to another process. Its cache could answer
+ * at once, so this extra read must never fail the call, mark its value as stale, or use up the time
+ * of the invocation.
  */
 
 import { ageOf, type Instant, instantOf, sleep } from '../util/clock.ts';
@@ -10,8 +10,8 @@ import type { DocumentCache } from './document-cache.ts';
 import { headOf } from './rows.ts';
 
 /**
- * Longest wait for one document. A function waits less than a service, because meanwhile Lambda gives
- * further events to new environments, which have no cache for an outage.
+ * Longest wait for one document. A function waits less than a service, because meanwhile Lambda
+ * gives further events to new environments, which have no cache for an outage.
  */
 const WAIT_MAX_MS = { service: 1_500, lambda: 300 };
 /**
@@ -22,11 +22,14 @@ const WAIT_MIN_MS = 100;
 const SHARE = 0.1;
 /** Lambda's default timeout, which is assumed for a handler without the wrapper. */
 const ASSUMED_TIMEOUT_MS = 3_000;
-/** Outside an invocation, a new budget begins after this long. An outage pauses the reads as long. */
+/**
+ * Outside an invocation, a new budget begins after this long. A {@link Miss} is also remembered for
+ * this long.
+ */
 const PERIOD_MS = 5_000;
 /**
- * If two extra reads are throttled within this time, extra reads pause for as long. Otherwise a busy
- * subscriber would use up a provisioned table, and the reads of other processes would fail.
+ * If two extra reads are throttled within this time, extra reads pause for as long. Otherwise a
+ * busy subscriber would use up a provisioned table, and the reads of other processes would fail.
  */
 const OVERLOAD_MS = 60_000;
 
@@ -126,8 +129,8 @@ function budgetOf({ runtime, title }: Chain): Budget {
 
 /**
  * Reads a second time if the first read fails, or has not succeeded after `copyAfterMs`. The whole
- * wait can be shorter than a request's timeout, so an ordinary retry would come too late, and one lost
- * request would leave the subscriber with an old value.
+ * wait can be shorter than a request's timeout, so an ordinary retry would come too late, and one
+ * lost request would leave the subscriber with an old value.
  */
 async function readWithCopy<Output>(
   cache: DocumentCache<Output>,

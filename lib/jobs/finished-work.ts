@@ -20,7 +20,10 @@ const URGENT_MS = 20_000;
  */
 export class FinishedWorkClient extends RetryingClient {
   readonly #runtime: Runtime;
-  /** The instance's records that have begun since a record last ended, the oldest first. */
+  /**
+   * The instance's records that are being sent, the oldest first. Emptied when any record ends, so
+   * that the others return to the quick pace.
+   */
   readonly #stalled: Set<FinishedWorkClient>;
 
   constructor(runtime: Runtime, name: string, options: RetryingOptions) {

@@ -13,13 +13,13 @@ const CONFLICTS_PER_HALVING = 32;
 
 /** Conflicts in a row after which quick functions no longer share a commit with a slow one. */
 const CONFLICTS_BESIDE_SLOW = 8;
-/** Round trips for a commit, and for the reads and the commit of the next batch, with one to spare. */
+/** Round trips for this commit, and for the next batch's reads and commit, with one to spare. */
 const TRIPS_OF_TWO_COMMITS = 5;
 
 /**
  * True if a function as slow as the last would outlast the call. The finished runs must then be
- * committed first. Otherwise the timeout would discard them, in every repetition of the call. False if
- * a second commit might not fit, because quick functions after the slow one would then fail.
+ * committed first. Otherwise the timeout would discard them, in every repetition of the call. False
+ * if a second commit might not fit, because quick functions after the slow one would then fail.
  *
  * @param stepMs time of the last function, without its reads
  * @param stopsInMs time until the call's timeout, or its invocation's deadline
