@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { onChanges } from '../../../functions/index.ts';
 import { type Config, config } from '../../../lib/config/index.ts';
-import { type Fault, VirtualTable } from '../../../lib/testing/index.ts';
+import { VirtualTable } from '../../../lib/testing/index.ts';
 import { sleep } from '../../../lib/util/clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 
@@ -89,10 +89,10 @@ test('an extra read that fails, or outlasts its signal, leaves a young cache val
   expect(readings).not.toContainEqual(expect.objectContaining({ stale: true }));
 });
 
-test.each<[string, Fault]>([
+test.each([
   ['is lost', { kind: 'drop' }],
   ['is throttled', { kind: 'reject', reason: 'throttled' }],
-])('a function reads the present although its extra read %s', async (_, fault) => {
+] as const)('a function reads the present although its extra read %s', async (_, fault) => {
   const { run, writer, environment } = await setUp(get);
   const { handle, network } = environment('first');
   await handle();
