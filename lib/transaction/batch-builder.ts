@@ -2,7 +2,7 @@ import type { Callback } from '../scope/callback.ts';
 import type { ItemAddress } from '../table/engine.ts';
 import { isOutage } from '../table/failure.ts';
 import { Batch } from './batch.ts';
-import { type BatchSize, type Built, wouldOutlastCall } from './batch-limits.ts';
+import { type BatchMax, type Built, wouldOutlastCall } from './batch-limits.ts';
 import { Draft, type ReadItem } from './draft.ts';
 import { nameOf } from './errors.ts';
 import type { CallParts, Intent, Run } from './intent.ts';
@@ -45,7 +45,7 @@ export class BatchBuilder<Value> {
   }
 
   /** Returns a batch of the first candidates. It is empty if the very first must be alone. */
-  async build(all: readonly Candidate<Value>[], max: BatchSize): Promise<Batch<Value>> {
+  async build(all: readonly Candidate<Value>[], max: BatchMax): Promise<Batch<Value>> {
     const candidates = all.slice(0, max.inputs);
     const { clock } = this.#parts.runtime.client;
     const { runtime, call } = this.#parts;
@@ -56,7 +56,8 @@ export class BatchBuilder<Value> {
       // Time the whole previous step, and stop if another such step would outlast the call. Unlike
       // `#runningMs`, this time also covers the first function and the runs that read ahead.
       const stepMs = this.#workClockMs() - stepStartMs;
-      if (index > 0 && wouldOutlastCall(stepMs, call.stopsInMs, runtime.client.roundTripMs)) break;
+      const mayEnd = index > 0 && max.endsBeforeTimeout;
+      if (mayEnd && wouldOutlastCall(stepMs, call.stopsInMs, runtime.client.roundTripMs)) break;
       stepStartMs += stepMs;
       const { intent } = candidate;
       const twin = byKey.get(intent.key);

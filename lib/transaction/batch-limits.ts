@@ -36,6 +36,12 @@ export interface BatchSize {
   readonly runningMs: number;
 }
 
+/** The limits of the next attempt. */
+export interface BatchMax extends BatchSize {
+  /** True to end the batch before a function that {@link wouldOutlastCall}. */
+  readonly endsBeforeTimeout: boolean;
+}
+
 /** What an attempt has run. */
 export interface Built extends BatchSize {
   /** Time of each function. */
@@ -50,9 +56,17 @@ export class BatchLimits {
   #inputs = ITEMS_MAX;
   #runningMs = RUNNING_MS.most;
   #conflicts = 0;
+  #hasCommitted = false;
+  #hasRival = false;
 
-  get max(): BatchSize {
-    return { inputs: this.#runningMs === 0 ? 1 : this.#inputs, runningMs: this.#runningMs };
+  get max(): BatchMax {
+    return {
+      inputs: this.#runningMs === 0 ? 1 : this.#inputs,
+      runningMs: this.#runningMs,
+      // A call that has stored something gets on in any case. Beside a rival, a further small
+      // commit would only make the rival discard its slow functions.
+      endsBeforeTimeout: !(this.#hasCommitted && this.#hasRival),
+    };
   }
 
   /** Takes note of a commit that was applied. */
@@ -60,11 +74,13 @@ export class BatchLimits {
     this.#inputs = Math.min(ITEMS_MAX, 2 * this.#inputs);
     this.#runningMs = Math.min(RUNNING_MS.most, Math.max(RUNNING_MS.least, 2 * this.#runningMs));
     this.#conflicts = 0;
+    this.#hasCommitted = true;
   }
 
   /** Takes note of an attempt of this size that has ended in a conflict. */
   shrink({ inputs, runningMs, durationsMs }: Built): void {
     this.#conflicts += 1;
+    this.#hasRival = true;
     // If one function takes most of the time, the quick functions may go on sharing its commit for
     // a few conflicts. That function would take about as long in a commit of its own.
     const totalMs = durationsMs.reduce((sum, ms) => sum + ms, 0);

@@ -31,6 +31,14 @@ test.each([
   expect(await findingsOf([id], LATEST_RELEASE)).not.toMatchObject([{ verdict: 'worse' }]);
 });
 
+// The harm of a draft added to that of 1.0.0-rc.6, and only the sum crossed the threshold.
+if (COMPARED_RELEASES.includes('1.0.0-rc.5')) {
+  test('competing group commits store as much as on 1.0.0-rc.5', LONG, async () => {
+    const findings = await findingsOf(['groupCommit/4411/149'], '1.0.0-rc.5');
+    expect(findings).not.toMatchObject([{ verdict: 'worse' }]);
+  });
+}
+
 for (const { example, releases } of ACCEPTED) {
   const release = COMPARED_RELEASES.findLast((each) => releases.includes(each));
   if (release === undefined) continue;
