@@ -55,8 +55,7 @@ export const ACCEPTED: readonly Accepted[] = [
     example: 'subscriber/871/1129',
   },
   {
-    reason:
-      'A call whose signal aborts during that read returns the cache as stale. It used to fail.',
+    reason: 'A call whose signal aborts during that read gets the cached value. It used to fail.',
     releases: ['1.0.0-rc.5', '1.0.0-rc.6'],
     programs: ['subscriber'],
     measures: ['stale'],
