@@ -4,7 +4,7 @@
  * of the invocation.
  */
 
-import { ageOf, type Instant, instantOf, sleep } from '../util/clock.ts';
+import { ageOf, type Clock, type Instant, instantOf, sleep } from '../util/clock.ts';
 import type { Chain } from './chain.ts';
 import type { DocumentCache } from './document-cache.ts';
 import { headOf } from './rows.ts';
@@ -18,6 +18,8 @@ const WAIT_MAX_MS = { service: 1_500, lambda: 300 };
  * Shortest wait that is worth a read. With less, a healthy table would often seem to have failed.
  */
 const WAIT_MIN_MS = 100;
+/** Longest wait for a response before a second read is sent. */
+const COPY_AFTER_MS = 150;
 /** Share of an invocation's remaining time that all of its extra reads may take together. */
 const SHARE = 0.1;
 /** Lambda's default timeout, which is assumed for a handler without the wrapper. */
@@ -32,6 +34,8 @@ const PERIOD_MS = 5_000;
  * busy subscriber would use up a provisioned table, and the reads of other processes would fail.
  */
 const OVERLOAD_MS = 60_000;
+/** Pause if the throttling returns with the extra reads, so that they are probably its cause. */
+const LASTING_OVERLOAD_MS = 600_000;
 
 /** Time for the extra reads of all documents and events in one invocation, or one period. */
 interface Budget {
@@ -56,8 +60,8 @@ interface Setbacks {
   miss?: Miss;
   /** The last throttled extra read. */
   throttled?: Instant;
-  /** The last throttled extra read that followed another within `OVERLOAD_MS`. */
-  overloaded?: Instant;
+  /** The last pause that throttling has caused. */
+  pause?: { readonly since: Instant; readonly forMs: number };
 }
 
 /**
@@ -82,7 +86,7 @@ export async function catchUp<Output>(
   // After a first miss, the next invocation tries again, because the fault may have been brief.
   const isTableOut =
     miss && ageOf(clock, miss.at) < PERIOD_MS && (miss.isRepeated || miss.budget === budget);
-  const isOverloaded = ageOf(clock, setbacks.overloaded) < OVERLOAD_MS;
+  const isOverloaded = sincePauseMs(clock, setbacks) < 0;
   // Don't count this invocation's extra reads toward the cache's age, unless the cache was filled
   // after they began.
   const wasDelayed = budget.isForInvocation && poller.ageMs > ageOf(clock, budget.since);
@@ -92,8 +96,9 @@ export async function catchUp<Output>(
 
   const beganMs = clock.monotonicMs();
   const over = new AbortController();
+  const copyAfterMs = Math.min(atMostMs / 2, COPY_AFTER_MS);
   const reading =
-    extraReads.get(event) ?? runtime.detached(() => readWithCopy(cache, atMostMs / 2, over.signal));
+    extraReads.get(event) ?? runtime.detached(() => readWithCopy(cache, copyAfterMs, over.signal));
   extraReads.set(event, reading);
   const hasRead = await runtime.awaitCleanup(reading, { atMostMs, keepsAlive: true });
   over.abort();
@@ -176,6 +181,15 @@ async function read<Output>(cache: DocumentCache<Output>, signal: AbortSignal): 
 function noteThrottling(chain: Chain): void {
   const { clock } = chain.runtime.client;
   const setbacks = setbacksOf(chain);
-  if (ageOf(clock, setbacks.throttled) < OVERLOAD_MS) setbacks.overloaded = instantOf(clock);
+  const resumedMs = sincePauseMs(clock, setbacks);
+  if (resumedMs >= 0 && ageOf(clock, setbacks.throttled) < OVERLOAD_MS) {
+    const forMs = resumedMs < OVERLOAD_MS ? LASTING_OVERLOAD_MS : OVERLOAD_MS;
+    setbacks.pause = { since: instantOf(clock), forMs };
+  }
   setbacks.throttled = instantOf(clock);
+}
+
+/** Time since the end of the last pause. Negative during a pause, and `Infinity` without any. */
+function sincePauseMs(clock: Clock, { pause }: Setbacks): number {
+  return ageOf(clock, pause?.since) - (pause?.forMs ?? 0);
 }

@@ -136,6 +136,39 @@ test('one lost read gives no old flag to the next event', async () => {
   expect(await handle(changed(2))).toBe(2);
 });
 
+test('extra reads pause for ten minutes if the throttling returns with them', async () => {
+  const { table, run, writer, environment } = await setUp(get);
+  const { handle, network } = environment('first');
+  let published = 1;
+  const seesChangeAfter = async (waitMs: number) => {
+    await table.clock.advance(waitMs);
+    await handle();
+    await run(writer.publish(++published));
+    return (await handle()) === published;
+  };
+  const throttleOneEvent = async () => {
+    const throttling = network.onEvery({ kind: 'reject', reason: 'throttled' });
+    await handle();
+    throttling.end();
+  };
+  await handle();
+  await throttleOneEvent();
+  expect([await seesChangeAfter(30_000), await seesChangeAfter(31_000)]).toEqual([false, true]);
+  await throttleOneEvent();
+  expect([await seesChangeAfter(500_000), await seesChangeAfter(101_000)]).toEqual([false, true]);
+});
+
+test("a lost extra read leaves a service's handler the time of its signal", async () => {
+  const { table, run } = await setUp(get);
+  const { holdfast, network } = table.process('web');
+  const limits = config<number>(holdfast, 'limits');
+  await run(limits.get());
+  network.onNext({ kind: 'drop' });
+  const beganMs = table.clock.monotonicMs();
+  await run(onChanges({ 'lock.released': () => limits.get() })(RELEASED));
+  expect(table.clock.monotonicMs() - beganMs).toBeLessThan(200);
+});
+
 describe.each(Object.entries({ get, valueFor }))('the extra read of %s()', (_, read) => {
   test.each([0, 4_800])(
     'leaves a batch its time in an outage, %i ms after a read',
