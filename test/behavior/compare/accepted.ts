@@ -61,7 +61,7 @@ export const ACCEPTED: readonly Accepted[] = [
     measures: ['stale'],
     applies: ({ load }, { before, after }, evidence) =>
       load.signalMs !== undefined && after - before <= fallOf(evidence, 'failed') + 1,
-    example: 'subscriber/871/441',
+    example: 'subscriber/871/1262',
   },
   {
     reason:
