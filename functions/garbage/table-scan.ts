@@ -30,7 +30,8 @@ export function scanOf(
       limit,
       after: after && encodeItem(after),
     };
-    const read = () => sender.send((signal) => scanPage(connection, scan, signal));
+    const read = () =>
+      sender.send((signal, onProgress) => scanPage(connection, scan, signal, onProgress));
     const { items, next, units } = await retry.send(read);
     return { rows: items.map(decode) as ExpiredRow[], next: next && (decode(next) as Key), units };
   };

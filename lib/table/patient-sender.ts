@@ -9,7 +9,9 @@ const SLOWDOWN_MAX = 5;
 /** The pauses after the first, second, and third copy of a request, counted in timeouts. */
 const PAUSES = [1, 3, 8];
 
-type Request<Reply> = (signal: AbortSignal) => Promise<Reply>;
+/** A request with a large response calls `onProgress` whenever a part of the response arrives. */
+type Request<Reply> = (signal: AbortSignal, onProgress: () => void) => Promise<Reply>;
+type Probe = (signal: AbortSignal) => Promise<unknown>;
 
 /**
  * Repeats the lost requests of a scan or a garbage sweep without failing the slow ones. A page has
@@ -18,20 +20,21 @@ type Request<Reply> = (signal: AbortSignal) => Promise<Reply>;
  */
 export class PatientSender {
   readonly #clock: Clock;
-  readonly #probe: Request<unknown> | undefined;
+  readonly #probe: Probe | undefined;
   #lastResponseMs = 0;
 
   /**
    * @param probe a small request that tells a slow line from a dead line. Without it, no wait ends.
    */
-  constructor(clock: Clock, probe?: Request<unknown>) {
+  constructor(clock: Clock, probe?: Probe) {
     this.#clock = clock;
     this.#probe = probe;
   }
 
   /**
-   * Sends the request again after 5 and 20 seconds. After 60 it fails if the probe has no response
-   * either, and otherwise starts over with longer pauses. Slow responses extend all these times.
+   * Sends the request again after 5 and 20 seconds of silence. After 60 it fails if the probe has
+   * no response either, and otherwise starts over with longer pauses. Slow responses extend all
+   * these times.
    */
   async send<Reply extends object>(request: Request<Reply>): Promise<Reply | Failed> {
     let timeoutMs = Math.max(SLOWEST_RESPONSE_MS, SLOWDOWN_MAX * this.#lastResponseMs);
@@ -39,19 +42,28 @@ export class PatientSender {
     const over = new AbortController();
     const copies: Promise<Reply>[] = [];
     let timer: Timer | undefined;
+    let lastActivityMs = beganMs;
+    const noteActivity = () => {
+      lastActivityMs = this.#clock.monotonicMs();
+    };
+    // Count each pause from the last bytes that have arrived. A copy of a page that is still
+    // arriving would only compete with that page for a slow line.
+    const afterSilence = (silenceMs: number, end: () => void) => {
+      const leftMs = lastActivityMs + silenceMs - this.#clock.monotonicMs();
+      if (leftMs <= 0) return end();
+      const check = () => afterSilence(silenceMs, end);
+      timer = this.#clock.startTimer(leftMs, check, { keepsProcessAlive: true });
+    };
     try {
       for (let isReachable = true; isReachable; timeoutMs *= SLOWDOWN_MAX) {
         for (const timeouts of PAUSES) {
-          copies.push(this.#measure(request(over.signal)));
+          noteActivity();
+          copies.push(this.#measure(request(over.signal, noteActivity)));
           if (this.#probe !== undefined && timeouts === PAUSES.at(-1)) {
             isReachable = false;
             void Promise.allSettled([this.#probe(over.signal)]).then(() => (isReachable = true));
           }
-          const pause = new Promise<void>((resolve) => {
-            timer = this.#clock.startTimer(timeouts * timeoutMs, resolve, {
-              keepsProcessAlive: true,
-            });
-          });
+          const pause = new Promise<void>((resolve) => afterSilence(timeouts * timeoutMs, resolve));
           const response = await Promise.race([...copies, pause]);
           if (response !== undefined) return response;
         }

@@ -26,7 +26,9 @@ export function scanTable(
   );
   const source: PageSource = {
     read: (position) =>
-      sender.send((signal) => scanPage(connection, { ...scan, ...position }, signal)),
+      sender.send((signal, onProgress) =>
+        scanPage(connection, { ...scan, ...position }, signal, onProgress),
+      ),
     retries: () => retrying.loop(),
     clock,
   };

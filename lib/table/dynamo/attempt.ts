@@ -5,6 +5,8 @@ export type HttpConnection = Pick<DynamoDBClient['config']['requestHandler'], 'h
 /** A complete and signed request, as the SDK passes it to the connection. */
 export type HttpRequest = Parameters<HttpConnection['handle']>[0];
 export type HttpResponse = Awaited<ReturnType<HttpConnection['handle']>>['response'];
+/** Gets a response as soon as its headers have arrived. Must not consume the body. */
+export type HeadersListener = (response: HttpResponse) => void;
 
 /** Result of a single attempt. */
 export type Exchange<Output> = {
@@ -25,12 +27,14 @@ export type Exchange<Output> = {
 /** A single attempt to send a request, and what is known about it besides the response. */
 export class Attempt {
   readonly #signal: AbortSignal | undefined;
+  readonly #onHeaders: HeadersListener | undefined;
   /** The request, once it was passed to the connection. */
   request: HttpRequest | undefined;
   dateMs: number | undefined;
 
-  constructor(signal: AbortSignal | undefined) {
+  constructor(signal: AbortSignal | undefined, onHeaders?: HeadersListener) {
     this.#signal = signal;
+    this.#onHeaders = onHeaders;
   }
 
   /** Passes a request to the connection, unless the caller has given up. */
@@ -43,6 +47,7 @@ export class Attempt {
     const { response } = await connection.handle(request, options);
     const dateMs = Date.parse(response.headers.date ?? '');
     if (!Number.isNaN(dateMs)) this.dateMs = dateMs;
+    this.#onHeaders?.(response);
     return response;
   }
 

@@ -6,7 +6,7 @@ import { yieldToEventLoop } from '../../util/event-loop.ts';
 import { host } from '../../util/host.ts';
 import { errorOf } from '../failure.ts';
 import type { RequestObserver } from '../request-observer.ts';
-import { Attempt, type Exchange } from './attempt.ts';
+import { Attempt, type Exchange, type HeadersListener } from './attempt.ts';
 import { type DynamoClient, type MarshallOptions, marshallOptionsOf } from './client.ts';
 import { EnvironmentSender } from './environment.ts';
 import { failureOfRead, isCancelled, outcomeOfError } from './errors.ts';
@@ -117,10 +117,11 @@ export class DynamoConnection {
   async exchange<Output extends object>(
     request: Request,
     signal: AbortSignal | undefined,
+    onHeaders?: HeadersListener,
   ): Promise<Exchange<Output>> {
     const { operation, table } = request;
     const startMs = systemClock.monotonicMs();
-    const attempt = new Attempt(signal);
+    const attempt = new Attempt(signal, onHeaders);
     const responsesBefore = this.#responses;
     const result = await attempt.outcome(this.#send(request, attempt) as Promise<Output>);
     if (result.kind === 'answered' && attempt.request === undefined) this.#mockedResponses += 1;

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import type {
   AttributeValue,
   DescribeTableOutput,
@@ -35,11 +36,14 @@ export interface Scan {
  * Reads one page of a table. The policy for operators allows this, the one for applications does
  * not. Rows that do not match cost read units too. Only `signal` limits the wait: see
  * `PatientSender`.
+ *
+ * @param onProgress called whenever a part of the page arrives
  */
 export async function scanPage(
   connection: DynamoConnection,
   { table, consistent, filter, projection, limit, segment, after }: Scan,
   signal: AbortSignal,
+  onProgress: () => void = () => {},
 ): Promise<QueryResult & { readonly units: number }> {
   const input: ScanInput = {
     TableName: table,
@@ -55,7 +59,11 @@ export async function scanPage(
     ReturnConsumedCapacity: 'TOTAL',
   };
   const request = { operation: 'scan', table, input } as const;
-  const exchange = await connection.exchange<ScanOutput>(request, signal);
+  const exchange = await connection.exchange<ScanOutput>(request, signal, ({ body }) => {
+    // Listen only once the parser reads the body. An earlier listener would start the stream, and
+    // the parser would miss the first bytes.
+    if (body instanceof Readable) body.once('resume', () => body.on('data', onProgress));
+  });
   const units = exchange.kind === 'answered' ? exchange.output.ConsumedCapacity?.CapacityUnits : 0;
   return { ...(await pageOf(exchange, table)), units: units ?? 0 };
 }

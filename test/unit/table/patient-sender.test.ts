@@ -54,3 +54,21 @@ test.each([
   await clock.run(new PatientSender(clock).send(send));
   expect(signals.map((signal) => signal.aborted)).toEqual(aborted);
 });
+
+test.each([
+  ['a page that keeps arriving gets no copy', 0, { requests: 1, tookMs: 90_000 }],
+  ['a page that stalls gets a copy five seconds later', LOST, { requests: 2, tookMs: 95_000 }],
+])('%s', async (_, stallMs, expected) => {
+  const clock = new VirtualClock();
+  let requests = 0;
+  const send = async (signal: AbortSignal, onProgress: () => void) => {
+    requests += 1;
+    if (requests > 1) return { kind: 'page' };
+    for (let part = 0; part < 30; part += 1) await sleep(clock, 3_000, signal).then(onProgress);
+    await sleep(clock, stallMs, signal);
+    return { kind: 'page' };
+  };
+  await clock.run(new PatientSender(clock).send(send));
+  expect({ requests, tookMs: clock.monotonicMs() }).toEqual(expected);
+  expect(clock.pendingTimers).toBe(0);
+});
