@@ -32,9 +32,9 @@ export class PatientSender {
   }
 
   /**
-   * Sends the request again after 5 and 20 seconds of silence. After 60 it fails if the probe has
-   * no response either, and otherwise starts over with longer pauses. Slow responses extend all
-   * these times.
+   * Sends the request again after 5 seconds of silence, and after 15 more. After another 40, it
+   * fails if the probe has no response either, and otherwise starts over with longer pauses. Slow
+   * responses extend all these times.
    */
   async send<Reply extends object>(request: Request<Reply>): Promise<Reply | Failed> {
     let timeoutMs = Math.max(SLOWEST_RESPONSE_MS, SLOWDOWN_MAX * this.#lastResponseMs);
@@ -46,8 +46,8 @@ export class PatientSender {
     const noteActivity = () => {
       lastActivityMs = this.#clock.monotonicMs();
     };
-    // Count each pause from the last bytes that have arrived. A copy of a page that is still
-    // arriving would only compete with that page for a slow line.
+    // Count each pause from the last copy sent, or the last bytes received. A copy of a page that
+    // is still arriving would only compete with that page for a slow line.
     const afterSilence = (silenceMs: number, end: () => void) => {
       const leftMs = lastActivityMs + silenceMs - this.#clock.monotonicMs();
       if (leftMs <= 0) return end();
