@@ -27,6 +27,7 @@ export class BatchBuilder<Value> {
   readonly #batch: Batch<Value>;
   readonly #reads = new Map<string, ReturnType<ReadItem>>();
   #runningMs = 0;
+  #hasEndedEarly = false;
   /** Time of each function. */
   readonly #durationsMs: number[] = [];
   /** Number of reads under way, the start of that period, and the length of all earlier periods. */
@@ -40,8 +41,12 @@ export class BatchBuilder<Value> {
 
   /** What has been built, including the time of a last function that didn't fit. */
   get built(): Built {
-    const durationsMs = this.#durationsMs;
-    return { inputs: this.#batch.runs.size, runningMs: this.#runningMs, durationsMs };
+    return {
+      inputs: this.#batch.runs.size,
+      runningMs: this.#runningMs,
+      durationsMs: this.#durationsMs,
+      hasEndedEarly: this.#hasEndedEarly,
+    };
   }
 
   /** Returns a batch of the first candidates. It is empty if the very first must be alone. */
@@ -57,7 +62,9 @@ export class BatchBuilder<Value> {
       // `#runningMs`, this time also covers the first function and the runs that read ahead.
       const stepMs = this.#workClockMs() - stepStartMs;
       const mayEnd = index > 0 && max.endsBeforeTimeout;
-      if (mayEnd && wouldOutlastCall(stepMs, call.stopsInMs, runtime.client.roundTripMs)) break;
+      this.#hasEndedEarly =
+        mayEnd && wouldOutlastCall(stepMs, call.stopsInMs, runtime.client.roundTripMs);
+      if (this.#hasEndedEarly) break;
       stepStartMs += stepMs;
       const { intent } = candidate;
       const twin = byKey.get(intent.key);
@@ -73,16 +80,20 @@ export class BatchBuilder<Value> {
       const { run, draft } = await this.#run(candidate);
       const tookMs = clock.monotonicMs() - startMs;
       this.#durationsMs.push(tookMs);
-      if (batch.runs.size > 0) this.#runningMs += tookMs;
+      // After an early commit, the first function's time counts toward the limit too, as it would
+      // have in the unsplit batch. Otherwise later batches would begin at different inputs, and
+      // `#readAhead` could run a slow function an extra time, when little time is left.
+      if (batch.runs.size > 0 || max.isRemainder) this.#runningMs += tookMs;
       const admission = draft.hasClash ? 'alone' : batch.add(intent, run);
       candidate.isAlone = admission === 'alone';
       if (admission !== 'added') break;
       byKey.set(intent.key, run);
+      if (this.#runningMs > max.runningMs) break;
       // Estimate the remaining room from the second run on. The first run also adds the items that
       // all inputs share, so it would make the inputs look too large.
       if (batch.runs.size === 1) continue;
       const fitting = Math.floor(batch.room / (roomBefore - batch.room));
-      if (fitting === 0 || this.#runningMs > max.runningMs) break;
+      if (fitting === 0) break;
       if (this.#reads.size === readsBefore) continue;
       const count = Math.min(fitting, READ_AHEAD * batch.runs.size);
       await this.#readAhead(candidates.slice(index + 1, index + 1 + count), byKey.keys());

@@ -32,7 +32,7 @@ export function wouldOutlastCall(stepMs: number, stopsInMs: number, roundTripMs:
 /** What one attempt at a group commit takes on. */
 export interface BatchSize {
   readonly inputs: number;
-  /** Time of the functions after the first. */
+  /** Time of the functions, without the first unless {@link BatchMax.isRemainder}. */
   readonly runningMs: number;
 }
 
@@ -40,12 +40,16 @@ export interface BatchSize {
 export interface BatchMax extends BatchSize {
   /** True to end the batch before a function that {@link wouldOutlastCall}. */
   readonly endsBeforeTimeout: boolean;
+  /** True if the previous batch was committed early, because time was running out. */
+  readonly isRemainder: boolean;
 }
 
 /** What an attempt has run. */
 export interface Built extends BatchSize {
   /** Time of each function. */
   readonly durationsMs: readonly number[];
+  /** True if the batch has ended before a function that {@link wouldOutlastCall}. */
+  readonly hasEndedEarly: boolean;
 }
 
 /**
@@ -58,6 +62,7 @@ export class BatchLimits {
   #conflicts = 0;
   #hasCommitted = false;
   #hasRival = false;
+  #isRemainder = false;
 
   get max(): BatchMax {
     return {
@@ -66,21 +71,24 @@ export class BatchLimits {
       // A call that has stored something gets on in any case. Beside a rival, a further small
       // commit would only make the rival discard its slow functions.
       endsBeforeTimeout: !(this.#hasCommitted && this.#hasRival),
+      isRemainder: this.#isRemainder,
     };
   }
 
   /** Takes note of a commit that was applied. */
-  grow(): void {
+  grow({ hasEndedEarly }: Built): void {
     this.#inputs = Math.min(ITEMS_MAX, 2 * this.#inputs);
     this.#runningMs = Math.min(RUNNING_MS.most, Math.max(RUNNING_MS.least, 2 * this.#runningMs));
     this.#conflicts = 0;
     this.#hasCommitted = true;
+    this.#isRemainder = hasEndedEarly;
   }
 
   /** Takes note of an attempt of this size that has ended in a conflict. */
   shrink({ inputs, runningMs, durationsMs }: Built): void {
     this.#conflicts += 1;
     this.#hasRival = true;
+    this.#isRemainder = false;
     // If one function takes most of the time, the quick functions may go on sharing its commit for
     // a few conflicts. That function would take about as long in a commit of its own.
     const totalMs = durationsMs.reduce((sum, ms) => sum + ms, 0);

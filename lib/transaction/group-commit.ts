@@ -122,7 +122,7 @@ export class GroupCommit<Value> {
       const result = await committer.commit(batch.commit);
       const next = this.#judge(batch, result);
       if (next === 'conflict') this.#limits.shrink(builder.built);
-      else if (result.kind === 'applied') this.#limits.grow();
+      else if (result.kind === 'applied') this.#limits.grow(builder.built);
       return next;
     } catch (error) {
       if (this.#endsTheCall(error)) throw error;

@@ -66,3 +66,10 @@ test('quick records share the commit of a slow record if only one commit fits', 
     expect(await deliver('group', [ms, 0, 0], { timeoutMs: 3_000 })).toEqual(quick);
   }
 });
+
+test.each([[[16_000, 300, 50, 8_000]], [[16_000, 300, 50, 8_000, 0, 0]], [[16_000, 50, 8_000]]])(
+  'records of %j ms need one delivery, although the first is committed early',
+  async (durationsMs) => {
+    expect(await deliver('group', durationsMs, { reads: true })).toMatchObject({ deliveries: 1 });
+  },
+);
