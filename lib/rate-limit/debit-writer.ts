@@ -1,6 +1,7 @@
 import type { Reply, TableClient } from '../table/client.ts';
 import type { WriteStatement } from '../table/engine.ts';
 import { type Instant, instantOf } from '../util/clock.ts';
+import type { HeadStart } from './head-start.ts';
 import type { KnownRow } from './known-row.ts';
 import { type BucketRow, bucketRowOf } from './rows.ts';
 
@@ -19,21 +20,29 @@ export interface LateReplies {
  * has timed out can answer the call before the retry does.
  *
  * The retry is then still under way, and takes the units again if the next call overtakes it. So a
- * rate limit uses late replies only after one of its own calls has run out of time on a slow table.
+ * rate limit uses late replies only after one of its own calls has run out of time on a slow table,
+ * and gives the retry a {@link HeadStart}.
  */
 export class DebitWriter {
   readonly #client: TableClient;
   readonly #known: KnownRow;
   readonly #lateReplies: LateReplies;
+  readonly #headStart: HeadStart;
   #writes = 0;
   #hasSucceededLate = false;
   /** Resolves if an earlier write, whose outcome is unknown, succeeds late. */
   #lateSuccess: Promise<DatedReply> | undefined;
 
-  constructor(client: TableClient, known: KnownRow, lateReplies: LateReplies) {
+  constructor(
+    client: TableClient,
+    known: KnownRow,
+    lateReplies: LateReplies,
+    headStart: HeadStart,
+  ) {
     this.#client = client;
     this.#known = known;
     this.#lateReplies = lateReplies;
+    this.#headStart = headStart;
   }
 
   async write(statement: WriteStatement): Promise<Reply<BucketRow>> {
@@ -58,6 +67,8 @@ export class DebitWriter {
       return reply;
     }
     this.#lateSuccess = undefined;
+    const isLateSuccess = first.asked !== asked;
+    if (isLateSuccess) this.#headStart.give({ writeSent: first.asked, retrySent: asked });
     this.#known.learn(reply.row, first.asked);
     // A first write that is answered within the usual timeout shows that the slow period is over.
     if (this.#writes === 1 && this.#client.timeout.addedMs === 0) this.#lateReplies.areUsed = false;

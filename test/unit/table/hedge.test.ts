@@ -169,6 +169,44 @@ test("one rate limit's timeout doesn't make another use late replies", async () 
   expect(await take('requests', 2_000)).toBe(1_200);
 });
 
+test.each([
+  { next: 'the same key at once', key: 'a', gapMs: 0, waits: true },
+  { next: 'the same key later', key: 'a', gapMs: 600, waits: false },
+  { next: 'another key', key: 'b', gapMs: 0, waits: false },
+])('after a late reply, a take of $next waits: $waits', async ({ key, gapMs, waits }) => {
+  const { stage, holdfast } = await afterSlowCall(1_200);
+  const limit = rateLimit(holdfast, 'it', { limit: 10, perMs: 1_000 });
+  const take = (key: string) => timed(stage, limit.tryTake(key, { timeoutMs: 2_000 }));
+  await stage.run(limit.tryTake('a'));
+  await stage.advance(PAUSE_MS);
+  await expect(take('a')).rejects.toThrow();
+  await stage.advance(PAUSE_MS);
+  expect(await take('a')).toBe(1_200);
+  await stage.advance(gapMs);
+  expect((await take(key)) > 1_200).toBe(waits);
+});
+
+test('bursts of takes on a slow table waste no units but those of failed calls', async () => {
+  for (let seed = 1; seed <= 10; seed += 1) {
+    const table = new VirtualTable({ seed, latency: { fromMs: 300, toMs: 700 } });
+    const limitOf = (holdfast: Holdfast) =>
+      rateLimit(holdfast, 'it', { burst: 100, limit: 1, perMs: 86_400_000 });
+    const api = table.function(
+      'api',
+      ({ holdfast }) => holdfast.handler(() => limitOf(holdfast).tryTake('key')),
+      { timeoutMs: 3_000 },
+    );
+    let allowed = 0;
+    for (let call = 1; call <= 60; call += 1) {
+      if ((await table.clock.run(api.invoke({}).catch(() => undefined)))?.allowed) allowed += 1;
+      if (call % 3 === 0) await table.clock.advance(PAUSE_MS);
+    }
+    const left = await table.clock.run(limitOf(table.process('admin').holdfast).peek('key'));
+    expect(allowed, `seed ${seed}`).toBeGreaterThan(55);
+    expect(left.remaining, `seed ${seed}`).toBeGreaterThanOrEqual(40);
+  }
+});
+
 test('a hedge sends nothing more once its call has ended', async () => {
   const { stage, holdfast, process } = await afterSlowCall(4_000);
   await expect(stage.run(holdfast.lock('it').explain({ timeoutMs: 1_500 }))).rejects.toThrow();
