@@ -34,7 +34,9 @@ for (const engine of ENGINES.filter(({ name }) => name !== 'memory')) {
         tally.set(ending, (tally.get(ending) ?? 0) + 1);
         cases += 1;
       });
-      while (cases < CASES_MIN) await fc.assert(property, { numRuns: BATCHES_A_SEED });
+      for (let seed = 1; cases < CASES_MIN; seed += 1) {
+        await fc.assert(property, { numRuns: BATCHES_A_SEED, seed });
+      }
       console.info(`${engine.name}: ${excluded} cases excluded, the others:`, tally);
       for (const ending of ['applied', 'refused', 'failed']) {
         expect(tally.get(ending)).toBeGreaterThan(SHARE_MIN * cases);

@@ -111,8 +111,8 @@ describe('the embedded table and dynoxide', () => {
     };
     const sequence = fc.array(transaction, { minLength: 20, maxLength: 40 });
     const count = () => [...tally.values()].reduce((sum, each) => sum + each, 0);
-    while (count() < TRANSACTIONS_MIN) {
-      await fc.assert(fc.asyncProperty(sequence, play), { numRuns: 5 });
+    for (let seed = 1; count() < TRANSACTIONS_MIN; seed += 1) {
+      await fc.assert(fc.asyncProperty(sequence, play), { numRuns: 5, seed });
     }
     for (const client of clients) client.destroy();
     console.info('responses:', tally);

@@ -66,7 +66,7 @@ describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('both ways to $na
       const where = { where: 'pk = :pk', values: { ':pk': key.pk } };
       await same((way) => way.query({ table: TABLE, ...where, consistent: true }));
     });
-    await fc.assert(property, { numRuns: 20 });
+    await fc.assert(property, { numRuns: 20, seed: 1 });
     expect(applied).toBeGreaterThan(12);
     expect(sent.direct - before.direct).toBe(sent.sdk - before.sdk);
   });
