@@ -21,7 +21,7 @@ export interface Accepted {
 export const ACCEPTED: readonly Accepted[] = [
   {
     reason: 'A schedule without `onError` warns of a run that it used to skip silently.',
-    releases: ['1.0.0-rc.6'],
+    releases: ['1.0.0-rc.5', '1.0.0-rc.6'],
     programs: ['schedule'],
     measures: ['warnings'],
     applies: ({ history }, { before, after }, evidence) =>
