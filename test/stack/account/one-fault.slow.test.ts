@@ -5,7 +5,6 @@ import type { Finding } from '../../../tools/admin/verify/finding.ts';
 import { checkFences } from '../../../tools/admin/verify/guarantees.ts';
 import { checkCleanup, TABLE_CHECKS } from '../../../tools/admin/verify/verify.ts';
 import { PROBES } from '../../../tools/verify-aws/app/probes.ts';
-import { IS_SHORT_BUILD } from '../../support/runner/short-build.ts';
 import { type Check, CheckedTable, rejects } from './checked-table.ts';
 import { checkClaimsOn } from './deployments.ts';
 
@@ -31,8 +30,7 @@ describe.each(Object.entries(FAULTS))('%s', (name, fault) => {
   ): Promise<void> {
     const healthy = new CheckedTable(defect);
     await run(healthy);
-    const step = IS_SHORT_BUILD && healthy.requests > 100 ? 23 : 1;
-    for (let request = 1; request <= healthy.requests; request += step) {
+    for (let request = 1; request <= healthy.requests; request += 1) {
       const table = new CheckedTable(defect);
       const line = table.failAt(request, fault);
       const finding = await run(table);

@@ -35,11 +35,15 @@ export const RELEASE_ONLY: readonly string[] = [
   // It runs the sample of the comparison a second time, to measure its coverage.
   'test/behavior/compare/coverage.slow.test.ts',
 
+  // It repeats each check of an account for each of its requests and each fault.
+  'test/stack/account/one-fault.slow.test.ts',
+
   // They simulate large crowds.
   'test/release/package/costs.slow.test.ts',
   'test/stack/account/reservation.slow.test.ts',
   'test/stack/account/stack-checks.slow.test.ts',
   'test/unit/core/hold/giving-up.slow.test.ts',
+  'test/unit/core/hold/one-process-or-many.slow.test.ts',
   'test/unit/extras/sharing/quota-crowd.slow.test.ts',
 
   // They compare our engines and the simulator's platform with others, by random cases.
