@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { Outcome } from '../../../lib/core/table/engine.ts';
 import { MemoryEngine } from '../../../lib/testing/emulator/engine.ts';
 import type { Item, Key, WriteRequest } from '../../support/tables/language.ts';
 import { PlainTable, type WriteResult } from '../../support/tables/plain-table.ts';
@@ -15,6 +16,10 @@ const CASES_MIN = Number(process.env.HOLDFAST_CASES ?? 300);
 const TIMEOUT_MS = 60_000 + 30 * CASES_MIN;
 /** Minimum share of each kind of outcome, to check that the generator covers them all. */
 const SHARE_MIN = 0.1;
+/** Shrinking a batch can outlast the test, whose timeout would then hide the disagreement. */
+const SEED_MS_MAX = 45_000;
+/** A process that stalls for seconds loses its connections, which says nothing about the engine. */
+const ATTEMPTS_MAX = 3;
 
 for (const engine of ENGINES.filter(({ name }) => name !== 'memory')) {
   describe(`${engine.name} and memory`, () => {
@@ -35,7 +40,8 @@ for (const engine of ENGINES.filter(({ name }) => name !== 'memory')) {
         cases += 1;
       });
       for (let seed = 1; cases < CASES_MIN; seed += 1) {
-        await fc.assert(property, { numRuns: BATCHES_A_SEED, seed });
+        const plugins = [fc.interruptAfterTimeLimit(SEED_MS_MAX, { failOnInterrupt: true })];
+        await fc.assert(property, { numRuns: BATCHES_A_SEED, seed, plugins });
       }
       console.info(`${engine.name}: ${excluded} cases excluded, the others:`, tally);
       for (const ending of ['applied', 'refused', 'failed']) {
@@ -61,13 +67,18 @@ function agreement(
   onEnding: (kind: Ending['kind']) => void,
 ) {
   return fc.asyncProperty(fc.noBias(fc.array(cases, BATCH)), async (batch) => {
-    const agree = async (each: RandomCase) => {
+    const agree = async (each: RandomCase, attempt = 1): Promise<void> => {
       const key = freshKey();
       const expected = await endingOf(new PlainTable(new MemoryEngine(), 'memory'), key, each);
+      try {
+        expect(await endingOf(store, key, each)).toEqual(expected);
+      } catch (error) {
+        if (error instanceof NoResponse && attempt < ATTEMPTS_MAX) return agree(each, attempt + 1);
+        throw error;
+      }
       onEnding(expected.kind);
-      expect(await endingOf(store, key, each)).toEqual(expected);
     };
-    await Promise.all(batch.map(agree));
+    await Promise.all(batch.map((each) => agree(each)));
   });
 }
 
@@ -81,11 +92,11 @@ interface Ending {
 
 async function endingOf(store: PlainTable, key: Key, each: RandomCase): Promise<Ending> {
   if (each.attributes !== undefined) {
-    const put = await store.write({ kind: 'put', item: { ...each.attributes, ...key } });
+    const put = answered(await store.write({ kind: 'put', item: { ...each.attributes, ...key } }));
     expect(put).toMatchObject({ kind: 'applied' });
   }
-  const result = await store.write(requestOf(key, each));
-  const read = await store.get({ key, consistent: true });
+  const result = answered(await store.write(requestOf(key, each)));
+  const read = answered(await store.get({ key, consistent: true }));
   if (read.kind === 'failed') throw new Error(read.failure.message);
   if (result.kind === 'unknown') throw new Error(result.failure.message);
   if (result.kind === 'failed') expect(result.failure.reason).toBe('invalid-request');
@@ -94,6 +105,15 @@ async function endingOf(store: PlainTable, key: Key, each: RandomCase): Promise<
     reported: result.kind === 'failed' ? undefined : result.item,
     stored: read.kind === 'found' ? read.item : undefined,
   };
+}
+
+class NoResponse extends Error {}
+
+/** Throws if the connection failed. An engine's own error, also a 500, has a date. */
+function answered<Result extends Outcome>(result: Result): Result {
+  const { failure, dateMs } = result;
+  if (failure?.retryable && dateMs === undefined) throw new NoResponse(failure.message);
+  return result;
 }
 
 function requestOf(
