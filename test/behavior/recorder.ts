@@ -6,6 +6,7 @@ import { SUBJECTS } from '../contract/subjects.ts';
 import type { Library } from '../mutation/load.ts';
 import { buildRelease, type Release } from '../support/git/releases.ts';
 import { EXPERIENCED } from './experienced.ts';
+import { buildBaseline } from './intended.ts';
 import { PROGRAMS, SINGLE_PROGRAMS } from './nested-calls.ts';
 import { parseRecord, RECORD_PATH, type Row } from './rows.ts';
 import { type Recorded, Scene } from './scene.ts';
@@ -43,9 +44,21 @@ const CASES = [
   ...casesOf(EXPERIENCED, /^(free|silent|free, lambda handler awaits)$|^one fault/),
 ];
 
-export function loaderOf(release: Release): Load {
-  const require = createRequire(join(buildRelease(release), 'package.json'));
-  return () => Object.assign({}, ...ENTRY_POINTS.map((entry) => require(`holdfast${entry}`)));
+/** A release as it is, or the latest one with the intended changes. */
+export type Built = Release | 'baseline';
+
+/** Builds a version unless it is built already, and returns its folder. */
+export function folderOf(version: Built): string {
+  return version === 'baseline' ? buildBaseline() : buildRelease(version);
+}
+
+export function loadPackage(folder: string): Library {
+  const require = createRequire(join(folder, 'package.json'));
+  return Object.assign({}, ...ENTRY_POINTS.map((entry) => require(`holdfast${entry}`)));
+}
+
+export function loaderOf(version: Built): Load {
+  return () => loadPackage(folderOf(version));
 }
 
 /** Copies of one version share state, and the working tree has the version of the latest release. */
@@ -86,8 +99,8 @@ export async function record(load: Load, calls: Pick<RegExp, 'test'> = /./): Pro
  * Returns the record of a release, in today's situations. Leaves out the calls that were added
  * later, which are those that the release's own record lacks.
  */
-export function recordRelease(release: Release): Promise<Row[]> {
-  const path = join(buildRelease(release), RECORD_PATH);
+export function recordRelease(release: Built): Promise<Row[]> {
+  const path = join(folderOf(release), RECORD_PATH);
   if (!existsSync(path)) return record(loaderOf(release));
   const known = new Set(parseRecord(readFileSync(path, 'utf8')).map(({ call }) => call));
   return record(loaderOf(release), { test: (call) => known.has(call) });

@@ -79,3 +79,8 @@ export function formatDifferences(differences: readonly Difference[]): string {
   const line = (sign: string, row?: Row) => (row ? `${sign} ${formatRow(row)}\n` : '');
   return differences.map(({ before, after }) => line('-', before) + line('+', after)).join('');
 }
+
+/** Prints the released rows that have changed or gone. New rows are no change. */
+export function formatChanged(released: readonly Row[], rows: readonly Row[]): string {
+  return formatDifferences(compare(released, rows).filter(({ before }) => before !== undefined));
+}

@@ -4,21 +4,17 @@ import { parseArgs } from 'node:util';
 import { quickBundle } from '../../simulation/fast-platform/quick-bundle.ts';
 import type { CompareJob, ResultOf, WeighJob } from '../../simulation/long-runs/jobs.ts';
 import { runJobs } from '../../simulation/long-runs/pool.ts';
-import {
-  buildRelease,
-  LATEST_RELEASE,
-  RELEASES,
-  type Release,
-} from '../../support/git/releases.ts';
-import { review } from '../intended.ts';
-import { describeDifference, describeFinding } from './report.ts';
+import { LATEST_RELEASE, RELEASES } from '../../support/git/releases.ts';
+import { type Built, folderOf } from '../recorder.ts';
+import { describeDifference, describeFinding, listDifferences } from './report.ts';
 import { PROGRAM_NAMES, programOf, SAMPLE, scenarioIds } from './scenario.ts';
 import type { Version } from './versions.ts';
 
 const USAGE = `npm run compare -- [--from RELEASE] [--to RELEASE] [--seed N] [--count N]
                    [--programs NAMES] [--processes N] [--weigh] [SCENARIO]...
 
---from       the earlier release (the latest)
+--from       the earlier release (baseline, which is the latest with the intended changes;
+             with --weigh, the latest as it is)
 --to         the later release (today, which is the working tree)
 --seed       decides the scenarios (1)
 --count      number of scenarios (${SAMPLE.length}, which is the sample of every build)
@@ -31,7 +27,7 @@ const PRINTED_MAX = 5;
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    from: { type: 'string', default: LATEST_RELEASE },
+    from: { type: 'string' },
     to: { type: 'string', default: 'today' },
     seed: { type: 'string', default: '1' },
     count: { type: 'string', default: String(SAMPLE.length) },
@@ -41,7 +37,7 @@ const { values, positionals } = parseArgs({
     help: { type: 'boolean', default: false },
   },
 });
-const from = values.from as Release;
+const from = (values.from ?? (values.weigh ? LATEST_RELEASE : 'baseline')) as Built;
 const to = values.to as Version;
 const releases = to === 'today' ? [from] : [from, to];
 const processes = Number(values.processes);
@@ -50,7 +46,7 @@ const ids =
     ? positionals
     : scenarioIds(values.seed, Number(values.count), values.programs?.split(','));
 const isValid =
-  releases.every((release) => RELEASES.includes(release)) &&
+  releases.every((release) => release === 'baseline' || RELEASES.includes(release)) &&
   processes >= 1 &&
   ids.length > 0 &&
   ids.every(programOf);
@@ -58,7 +54,7 @@ const isValid =
 if (values.help) {
   console.log(USAGE);
 } else if (isValid) {
-  for (const release of releases) buildRelease(release);
+  for (const release of releases) folderOf(release);
   process.exitCode = (await (values.weigh ? weighAll() : compareAll())) ? 0 : 1;
 } else {
   console.error(USAGE);
@@ -84,26 +80,19 @@ async function runAll<Some extends CompareJob | WeighJob>(
   return results;
 }
 
-/** Returns true if every difference is intended. */
+/** Returns true if no scenario differs. */
 async function compareAll(): Promise<boolean> {
   const results = await runAll(
     ids.map((id): CompareJob => ({ kind: 'compare', ids: [id], from, to })),
   );
   const differences = results.flatMap((result) => result.differences);
-  const { unintended, outdated } = review({
-    compared: ids,
-    differing: differences.map(({ id }) => id),
-  });
-  for (const each of differences
-    .filter(({ id }) => unintended.includes(id))
-    .slice(0, PRINTED_MAX)) {
+  for (const each of differences.slice(0, PRINTED_MAX)) {
     console.log(describeDifference(each, { from, to }));
   }
-  for (const id of outdated) console.log(`${id} does not differ: remove it from intended.ts.`);
   const events = results.reduce((sum, result) => sum + result.events, 0);
   console.log(`${events} events are the same, and ${differences.length} scenarios differ.`);
-  if (unintended.length > 0) console.log(`Not intended: ${unintended.join(' ')}`);
-  return unintended.length + outdated.length === 0;
+  if (differences.length > 0) console.log(listDifferences(differences));
+  return differences.length === 0;
 }
 
 /** Returns true if no scenario is worse. */

@@ -43,6 +43,11 @@ export function describeDifference(
   ].join('\n    ');
 }
 
+export function listDifferences(differences: readonly Difference[]): string {
+  const ids = differences.map(({ id }) => id).join(' ');
+  return `All: ${ids}\nFor an intended change, see test/behavior/intended/README.md.`;
+}
+
 export function describeFinding({ id, harms, gains, seeds, codes }: Finding): string {
   return [
     `${id} is worse: ${describeChanges(harms)}`,

@@ -1,31 +1,25 @@
 /** The fixed sample of the comparison of releases. `.ci/checks/compare` draws fresh scenarios. */
 import { expect, test } from 'vitest';
 import { compareLibraries } from '../../behavior/compare/compare.ts';
-import { describeDifference } from '../../behavior/compare/report.ts';
+import { describeDifference, listDifferences } from '../../behavior/compare/report.ts';
 import { type ProgramName, programOf, SAMPLE } from '../../behavior/compare/scenario.ts';
 import { libraryOf } from '../../behavior/compare/versions.ts';
-import { review } from '../../behavior/intended.ts';
 import { forgetOtherCopies } from '../../behavior/recorder.ts';
 import { expectFound } from '../../mutation/control.ts';
 import { loadLibrary } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
 import { runQuickJobs } from '../../simulation/long-runs/quick-jobs.ts';
-import { LATEST_RELEASE } from '../../support/git/releases.ts';
 
 const LONG = { timeout: 600_000 };
-const VERSIONS = { from: LATEST_RELEASE, to: 'today' } as const;
+const VERSIONS = { from: 'baseline', to: 'today' } as const;
 
-test(`each scenario of the sample runs exactly as on ${LATEST_RELEASE}`, LONG, async () => {
+test('each scenario of the sample runs exactly as on the baseline', LONG, async () => {
   const [result] = await runQuickJobs([{ kind: 'compare', ids: SAMPLE, ...VERSIONS }]);
   const { differences = [], events = 0 } = result ?? {};
-  const { unintended, outdated } = review({
-    compared: SAMPLE,
-    differing: differences.map(({ id }) => id),
-  });
-  const first = differences.find(({ id }) => id === unintended[0]);
-  if (first !== undefined)
-    expect.fail(`${describeDifference(first, VERSIONS)}\nAll: ${unintended.join(' ')}`);
-  expect(outdated).toEqual([]);
+  const [first] = differences;
+  if (first !== undefined) {
+    expect.fail(`${describeDifference(first, VERSIONS)}\n${listDifferences(differences)}`);
+  }
   expect(events).toBeGreaterThan(100 * SAMPLE.length);
 });
 
@@ -36,7 +30,7 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['leader-reads-eventually', 'leader', /\+ .* get .*"consistent":false/],
   ['record-is-given-up-early', 'lateRecord', /[-+] .*(write|warning)/],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
-  const released = await libraryOf(LATEST_RELEASE);
+  const released = await libraryOf('baseline');
   forgetOtherCopies();
   const [changed, unchanged] = [await loadLibrary(bug), await loadLibrary()];
   for (const id of SAMPLE.filter((each) => programOf(each) === program)) {
@@ -44,7 +38,7 @@ test.each<[MutantName, ProgramName, RegExp]>([
     if (difference === undefined) continue;
     expect((await compareLibraries([id], released, unchanged)).differences).toEqual([]);
     const report = describeDifference(difference, VERSIONS);
-    expect(report).toContain(`npm run compare -- --from ${LATEST_RELEASE} --to today ${id}`);
+    expect(report).toContain(`npm run compare -- --from baseline --to today ${id}`);
     return expectFound(bug, report, expected);
   }
   expect.fail(`No scenario of ${program} differs.`);

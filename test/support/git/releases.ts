@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { IS_SHORT_BUILD } from '../runner/short-build.ts';
 
 /**
@@ -34,16 +34,24 @@ export const COMPARED_RELEASES = IS_SHORT_BUILD ? [LATEST_RELEASE] : RELEASES;
  */
 export function buildRelease(release: Release | keyof typeof FORMAT_0_COMMITS): string {
   const commit = { ...COMMITS, ...FORMAT_0_COMMITS }[release];
-  const folder = resolve('.build/releases', commit);
+  return buildOnce(resolve('.build/releases', commit), (cwd) => {
+    execFileSync('tar', ['-x'], { cwd, input: archiveOf(commit) });
+    execFileSync('npm', ['run', '--silent', 'build'], { cwd, stdio: ['ignore', 2, 2] });
+  });
+}
+
+/** Returns `folder`, and first lets `build` fill it if it doesn't exist. */
+export function buildOnce(folder: string, build: (emptyFolder: string) => void): string {
   if (existsSync(folder)) return folder;
-  const input = archiveOf(commit);
-  mkdirSync('.build/releases', { recursive: true });
+  mkdirSync(dirname(folder), { recursive: true });
   // Renamed when complete, so that an interrupted build is never taken for a release.
   const partial = mkdtempSync(`${folder}-`);
-  execFileSync('tar', ['-x', '-C', partial], { input });
-  execFileSync('npm', ['run', '--silent', 'build'], { cwd: partial, stdio: ['ignore', 2, 2] });
-  if (existsSync(folder)) rmSync(partial, { recursive: true });
-  else renameSync(partial, folder);
+  try {
+    build(partial);
+    if (!existsSync(folder)) renameSync(partial, folder);
+  } finally {
+    rmSync(partial, { recursive: true, force: true });
+  }
   return folder;
 }
 
