@@ -36,5 +36,5 @@ export async function withFullLease(queue: LocalQueue, hold: Hold): Promise<Hold
   hold.throwIfEnded();
   if (proposal?.entry.token !== hold.grant.entry.token) return hold;
   hold.spend().handedOn();
-  return queue.receive({ ...proposal, kind: 'granted', claim: { ...request, id } });
+  return queue.receive({ ...proposal, kind: 'granted', request: { ...request, id } });
 }

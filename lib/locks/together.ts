@@ -59,7 +59,7 @@ export async function takeTogether(
     const isGood = (bid: Bid) => hasFullLease(bid, bid.contender.leaseMs, client);
     if (reasons.length === 0 && client.time.isKnown && bids.every(isGood)) {
       const holds = bids.map(({ queue, contender, entry, deadline }) =>
-        queue.receive({ kind: 'granted', claim: contender, entry, deadline }),
+        queue.receive({ kind: 'granted', request: contender, entry, deadline }),
       );
       if (!signal.aborted) return { kind: 'granted', holds };
       await releaseAll(holds);
@@ -160,8 +160,8 @@ async function send(
 
 async function withdraw(bids: readonly Bid[]): Promise<void> {
   const removals = bids.map(({ queue: { row }, contender, entry }) => {
-    const claim = { ...contender, tokenInDoubt: entry.token };
-    const removal = new Cleanup(row).withdraw(claim, { mayBeQueued: false, mayHold: true });
+    const inDoubt = { ...contender, tokenInDoubt: entry.token };
+    const removal = new Cleanup(row).withdraw(inDoubt, { mayBeQueued: false, mayHold: true });
     return row.runtime.awaitCleanup(removal, { keepsAlive: true });
   });
   await Promise.all(removals);

@@ -32,8 +32,8 @@ describe('a planted bug', () => {
 
   it('gives a library that loads and differs from the original', async () => {
     const conditionOf = async (library: Promise<Library>) => {
-      const claim = { id: 'a', units: 1, limit: 1 };
-      return (await library).holdStatements.join({ table: 'table', key: {} }, claim, 1, 0)
+      const request = { id: 'a', units: 1, limit: 1 };
+      return (await library).holdStatements.join({ table: 'table', key: {} }, request, 1, 0)
         .condition;
     };
     expect(await conditionOf(loadLibrary())).toContain('attribute_not_exists(#0)');

@@ -1,6 +1,6 @@
 import type { Reply } from '../request/client.ts';
 import { NO_TIME, RetryLoop, type Round } from '../request/retry-loop.ts';
-import type { Deadline } from '../request/time.ts';
+import type { LeaseDeadline } from '../request/time.ts';
 import { errorOf } from '../table/failure.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
@@ -74,7 +74,7 @@ export class Acquisition {
   readonly #retry: RetryLoop;
   readonly #waiting: Waiting;
   /** Deadlines of the entries proposed so far, by their `until`. Any of them may be granted. */
-  readonly #deadlines = new Map<number, Deadline>();
+  readonly #deadlines = new Map<number, LeaseDeadline>();
   #contender: Contender;
   /** The next step, or the row in which to find it. */
   #next: Step | typeof READ_BACK | { readonly kind: 'seen'; readonly row: Row | undefined } =
@@ -133,7 +133,7 @@ export class Acquisition {
     if (next.kind === 'seen' && step.kind === 'hold') {
       this.#waiting.end();
       const { entry } = step;
-      const granted = { claim: this.#contender, entry, deadline: this.#deadlineOf(entry) };
+      const granted = { request: this.#contender, entry, deadline: this.#deadlineOf(entry) };
       return { kind: 'done', value: { kind: 'granted', ...granted, row: next.row } };
     }
     const mustWait = ['join', 'draw', 'wait'].includes(step.kind);
@@ -225,7 +225,7 @@ export class Acquisition {
    * Returns the deadline that this acquisition proposed with an entry. `undefined` if another
    * write, such as a hand-over, has set the entry's end.
    */
-  #deadlineOf({ until, guess }: Entry): Deadline | undefined {
+  #deadlineOf({ until, guess }: Entry): LeaseDeadline | undefined {
     return this.#deadlines.get(guess?.until ?? until);
   }
 
@@ -242,20 +242,20 @@ export class Acquisition {
     const { row } = this.#attempt;
     const { address } = row;
     const now = row.client.time.latest();
-    const claim = this.#contender;
+    const contender = this.#contender;
     switch (step.kind) {
       case 'take':
         return this.#take();
       case 'take-turn': {
         const turn = { ...step, isInDoubt: this.#takeInDoubt };
-        return row.write(takeFromQueue(address, claim, this.#propose(), turn, now));
+        return row.write(takeFromQueue(address, contender, this.#propose(), turn, now));
       }
       case 'clear': {
-        const hold = { ...this.#propose(), id: claim.id };
+        const hold = { ...this.#propose(), id: contender.id };
         return row.replace(step.row, { event: 'taken', gone: step.gone, hold }, step.gone);
       }
       case 'complete': {
-        const change = { event: 'taken', hold: step.hold, tokenInDoubt: claim.tokenInDoubt };
+        const change = { event: 'taken', hold: step.hold, tokenInDoubt: contender.tokenInDoubt };
         return row.write(amend(address, step.row, change, now));
       }
       case 'join': {
@@ -265,8 +265,8 @@ export class Acquisition {
         // the revision to the time of the grant, so a grant after this request's timeout makes
         // DynamoDB refuse a late copy of the join.
         const stale = proposeToken(time.forToken(), row.last) + TOKENS_PER_MS * timeout.currentMs;
-        const spec = handOverSpec(claim);
-        return row.write(join(address, claim, step.most, now, spec, step.called, stale));
+        const spec = handOverSpec(contender);
+        return row.write(join(address, contender, step.most, now, spec, step.called, stale));
       }
       case 'draw':
         this.#hasDrawn = true;
@@ -274,9 +274,9 @@ export class Acquisition {
       case 'check-in':
         return row.write(checkIn(address, step.waiter, now));
       case 'release':
-        this.#contender = { ...claim, id: this.#newId() };
+        this.#contender = { ...contender, id: this.#newId() };
         this.#deadlines.clear();
-        await this.#withdraw(claim, { mayBeQueued: false, mayHold: true });
+        await this.#withdraw(contender, { mayBeQueued: false, mayHold: true });
         return { kind: 'read', row: row.last };
       case 'check-session': {
         const failure = await row.others.expire(step.session);
@@ -321,11 +321,11 @@ export class Acquisition {
 
   /** Removes our entries from the row. After 5 seconds, that continues in the background. */
   async #withdraw(
-    claim = this.#contender,
+    contender = this.#contender,
     entries = { mayBeQueued: this.#mayBeQueued, mayHold: this.#takeInDoubt },
   ): Promise<void> {
     const { row, track } = this.#attempt;
-    const removal = new Cleanup(row).withdraw(claim, entries);
+    const removal = new Cleanup(row).withdraw(contender, entries);
     const waiting = row.runtime.awaitCleanup(removal, { keepsAlive: true });
     track(waiting);
     await waiting;

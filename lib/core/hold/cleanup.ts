@@ -57,20 +57,20 @@ export class Cleanup {
   }
 
   /** Gives up a place in the queue, and any units that were granted or still may be. */
-  async withdraw(claim: Contender, { mayBeQueued, mayHold }: Leftovers): Promise<void> {
+  async withdraw(contender: Contender, { mayBeQueued, mayHold }: Leftovers): Promise<void> {
     const row = this.#row;
     if (row.failure?.retryable === false) return;
     let seen = row.last;
     if (mayBeQueued) {
-      const isFirst = () => row.last?.queue[0]?.id === claim.id;
-      const leaving = () => leave(row.address, claim, isFirst(), row.client.time.latest());
+      const isFirst = () => row.last?.queue[0]?.id === contender.id;
+      const leaving = () => leave(row.address, contender, isFirst(), row.client.time.latest());
       const left = await this.#send(leaving, this.#within(LEAVE_MS), false);
       if ('row' in left) seen = left.row;
     }
     // The previous holder may have handed the units over to us in the meantime.
-    if (mayHold || seen?.holders.some(({ id }) => id.startsWith(claim.id))) {
-      const removal = await this.release(claim.id, this.#within(claim.leaseMs));
-      if ('row' in removal) await this.#cancelTakes(claim, removal.row);
+    if (mayHold || seen?.holders.some(({ id }) => id.startsWith(contender.id))) {
+      const removal = await this.release(contender.id, this.#within(contender.leaseMs));
+      if ('row' in removal) await this.#cancelTakes(contender, removal.row);
     }
   }
 
@@ -78,11 +78,11 @@ export class Cleanup {
    * Makes DynamoDB refuse our takes that are still on their way. A take that arrived after the
    * release would block others for a lease.
    */
-  async #cancelTakes(claim: Contender, seen: Row | undefined): Promise<void> {
-    const { id, leaseMs, tokenInDoubt = 0 } = claim;
+  async #cancelTakes(contender: Contender, seen: Row | undefined): Promise<void> {
+    const { id, leaseMs, tokenInDoubt = 0 } = contender;
     if (tokenInDoubt <= (seen?.revision ?? 0)) return;
     const { address, client } = this.#row;
-    const cancelling = () => cancelTakes(address, claim, tokenInDoubt, client.time.latest());
+    const cancelling = () => cancelTakes(address, contender, tokenInDoubt, client.time.latest());
     const reply = await this.#send(cancelling, this.#within(leaseMs), false);
     const holders = 'row' in reply ? reply.row?.holders : undefined;
     if (holders?.some((holder) => holder.id === id)) await this.release(id, this.#within(leaseMs));

@@ -1,5 +1,5 @@
 import { Pacer } from '../request/pacer.ts';
-import type { Deadline } from '../request/time.ts';
+import type { LeaseDeadline } from '../request/time.ts';
 import type { PlainValue } from '../table/codec.ts';
 import type { CheckStatement, Failure } from '../table/engine.ts';
 import type { UpdateStatement } from '../table/statement.ts';
@@ -10,7 +10,7 @@ import { liveWaiters } from './decide.ts';
 import { planHandOver } from './hand-over.ts';
 import type { HeldRow } from './held-row.ts';
 import { type GrantEvent, type GrantState, LOSSES, type Loss, transition } from './lifecycle.ts';
-import { type Claim, type Entry, type Holder, isWhole, type Row } from './rows.ts';
+import { type Entry, type Holder, isWhole, type Row, type UnitRequest } from './rows.ts';
 import { holderBackoff, type Session, type SessionListener } from './session.ts';
 import { bind, isHeld, release } from './statements.ts';
 import { proposeToken, timeOfToken } from './tokens.ts';
@@ -35,10 +35,10 @@ const TICK = { kind: 'tick' } as const;
 /** Units that the table has granted. */
 export interface Granted {
   readonly kind: 'granted';
-  readonly claim: Claim;
+  readonly request: UnitRequest;
   readonly entry: Entry;
   /** The deadline of the `Proposal`, if the entry still has the end that this process proposed. */
-  readonly deadline?: Deadline | undefined;
+  readonly deadline?: LeaseDeadline | undefined;
   /** The row that showed the entry. Can be left out after a `take` or an `amend` of our own. */
   readonly row?: Row | undefined;
   /** Replaces the plain release, for units that go back to an export. */
@@ -82,7 +82,7 @@ export class Grant implements SessionListener {
   readonly #granted: Granted;
   readonly #host: Host;
   readonly #sinceMs: number;
-  readonly #ownDeadline: Deadline;
+  readonly #ownDeadline: LeaseDeadline;
   readonly #timers: { watch?: Timer; renewal?: Timer } = {};
   #state: GrantState;
   #entry: Entry;
@@ -113,7 +113,7 @@ export class Grant implements SessionListener {
   constructor(row: HeldRow, granted: Granted, host: Host) {
     const { clock, time, roundTripMs } = row.client;
     const { sessionNow } = host;
-    this.id = granted.claim.id;
+    this.id = granted.request.id;
     this.row = row;
     this.#granted = granted;
     this.#host = host;
@@ -139,7 +139,7 @@ export class Grant implements SessionListener {
 
   /** True if it excludes all other holders. */
   get isExclusive(): boolean {
-    return isWhole({ units: this.entry.units, limit: this.#granted.claim.limit });
+    return isWhole({ units: this.entry.units, limit: this.#granted.request.limit });
   }
 
   /** True from its release, or a loss that only this process has seen, until its entry is gone. */
@@ -480,7 +480,7 @@ export class Grant implements SessionListener {
   async #handOver(heldMs: number): Promise<boolean> {
     // A hold that may be bound needs a plain release, which is repeated until the table responds.
     if (this.#session !== undefined || this.successor !== undefined) return false;
-    if (this.entry.units !== this.#granted.claim.limit) return false;
+    if (this.entry.units !== this.#granted.request.limit) return false;
     const statement = planHandOver(this.row, { ...this.entry, id: this.id }, heldMs);
     return statement !== undefined && (await this.row.write(statement)).kind === 'applied';
   }

@@ -1,7 +1,7 @@
 import type { Reply, Resource, TableClient } from '../request/client.ts';
 import { NO_TIME } from '../request/retry-loop.ts';
 import { RetryingClient, type RetryingOptions } from '../request/retrying-client.ts';
-import type { Deadline } from '../request/time.ts';
+import type { LeaseDeadline } from '../request/time.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Failure, ItemAddress, WriteStatement } from '../table/engine.ts';
 import { type FirstWaiterSeen, findDead, type HoldRequest, type Knowledge } from './decide.ts';
@@ -23,7 +23,7 @@ export const READS_AT_ONCE = 32;
 export interface Proposal {
   readonly entry: Entry;
   /** One lease from now. The hold must end by then unless it is renewed: others rely on that. */
-  readonly deadline: Deadline;
+  readonly deadline: LeaseDeadline;
 }
 
 /** A row that can be held, and everything that this process knows about it. */

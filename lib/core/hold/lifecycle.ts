@@ -1,4 +1,4 @@
-import { type Deadline, msUntil } from '../request/time.ts';
+import { type LeaseDeadline, msUntil } from '../request/time.ts';
 import type { Instant } from '../util/clock.ts';
 import type { HoldEndReason } from '../util/errors.ts';
 
@@ -22,7 +22,7 @@ export type GrantState =
        * - `expiring`: nothing renews it.
        */
       readonly kind: 'leased' | 'bound' | 'expiring';
-      readonly deadline: Deadline;
+      readonly deadline: LeaseDeadline;
     }
   /** `transferred`: an export or a transaction has removed the entry. */
   | { readonly kind: 'released' | 'transferred' }
@@ -32,7 +32,7 @@ export type GrantEvent =
   /** Only time has passed. */
   | { readonly kind: 'tick' }
   /** A bind or a heartbeat was confirmed, and the session lasts until `deadline`. */
-  | { readonly kind: 'bound' | 'heartbeat'; readonly deadline: Deadline }
+  | { readonly kind: 'bound' | 'heartbeat'; readonly deadline: LeaseDeadline }
   | { readonly kind: 'abandoned' | 'released' | 'transferred' }
   /** `refuted`: the response to the release shows that the hold had ended before. */
   | { readonly kind: 'lost' | 'refuted'; readonly loss: Loss };
@@ -90,7 +90,7 @@ export function transition(
 }
 
 function explainExpiry(
-  { kind, deadline }: Extract<GrantState, { deadline: Deadline }>,
+  { kind, deadline }: Extract<GrantState, { deadline: LeaseDeadline }>,
   now: Instant,
   outage: string,
 ): Loss {

@@ -65,7 +65,7 @@ export interface Waiter {
 }
 
 /** Request of an acquisition: `units` out of `limit`. */
-export interface Claim {
+export interface UnitRequest {
   readonly id: string;
   readonly units: number;
   readonly limit: number;
@@ -164,8 +164,8 @@ export function sizesOf({ free, holders, item: { sizes } }: Row): readonly numbe
   return [free + unitsOf(holders), ...earlier];
 }
 
-/** Returns true for a claim to all units, which excludes all other holders. */
-export function isWhole({ units, limit }: Pick<Claim, 'units' | 'limit'>): boolean {
+/** Returns true for a request for all units, which excludes all other holders. */
+export function isWhole({ units, limit }: Pick<UnitRequest, 'units' | 'limit'>): boolean {
   return units === limit;
 }
 

@@ -1,7 +1,7 @@
 import type { TableClient } from '../request/client.ts';
 import { Pacer } from '../request/pacer.ts';
 import { NO_TIME, RetryLoop } from '../request/retry-loop.ts';
-import type { Deadline } from '../request/time.ts';
+import type { LeaseDeadline } from '../request/time.ts';
 import type { Failure } from '../table/engine.ts';
 import type { Backoff } from '../util/backoff.ts';
 import { sleep, type Timer } from '../util/clock.ts';
@@ -67,7 +67,7 @@ export class Session {
   #dueMs = Number.NEGATIVE_INFINITY;
   /** Monotonic time of the last heartbeat that may have reached the table. */
   #sentMs = Number.NEGATIVE_INFINITY;
-  #deadline: Deadline | undefined;
+  #deadline: LeaseDeadline | undefined;
   #dropped: readonly string[] = [];
   #failure: Failure | undefined;
   #timer: Timer | undefined;
@@ -100,7 +100,7 @@ export class Session {
   }
 
   /** End of the last confirmed heartbeat's lease, unless another process has ended the session. */
-  get deadline(): Deadline | undefined {
+  get deadline(): LeaseDeadline | undefined {
     return this.#state === 'ended' ? undefined : this.#deadline;
   }
 

@@ -10,13 +10,13 @@ import type { CheckStatement, ItemAddress, WriteStatement } from '../table/engin
 import { type UpdateStatement, updateOf, updateText } from '../table/statement.ts';
 import { encodePresence, type HandOverSpec, NO_HAND_OVER } from './presence.ts';
 import {
-  type Claim,
   type Entry,
   HELD,
   type Holder,
   isWhole,
   type Row,
   sizesOf,
+  type UnitRequest,
   unitsOf,
   WAIT,
   type Waiter,
@@ -49,10 +49,15 @@ const TAKING =
 const TAKE = updateText(TAKING, MAY_TAKE);
 const TAKE_AND_NOTE = updateText(`${TAKING}, #prior = if_not_exists(revision, :token)`, MAY_TAKE);
 
-export function take(row: ItemAddress, claim: Claim, entry: Entry, now: number): WriteStatement {
-  return updateOf(row, claim.notesPrior ? TAKE_AND_NOTE : TAKE, namesOf(claim), {
+export function take(
+  row: ItemAddress,
+  request: UnitRequest,
+  entry: Entry,
+  now: number,
+): WriteStatement {
+  return updateOf(row, request.notesPrior ? TAKE_AND_NOTE : TAKE, namesOf(request), {
     ...granting(entry, now),
-    ':limit': claim.limit,
+    ':limit': request.limit,
     ':none': 0,
   });
 }
@@ -70,7 +75,7 @@ const CANCEL_TAKES = updateText(
 
 export function cancelTakes(
   row: ItemAddress,
-  { limit }: Claim,
+  { limit }: UnitRequest,
   token: number,
   now: number,
 ): WriteStatement {
@@ -115,13 +120,13 @@ interface Turn {
 /** Takes from the queue if `need` units are free, enough for us and everyone ahead of us. */
 export function takeFromQueue(
   row: ItemAddress,
-  claim: Claim,
+  request: UnitRequest,
   entry: Entry,
   { need, order, isInDoubt }: Turn,
   now: number,
 ): WriteStatement {
-  const text = isInDoubt || isWhole(claim) ? TAKE_TURN : TAKE_SHARE;
-  return updateOf(row, text, namesOf(claim), {
+  const text = isInDoubt || isWhole(request) ? TAKE_TURN : TAKE_SHARE;
+  return updateOf(row, text, namesOf(request), {
     ...granting(entry, now),
     ':need': need,
     ':behind': Math.floor(order) + 1,
@@ -224,14 +229,14 @@ const JOIN_WITH_TICKET = updateText(`${JOINING}, #called = :called, calledAt = r
 /** Joins the queue if it has fewer than `most` waiters, and its revision is below `stale`. */
 export function join(
   row: ItemAddress,
-  claim: Claim,
+  request: UnitRequest,
   most: number,
   now: number,
   spec: HandOverSpec = NO_HAND_OVER,
   called?: number,
   stale: number = Number.MAX_SAFE_INTEGER,
 ): WriteStatement {
-  return updateOf(row, called === undefined ? JOIN : JOIN_WITH_TICKET, namesOf(claim), {
+  return updateOf(row, called === undefined ? JOIN : JOIN_WITH_TICKET, namesOf(request), {
     ...common(now),
     ':most': most,
     ':stale': stale,
@@ -269,12 +274,12 @@ const LEAVE_FRONT = updateText(
 
 export function leave(
   row: ItemAddress,
-  claim: Claim,
+  request: UnitRequest,
   isFirst: boolean,
   now: number,
 ): WriteStatement {
   const values = { ...common(now), ':event': 'left' };
-  return updateOf(row, isFirst ? LEAVE_FRONT : LEAVE, namesOf(claim), values);
+  return updateOf(row, isFirst ? LEAVE_FRONT : LEAVE, namesOf(request), values);
 }
 
 /** All rarer changes replace the row, on condition that it has not changed since it was read. */
@@ -367,8 +372,8 @@ function placeValue({ order, presence }: Waiter): PlainValue {
   return presence === undefined ? order : encodePresence(Math.floor(order), presence);
 }
 
-function namesOf(claim: Claim): Record<string, string> {
-  return { '#held': HELD + claim.id, '#wait': placeName(claim) };
+function namesOf(request: UnitRequest): Record<string, string> {
+  return { '#held': HELD + request.id, '#wait': placeName(request) };
 }
 
 function common(now: number): PlainItem {

@@ -223,7 +223,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       if (call.timeoutMs === 0) onTimeout();
       else call.onExpiry(onTimeout);
       if (this.#isWaiting) this.#overtakeIfStuck(caller);
-      this.#pursue();
+      this.#startAcquisition();
     });
   }
 
@@ -260,10 +260,10 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
     const attempt = { row, request, isTry: true, outageMaxMs: OUTAGE_MAX_MS.try, track };
     const overtaking = new Acquisition({ ...attempt, stop: closing }).run().then(async (result) => {
       if (result.kind !== 'granted') return;
-      const grant = this.#keep(result);
+      const grant = this.#addGrant(result);
       grant.passes = passes;
       if (this.#callers.has(caller)) caller.granted(this.#hold(grant, 0, caller.callback));
-      else await this.#give(grant);
+      else await this.#passOnOrRelease(grant);
     });
     // A failure of this try needs no handling: the caller is still queued, and the queue's own
     // acquisition reports the faults of the table.
@@ -288,7 +288,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
   }
 
   /** Starts an acquisition for the first caller, unless it could not succeed now. */
-  #pursue(): void {
+  #startAcquisition(): void {
     const { row, request, sessionNow, canGrow, track } = this.#options;
     if (this.#acquisition !== undefined || this.#callers.size === 0) return;
     // If a caller in this process holds all units, wait for its release instead of asking the
@@ -316,14 +316,16 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       .run()
       .then((result) => {
         this.#stop = undefined;
-        return result.kind === 'granted' ? this.#give(this.#keep(result), 0) : undefined;
+        return result.kind === 'granted'
+          ? this.#passOnOrRelease(this.#addGrant(result), 0)
+          : undefined;
       })
       .catch((error: unknown) => {
         for (const caller of [...this.#callers]) caller.failed(error);
       })
       .finally(() => {
         this.#acquisition = undefined;
-        this.#pursue();
+        this.#startAcquisition();
       });
     this.#work.set(work);
     track(work);
@@ -331,10 +333,10 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
 
   /** Accepts units acquired elsewhere: with other rows, or by another process. */
   receive(granted: Granted): Made {
-    return this.#hold(this.#keep(granted), 0, Callback.around<Hold>()[0]);
+    return this.#hold(this.#addGrant(granted), 0, Callback.around<Hold>()[0]);
   }
 
-  #keep(granted: Granted): Grant {
+  #addGrant(granted: Granted): Grant {
     const grant = new Grant(this.row, granted, this.#options);
     this.#grants.add(grant);
     return grant;
@@ -369,13 +371,13 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
 
   /** Forgets a grant that this queue no longer has, and serves the next caller without it. */
   #letGo(grant: Grant): void {
-    if (this.#grants.delete(grant)) this.#pursue();
+    if (this.#grants.delete(grant)) this.#startAcquisition();
   }
 
   giveUp(hold: Hold): Promise<ReleaseResult> {
     this.#publish(() => (hold.grant.loss === undefined ? { event: 'ended' } : undefined));
     this.#options.holds.delete(hold);
-    const result = this.#give(hold.grant, hold.nextTokenOffset);
+    const result = this.#passOnOrRelease(hold.grant, hold.nextTokenOffset);
     this.#options.track(result);
     return result;
   }
@@ -384,7 +386,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
    * Gives a grant to the first caller here. Releases the grant instead if nobody waits, its tokens
    * are used up, or too little of its lease is left.
    */
-  async #give(grant: Grant, number = TOKENS_PER_GRANT): Promise<ReleaseResult> {
+  async #passOnOrRelease(grant: Grant, number = TOKENS_PER_GRANT): Promise<ReleaseResult> {
     const [caller] = this.#callers;
     // The acquisition has checked the lease of a new grant. Only a used grant needs a check here.
     const neededMs =

@@ -12,7 +12,7 @@ const GUESS_AHEAD_MAX_MS = 3_000;
  * End of something we hold, on both local clocks. The earlier one counts, because one of the clocks
  * stops while the host is suspended.
  */
-export interface Deadline {
+export interface LeaseDeadline {
   readonly monotonicMs: number;
   readonly wallMs: number;
 }
@@ -87,14 +87,14 @@ export class TimeKeeper {
    * Converts `end`, a time of the table, to the local clocks, with a safety margin. The result is
    * no later than `limit`.
    */
-  deadlineOf(end: number, limit?: Deadline): Deadline {
+  deadlineOf(end: number, limit?: LeaseDeadline): LeaseDeadline {
     const deadline = this.deadlineIn(end - this.now().latest);
     const excessMs = Math.max(0, this.untilMs(deadline) - this.untilMs(limit ?? deadline));
     return { monotonicMs: deadline.monotonicMs - excessMs, wallMs: deadline.wallMs - excessMs };
   }
 
   /** Returns a deadline that certainly passes within `durationMs`, with a safety margin. */
-  deadlineIn(durationMs: number): Deadline {
+  deadlineIn(durationMs: number): LeaseDeadline {
     const { monotonicMs, wallMs } = instantOf(this.#clock);
     const leftMs = durationMs / (1 + DRIFT_RATE);
     const sureMs = leftMs - marginMs(leftMs);
@@ -102,13 +102,13 @@ export class TimeKeeper {
   }
 
   /** Returns the time left until a deadline. Zero or negative once it has passed. */
-  untilMs(deadline: Deadline): number {
+  untilMs(deadline: LeaseDeadline): number {
     return msUntil(deadline, instantOf(this.#clock));
   }
 }
 
 /** Returns the time from an instant to a deadline, on the clock that gets there first. */
-export function msUntil(deadline: Deadline, { monotonicMs, wallMs }: Instant): number {
+export function msUntil(deadline: LeaseDeadline, { monotonicMs, wallMs }: Instant): number {
   return Math.min(deadline.monotonicMs - monotonicMs, deadline.wallMs - wallMs);
 }
 

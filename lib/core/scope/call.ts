@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../util/clock.ts';
 import { addCause, type HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
 import { Callback } from './callback.ts';
-import { Deadline } from './deadline.ts';
+import { CallDeadline } from './deadline.ts';
 import { type CallKind, type Ending, KINDS } from './kinds.ts';
 import type { Scope } from './scope.ts';
 import { RESERVE_MS, type Scopes } from './scopes.ts';
@@ -70,7 +70,7 @@ export class Call {
   readonly #host: CallHost;
   readonly #spec: CallSpec;
   readonly #ending: Ending;
-  readonly #deadline: Deadline;
+  readonly #deadline: CallDeadline;
   readonly #mayFreeze: boolean;
   readonly #isInCallback = Callback.around().length > 0;
   readonly #listeners = new Set<(reason: unknown, cause: Cause) => void>();
@@ -105,7 +105,7 @@ export class Call {
       : this.#allowedMs(timeoutMs);
     // Allow the time of one request, so that `timeoutMs: 0` can take a free lock.
     const mostMs = isWait ? timeoutMs + requestTimeoutMs : Math.max(timeoutMs, requestTimeoutMs);
-    this.#deadline = new Deadline(
+    this.#deadline = new CallDeadline(
       { nowMs: () => this.#nowMs(), allowedMs: (wantedMs) => this.#allowedMs(wantedMs) },
       { wantedMs: timeoutMs, waitMs, mostMs },
     );

@@ -15,7 +15,7 @@ interface Limits {
 }
 
 /** The time limit of a call. Only arithmetic: the call sets the timers. */
-export class Deadline {
+export class CallDeadline {
   readonly #parts: DeadlineParts;
   readonly #startMs: number;
   readonly #wantedMs: number;

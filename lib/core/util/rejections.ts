@@ -1,16 +1,16 @@
 import { sharedByCopies } from './copies.ts';
 
 /** Returns true if a reason is the watcher's own, which then reports it in its own way. */
-type Claim = (reason: unknown) => boolean;
+type IsOwn = (reason: unknown) => boolean;
 
 /** The rejections that a watcher has taken, while they have no handler. */
 type Taken = Map<Promise<unknown>, unknown>;
 
 /** Shared, or each copy would take the other's listener for the program's. */
 const { watchers, offer, withdraw } = sharedByCopies('rejections', () => {
-  const watchers = new Map<Taken, Claim>();
+  const watchers = new Map<Taken, IsOwn>();
   const offer = (reason: unknown, promise: Promise<unknown>): void => {
-    const takers = [...watchers].filter(([, claim]) => claim(reason));
+    const takers = [...watchers].filter(([, isOwn]) => isOwn(reason));
     for (const [taken] of takers) taken.set(promise, reason);
     if (takers.length > 0 || process.listenerCount('unhandledRejection') > 1) return;
     // Node took this listener for the program's handler, so it must see the rejection again.
@@ -31,14 +31,14 @@ export interface RejectionWatch {
 }
 
 /**
- * Offers `claim` the rejections that nobody handles. Those that it doesn't take end the process as
+ * Offers `isOwn` the rejections that nobody handles. Those that it doesn't take end the process as
  * usual, and the program's own listeners see all of them.
  */
-export function watchUnhandledRejections(claim: Claim): RejectionWatch {
+export function watchUnhandledRejections(isOwn: IsOwn): RejectionWatch {
   const taken: Taken = new Map();
   const stopListening = () =>
     process.off('unhandledRejection', offer).off('rejectionHandled', withdraw);
-  watchers.set(taken, claim);
+  watchers.set(taken, isOwn);
   stopListening().on('unhandledRejection', offer).on('rejectionHandled', withdraw);
   return {
     reasons: () => [...taken.values()],

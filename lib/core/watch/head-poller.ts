@@ -207,13 +207,13 @@ export class HeadPoller<Head> {
 
   /** Takes over the row that a write has returned, and passes it on to the followers. */
   learn(item: Attributes | undefined, sentMs: number): void {
-    const result = this.#take(item, sentMs, true);
+    const result = this.#applyRow(item, sentMs, true);
     if (this.#failures > 0) {
       // The table is back, so the backoff of the outage is over.
       this.#failures = 0;
-      this.#want(this.#intervalMs(), false);
+      this.#pollWithin(this.#intervalMs(), false);
     }
-    this.#tell(result);
+    this.#notify(result);
   }
 
   /**
@@ -251,7 +251,7 @@ export class HeadPoller<Head> {
     const delayMs = this.#intervalMs() - ageMs;
     // Schedule a poll, unless a consistent poll is under way. That poll serves the new follower
     // too, and schedules the next poll when it ends.
-    if (this.#flight?.consistent !== true) this.#want(delayMs, isFirst && delayMs <= 0);
+    if (this.#flight?.consistent !== true) this.#pollWithin(delayMs, isFirst && delayMs <= 0);
     return () => {
       if (!this.#followers.delete(follower)) return;
       this.#count(follower, -1);
@@ -332,16 +332,16 @@ export class HeadPoller<Head> {
     this.#isConnected = isConnected;
     // Poll right after connecting, because hints from before the connection are lost. After a
     // disconnection, return to the usual interval: the next poll may have been planned far ahead.
-    if (isConnected) this.#want(this.#splayMs(), true);
-    else this.#want(this.#intervalMs(), false);
+    if (isConnected) this.#pollWithin(this.#splayMs(), true);
+    else this.#pollWithin(this.#intervalMs(), false);
   }
 
   #onHint({ revision }: Hint): void {
-    if (revision > (this.#state?.revision ?? 0)) this.#want(this.#splayMs(), true);
+    if (revision > (this.#state?.revision ?? 0)) this.#pollWithin(this.#splayMs(), true);
   }
 
   /** Makes sure that the next poll comes within `delayMs`. */
-  #want(delayMs: number, consistent: boolean): void {
+  #pollWithin(delayMs: number, consistent: boolean): void {
     this.#wantsConsistent ||= consistent;
     this.#dueMs = Math.min(this.#dueMs, this.#nowMs() + delayMs);
     this.#arm();
@@ -431,7 +431,12 @@ export class HeadPoller<Head> {
     const sentMs = this.#nowMs();
     this.#wallOffsetMs = this.#runtime.client.clock.wallMs() - sentMs;
     const { thaws } = this.#runtime.platform;
-    const flight = { sentMs, thaws, consistent, landed: this.#land(reading, consistent, sentMs) };
+    const flight = {
+      sentMs,
+      thaws,
+      consistent,
+      landed: this.#finishPoll(reading, consistent, sentMs),
+    };
     this.#flight = flight;
     return flight;
   }
@@ -441,7 +446,7 @@ export class HeadPoller<Head> {
     return sights[0] as Sight;
   }
 
-  async #land(
+  async #finishPoll(
     reading: Promise<DatedSight>,
     consistent: boolean,
     askedMs: number,
@@ -457,7 +462,7 @@ export class HeadPoller<Head> {
       // the table had been restored from a backup.
       result = { kind: 'head', state };
     } else
-      result = this.#take(
+      result = this.#applyRow(
         response.kind === 'found' ? response.item : undefined,
         sentMs,
         consistent,
@@ -467,12 +472,12 @@ export class HeadPoller<Head> {
     if (!consistent) this.#isShared = response.ageMs !== undefined;
     this.#failures = result.kind === 'failed' ? this.#failures + 1 : 0;
     const isStillWanted = result.kind === 'failed' && consistent;
-    this.#want(sentMs - this.#nowMs() + this.#intervalMs(), isStillWanted);
-    this.#tell(result);
+    this.#pollWithin(sentMs - this.#nowMs() + this.#intervalMs(), isStillWanted);
+    this.#notify(result);
     return result;
   }
 
-  #take(item: Attributes | undefined, sentMs: number, consistent: boolean): PollResult<Head> {
+  #applyRow(item: Attributes | undefined, sentMs: number, consistent: boolean): PollResult<Head> {
     let head: Head;
     try {
       head = this.spec.parse(item);
@@ -492,7 +497,7 @@ export class HeadPoller<Head> {
     return { kind: 'head', state: this.#state };
   }
 
-  #tell(result: PollResult<Head>): void {
+  #notify(result: PollResult<Head>): void {
     for (const { onResult } of [...this.#followers]) onResult(result);
   }
 

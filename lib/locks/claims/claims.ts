@@ -10,7 +10,7 @@ import {
   claimOf,
   type TryClaimResult,
 } from './claim.ts';
-import type { Wish } from './decide.ts';
+import type { TakeRequest } from './decide.ts';
 import { checkFields, FIELDS, limitOf, referenceOf } from './fields.ts';
 import { LEASE_MS_MAX, liveEntries } from './rows.ts';
 import { claiming, guarding, releasing } from './steps.ts';
@@ -58,8 +58,8 @@ export class Claims {
    */
   async tryAcquire(options: ClaimRequest & WaitOptions): Promise<TryClaimResult> {
     checkFields(options, FIELDS.tryAcquire);
-    const wish = this.#wishOf(options, this.#limit);
-    return this.#call('write', options, (signal) => this.#store.secure(wish, signal));
+    const request = this.#takeRequestOf(options, this.#limit);
+    return this.#call('write', options, (signal) => this.#store.secure(request, signal));
   }
 
   /**
@@ -71,8 +71,10 @@ export class Claims {
    */
   async extend(options: ClaimRequest & ClaimReference & WaitOptions): Promise<Claim | undefined> {
     checkFields(options, FIELDS.extend);
-    const wish = this.#wishOf(options, 0);
-    const result = await this.#call('write', options, (signal) => this.#store.secure(wish, signal));
+    const request = this.#takeRequestOf(options, 0);
+    const result = await this.#call('write', options, (signal) =>
+      this.#store.secure(request, signal),
+    );
     return result.acquired ? result.claim : undefined;
   }
 
@@ -112,7 +114,7 @@ export class Claims {
    */
   claiming(request: ClaimRequest, host: StepHost, extra: unknown): JoiningStep<Claimed> {
     checkFields(request, FIELDS.claim, extra);
-    return claiming(this.#store, host, this.#wishOf(request, this.#limit));
+    return claiming(this.#store, host, this.#takeRequestOf(request, this.#limit));
   }
 
   /**
@@ -135,7 +137,7 @@ export class Claims {
     return guarding(this.#store, host, referenceOf(which));
   }
 
-  #wishOf(options: ClaimRequest & ClaimReference, limit: number): Wish {
+  #takeRequestOf(options: ClaimRequest & ClaimReference, limit: number): TakeRequest {
     const which = referenceOf(options);
     const { leaseMs } = options;
     checkWhole('leaseMs', leaseMs, 1, LEASE_MS_MAX);

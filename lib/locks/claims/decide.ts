@@ -11,7 +11,7 @@ export type Step =
   | { readonly kind: 'replace' | 'give-up'; readonly entries: readonly Entry[] };
 
 /** What a call asks for. An extension is a take with a limit of 0. */
-export interface Wish extends ClaimReference {
+export interface TakeRequest extends ClaimReference {
   readonly leaseMs: number;
   readonly limit: number;
   /** Random id of the call. */
@@ -20,7 +20,7 @@ export interface Wish extends ClaimReference {
 
 /** Returns the entry that a take would add. Without `now`, its end is a guess. */
 export function propose(
-  { owner, leaseMs, call }: Wish,
+  { owner, leaseMs, call }: TakeRequest,
   stamp: number,
   tokenMs: number,
   now: TableTime | undefined,
@@ -36,18 +36,21 @@ export function propose(
  */
 export function decide(
   row: Row,
-  wish: Wish,
+  request: TakeRequest,
   wanted: Entry,
   stampInDoubt: number,
   now: TableTime,
 ): Step {
   const live = liveEntries(row, now);
-  const entries = withEntry(live, wish, wanted, now);
+  const entries = withEntry(live, request, wanted, now);
   if (entries === undefined) {
-    return { kind: isSettled(row, wish, stampInDoubt, now) ? 'give-up' : 'replace', entries: live };
+    return {
+      kind: isSettled(row, request, stampInDoubt, now) ? 'give-up' : 'replace',
+      entries: live,
+    };
   }
-  const own = entryOf(row.entries, wish);
-  if (own === undefined && row.count < wish.limit) return { kind: 'take' };
+  const own = entryOf(row.entries, request);
+  if (own === undefined && row.count < request.limit) return { kind: 'take' };
   const isLonger = own !== undefined && own.until <= wanted.until && own.leaseMs <= wanted.leaseMs;
   // Write even if the claim is long enough: the new stamp refuses a release that is under way.
   return isLonger && live.includes(own) ? { kind: 'extend' } : { kind: 'replace', entries };
@@ -56,12 +59,12 @@ export function decide(
 /** Returns the entries with the owner's claim added or extended, or `undefined` without room. */
 export function withEntry(
   live: readonly Entry[],
-  wish: Wish,
+  request: TakeRequest,
   wanted: Entry,
   now: TableTime,
 ): readonly Entry[] | undefined {
-  const own = entryOf(live, wish);
-  if (own === undefined) return live.length < wish.limit ? [...live, wanted] : undefined;
+  const own = entryOf(live, request);
+  if (own === undefined) return live.length < request.limit ? [...live, wanted] : undefined;
   const leftMs = Math.min(own.leaseMs, Math.ceil(own.until - now.earliest));
   const until = Math.max(own.until, wanted.until);
   const kept = { ...own, stamp: wanted.stamp, until, leaseMs: Math.max(leftMs, wanted.leaseMs) };

@@ -6,7 +6,7 @@ import type { Statement } from '../../core/table/engine.ts';
 import { InvalidArgumentError } from '../../core/util/errors.ts';
 import { escapeName } from '../../core/util/escape.ts';
 import { type Claimed, type ClaimReference, ClaimsFullError, claimOf } from './claim.ts';
-import { propose, type Wish, withEntry } from './decide.ts';
+import { propose, type TakeRequest, withEntry } from './decide.ts';
 import * as rows from './rows.ts';
 import type { ClaimStore } from './store.ts';
 
@@ -25,19 +25,23 @@ interface View {
 }
 
 /** Prepares `tx.claim`. */
-export function claiming(store: ClaimStore, host: StepHost, wish: Wish): JoiningStep<Claimed> {
+export function claiming(
+  store: ClaimStore,
+  host: StepHost,
+  request: TakeRequest,
+): JoiningStep<Claimed> {
   const { time } = store.runtime.client;
   return stepOf(store, host, async (view) => {
     const { seen, live, now, stamp, unchanged } = view;
-    const entries = withEntry(live, wish, propose(wish, stamp, time.forToken(), now), now);
-    const own = entries && rows.entryOf(entries, wish);
+    const entries = withEntry(live, request, propose(request, stamp, time.forToken(), now), now);
+    const own = entries && rows.entryOf(entries, request);
     if (entries !== undefined && own !== undefined) {
-      const value = { claim: claimOf(own), isNew: rows.entryOf(live, wish) === undefined };
+      const value = { claim: claimOf(own), isNew: rows.entryOf(live, request) === undefined };
       return { value, statement: rows.replace(store.address, seen, entries, stamp) };
     }
     // A refusal commits nothing, so the end that a wrong clock has written needs its own request.
     if (seen.entries.some((entry) => rows.isOverlong(entry, now))) await tidy(store, host, view);
-    const error = new ClaimsFullError(store.name, wish.limit, live.map(claimOf));
+    const error = new ClaimsFullError(store.name, request.limit, live.map(claimOf));
     return { value: undefined as never, error, statement: unchanged };
   });
 }

@@ -3,7 +3,7 @@ import { retryInTurn } from '../../core/runtime/retry-turns.ts';
 import type { Runtime } from '../../core/runtime/runtime.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
 import { type ClaimReference, claimOf, type TryClaimResult } from './claim.ts';
-import { decide, isSettled, propose, type Step, type Wish } from './decide.ts';
+import { decide, isSettled, propose, type Step, type TakeRequest } from './decide.ts';
 import * as rows from './rows.ts';
 
 /** Waits for the caller's turn, which lasts until its call ends. False if it has the turn already. */
@@ -31,8 +31,8 @@ export class ClaimStore {
   }
 
   /** Gives the owner its time, if it has a claim or there is room for one. */
-  secure(wish: Wish, signal: AbortSignal): Promise<TryClaimResult> {
-    return this.#withTurn(signal, (awaitTurn) => this.#secure(wish, signal, awaitTurn));
+  secure(request: TakeRequest, signal: AbortSignal): Promise<TryClaimResult> {
+    return this.#withTurn(signal, (awaitTurn) => this.#secure(request, signal, awaitTurn));
   }
 
   /** Removes the first claim of the owner that it finds, also if that is extended meanwhile. */
@@ -61,7 +61,11 @@ export class ClaimStore {
   }
 
   /** Writes until a write has given the owner its time. The first one needs no knowledge. */
-  async #secure(wish: Wish, signal: AbortSignal, awaitTurn: AwaitTurn): Promise<TryClaimResult> {
+  async #secure(
+    request: TakeRequest,
+    signal: AbortSignal,
+    awaitTurn: AwaitTurn,
+  ): Promise<TryClaimResult> {
     const { client } = this.runtime;
     const { clock, time } = client;
     const retry = this.runtime.retrying(this.title, { signal }).loop();
@@ -77,17 +81,17 @@ export class ClaimStore {
         continue;
       }
       stamp = rows.nextStamp(time.forToken(), seen?.revision ?? 0, stamp);
-      const wanted = propose(wish, stamp, time.forToken(), now);
-      const guess: Step = { kind: wish.limit > 0 ? 'take' : 'extend' };
-      const step = seen && now ? decide(seen, wish, wanted, stampInDoubt, now) : guess;
+      const wanted = propose(request, stamp, time.forToken(), now);
+      const guess: Step = { kind: request.limit > 0 ? 'take' : 'extend' };
+      const step = seen && now ? decide(seen, request, wanted, stampInDoubt, now) : guess;
       if (step.kind === 'give-up') return { acquired: false, holders: step.entries.map(claimOf) };
       if (seen !== undefined && (await awaitTurn())) continue;
       const statement =
         step.kind === 'replace'
           ? rows.replace(this.address, seen ?? rows.NO_ROW, step.entries, stamp)
           : step.kind === 'take'
-            ? rows.take(this.address, wanted, wish.limit)
-            : rows.extend(this.address, wanted, this.#earliest(now), wish.token);
+            ? rows.take(this.address, wanted, request.limit)
+            : rows.extend(this.address, wanted, this.#earliest(now), request.token);
       const reply = await client.write(statement, rows.rowOf);
       if ('failure' in reply) {
         if (reply.kind === 'unknown') stampInDoubt = stamp;
@@ -95,13 +99,14 @@ export class ClaimStore {
         continue;
       }
       seen = reply.row ?? rows.NO_ROW;
-      const own = reply.kind === 'applied' ? rows.entryOf(seen.entries, wish) : undefined;
+      const own = reply.kind === 'applied' ? rows.entryOf(seen.entries, request) : undefined;
       const after = time.known();
       if (own !== undefined && after !== undefined && !rows.isOverlong(own, after)) {
         // If the end was a guess, the response tells whether it is late enough.
         const sentAt = after.latest - (clock.monotonicMs() - sentMs) * (1 - DRIFT_RATE);
-        const isSure = now !== undefined || own.until >= sentAt + wish.leaseMs;
-        if (isSure) return { acquired: true, claim: claimOf(own), isNew: own.call === wish.call };
+        const isSure = now !== undefined || own.until >= sentAt + request.leaseMs;
+        if (isSure)
+          return { acquired: true, claim: claimOf(own), isNew: own.call === request.call };
       }
       if (await retry.refused()) seen = await this.read(signal);
     }

@@ -197,8 +197,14 @@ class Adoption implements FailedAdoption {
     const { entry, deadline, to, restored } = own;
     const restore = () => restoreEntry(row.address, to.id, restored, this.#now);
     const releasing = this.#isRepeatable ? restore : undefined;
-    const claim = { ...request, id: to.id };
-    return { kind: 'granted', claim, entry, deadline, row: last, releasing };
+    return {
+      kind: 'granted',
+      request: { ...request, id: to.id },
+      entry,
+      deadline,
+      row: last,
+      releasing,
+    };
   }
 
   /** Returns the attempt that was applied, unless an operator has ended it since. */

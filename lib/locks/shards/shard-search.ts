@@ -36,7 +36,7 @@ const HURRY_MS = 2_000;
 const PATIENCE_MS = 10_000;
 
 /** What a caller wants from any one shard. */
-export interface ShardClaim {
+export interface ShardRequest {
   readonly units: number;
   queue(shard: number, lease: LeaseOptions): LocalQueue;
 }
@@ -54,10 +54,10 @@ export class ShardSearch {
   #lastAsked: HeldRow | undefined;
   #outageMaxMs: number = OUTAGE_MAX_MS.try;
 
-  constructor(local: LocalShards, claim: ShardClaim, lease: LeaseOptions) {
+  constructor(local: LocalShards, request: ShardRequest, lease: LeaseOptions) {
     this.#local = local;
-    this.#units = claim.units;
-    this.#queue = (shard) => claim.queue(shard, lease);
+    this.#units = request.units;
+    this.#queue = (shard) => request.queue(shard, lease);
   }
 
   /** Takes the permits from any shard that has them and no queue. */

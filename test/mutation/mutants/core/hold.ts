@@ -68,7 +68,7 @@ export const HOLD_MUTANTS = [
     name: 'withdrawal-leaves-a-take-valid',
     realBug: 'a take arrives after its call has given up, and blocks the lock for a lease',
     file: 'lib/core/hold/cleanup.ts',
-    find: "if ('row' in removal) await this.#cancelTakes(claim, removal.row);",
+    find: "if ('row' in removal) await this.#cancelTakes(contender, removal.row);",
     replace: '',
   },
   {
@@ -136,7 +136,7 @@ export const HOLD_MUTANTS = [
   },
   {
     name: 'no-grace-after-a-lapse',
-    realBug: 'small claims overtake a large one as soon as the dead waiter before it has lapsed',
+    realBug: 'small requests overtake a large one as soon as the dead waiter before it has lapsed',
     file: 'lib/core/hold/decide.ts',
     find: ', ...lapses)',
     replace: ')',
@@ -696,8 +696,8 @@ export const HOLD_MUTANTS = [
     name: 'late-take-follows-a-share',
     realBug: "a reader's turn leaves its unanswered take valid, and another write must stop that",
     file: 'lib/core/hold/statements.ts',
-    find: 'isInDoubt || isWhole(claim)',
-    replace: 'isWhole(claim)',
+    find: 'isInDoubt || isWhole(request)',
+    replace: 'isWhole(request)',
   },
   {
     name: 'share-from-a-later-place',

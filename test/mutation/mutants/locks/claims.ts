@@ -5,8 +5,8 @@ export const LOCKS_CLAIMS_MUTANTS = [
     name: 'claim-one-too-many',
     realBug: 'a caller that has seen the row counts its room wrongly',
     file: 'lib/locks/claims/decide.ts',
-    find: 'live.length < wish.limit',
-    replace: 'live.length <= wish.limit',
+    find: 'live.length < request.limit',
+    replace: 'live.length <= request.limit',
   },
   {
     name: 'claim-shortened',
@@ -258,7 +258,7 @@ export const LOCKS_CLAIMS_MUTANTS = [
     name: 'claim-guess-believed',
     realBug: 'a cold function whose clock is behind gets a claim that has ended',
     file: 'lib/locks/claims/store.ts',
-    find: 'now !== undefined || own.until >= sentAt + wish.leaseMs',
+    find: 'now !== undefined || own.until >= sentAt + request.leaseMs',
     replace: 'true',
   },
   {
@@ -272,14 +272,14 @@ export const LOCKS_CLAIMS_MUTANTS = [
     name: 'claim-always-new',
     realBug: 'two deliveries of a message both start the job',
     file: 'lib/locks/claims/store.ts',
-    find: 'own.call === wish.call',
+    find: 'own.call === request.call',
     replace: 'true',
   },
   {
     name: 'claim-new-only-at-first-try',
     realBug: 'after a lost response, nobody starts the job',
     file: 'lib/locks/claims/store.ts',
-    find: 'own.call === wish.call',
+    find: 'own.call === request.call',
     replace: 'own.token === stamp',
   },
   {

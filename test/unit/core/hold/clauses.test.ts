@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Claim, Entry } from '../../../../lib/core/hold/rows.ts';
+import type { Entry, UnitRequest } from '../../../../lib/core/hold/rows.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
 import { ROW, RowTable, SESSION_ROW } from './row-table.ts';
@@ -13,20 +13,26 @@ const LIMIT = 3;
 
 /** Builds statements for a semaphore with 3 permits. */
 function statementsOf({ holdStatements: rows }: Library) {
-  const claim = (id: string, units: number): Claim => ({ id, units, limit: LIMIT });
+  const request = (id: string, units: number): UnitRequest => ({ id, units, limit: LIMIT });
   const entry = (units: number, token: number): Entry => ({ units, until: 9_000, token });
   return {
     take: (id: string, units: number, token: number) =>
-      rows.take(ROW, claim(id, units), entry(units, token), 1_000),
+      rows.take(ROW, request(id, units), entry(units, token), 1_000),
     takeTurn: (id: string, units: number, token: number, need = units) =>
-      rows.takeFromQueue(ROW, claim(id, units), entry(units, token), { need, order: 1e15 }, 2_000),
+      rows.takeFromQueue(
+        ROW,
+        request(id, units),
+        entry(units, token),
+        { need, order: 1e15 },
+        2_000,
+      ),
     release: (id: string) => rows.release(ROW, id, 3_000),
     handOver: (from: string, to: string, token: number) =>
       rows.handOver(ROW, from, { id: to, units: LIMIT, order: 0 }, entry(LIMIT, token), 3_000),
     bind: (id: string) => rows.bind(ROW, { id, token: 100 }, 'session', 4_000),
-    join: (id: string, units: number, now = 5_000) => rows.join(ROW, claim(id, units), 32, now),
+    join: (id: string, units: number, now = 5_000) => rows.join(ROW, request(id, units), 32, now),
     leave: (id: string, units: number, isFirst = false) =>
-      rows.leave(ROW, claim(id, units), isFirst, 6_000),
+      rows.leave(ROW, request(id, units), isFirst, 6_000),
   };
 }
 

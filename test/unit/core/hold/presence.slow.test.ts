@@ -107,7 +107,7 @@ guarantee(
 );
 
 guarantee(
-  'a large claim behind a dead waiter is not overtaken by small ones',
+  'a large request behind a dead waiter is not overtaken by small ones',
   { without: 'no-grace-after-a-lapse' },
   async (library) => {
     for (const gapMs of [1_000, 1_100, 1_200, 1_300]) {
@@ -115,8 +115,8 @@ guarantee(
       const granted: number[] = [];
       for (const permits of [2, 5, 3, 1, 1, 1]) {
         const { holdfast, clock } = table.process(`wants ${permits}`);
-        const claim = library.semaphore(holdfast, 'it', { permits: 5 }).acquire({ permits });
-        void claim.then(() => granted.push(permits));
+        const request = library.semaphore(holdfast, 'it', { permits: 5 }).acquire({ permits });
+        void request.then(() => granted.push(permits));
         await table.clock.advance(gapMs);
         if (permits === 5) clock.stop();
       }
