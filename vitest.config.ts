@@ -1,5 +1,6 @@
 import { configDefaults, defineConfig } from 'vitest/config';
 import { LongestFirst } from './test/support/runner/longest-first.ts';
+import { OLD_RELEASES_ONLY } from './test/support/runner/old-releases.ts';
 import { IS_SHORT_BUILD, RELEASE_ONLY } from './test/support/runner/short-build.ts';
 
 const skipReporter = './test/support/runner/skip-reporter.mjs';
@@ -26,13 +27,19 @@ const COMPATIBILITY = 'test/release/compatibility/*.test.ts';
 
 /** With the default limit, which follows the machine's memory, garbage grows past 2 GB in all. */
 const heapOf = (megabytes: number) => ({ execArgv: [`--max-old-space-size=${megabytes}`] });
+const withReleases = { globalSetup: 'test/release/compatibility/setup.ts', ...heapOf(960) };
 
-function project(name: string, include: string, exclude: readonly string[], options = {}) {
+function project(
+  name: string,
+  include: string | readonly string[],
+  exclude: readonly string[],
+  options = {},
+) {
   return {
     extends: true as const,
     test: {
       name,
-      include: [include],
+      include: [include].flat(),
       exclude: [...configDefaults.exclude, ...exclude, ...(IS_SHORT_BUILD ? RELEASE_ONLY : [])],
       ...options,
     },
@@ -51,10 +58,8 @@ export default defineConfig({
         isolate: false,
         ...heapOf(1_024),
       }),
-      project('compatibility', COMPATIBILITY, [], {
-        globalSetup: 'test/release/compatibility/setup.ts',
-        ...heapOf(960),
-      }),
+      project('compatibility', COMPATIBILITY, OLD_RELEASES_ONLY, withReleases),
+      project('old-releases', OLD_RELEASES_ONLY, [], withReleases),
     ],
     // For two cores: tests wait for processes, leases and brokers a third of their time.
     maxWorkers: 3,

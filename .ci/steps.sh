@@ -3,10 +3,13 @@
 export CI=true NO_COLOR=1 AWS_EC2_METADATA_DISABLED=true
 # Only this build's own package may be used. The others change what benchmarks measure or write.
 unset HOLDFAST_PACKAGE PUBLISH SEEDS SIZES ONLY RELEASE
+# Tests have fixed seeds, unless the build itself draws one.
+unset HOLDFAST_SEED HOLDFAST_SEEDS
 exec < /dev/null
 
 # Files, because steps also run in subshells.
 failures=.build/failed-steps
+failed_parts=.build/failed-parts
 reports=.build/expected-reports
 durations=.build/step-durations
 
@@ -15,6 +18,7 @@ begin() {
   trap 'kill $(jobs -p) 2> /dev/null' EXIT
   mkdir -p .build
   : > "$failures"
+  : > "$failed_parts"
   : > "$reports"
   : > "$durations"
   printf 'node %s, npm %s, %s cores\n' "$(node --version)" "$(npm --version)" "$(nproc)"
@@ -24,7 +28,7 @@ begin() {
 report_time() {
   printf '\nThe build took %s s.\n' "$SECONDS"
   [ "$SECONDS" -gt "$budget_seconds" ] || return 0
-  local warning="OVER BUDGET: a build may take $budget_seconds s on two idle cores."
+  local warning="OVER BUDGET: this build may take $budget_seconds s on two idle cores."
   printf '%s\n' "${GITHUB_ACTIONS:+::warning::}$warning The longest steps:"
   sort -rn "$durations" | head -5
 }
@@ -67,8 +71,15 @@ limited() {
   return "$code"
 }
 
+# fail <title>: fails the build, and the part of a release that is running.
+fail() {
+  printf 'FAILED: %s\n' "$1" >> "$failures"
+  printf '%s\n' "${current_part-}" >> "$failed_parts"
+  return 1
+}
+
 # A step that fails is remembered, and does not hide the ones after it.
-step() { limited "$@" || { printf 'FAILED: %s\n' "$2" >> "$failures" && return 1; }; }
+step() { limited "$@" || fail "$2"; }
 
 # side_by_side <function> <function>: for steps that leave time to each other. The output of the
 # second follows that of the first.
@@ -76,7 +87,7 @@ side_by_side() {
   "$2" > ".build/lane-$2.log" 2>&1 &
   local lane=$!
   "$1"
-  wait "$lane" || [ $? -lt 128 ] || printf 'FAILED: %s was killed\n' "$2" >> "$failures"
+  wait "$lane" || [ $? -lt 128 ] || fail "$2 was killed"
   cat ".build/lane-$2.log"
 }
 
@@ -110,7 +121,7 @@ demo() { step 120 'npm start, with Node alone' env PATH="$(node_alone start)" np
 
 slow_tests() {
   expect_report slow
-  step 1800 'npm run test:slow, on Node 24' .ci/with-node-24 npm run test:slow
+  step 3000 'npm run test:slow, on Node 24' .ci/with-node-24 npm run test:slow
 }
 
 # check <name> [seconds]: runs a file of .ci/checks.

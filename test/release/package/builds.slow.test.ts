@@ -13,6 +13,8 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
+import { OLD_RELEASES_ONLY } from '../../support/runner/old-releases.ts';
 import { RELEASE_ONLY } from '../../support/runner/short-build.ts';
 
 const CHECKS = [...readdirSync('.ci/checks'), 'brand-new'];
@@ -25,9 +27,11 @@ const STAND_INS = [
 /** Logs its call, writes the report that the real command would, and fails if `FAIL` names it. */
 const STAND_IN = `#!/bin/sh
 call="\${0##*/}\${1:+ $*}"
-echo "$call|$HOLDFAST_SHORT_BUILD|$HOLDFAST_SEED|$HOLDFAST_PACKAGE$PUBLISH$SEEDS" >> calls
+echo "$call|$HOLDFAST_SHORT_BUILD|$HOLDFAST_SEED$HOLDFAST_SEEDS|$HOLDFAST_PACKAGE$PUBLISH$SEEDS" >> calls
 case $call in
   "$FAIL") ;;
+  # The parent of a step is timeout, whose parent is the lane.
+  "$KILL_LANE") kill -9 $(cut -d ' ' -f 4 /proc/$PPID/stat) ;;
   *'lock --limits --list') echo contention burst && exit ;;
   *'load --list') echo stock && exit ;;
   *--list) exit ;;
@@ -37,6 +41,7 @@ case $call in
   'npm test') report=test ;;
   *test:slow) report=slow ;;
   'with-node 20'*) report=slow-node-20 ;;
+  *'project old-releases'*) report=old-releases ;;
   compatibility) report=compatibility ;;
 esac
 echo '{"success":true,"numPassedTests":1,"numFailedTests":0,"testResults":[]}' > ".build/$report-report.json"
@@ -65,7 +70,7 @@ function build(command: string, variables: Record<string, string> = {}) {
   const log = join(folder, 'calls');
   writeFileSync(log, '');
   const env = { PATH: `${folder}/bin:${process.env.PATH}`, ...variables };
-  const { status, stdout, stderr } = spawnSync('bash', command.split(' '), {
+  const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-ec', command], {
     cwd: folder,
     env,
     encoding: 'utf8',
@@ -78,12 +83,19 @@ function build(command: string, variables: Record<string, string> = {}) {
     status,
     output: stdout + stderr,
     lastLine: stdout.trimEnd().split('\n').at(-1),
-    calls: rows.map(([call]) => call),
+    commandForFailed: /To repeat only those: (.*)/.exec(stdout)?.[1],
+    calls: rows.map(([call = '']) => call),
     shortFlags: [...new Set(rows.map(([, flag]) => flag))],
     /** The package's path, and what would change a benchmark. */
     settings: [...new Set(rows.map(([, , , setting]) => setting))],
     seeds: [...new Set(rows.map(([, , seed]) => seed))],
   };
+}
+
+/** For negative controls: changes the copy of `.ci/release`. */
+function changeRelease(text: string, replacement: string): void {
+  const path = join(folder, '.ci/release');
+  writeFileSync(path, readFileSync(path, 'utf8').replace(text, replacement));
 }
 
 const SLOW = 'with-node 24 npm run test:slow';
@@ -127,13 +139,17 @@ describe('the short build', () => {
   });
 
   it('says when it is over its budget, and still passes', () => {
-    expect(build('.ci/run').output).not.toContain('OVER BUDGET');
     // Bash counts its seconds from this value.
-    expect(build('.ci/run', { SECONDS: '721' })).toMatchObject({
+    expect(build('env SECONDS=800 .ci/run').output).not.toContain('OVER BUDGET');
+    expect(build('env SECONDS=901 .ci/run')).toMatchObject({
       status: 0,
-      output: expect.stringMatching(/\nOVER BUDGET: .* 720 s .*\n +\d+ s {2}\S/),
+      output: expect.stringMatching(/\nOVER BUDGET: .* 900 s .*\n +\d+ s {2}\S/),
       lastLine: '3 passed, 0 failed',
     });
+  });
+
+  it('keeps its fixed seeds, whatever the environment says', () => {
+    expect(build('.ci/run', { HOLDFAST_SEED: '7', HOLDFAST_SEEDS: '1' }).seeds).toEqual(['']);
   });
 
   it('leaves only files to the release that exist', () => {
@@ -146,16 +162,22 @@ describe('the release build', () => {
     const { calls, ...rest } = build('.ci/release', { HOLDFAST_SHORT_BUILD: 'true' });
     const bench = 'with-node 24 npm run bench -- lock --quick';
     expect(calls).toEqual(expect.arrayContaining([...SHORT_STEPS, ...CHECKS, bench, ...IN_FULL]));
-    const steps = calls.filter((call) => !call?.endsWith('--list'));
+    const steps = calls.filter((call) => !/ (--list|true)$/.test(call));
     expect(steps).toEqual([...new Set(steps)]);
     expect(rest).toMatchObject({ status: 0, shortFlags: [''], lastLine: '4 passed, 0 failed' });
+    expect(rest.commandForFailed).toBeUndefined();
   });
 
   it.each(['deploy', 'holds', 'brand-new'])(
     'fails with the check %s, in whichever lane',
     (FAIL) => {
       const output = expect.stringContaining(`\nFAILED: .ci/checks/${FAIL}\n`);
-      expect(build('.ci/release', { FAIL })).toMatchObject({ status: 1, output });
+      const commandForFailed = `.ci/release --seed 7 ${FAIL}`;
+      expect(build('.ci/release --seed 7', { FAIL })).toMatchObject({
+        status: 1,
+        output,
+        commandForFailed,
+      });
     },
   );
 
@@ -191,13 +213,111 @@ describe('the release build', () => {
     expect(build(command)).toMatchObject({ calls: ['proof'], seeds });
   });
 
+  it.each<[string, string, Record<string, string>]>([
+    ['slow test', 'planted holds', { FAIL: 'npm test', SILENT: SLOW }],
+    ['bench-limits', 'bench-limits bench-load', { FAIL: `${BENCH} lock burst` }],
+    ['deploy', '', { FAIL: 'install-moto' }],
+    ['compare sweep', '', { KILL_LANE: 'compare' }],
+  ])('prints a command that repeats only %s', (failed, parts, variables) => {
+    const commandForFailed = `.ci/release --seed 7 ${failed}`;
+    expect(build(`.ci/release --seed 7 ${parts}`, variables)).toMatchObject({
+      status: 1,
+      commandForFailed,
+    });
+    expect(build(commandForFailed)).toMatchObject({ status: 0, seeds: ['7'] });
+  });
+
+  it('runs benchmarks at full size only beside parts in virtual time', () => {
+    const besideBenchmarks = () => {
+      const { calls } = build('.ci/release');
+      return calls
+        .slice(calls.findIndex((call) => call.startsWith(BENCH)))
+        .filter((call) => !call.startsWith(BENCH) && !/^(compare|sweep|.* true)$/.test(call));
+    };
+    expect(besideBenchmarks()).toEqual([]);
+    changeRelease('side_by_side testing preparing', 'side_by_side testing full_size');
+    expect(besideBenchmarks()).toContain(SLOW);
+  });
+
   it('lists its parts', () => {
     const { output, calls } = build('.ci/release --list');
     expect(output.split('\n')).toEqual(expect.arrayContaining(['slow-node-20', ...CHECKS]));
     expect(calls).toEqual([]);
   });
 
-  it.each(['holds no-such-part', '--seed', '--seed x'])('refuses %s before it begins', (words) => {
-    expect(build(`.ci/release ${words}`)).toMatchObject({ status: 2, calls: [] });
+  it.each(['holds no-such-part', '--seed', '--seed x', '--jobs holds'])(
+    'refuses %s before it begins',
+    (words) => {
+      expect(build(`.ci/release ${words}`)).toMatchObject({ status: 2, calls: [] });
+    },
+  );
+});
+
+describe('the workflow', () => {
+  interface MatrixEntry {
+    part: string;
+    seed: number;
+    budget: number;
+    timeout: number;
+  }
+  const { jobs } = parse(readFileSync('.github/workflows/build.yml', 'utf8'));
+
+  /** Runs the commands of a job, without the files of earlier jobs. */
+  function runJob(name: string, variables: Record<string, string> = {}) {
+    rmSync(join(folder, '.build'), { recursive: true, force: true });
+    mkdirSync(join(folder, '.build'));
+    const steps: { run?: string }[] = jobs[name].steps;
+    return build(steps.flatMap(({ run }) => run ?? []).join('\n'), variables);
+  }
+
+  function plan(): MatrixEntry[] {
+    const GITHUB_OUTPUT = join(folder, '.build/output');
+    runJob('plan', { GITHUB_OUTPUT });
+    return JSON.parse(readFileSync(GITHUB_OUTPUT, 'utf8').replace(/^jobs=/, ''));
+  }
+
+  it('runs all of a release in separate jobs, with one seed, and needs every job for that', () => {
+    // A part that runs by itself packs and installs what it needs.
+    const whole = build('.ci/release').calls.filter(
+      (call) => call !== PACK && !/^(npm ci|install-)/.test(call),
+    );
+    const runs = plan().map(({ part, seed }) => runJob('release', { PART: part, SEED: `${seed}` }));
+    const missedBy = (some: typeof runs) =>
+      whole.filter((call) => !some.some(({ calls }) => calls.includes(call)));
+    expect(runs.filter(({ status }) => status !== 0)).toEqual([]);
+    expect(new Set(runs.flatMap(({ seeds }) => seeds).filter(Boolean)).size).toBe(1);
+    expect(missedBy(runs)).toEqual([]);
+    for (const run of runs) expect(missedBy(runs.filter((other) => other !== run))).not.toEqual([]);
+  });
+
+  it.each(['holds', 'engines'])('fails the job of holds with the check %s', (FAIL) => {
+    expect(runJob('release', { PART: 'holds', SEED: '7', FAIL }).status).toBe(1);
+  });
+
+  it('gives each job its own budget, and stops a job only after the build would', () => {
+    expect(build('env SECONDS=601 .ci/release sweep').output).not.toContain('OVER BUDGET');
+    expect(build('env SECONDS=601 .ci/release brand-new')).toMatchObject({
+      status: 0,
+      output: expect.stringMatching(/OVER BUDGET: .* 600 s/),
+    });
+    expect(build('env SECONDS=1200 .ci/release brand-new').status).toBe(1);
+    expect(plan().filter(({ budget, timeout }) => timeout <= 2 * budget)).toEqual([]);
+  });
+
+  it('publishes only after every job but that of the old releases', () => {
+    const needed = ['publish', ...jobs.publish.needs, jobs.release.needs];
+    expect(Object.keys(jobs).filter((name) => !needed.includes(name))).toEqual(['old-releases']);
+  });
+
+  it('compares old releases at night, and demands the report', () => {
+    expect(jobs['old-releases'].if).toContain("'schedule'");
+    const { calls, ...rest } = runJob('old-releases');
+    expect(rest).toMatchObject({ status: 0, lastLine: '1 passed, 0 failed' });
+    expect(runJob('old-releases', { SILENT: calls.at(-1) ?? '' }).status).toBe(1);
+    expect(plan().map(({ part }) => part)).not.toContain('old-releases');
+  });
+
+  it('leaves only files to the night that exist', () => {
+    expect(OLD_RELEASES_ONLY.filter((path) => !existsSync(path))).toEqual([]);
   });
 });

@@ -2,8 +2,8 @@
 export const IS_SHORT_BUILD = process.env.HOLDFAST_SHORT_BUILD === 'true';
 
 /**
- * Test files that `.ci/run` leaves to `.ci/release`. Every other file runs in both builds, so a new
- * or renamed file can't fall between them.
+ * Test files that `.ci/run` leaves to `.ci/release`. Every other file runs in both builds, unless
+ * `old-releases.ts` lists it, so a new or renamed file can't fall between them.
  */
 export const RELEASE_ONLY: readonly string[] = [
   // They need Chromium, mosquitto, zsh or fish.
@@ -63,5 +63,4 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/release/compatibility/mixed-queue.test.ts',
   'test/release/compatibility/shards.test.ts',
   'test/release/compatibility/stack.test.ts',
-  'test/release/compatibility/weighing.test.ts',
 ];
