@@ -1,4 +1,5 @@
 import type { WaitOptions } from '../../../lib/core/util/option-checks.ts';
+import type { Release } from '../../support/git/releases.ts';
 import type { Dice } from './dice.ts';
 import type { Period } from './history.ts';
 import type { Load, LoadLimits } from './load.ts';
@@ -47,6 +48,8 @@ export interface Circumstances {
 
 /** An ordinary use of one feature. It counts its own wrong results in the world's tally. */
 export interface Program<Own extends object = Settings> extends LoadLimits {
+  /** The release that added the feature. A comparison with an older one leaves the program out. */
+  readonly since?: Release;
   /** Changes the drawn load and history, to reach a mechanism that chance alone rarely meets. */
   aim?(dice: Dice, drawn: Circumstances): Circumstances;
   draw(dice: Dice, load: Load): Own;

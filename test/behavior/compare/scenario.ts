@@ -1,10 +1,13 @@
 /** A program, its load, and its table's history, all drawn from the scenario's id. */
+import { isOlder } from '../../support/git/release-order.ts';
+import type { Release } from '../../support/git/releases.ts';
 import { Dice } from './dice.ts';
 import { drawHistory } from './history.ts';
 import { drawLoad } from './load.ts';
 import type { Circumstances, Settings } from './program.ts';
 import { AIMED } from './programs/aimed.ts';
 import { BACKGROUND } from './programs/background.ts';
+import { CLAIMS } from './programs/claims.ts';
 import { EFFECTS } from './programs/effects.ts';
 import { HOLDS } from './programs/holds.ts';
 import { LIMITS } from './programs/limits.ts';
@@ -15,6 +18,7 @@ import { WRITERS } from './programs/writers.ts';
 
 export const PROGRAMS = {
   ...HOLDS,
+  ...CLAIMS,
   ...EFFECTS,
   ...LIMITS,
   ...READERS,
@@ -28,6 +32,14 @@ export const PROGRAMS = {
 export type ProgramName = keyof typeof PROGRAMS;
 
 export const PROGRAM_NAMES = Object.keys(PROGRAMS) as readonly ProgramName[];
+
+/** Returns the programs that use nothing which one of the releases lacks. */
+export function programsOf(releases: readonly Release[]): ProgramName[] {
+  return PROGRAM_NAMES.filter((name) => {
+    const { since } = PROGRAMS[name];
+    return since === undefined || !releases.some((release) => isOlder(release, since));
+  });
+}
 
 export interface Scenario extends Circumstances {
   /** The program, the seed, and a number: `once/1/17`. A new program changes no other scenario. */

@@ -37,4 +37,11 @@ export const FREEZE_MUTANTS = [
     find: 'Math.max(OUTAGE_MAX_MS.wait, outlastsMs ?? 0)',
     replace: '8_000',
   },
+  {
+    name: 'claim-is-read-before-release',
+    realBug: 'The release of a claim reads the row first, although its caller has passed the token',
+    file: 'lib/locks/claims/store.ts',
+    find: 'token === undefined ? await this.read(signal) : undefined;',
+    replace: 'await this.read(signal);',
+  },
 ] as const satisfies readonly Mutant[];

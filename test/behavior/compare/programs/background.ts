@@ -2,8 +2,10 @@
 
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { Hold } from '../../../../lib/index.ts';
+import type { Dice } from '../dice.ts';
+import type { Period } from '../history.ts';
 import type { Load } from '../load.ts';
-import { type Deployment, program } from '../program.ts';
+import { type Circumstances, type Deployment, program } from '../program.ts';
 import type { Process, World } from '../world.ts';
 
 const LIMITS = { needsService: true, spanMaxMs: 120_000, gapMinMs: 1_000 };
@@ -43,6 +45,24 @@ function owning(
   };
 }
 
+/** Adds an outage that outlasts a lease of ten seconds, and leaves time to recover from it. */
+function withLongOutage(dice: Dice, { load, history }: Circumstances): Circumstances {
+  const outage: Period = {
+    kind: 'outage',
+    share: 1,
+    fault: 'request lost',
+    hits: 'all',
+    round: 4,
+    offsetMs: dice.logUniform(1, 3_000),
+    forMs: dice.logUniform(10_000, 25_000),
+    pauseMs: undefined,
+  };
+  return {
+    load: { ...load, rounds: 20, gapMs: 3_000, burst: 1, processes: dice.integer(1, 5) },
+    history: [outage, ...history],
+  };
+}
+
 export const BACKGROUND = {
   lead: program({
     ...LIMITS,
@@ -58,6 +78,18 @@ export const BACKGROUND = {
     deploy: (world, { count }, load) =>
       owning(world, load, count, ({ holdfast }, own) =>
         world.lib.partitions(holdfast, 'tenants', own, { count }),
+      ),
+  }),
+  keptSlots: program({
+    ...LIMITS,
+    since: '1.0.0-rc.8',
+    aim: withLongOutage,
+    draw: (dice) => ({ size: dice.integer(1, 4), leaseMs: dice.logInteger(3_000, 10_000) }),
+    deploy: (world, { size, leaseMs }, load) =>
+      owning(world, load, size, ({ holdfast }, own) =>
+        world.lib
+          .slots(holdfast, 'servers', { size })
+          .keep((slot) => own(slot, slot.number), { leaseMs }),
       ),
   }),
   schedule: program({

@@ -60,6 +60,29 @@ export const EFFECTS = {
         },
     }),
   }),
+  onReplay: program({
+    since: '1.0.0-rc.8',
+    isRedelivered: true,
+    callsMax: 20,
+    draw: (dice, load) => ({ keys: dice.logInteger(1, 10), workMs: drawWorkMs(dice, load) }),
+    deploy: (world, { workMs }) => ({
+      start:
+        ({ holdfast, clock }) =>
+        ({ id, key }, options) => {
+          const pay = async () => {
+            await sleep(clock, workMs);
+            if (world.count(key) > 1) world.tally.twice += 1;
+            return id;
+          };
+          const onReplay = async (...given: unknown[]) => {
+            world.trace.note(`${id} replays`, given);
+            await sleep(clock, 10);
+            if (world.count('replays') === 3) throw new Error('the callback has failed');
+          };
+          return world.lib.once(holdfast, key, pay, { ...options, onReplay });
+        },
+    }),
+  }),
   transact: transacting({ isKeyed: false }),
   keyedTransact: transacting({ isKeyed: true }),
   groupCommit: program({
@@ -111,6 +134,27 @@ export const EFFECTS = {
         start({ holdfast }) {
           const invoices = world.lib.sequence(holdfast, 'invoices');
           return async ({ id }, options) => assign(id, `${await invoices.next(options)}`);
+        },
+      };
+    },
+  }),
+  orderedSequence: program({
+    since: '1.0.0-rc.8',
+    crowd: CROWD,
+    draw: () => ({}),
+    deploy(world) {
+      const assign = checkNumbers(world);
+      let highest = -Infinity;
+      return {
+        start({ holdfast }) {
+          const tickets = world.lib.sequence(holdfast, 'tickets', { ordered: true });
+          return async ({ id }, options) => {
+            const highestBefore = highest;
+            const number = await tickets.next(options);
+            if (number < highestBefore) world.tally.wrong += 1;
+            highest = Math.max(highest, number);
+            assign(id, `${number}`);
+          };
         },
       };
     },

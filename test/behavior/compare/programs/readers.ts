@@ -1,4 +1,5 @@
 /** Programs that read a number which an operator counts up. */
+import type { OnChangesOptions } from '../../../../functions/on-changes.ts';
 import type { Config } from '../../../../lib/config/index.ts';
 import type { WaitOptions } from '../../../../lib/core/util/option-checks.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
@@ -71,38 +72,40 @@ async function readAsSubscriber(document: Config<number>, options: WaitOptions, 
 const DOCUMENTS = ['flags', 'limits', 'routes'];
 
 /** A subscriber that combines several documents, and gets the events of each in turn. */
-const combining = program({
-  draw: (dice) => ({ changes: dice.logInteger(1, 20), isParallel: dice.chance(0.5) }),
-  async deploy(world, { isParallel }) {
-    const { lib, namespace } = world;
-    const operator = world.startOperator().holdfast;
-    let latest = {};
-    const change = async () => {
-      const revision = world.count('changes');
-      const name = DOCUMENTS[revision % DOCUMENTS.length] as string;
-      const { version } = await lib.config(operator, name).publish(revision);
-      latest = { v: 1, namespace, name, change: 'published', version, revision: version };
-    };
-    for (const _ of DOCUMENTS) await change();
-    return {
-      change,
-      start({ holdfast }) {
-        const documents = DOCUMENTS.map((name) => lib.config(holdfast, name));
-        return async (_, options) => {
-          const seen: unknown[] = [];
-          const read = async (each: Config<unknown>) => void seen.push(await each.get(options));
-          const render = async () => {
-            if (isParallel) await Promise.all(documents.map(read));
-            else for (const each of documents) await read(each);
+function combining(subscription?: OnChangesOptions): Program {
+  return program({
+    draw: (dice) => ({ changes: dice.logInteger(1, 20), isParallel: dice.chance(0.5) }),
+    async deploy(world, { isParallel }) {
+      const { lib, namespace } = world;
+      const operator = world.startOperator().holdfast;
+      let latest = {};
+      const change = async () => {
+        const revision = world.count('changes');
+        const name = DOCUMENTS[revision % DOCUMENTS.length] as string;
+        const { version } = await lib.config(operator, name).publish(revision);
+        latest = { v: 1, namespace, name, change: 'published', version, revision: version };
+      };
+      for (const _ of DOCUMENTS) await change();
+      return {
+        change,
+        start({ holdfast }) {
+          const documents = DOCUMENTS.map((name) => lib.config(holdfast, name));
+          return async (_, options) => {
+            const seen: unknown[] = [];
+            const read = async (each: Config<unknown>) => void seen.push(await each.get(options));
+            const render = async () => {
+              if (isParallel) await Promise.all(documents.map(read));
+              else for (const each of documents) await read(each);
+            };
+            const event = { source: 'holdfast', 'detail-type': 'config.changed', detail: latest };
+            await lib.onChanges({ 'config.changed': render }, subscription)(event);
+            return seen;
           };
-          const event = { source: 'holdfast', 'detail-type': 'config.changed', detail: latest };
-          await lib.onChanges({ 'config.changed': render })(event);
-          return seen;
-        };
-      },
-    };
-  },
-});
+        },
+      };
+    },
+  });
+}
 
 export const READERS = {
   get: configured(async (document, options) => (await document.get(options)).value),
@@ -114,7 +117,13 @@ export const READERS = {
     spanMaxMs: 240_000,
   }),
   subscriber: configured(readAsSubscriber),
-  subscriberOfSeveral: combining,
+  subscriberOfSeveral: combining(),
+  refreshOthers: program({
+    ...combining({ refreshOthers: false }),
+    since: '1.0.0-rc.8',
+    // The option matters only while the other documents are still cached.
+    spanMaxMs: 60_000,
+  }),
   view: program({
     spanMaxMs: 1_800_000,
     draw: (dice) => ({ changes: dice.integer(1, 2) }),

@@ -1,0 +1,82 @@
+/** A program that never reaches its feature would run alike on two releases, whatever changes. */
+import { expect, test } from 'vitest';
+import type { Library } from '../../mutation/load.ts';
+import * as today from '../../mutation/surface.ts';
+import { LATEST_RELEASE } from '../../support/git/releases.ts';
+import { observe } from './run.ts';
+import {
+  drawScenario,
+  PROGRAM_NAMES,
+  type ProgramName,
+  programOf,
+  programsOf,
+  SAMPLE,
+} from './scenario.ts';
+
+const LONG = { timeout: 120_000 };
+
+const sampleOf = (program: ProgramName) => SAMPLE.filter((id) => programOf(id) === program);
+
+async function traceOf(lib: Library, id: string): Promise<string> {
+  return (await observe(lib, drawScenario(id))).events.join('\n');
+}
+
+test.each<[ProgramName, RegExp[]]>([
+  [
+    'claims',
+    [
+      /"isNew":true/,
+      /"isNew":false/,
+      /"acquired":false/,
+      /extends \{/,
+      /extends undefined/,
+      /returns true/,
+    ],
+  ],
+  [
+    'claimSteps',
+    [/"isNew":true/, /"isNew":false/, /claims-full/, /fence-lost/, /"value":\[true,true\]/],
+  ],
+  ['keptSlots', [/ loses (\d) .* owns \1\n/s]],
+  ['onReplay', [/ replays /, /throws .*the callback has failed/]],
+])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {
+  let missing = outcomes;
+  for (const id of sampleOf(program)) {
+    const trace = await traceOf(today, id);
+    missing = missing.filter((outcome) => !outcome.test(trace));
+    if (missing.length === 0) break;
+  }
+  expect(missing).toEqual([]);
+});
+
+const semaphoreWithOnePlace: Library['semaphore'] = (...given) => {
+  const semaphore = today.semaphore(...given);
+  const using = semaphore.using.bind(semaphore);
+  semaphore.using = (work, options) => using(work, { ...options, ownPlace: false });
+  return semaphore;
+};
+
+test.each<[ProgramName, Partial<Library>]>([
+  ['ownPlace', { semaphore: semaphoreWithOnePlace }],
+  ['orderedSequence', { sequence: (holdfast, name) => today.sequence(holdfast, name) }],
+  ['refreshOthers', { onChanges: (reactions: object) => today.onChanges(reactions) }],
+])(
+  'the sample of %s notices a library that ignores the option',
+  LONG,
+  async (program, ignoring) => {
+    for (const id of sampleOf(program)) {
+      const trace = await traceOf(today, id);
+      if ((await traceOf({ ...today, ...ignoring }, id)) === trace) continue;
+      expect(await traceOf(today, id)).toBe(trace);
+      return;
+    }
+    expect.fail(`No scenario of ${program} differs.`);
+  },
+);
+
+test('only a comparison with an older release leaves a program out', () => {
+  expect(programsOf([LATEST_RELEASE])).toEqual(PROGRAM_NAMES);
+  const shared = programsOf(['1.0.0-rc.7', LATEST_RELEASE]);
+  expect(shared).toContain('lock');
+  expect(shared).not.toContain('claims');
+});
