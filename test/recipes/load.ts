@@ -4,9 +4,12 @@ import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
 import * as expressRateLimit from 'express-rate-limit';
 import { parseSync } from 'rolldown/utils';
+import * as functions from '../../functions/index.ts';
 import * as once from '../../lib/api/once.ts';
 import * as rateLimit from '../../lib/api/rate-limit.ts';
 import * as recipes from '../../lib/api/recipes.ts';
+import * as schedule from '../../lib/api/schedule.ts';
+import * as sharing from '../../lib/api/sharing.ts';
 import * as config from '../../lib/config/index.ts';
 import * as group from '../../lib/group/index.ts';
 import * as core from '../../lib/index.ts';
@@ -18,11 +21,14 @@ const MODULES: Readonly<Record<string, unknown>> = {
   'express-rate-limit': expressRateLimit,
   holdfast: core,
   'holdfast/config': config,
+  'holdfast/functions': functions,
   'holdfast/group': group,
   'holdfast/naming': naming,
   'holdfast/once': once,
   'holdfast/rate-limit': rateLimit,
   'holdfast/recipes': recipes,
+  'holdfast/schedule': schedule,
+  'holdfast/sharing': sharing,
   'holdfast/transaction': transaction,
   'node:async_hooks': asyncHooks,
   'node:crypto': crypto,
@@ -63,22 +69,27 @@ export function findRecipe<Value>(names: readonly string[], edit?: Edit): Recipe
   if (text === undefined || found.length > 1) {
     throw new Error(`${found.length} programs of the manual declare ${names.join(' and ')}`);
   }
-  if (edit !== undefined && text.split(edit.find).length !== 2) {
-    throw new Error(`the recipe ${names[0]} must have this text once: ${edit.find}`);
-  }
-  const edited = edit === undefined ? text : text.replace(edit.find, () => edit.replace);
+  const edited = applyEdit(text, edit);
   let code: string | undefined;
   return (provided = {}, modules = {}) => {
     code ??= compile(edited, names[0] ?? '', Object.keys(provided));
-    const module = { exports: {} as { default?: Value } };
-    const scope = {
-      ...provided,
-      module,
-      require: (name: string) => modules[name] ?? MODULES[name],
-    };
-    new Function(...Object.keys(scope), code)(...Object.values(scope));
-    return module.exports.default as Value;
+    return evaluate(code, provided, modules);
   };
+}
+
+export function applyEdit(text: string, edit: Edit | undefined): string {
+  if (edit === undefined) return text;
+  const parts = text.split(edit.find);
+  if (parts.length !== 2) throw new Error(`the recipe must have this text once: ${edit.find}`);
+  return parts.join(edit.replace);
+}
+
+/** Runs a CommonJS module, and returns its default export. */
+export function evaluate<Value>(code: string, provided: object, modules: typeof MODULES): Value {
+  const module = { exports: {} as { default?: Value } };
+  const scope = { ...provided, module, require: (name: string) => modules[name] ?? MODULES[name] };
+  new Function(...Object.keys(scope), code)(...Object.values(scope));
+  return module.exports.default as Value;
 }
 
 /** Returns a CommonJS module whose default export is `name`. */
@@ -100,6 +111,6 @@ function compile(text: string, name: string, provided: readonly string[]): strin
   return transformSync(source.join('\n'), { loader: 'ts', format: 'cjs', target: 'node20' }).code;
 }
 
-function nameOf(statement: string): string | undefined {
+export function nameOf(statement: string): string | undefined {
   return /^(?:export )?(?:async )?(?:function|const|class) (\w+)/.exec(statement)?.[1];
 }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { captureWarnings } from '../support/stage/warnings.ts';
+import { findBlock, type Place } from './blocks.ts';
 import { type Edit, findRecipe, type Recipe } from './load.ts';
 import { World, type WorldOptions } from './world.ts';
 
@@ -18,20 +19,23 @@ interface Control extends Edit {
   readonly violation: string;
 }
 
-interface Terms extends WorldOptions {
-  /** As for {@link findRecipe}. */
-  readonly names: readonly string[];
-  readonly controls: readonly [Control, ...Control[]];
-}
+/** A recipe as {@link findRecipe} names it, or a whole block as {@link findBlock} does. */
+type Subject = { readonly names: readonly string[] } | { readonly block: Place };
+
+type Terms = WorldOptions & Subject & { readonly controls: readonly [Control, ...Control[]] };
 
 /** Tests that a recipe of the manual keeps its promise under faults, and that the test can fail. */
 export function promise<Value>(
   title: string,
-  { names, controls, ...options }: Terms,
+  { controls, ...terms }: Terms,
   scenario: (world: World, recipe: Recipe<Value>) => Promise<void>,
 ): void {
+  const find = (edit?: Edit) =>
+    ('block' in terms
+      ? findBlock(terms.block, edit)
+      : findRecipe(terms.names, edit)) as Recipe<Value>;
   const run = async (seed: number, recipe: Recipe<Value>) => {
-    const world = new World(seed, options);
+    const world = new World(seed, terms);
     await world.table.clock.run(scenario(world, recipe), RUN_MS_MAX).catch((cause: unknown) => {
       throw new Error(`seed ${seed} has not run to its end`, { cause });
     });
@@ -41,7 +45,7 @@ export function promise<Value>(
   describe(title, () => {
     test('is kept', { timeout: 10_000 * SEEDS + 30_000 }, async () => {
       captureWarnings();
-      const recipe = findRecipe<Value>(names);
+      const recipe = find();
       for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
         expect([...(await run(seed, recipe)).violations], `seed ${seed}`).toEqual([]);
       }
@@ -49,7 +53,7 @@ export function promise<Value>(
 
     test.each(controls)('is broken by a planted bug: $violation', async (control) => {
       captureWarnings();
-      const recipe = findRecipe<Value>(names, control);
+      const recipe = find(control);
       let violations: string[] = [];
       for (let seed = 1; seed <= CONTROL_SEEDS_MAX && violations.length === 0; seed += 1) {
         violations = [...(await run(seed, recipe)).violations];
