@@ -34,6 +34,19 @@ export function checkImports(files: readonly SourceFile[]): Finding[] {
     );
 }
 
+/** Refuses `import('./file.ts').Type` in the layers, because Biome's rules overlook that form. */
+export function checkInlineTypes(files: readonly SourceFile[]): Finding[] {
+  return files
+    .filter(({ path }) => /^(lib|functions|infra|tools)\//.test(path))
+    .flatMap((file) =>
+      file.imports
+        .filter(({ isInlineType, target }) => isInlineType && target !== undefined)
+        .map(({ start, specifier }) =>
+          finding(file, start, `imports ${specifier} inside a type: use "import type"`),
+        ),
+    );
+}
+
 function objectToPackage(path: string, { specifier, target }: Import): string[] {
   if (target !== undefined || specifier.startsWith('node:')) return [];
   const known = PACKAGES.find(({ name }) => name.test(specifier));

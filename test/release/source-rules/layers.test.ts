@@ -91,7 +91,21 @@ test('the rules also hold in subfolders, for the entry point, and for the last l
     importOf('lib/core/table/dynamo', 'lib/core/request/file.ts', true),
     importOf('lib/integrations/durable', 'lib/api/file.ts', true),
     importOf('lib/integrations/durable', 'lib/core/lambda/invocations.ts', false),
-    importOf('tools/verify-aws', 'test/support/file.ts', true),
+  ]);
+});
+
+test('no product code imports tests or benchmarks', () => {
+  const others = ['lib', 'lib/integrations/durable', 'tools', 'tools/verify-aws'];
+  expectRules([
+    ...[...FOLDERS, ...others].flatMap((from) => [
+      importOf(from, 'test/support/file.ts', true),
+      importOf(from, 'bench/file.ts', true),
+    ]),
+    ['lib', "import type { Type } from '../test/file.ts';", true],
+    ['lib', "export * from '../test/file.ts';", true],
+    ['lib', "await import('../bench/file.ts');", true],
+    importOf('bench', 'test/support/file.ts', false),
+    importOf('test/unit/tools', 'bench/file.ts', false),
   ]);
 });
 

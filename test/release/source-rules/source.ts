@@ -21,6 +21,8 @@ export interface Import {
   readonly target: string | undefined;
   /** True if the import only exists at compile time. */
   readonly typeOnly: boolean;
+  /** True for a type that is written as `import('./file.ts').Type`. */
+  readonly isInlineType?: boolean;
   /** Imported names. `*` stands for all, `default` for the default export. */
   readonly names: readonly string[];
   readonly start: number;
@@ -115,8 +117,14 @@ function typeImports(program: Node): Unresolved[] {
   walk(program, (node) => {
     if (node.type !== 'TSImportType') return 'into';
     const { value } = node.source as { value: string };
-    found.push({ specifier: value, typeOnly: true, names: ['*'], start: node.start });
-    return 'past';
+    found.push({
+      specifier: value,
+      typeOnly: true,
+      isInlineType: true,
+      names: ['*'],
+      start: node.start,
+    });
+    return 'into';
   });
   return found;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkImports } from './imports.ts';
+import { checkImports, checkInlineTypes } from './imports.ts';
 import { checkPurity } from './purity.ts';
 import { type Finding, sources } from './source.ts';
 
@@ -12,6 +12,21 @@ describe('packages', () => {
     ['lib/core/table/dynamo/sdk.ts', '@aws-sdk/lib-dynamodb', 1],
   ])('in %s: %s has %i findings', (path, name, count) => {
     expect(checkImports(sources({ [path]: `import '${name}';` }))).toHaveLength(count);
+  });
+});
+
+describe('inline imports of types', () => {
+  it.each([
+    ['lib/core/hold/hold.ts', "type A = import('../../locks/lock.ts').Lock;", 1],
+    ['functions/handler.ts', "type A = typeof import('../test/file.ts');", 1],
+    ['infra/table.ts', "type A = import('constructs').B<import('../bench/file.ts').C>;", 1],
+    ['tools/verify-aws/main.ts', "type A = import('../../test/file.ts').B;", 1],
+    ['lib/integrations/mqtt/connect.ts', "type A = typeof import('mqtt');", 0],
+    ['lib/locks/lock.ts', "import type * as all from './file.ts';", 0],
+    ['lib/locks/lock.ts', "await import('./file.ts');", 0],
+    ['test/file.ts', "type A = typeof import('../lib/index.ts');", 0],
+  ])('in %s: %s has %i findings', (path, text, count) => {
+    expect(checkInlineTypes(sources({ [path]: text }))).toHaveLength(count);
   });
 });
 
