@@ -80,6 +80,11 @@ export async function runBenchmark(
     found.push(findings);
     if (!values.json) console.log(tableOf(found.length, findings));
   }
+  if (found.every(({ figures }) => figures.length === 0)) {
+    console.error(`${name} has measured nothing. Check --limits, and filters such as ONLY.`);
+    process.exitCode = 1;
+    return;
+  }
   const circumstances = describe([loadBefore, load()]);
   const report: Report = { benchmark: name, scale, ...circumstances, sections: found };
   const json = `${JSON.stringify(report, null, 2)}\n`;

@@ -6,6 +6,7 @@ import type { ClientClock } from '../../lib/testing/client-clock.ts';
 import { type ItemChange, MemoryTables } from '../../lib/testing/emulator/tables.ts';
 import { SeededRandom } from '../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../lib/testing/virtual-clock.ts';
+import { wholeNumber } from '../../test/support/runner/whole-number.ts';
 import { exactly, type Figure, type Scale, type Target, textOf } from '../common/report.ts';
 import { median, sum } from '../common/statistics.ts';
 
@@ -14,7 +15,7 @@ export const ROUND_TRIP_MS = 4.5;
 /** Labels are stored in rows, so their length counts. */
 const LABEL_LENGTH = 24;
 
-export const SEEDS = Number(process.env.SEEDS ?? 5);
+export const SEEDS = wholeNumber('SEEDS', process.env.SEEDS ?? 5);
 
 /** For the `method` of a section. */
 export const MODEL = `a model in virtual time, ${ROUND_TRIP_MS} ms away, throttled per key`;

@@ -19,10 +19,17 @@ if (release !== values.release) {
 }
 
 const start = await compile(release === undefined ? '.' : buildRelease(release));
+// Each scenario runs without a fault whatever `--runs` says, so `runs` can't show a wrong filter.
+let hasMatch = false;
 const { runs, violations } = await sweepStack(start, {
   scenarios: new RegExp(values.scenarios ?? '.'),
-  picks: (title) => new RegExp(values.runs ?? '.').test(title),
+  picks: (title) => {
+    const isMatch = new RegExp(values.runs ?? '.').test(title);
+    hasMatch ||= isMatch;
+    return isMatch;
+  },
 });
 for (const violation of violations) console.log(violation);
 console.log(`${runs} runs, ${violations.length} violations.`);
-if (runs === 0 || violations.length > 0) process.exitCode = 1;
+if (!hasMatch) console.error('No run matches --scenarios and --runs.');
+if (!hasMatch || violations.length > 0) process.exitCode = 1;

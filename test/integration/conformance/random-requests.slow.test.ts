@@ -1,10 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Message } from '../../../lib/local/dynalite.ts';
+import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { ENGINES, type Engine, type RunningEngine, TABLE, useEngine } from './engines.ts';
 import { type RandomRequest, randomRequest } from './random-requests.ts';
 
-const RUNS = Number(process.env.HOLDFAST_CASES ?? 300);
+const RUNS = wholeNumber('HOLDFAST_CASES', process.env.HOLDFAST_CASES ?? 300);
 const TIMEOUT = { timeout: 60_000 + 100 * RUNS };
 const Key = { pk: { S: 'a' }, sk: { S: 'b' } };
 

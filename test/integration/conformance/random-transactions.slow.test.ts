@@ -8,10 +8,11 @@ import {
 } from '@aws-sdk/client-dynamodb';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { ENGINES, freshKey, TABLE, useEngine } from './engines.ts';
 
 /** Run more for a release: `HOLDFAST_CASES=20000 npx vitest run test/integration/conformance/random-trans`. */
-const TRANSACTIONS_MIN = Number(process.env.HOLDFAST_CASES ?? 300);
+const TRANSACTIONS_MIN = wholeNumber('HOLDFAST_CASES', process.env.HOLDFAST_CASES ?? 300);
 const TIMEOUT_MS = 60_000 + 30 * TRANSACTIONS_MIN;
 /** Few ids, so that items often exist, and some transactions name an item twice. */
 const IDS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];

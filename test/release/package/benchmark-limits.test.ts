@@ -47,3 +47,12 @@ it('--limits chooses the sections whose limits need the full size', async () => 
   const sections = [sectionWith(atMost(2, 1)), atFullSize(sectionWith(atMost(2, 1), 'large'))];
   expect(await run('--limits --list', ...sections)).toEqual({ code: 0, output: 'large' });
 });
+
+it.each<[string, string, Section]>([
+  ['no section', '--limits', sectionWith(atMost(1, 1))],
+  ['no figure', '', { name: 'empty', run: async () => ({ title: '', method: '', figures: [] }) }],
+])('a benchmark fails if its filters leave %s', async (_, flags, section) => {
+  using error = vi.spyOn(console, 'error').mockImplementation(() => {});
+  expect(await run(flags, section)).toMatchObject({ code: 1 });
+  expect(error).toHaveBeenCalledWith(expect.stringContaining('has measured nothing'));
+});

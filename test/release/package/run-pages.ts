@@ -2,7 +2,11 @@
 import { installPackage } from './consumer.ts';
 import { compileExamples, examplesOf, GROUPS, runExamples } from './run-examples.ts';
 
-const examples = process.argv.slice(2).flatMap((page) => examplesOf(page));
+const examples = process.argv.slice(2).flatMap((page) => {
+  const found = examplesOf(page);
+  if (found.length === 0) console.warn(`${page} has no programs.`);
+  return found;
+});
 if (examples.length === 0) throw new Error('Name a page that has programs, such as docs/locks.md.');
 
 const consumer = await installPackage();

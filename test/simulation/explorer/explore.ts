@@ -41,6 +41,7 @@ export async function explore(
   options: ExploreOptions = {},
 ): Promise<Exploration> {
   const { limit = Number.POSITIVE_INFINITY, share } = options;
+  if (!(limit > 0)) throw new RangeError(`An exploration needs a limit above 0, not ${limit}.`);
   const tree = new ChoiceTree(share);
   let executions = 0;
   let decisionsMax = 0;

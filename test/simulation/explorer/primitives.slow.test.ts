@@ -4,7 +4,7 @@ import { runQuickJobs } from '../long-runs/quick-jobs.ts';
 import { EXPLORED_NAMES, type ExploredName, SINGLE_FAULTS } from './catalogue.ts';
 
 const TIME_LIMIT_MS = 240_000;
-/** Number of executions for each primitive, if it has that many. `.ci/checks/proof` runs 20,000. */
+/** Number of executions for each primitive, if it has that many. `.ci/checks/proof` runs 12,500. */
 const EXECUTIONS = 250;
 /** More than any completely explored scenario has. */
 const EXECUTIONS_OF_A_WORLD = 20_000;

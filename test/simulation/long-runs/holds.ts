@@ -12,6 +12,7 @@
 import { parseArgs } from 'node:util';
 import { loadLibrary } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
+import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { type Chooser, Replay } from '../explorer/choices.ts';
 import { DrawnChooser, drawHoldWorld } from '../explorer/drawn-hold-world.ts';
 import { ExecutionError, explore } from '../explorer/explore.ts';
@@ -28,9 +29,14 @@ const { values } = parseArgs({
   },
 });
 const REQUESTS_SHOWN = 40;
-const limit = Number(values.executions);
-const firstSeed = Number(values['first-seed']);
-if (!(firstSeed > 0)) throw new Error('--first-seed takes a number from 1');
+const limit = wholeNumber('--executions', values.executions);
+const firstSeed = wholeNumber('--first-seed', values['first-seed']);
+const worlds = Object.entries<HoldWorldPlan>(HOLD_WORLDS).filter(([name]) =>
+  name.includes(values.world ?? ''),
+);
+if (worlds.length === 0) {
+  throw new Error(`--world matches none of: ${Object.keys(HOLD_WORLDS).join('; ')}`);
+}
 const library = await loadLibrary(values.planted as MutantName | undefined);
 let violations = 0;
 
@@ -69,11 +75,9 @@ async function playDrawn(seed: number): Promise<void> {
 }
 
 if (values.seed !== undefined) {
-  await playDrawn(Number(values.seed));
+  await playDrawn(wholeNumber('--seed', values.seed, 0));
 } else {
-  for (const [name, plan] of Object.entries<HoldWorldPlan>(HOLD_WORLDS)) {
-    if (name.includes(values.world ?? '')) await exploreWorld(name, plan);
-  }
+  for (const [name, plan] of worlds) await exploreWorld(name, plan);
   const drawn = values.world === undefined ? limit : 0;
   for (let seed = firstSeed; seed < firstSeed + drawn; seed += 1) await playDrawn(seed);
   console.log(`${drawn} drawn worlds`);

@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { runChaos } from '../../integration/processes/chaos/rounds.ts';
 import { currentCommit } from '../../support/git/commit.ts';
+import { wholeNumber } from '../../support/runner/whole-number.ts';
 
 /**
  * Long version of the process tests: `npm run proof:processes`, which takes about five minutes on
@@ -18,10 +19,11 @@ const { values } = parseArgs({
   },
 });
 const plan = {
-  kills: Number(values.kills),
-  stops: Number(values.stops),
-  arenas: Number(values.arenas),
+  kills: wholeNumber('--kills', values.kills, 0),
+  stops: wholeNumber('--stops', values.stops, 0),
+  arenas: wholeNumber('--arenas', values.arenas),
 };
+if (plan.kills + plan.stops === 0) throw new RangeError('--kills or --stops must be at least 1.');
 const beganMs = performance.now();
 const { verdicts, ...figures } = await runChaos(plan);
 const violations = verdicts.flatMap((verdict) => (verdict.ok ? [] : [verdict.explanation]));

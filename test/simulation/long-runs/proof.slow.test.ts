@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { emptyTally } from '../simulator/tally.ts';
-import type { SimulateJob } from './jobs.ts';
+import { runJob, type SimulateJob } from './jobs.ts';
 import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
 import { nextJob, partOfJob, planProof } from './plan.ts';
 import { addResult, jsonOf, type PartReport, totalsOf } from './report.ts';
@@ -62,6 +62,13 @@ describe('the long proof', () => {
       expect(nextJob([job], 1, () => before)).toBe(job);
       executions.set(job.primitive, before + job.limit);
     }
+  });
+
+  it('refuses a scenario without executions', async () => {
+    const job = { kind: 'explore', primitive: 'latch', world: 0 } as const;
+    expect(await runJob({ ...job, limit: 1 })).toMatchObject({ executions: 1, failures: [] });
+    const failures = [expect.stringContaining('needs a limit above 0')];
+    expect(await runJob({ ...job, limit: 0 })).toMatchObject({ failures });
   });
 
   it('resumes after an interruption, and repeats failed jobs', () => {

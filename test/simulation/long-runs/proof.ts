@@ -2,12 +2,22 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { currentCommit } from '../../support/git/commit.ts';
+import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { quickBundle } from '../fast-platform/quick-bundle.ts';
 import type { ResultOf } from './jobs.ts';
 import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
 import { EXECUTIONS_PER_WORLD, nextJob, type ProofJob, partOfJob, planProof } from './plan.ts';
 import { runJobs } from './pool.ts';
-import { addResult, jsonOf, type PartReport, type Proof, tableOf, totalsOf } from './report.ts';
+import {
+  addJobLeft,
+  addResult,
+  isEmpty,
+  jsonOf,
+  type PartReport,
+  type Proof,
+  tableOf,
+  totalsOf,
+} from './report.ts';
 import type { Delivery } from './worker.ts';
 
 /**
@@ -22,7 +32,7 @@ const USAGE = `npm run proof -- [--part NAME]... [--scale N] [--minutes N] [--pr
 --scale      how much of the full size to run (1)
 --executions most executions of each small scenario (${EXECUTIONS_PER_WORLD})
 --first-seed where the seeds of each workload begin (1)
---minutes    begins nothing new after this time (90)
+--minutes    begins nothing new after this time (90), and fails if a part has not begun
 --processes  how many to run at once (one a core)
 --resume     goes on with the proof that was run last, and leaves out what it has done
 --no-write   leaves contributing/proof/simulations.json as it is`;
@@ -45,13 +55,20 @@ const { values } = parseArgs({
 });
 const scale = Number(values.scale);
 const executions = Number(values.executions);
-const firstSeed = Number(values['first-seed']);
+const firstSeed = wholeNumber('--first-seed', values['first-seed']);
+const processes = wholeNumber('--processes', values.processes);
+const minutesMax = Number(values.minutes);
 const jobs = planProof(scale, { executionsPerWorld: executions, firstSeed }).filter(
   (job) => values.part?.includes(partOfJob(job)) ?? true,
 );
-if (values.help || !(scale > 0 && executions > 0 && firstSeed > 0) || jobs.length === 0) {
+const planned = new Set(jobs.map(partOfJob));
+const unknownPart = values.part?.find((name) => !planned.has(name));
+if (values.help || !(scale > 0 && executions > 0 && minutesMax >= 0) || jobs.length === 0) {
   console.log(USAGE);
   process.exitCode = values.help ? 0 : 2;
+} else if (unknownPart !== undefined) {
+  console.error(`The proof has no part '${unknownPart}'.\n\n${USAGE}`);
+  process.exitCode = 2;
 } else {
   process.exitCode = report(await prove()) ? 0 : 1;
 }
@@ -76,21 +93,19 @@ async function prove(): Promise<ReadonlyMap<string, PartReport>> {
       const part = parts.get(`explore ${primitive}`);
       return part?.kind === 'exploration' ? part.executions : 0;
     });
-  const processes = Number(values.processes);
-  const minutesMax = Number(values.minutes);
   const program = await quickBundle('test/simulation/long-runs/serve.ts');
   const options = { program, processes, minutesMax, choose, onDelivery };
   const left = await runJobs(jobsLeft(jobs, known), options);
   // Don't count jobs that are no longer needed.
   const wanted = left.filter((job) => choose([job]) !== undefined);
-  for (const job of wanted) {
-    const part = parts.get(partOfJob(job));
-    if (part !== undefined) part.jobsLeft += 1;
-  }
+  for (const job of wanted) addJobLeft(parts, job);
   return parts;
 }
 
-/** Prints and saves the proof. False if anything failed or a kind of fault never happened. */
+/**
+ * Prints and saves the proof. False if anything failed, a planned part is empty, or a kind of fault
+ * never happened.
+ */
 function report(parts: ReadonlyMap<string, PartReport>): boolean {
   // Without saving, only report this run.
   const isKept = !values['no-write'] && existsSync(PROOF_PATH);
@@ -104,6 +119,13 @@ function report(parts: ReadonlyMap<string, PartReport>): boolean {
   console.log(totals);
   const minutes = (performance.now() / 60_000).toFixed(1);
   console.log(`${minutes} minutes in ${values.processes} processes, Node ${process.version}`);
+  const empty = [...planned].filter((name) => isEmpty(parts.get(name)));
+  if (empty.length > 0) {
+    // Saving would replace the published results of these parts with nothing.
+    console.error(`Nothing was checked in: ${empty.join('; ')}`);
+    console.error('Go on with --resume, allow more --minutes, or choose a smaller --scale.');
+    return false;
+  }
   if (!values['no-write']) writeFileSync(PROOF_PATH, jsonOf(proof));
   return totals.failures === 0 && totals.faultsNotHit.length === 0;
 }

@@ -1,6 +1,7 @@
 import { emptyTally, idleAdversities, merge, type Tally } from '../simulator/tally.ts';
 import type { ExploreResult, SimulateResult } from './jobs.ts';
 import type { Entry } from './journal.ts';
+import { type ProofJob, partOfJob } from './plan.ts';
 
 /** Results of one part of the proof. */
 export type PartReport = SimulationReport | ExplorationReport;
@@ -46,7 +47,7 @@ export function addResult(
   name: string,
   { result, commit, date, cpuSeconds, peakMegabytes }: Entry,
 ): void {
-  const part = parts.get(name) ?? emptyPart(result);
+  const part = parts.get(name) ?? emptyPart(result.kind);
   parts.set(name, part);
   if (!part.commits.includes(commit)) part.commits.push(commit);
   part.date = date;
@@ -56,6 +57,21 @@ export function addResult(
   part.failures += result.failures.length;
   if (part.kind === 'simulation' && result.kind === 'simulate') addSimulation(part, result);
   if (part.kind === 'exploration' && result.kind === 'explore') addExploration(part, result);
+}
+
+/** Counts a job that had no time to run. Its part is reported even if it never began. */
+export function addJobLeft(parts: Map<string, PartReport>, job: ProofJob): void {
+  const name = partOfJob(job);
+  const part = parts.get(name) ?? emptyPart(job.kind);
+  parts.set(name, part);
+  part.jobsLeft += 1;
+}
+
+/** True if a part has neither passed nor failed any seed or execution. */
+export function isEmpty(part: PartReport | undefined): boolean {
+  if (part === undefined) return true;
+  const runs = part.kind === 'simulation' ? part.tally.seeds : part.executions;
+  return runs === 0 && part.failures === 0;
 }
 
 /** Formats the proof as a table. */
@@ -132,10 +148,10 @@ function rowOf(part: PartReport): Record<string, number | string> {
   return { executions, operations, complete, failures, jobsLeft, commits };
 }
 
-function emptyPart(result: Entry['result']): PartReport {
+function emptyPart(kind: ProofJob['kind']): PartReport {
   const counts = { cpuSeconds: 0, peakMegabytes: 0, jobsDone: 0, jobsLeft: 0, failures: 0 };
   const beginning = { commits: [], date: '', ...counts };
-  if (result.kind === 'simulate') {
+  if (kind === 'simulate') {
     return { kind: 'simulation', ...beginning, tally: emptyTally(), repeated: 0 };
   }
   const nothing = { executions: 0, operations: 0, completeWorlds: 0, worlds: 0, decisionsMax: 0 };

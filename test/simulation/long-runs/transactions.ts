@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { currentCommit } from '../../support/git/commit.ts';
+import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { quickBundle } from '../fast-platform/quick-bundle.ts';
 import { addAll } from '../simulator/tally.ts';
 import { FAULTS } from '../simulator/transactions/faults.ts';
@@ -43,9 +44,8 @@ const { values } = parseArgs({
     help: { type: 'boolean', default: false },
   },
 });
-const steps = Number(values.steps);
-const firstSeed = Number(values['first-seed']);
-if (!(firstSeed > 0)) throw new Error('--first-seed takes a number from 1');
+const steps = wholeNumber('--steps', values.steps);
+const firstSeed = wholeNumber('--first-seed', values['first-seed']);
 if (values.help) console.log(USAGE);
 else process.exitCode = (await prove()) ? 0 : 1;
 
@@ -92,7 +92,7 @@ async function runOnEngine({ start, isSerial = false }: RealEngine): Promise<Tra
 }
 
 async function runInVirtualTime(): Promise<TransactionReport> {
-  const runs = Number(values.runs ?? values.storms ?? 1_500);
+  const runs = wholeNumber('--runs', values.runs ?? values.storms ?? 1_500);
   const lastSeed = firstSeed + runs - 1;
   const jobs: SimulateJob[] = [];
   for (let fromSeed = firstSeed; fromSeed <= lastSeed; fromSeed += RUNS_PER_JOB) {
@@ -109,7 +109,7 @@ async function runInVirtualTime(): Promise<TransactionReport> {
   const results: TransactionReport[] = [];
   await runJobs(jobs, {
     program: await quickBundle('test/simulation/long-runs/serve.ts'),
-    processes: Number(values.processes),
+    processes: wholeNumber('--processes', values.processes),
     minutesMax: Number.POSITIVE_INFINITY,
     choose: ([first]) => first,
     onDelivery: ({ result: { tally, failures } }) =>

@@ -1,5 +1,6 @@
 import { parseArgs } from 'node:util';
 import { LATEST_RELEASE, RELEASES } from '../../support/git/releases.ts';
+import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { EVERY_WORKLOAD } from './catalogue.ts';
 import { describeFailure, runTwice } from './failure.ts';
 import type { Fleet } from './previous-faults.ts';
@@ -48,8 +49,9 @@ if (values.help || factory === undefined || !(operations > 0) || beside !== valu
 process.exitCode = (await (values.trace ? traceOne(factory) : runAll())) ? 0 : 1;
 
 async function traceOne(workload: WorkloadFactory): Promise<boolean> {
-  const seed = Number(values.seed ?? 1);
-  const eventsMax = values.events === undefined ? undefined : Number(values.events);
+  const seed = wholeNumber('--seed', values.seed ?? 1, 0);
+  const eventsMax =
+    values.events === undefined ? undefined : wholeNumber('--events', values.events);
   const onLine = (line: string) => console.log(line);
   const report = await runSeed({ seed, operations, workload, fleet, isStrict, eventsMax, onLine });
   console.log(report);
@@ -79,7 +81,7 @@ async function runAll(): Promise<boolean> {
 
 function seedRange(): [number, number] {
   if (values.seeds === undefined) {
-    const seed = Number(values.seed ?? Date.now() % 1_000_000_000);
+    const seed = wholeNumber('--seed', values.seed ?? Date.now() % 1_000_000_000, 0);
     return [seed, seed];
   }
   const [from, to] = values.seeds.split('..').map(Number);
