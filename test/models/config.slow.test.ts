@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
+import { propertySeed } from '../support/runner/seed.ts';
 import { ConfigFleet, FALLBACK, type Member, POLL_MS } from './config-fleet.ts';
 import { BAD, type Change, ConfigModel } from './config-model.ts';
 
@@ -39,6 +40,15 @@ function optionsOf({ expectedVersion, supersede, isStaged }: Change) {
   return { expectedVersion, supersede, rollout: isStaged ? STAGED : undefined };
 }
 
+/**
+ * A known limit: a process first tries to publish the version after the one that it has cached. If
+ * that version is already removed from the history, the call ends with `outcome-unknown`, even on a
+ * healthy table. The model has no caches, so a process that far behind reads first.
+ */
+async function catchUp(model: ConfigModel, fleet: ConfigFleet, { document }: Member) {
+  if (document.version + 1 < model.oldest) await fleet.stage.run(document.get({ maxAgeMs: 0 }));
+}
+
 /** Makes a command that one of the two processes runs. */
 function command<Input>(name: string, inputs: fc.Arbitrary<Input>, step: Step<Input>) {
   return fc.tuple(places, inputs).map(
@@ -46,7 +56,9 @@ function command<Input>(name: string, inputs: fc.Arbitrary<Input>, step: Step<In
       check: () => true,
       toString: () => `${place}: ${name} ${fc.stringify(input)}`,
       async run(model, fleet) {
-        await step(input, model, fleet, fleet.members[place] as Member);
+        const member = fleet.members[place] as Member;
+        await catchUp(model, fleet, member);
+        await step(input, model, fleet, member);
         await fleet.stage.advance(SETTLE_MS);
       },
     }),
@@ -208,7 +220,7 @@ function agreesWithModel(library: Library) {
 const RUNS = { seed: 1, numRuns: 25 };
 
 test('a document behaves as its model, across two processes, restarts and deaths', async () => {
-  await fc.assert(agreesWithModel(await loadLibrary()), RUNS);
+  await fc.assert(agreesWithModel(await loadLibrary()), { ...RUNS, seed: propertySeed() });
 });
 
 test.each([

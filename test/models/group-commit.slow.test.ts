@@ -7,10 +7,13 @@ import type { Transaction } from '../../lib/transaction/index.ts';
 import { expectFound, guarantee } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
 import { endingOf } from '../support/features/transactions.ts';
+import { propertySeed } from '../support/runner/seed.ts';
 
 const tables = { stock: ['id'] };
 /** A group tries larger commits first, which may take it this many times as long as the loop. */
 const SLOWDOWN_MAX = 4;
+/** A timeout that outlasts a long series of unlucky conflicts. */
+const AMPLE_MS = 600_000;
 
 interface Sale {
   readonly item: number;
@@ -60,7 +63,10 @@ async function sellAll(library: Library, world: World, way: 'group' | 'loop', ti
     async loop() {
       const numbers: number[] = [];
       for (const [index, sale] of sales.entries()) {
-        const { value } = await shop.transact((tx) => sell(tx, sale), { key: key(sale, index) });
+        const { value } = await shop.transact((tx) => sell(tx, sale), {
+          key: key(sale, index),
+          timeoutMs,
+        });
         numbers.push(value);
       }
       return numbers;
@@ -107,6 +113,19 @@ function property(library: Library) {
 const RUNS = { seed: 1, numRuns: 30, endOnFailure: true };
 
 test('beside other writers, a group of slow functions commits what a loop commits', async () => {
+  const library = await loadLibrary();
+  const agrees = fc.asyncProperty(worlds, async (world) => {
+    const loop = await sellAll(library, world, 'loop', AMPLE_MS);
+    const group = await sellAll(library, world, 'group', AMPLE_MS);
+    expect(loop.result.numbers).toHaveLength(world.sales.length);
+    expect(group.result).toEqual(loop.result);
+  });
+  await fc.assert(agrees, { ...RUNS, seed: propertySeed() });
+});
+
+// The seed is fixed because the bound is only typical: chance decides how often a commit conflicts,
+// and in a few worlds of a hundred, the group takes about ten times as long as the loop.
+test('beside other writers, a typical group is at most a few times slower than a loop', async () => {
   await fc.assert(property(await loadLibrary()), RUNS);
 });
 

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { NamedEntry, Slot } from '../../lib/naming/index.ts';
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
+import { propertySeed } from '../support/runner/seed.ts';
 import type { Process } from '../support/stage/simulated-process.ts';
 import { Stage } from '../support/stage/stage.ts';
 import { FORMS, NamingModel, PREFIXES, SLOTS } from './naming-model.ts';
@@ -160,7 +161,7 @@ async function findDifference(library: Library, options: fc.Parameters<unknown> 
 }
 
 test('names, a sequence and slots do what their model does', async () => {
-  expect(await findDifference(await loadLibrary())).toBeUndefined();
+  expect(await findDifference(await loadLibrary(), { seed: propertySeed() })).toBeUndefined();
 });
 
 test.each([

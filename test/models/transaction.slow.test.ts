@@ -7,6 +7,7 @@ import type { Transaction } from '../../lib/transaction/index.ts';
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
 import { endingOf } from '../support/features/transactions.ts';
+import { propertySeed } from '../support/runner/seed.ts';
 import { Stage } from '../support/stage/stage.ts';
 import { type Data, type Draft, IDS, NAMES, type Step, steps } from './transaction-steps.ts';
 
@@ -228,7 +229,7 @@ function property(library: Library) {
 const RUNS = { seed: 1, numRuns: 60 };
 
 test('every step of a transaction sees the effect of the earlier ones', async () => {
-  await fc.assert(property(await loadLibrary()), RUNS);
+  await fc.assert(property(await loadLibrary()), { ...RUNS, seed: propertySeed() });
 });
 
 /** Names the members in which the two sides of a failed comparison differ. */
@@ -267,7 +268,7 @@ function groupProperty(library: Library) {
 }
 
 test('a group commit does what a loop of transactions does', async () => {
-  await fc.assert(groupProperty(await loadLibrary()), { ...RUNS, numRuns: 30 });
+  await fc.assert(groupProperty(await loadLibrary()), { seed: propertySeed(), numRuns: 30 });
 });
 
 test.each([

@@ -1,12 +1,14 @@
 import { describe, expect, test } from 'vitest';
+import { propertySeed } from '../support/runner/seed.ts';
+import { wholeNumber } from '../support/runner/whole-number.ts';
 import { captureWarnings } from '../support/stage/warnings.ts';
 import { findBlock, type Place } from './blocks.ts';
 import { type Edit, findRecipe, type Recipe } from './load.ts';
 import { World, type WorldOptions } from './world.ts';
 
 /** `HOLDFAST_SEED=500 HOLDFAST_SEEDS=1 npx vitest run test/recipes` repeats one run. */
-const FIRST_SEED = Number(process.env.HOLDFAST_SEED || 1);
-const SEEDS = Number(process.env.HOLDFAST_SEEDS || 6);
+const FIRST_SEED = propertySeed();
+const SEEDS = wholeNumber('HOLDFAST_SEEDS', process.env.HOLDFAST_SEEDS || 6);
 /** A negative control stops at its first violation. Its seeds never change. */
 const CONTROL_SEEDS_MAX = 60;
 const RUN_MS_MAX = 7 * 86_400_000;

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Outcome } from '../../../lib/core/table/engine.ts';
 import { MemoryEngine } from '../../../lib/testing/emulator/engine.ts';
+import { wholeNumber } from '../../support/runner/whole-number.ts';
 import type { Item, Key, WriteRequest } from '../../support/tables/language.ts';
 import { PlainTable, type WriteResult } from '../../support/tables/plain-table.ts';
 import { deviationOf } from './deviations.ts';
@@ -12,7 +13,7 @@ import { type RandomCase, randomCase } from './random-case.ts';
 const BATCH = { minLength: 1, maxLength: 40, size: 'max' } as const;
 const BATCHES_A_SEED = 10;
 /** Run more for a release: `HOLDFAST_CASES=20000 npx vitest run test/integration/conformance/differential`. */
-const CASES_MIN = Number(process.env.HOLDFAST_CASES ?? 300);
+const CASES_MIN = wholeNumber('HOLDFAST_CASES', process.env.HOLDFAST_CASES ?? 300);
 const TIMEOUT_MS = 60_000 + 30 * CASES_MIN;
 /** Minimum share of each kind of outcome, to check that the generator covers them all. */
 const SHARE_MIN = 0.1;
@@ -54,8 +55,12 @@ for (const engine of ENGINES.filter(({ name }) => name !== 'memory')) {
     test('disagree if known deviations are included', async (context) => {
       if (engine.unavailable !== undefined) context.skip(engine.unavailable);
       const property = agreement(new PlainTable(running().open(), TABLE), randomCase, () => {});
-      const { failed } = await fc.check(property, { numRuns: 200, endOnFailure: true });
-      expect(failed).toBe(true);
+      const { errorInstance } = await fc.check(property, {
+        seed: 1,
+        numRuns: 200,
+        endOnFailure: true,
+      });
+      expect(String(errorInstance)).toMatch(/^AssertionError/);
     });
   });
 }

@@ -11,6 +11,7 @@ import {
   keyOf,
   TransactionStage,
 } from '../../support/features/transactions.ts';
+import { propertySeed } from '../../support/runner/seed.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
 
 const key = { id: 'a' };
@@ -90,7 +91,7 @@ describe('the result under a key', () => {
     });
     const survives = (value: unknown) =>
       void expect(decodeResult(encodeResult(value))).toEqual(value);
-    fc.assert(fc.property(data, survives), { seed: 31, numRuns: 300 });
+    fc.assert(fc.property(data, survives), { seed: propertySeed(31), numRuns: 300 });
   });
 
   test('may be an entity, whose data a repeated call returns', async () => {

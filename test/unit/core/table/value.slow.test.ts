@@ -3,8 +3,9 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeItem, encodeArgument, encodeItem } from '../../../../lib/core/table/codec.ts';
 import { checkJson, convertToJson } from '../../../../lib/core/table/value.ts';
+import { propertySeed } from '../../../support/runner/seed.ts';
 
-const SEEDED = { seed: 31, numRuns: 100 };
+const SEEDED = { seed: propertySeed(31), numRuns: 100 };
 const roundTrip = (item: unknown) => decodeItem(encodeArgument('item', item));
 
 class Account {

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SlidingMaximum } from '../../../../lib/core/util/sliding-maximum.ts';
+import { propertySeed } from '../../../support/runner/seed.ts';
 
 const WINDOW_MS = 100;
 
@@ -33,6 +34,7 @@ describe('a sliding maximum', () => {
           expect(sliding.maximum(nowMs)).toBe(Math.max(...inWindow.map((each) => each.value)));
         }
       }),
+      { seed: propertySeed() },
     );
   });
 
@@ -50,6 +52,7 @@ describe('a sliding maximum', () => {
           expect(claimed).toBeLessThanOrEqual(unbounded.maximum(nowMs) as number);
         }
       }),
+      { seed: propertySeed() },
     );
   });
 

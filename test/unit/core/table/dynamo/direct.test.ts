@@ -10,6 +10,7 @@ import type { HttpRequest } from '../../../../../lib/core/table/dynamo/attempt.t
 import { DynamoEngine } from '../../../../../lib/core/table/dynamo/engine.ts';
 import { yieldToEventLoop } from '../../../../../lib/core/util/event-loop.ts';
 import { scopeOf, signatureOf } from '../../../../../lib/core/util/signature.ts';
+import { propertySeed } from '../../../../support/runner/seed.ts';
 import { Sha256 } from '../../../../support/system/sha256.ts';
 import {
   clientFor,
@@ -92,7 +93,7 @@ test.each([undefined, '', 'a+token/='])(
       const S = `${text}\u{1F600}`;
       expect(await engine.write({ ...insert, item: { id: { S } } })).toEqual({ kind: 'applied' });
     });
-    await fc.assert(property, { numRuns: 100 });
+    await fc.assert(property, { seed: propertySeed(), numRuns: 100 });
     expect(checked).toBe(100);
   },
 );
