@@ -27,7 +27,8 @@ export interface Lock {
   >;
 }
 
-const EXACT = /^\d+\.\d+\.\d+(-[\w.]+)?$/;
+/** A version, which may follow the real name of an alias. */
+const EXACT = /^(npm:.+@)?\d+\.\d+\.\d+(-[\w.]+)?$/;
 
 /** The only peer that every user must install. */
 const REQUIRED_PEER = '@aws-sdk/client-dynamodb';
