@@ -1,12 +1,16 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { isOlder } from '../../support/git/release-order.ts';
+import { LATEST_RELEASE } from '../../support/git/releases.ts';
 import { type Consumer, installPackage, removeLocalEntryPoint } from '../package/consumer.ts';
-import { describeExamples } from '../package/examples-cases.ts';
+import { describeExamples, readExamples } from '../package/examples-cases.ts';
 import { programs, readDocuments } from '../package/markdown.ts';
+import { runExamples } from '../package/run-examples.ts';
 import { EARLIER } from './releases.ts';
 
-describe.each(EARLIER)("the manual of %s, with today's package", (_, released) => {
+describe.each(EARLIER)("the manual of %s, with today's package", (release, released) => {
+  const manual = { folder: released, showsOutput: !isOlder(release, '1.0.0-rc.8') };
   let consumer: Consumer;
 
   beforeAll(async () => {
@@ -15,7 +19,20 @@ describe.each(EARLIER)("the manual of %s, with today's package", (_, released) =
 
   afterAll(() => consumer?.remove());
 
-  describeExamples(() => consumer, released);
+  describeExamples(() => consumer, manual);
+
+  // The control goes by the latest release, so that a wrong `showsOutput` can't turn it off.
+  if (release === LATEST_RELEASE) {
+    it('shows other output than a package that takes a repeated claim for a new one', async () => {
+      const path = join(consumer.packageFolder, 'dist/lib/api/recipes.js');
+      const source = readFileSync(path, 'utf8');
+      onTestFinished(() => writeFileSync(path, source));
+      writeFileSync(path, source.replaceAll('isNew: ', 'isNew: true || '));
+      const examples = readExamples(manual).filter(({ name }) => name.startsWith('docs.claims.md'));
+      const { failures } = await runExamples(consumer, examples);
+      expect(failures).toEqual([expect.stringMatching(/but its page shows.*was admitted before/s)]);
+    }, 120_000);
+  }
 
   it('neither compiles nor runs once the package loses an entry point', async () => {
     removeLocalEntryPoint(consumer);

@@ -4,24 +4,29 @@ import { readDocuments } from './markdown.ts';
 import { compileExamples, type Example, examplesOf, GROUPS, runExamples } from './run-examples.ts';
 
 const PAGES = /^(README|docs\/(reference\/)?[\w-]+)\.md$/;
-function readExamples(root: string): readonly Example[] {
-  return readDocuments(root)
+
+/** The manual of an earlier release, whose programs may warn and linger as they did. */
+interface ReleasedManual {
+  readonly folder: string;
+  /** False if a text block after a program can be a picture, and so is not compared. */
+  readonly showsOutput: boolean;
+}
+
+/** Returns the programs of today's manual, or of a released one. */
+export function readExamples(released?: ReleasedManual): readonly Example[] {
+  const { folder = '.', showsOutput = true } = released ?? {};
+  const examples = readDocuments(folder)
     .filter((path) => PAGES.test(path))
-    .flatMap((path) => examplesOf(path, root));
+    .flatMap((path) => examplesOf(path, folder));
+  return showsOutput ? examples : examples.map(({ output: _, ...example }) => example);
 }
 
 /**
  * Every program that the documents show runs where the package is installed, and prints what they
  * show as its output.
- *
- * @param released the folder of an earlier release, whose programs may warn and linger as they did
  */
-export function describeExamples(installed: () => Consumer, released?: string): void {
-  // In earlier manuals, a text block after a program can be a picture, and so is not compared.
-  const examples =
-    released === undefined
-      ? readExamples('.')
-      : readExamples(released).map(({ output: _, ...example }) => example);
+export function describeExamples(installed: () => Consumer, released?: ReleasedManual): void {
+  const examples = readExamples(released);
   describe('the programs in the documents', { timeout: 120_000 }, () => {
     it('are accepted by the compiler, strictly', async () => {
       expect(await compileExamples(installed(), examples)).toEqual([]);
