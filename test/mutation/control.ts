@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { foundBugs } from './coverage.ts';
+import { crashes, noteIfCrash } from './crashes.ts';
 import { type Library, loadLibrary } from './load.ts';
 import type { MutantName } from './mutants.ts';
 
@@ -25,10 +26,15 @@ export function guarantee(title: string, { without }: Control, scenario: Scenari
     });
 
     test.each([without].flat())('breaks with the bug %s', async (mutant) => {
-      expect(await scenario(await loadLibrary(mutant))).toBe(false);
-      foundBugs.add(mutant);
+      await expectBroken(mutant, scenario(await loadLibrary(mutant)));
     });
   });
+}
+
+/** Asserts that a planted bug has broken the guarantee of a scenario. */
+export async function expectBroken(bug: MutantName, isKept: ReturnType<Scenario>): Promise<void> {
+  expect(await isKept).toBe(false);
+  countAsFound(bug);
 }
 
 /**
@@ -40,7 +46,8 @@ export function guarantee(title: string, { without }: Control, scenario: Scenari
 export function expectFound(bug: MutantName, violation: unknown, expected: string | RegExp): void {
   expect(violation, `nothing was found with the bug ${bug}`).toBeDefined();
   expect(String(violation), `found with the bug ${bug}`).toMatch(expected);
-  foundBugs.add(bug);
+  noteIfCrash(violation);
+  countAsFound(bug);
 }
 
 /** Like {@link expectFound}, for a check that rejects with its violation. */
@@ -50,5 +57,16 @@ export async function expectRejection(
   expected: string | RegExp,
 ): Promise<void> {
   await expect(check).rejects.toThrow(expected);
+  await check.catch(noteIfCrash);
+  countAsFound(bug);
+}
+
+/** A crash breaks almost any guarantee, so it doesn't show that a test would notice the real bug. */
+function countAsFound(bug: MutantName): void {
+  const [cause] = crashes;
+  if (cause !== undefined) {
+    const remedy = 'That is no finding: repair its `replace`.';
+    throw new Error(`The code with the bug ${bug} has crashed. ${remedy}\n${cause}`, { cause });
+  }
   foundBugs.add(bug);
 }

@@ -1,11 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Plugin } from 'esbuild';
+import { type Plugin, transform } from 'esbuild';
 import { type BundleOptions, bundle } from '../../scripts/bundle.mjs';
 import { locate } from './locate.ts';
 import { ModuleGraph } from './module-graph.ts';
 import { type Mutant, plant } from './mutant.ts';
 import { MUTANTS, type MutantName } from './mutants.ts';
+import { reportThrows } from './report-throws.ts';
 
 /** The library as its users and tests import it, with or without a planted bug. */
 export type Library = typeof import('./surface.ts');
@@ -78,6 +79,13 @@ export async function bundlePlanted(
   return path;
 }
 
+/** Compiles a module so that a crash in it ends the process. */
+async function exitingOnCrash(source: string): Promise<string> {
+  const { code } = await transform(source, { loader: 'ts', target: 'node20' });
+  const crashes = JSON.stringify(resolve('test/mutation/crashes.ts'));
+  return `import { exitIfCrash } from ${crashes};\n${await reportThrows(code, 'exitIfCrash')}`;
+}
+
 class Planting {
   planted = false;
   readonly change: Change;
@@ -93,9 +101,9 @@ class Planting {
     return {
       name: 'planted-bug',
       setup: ({ onLoad }) => {
-        onLoad({ filter }, () => {
+        onLoad({ filter }, async () => {
           this.planted = true;
-          return { contents: this.change.source, loader: 'ts' };
+          return { contents: await exitingOnCrash(this.change.source), loader: 'js' };
         });
       },
     };

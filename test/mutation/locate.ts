@@ -3,7 +3,7 @@ import { basename, join } from 'node:path';
 import type { Mutant } from './mutant.ts';
 
 /** Folders with the code that bugs are planted in. */
-const FOLDERS = ['lib', 'functions'];
+export const FOLDERS = ['lib', 'functions'];
 
 /**
  * Returns the path of the file that has the text of a planted bug today. Tries the bug's `file`,

@@ -2,9 +2,16 @@ import { createRequire } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { Script } from 'node:vm';
 import { build, transform } from 'esbuild';
+import { noteIfCrash } from './crashes.ts';
+import { reportThrows } from './report-throws.ts';
 
 /** The body of a module. */
-type Body = (exports: unknown, require: (name: string) => unknown, module: Running) => void;
+type Body = (
+  exports: unknown,
+  require: (name: string) => unknown,
+  module: Running,
+  noteIfCrash: (thrown: unknown) => void,
+) => void;
 
 /** Bodies of modules, by path relative to the repository. */
 type Bodies = Readonly<Record<string, Body>>;
@@ -55,20 +62,25 @@ export class ModuleGraph {
     return new ModuleGraph(entry, scriptOf(codes, entry));
   }
 
-  /** Runs the program and returns its exports. `other` replaces the source of one module. */
+  /**
+   * Runs the program and returns its exports. `other` replaces the source of one module, whose
+   * crashes are recorded.
+   */
   async run(other?: { readonly path: string; readonly source: string }): Promise<unknown> {
     const bodies = bodiesOf(this.#bodies);
     if (other === undefined) return run(bodies, this.#entry);
     const { path, source } = other;
     if (bodies[path] === undefined) throw new Error(`no module is called ${path}`);
     const { code } = await transform(source, { ...AS_FUNCTIONS, loader: 'ts', sourcefile: path });
-    return run({ ...bodies, ...bodiesOf(scriptOf([[path, code]], path)) }, this.#entry);
+    const watched = await reportThrows(code, 'noteIfCrash');
+    return run({ ...bodies, ...bodiesOf(scriptOf([[path, watched]], path)) }, this.#entry);
   }
 }
 
 function scriptOf(codes: readonly (readonly [path: string, code: string])[], filename: string) {
   const bodies = codes.map(
-    ([path, code]) => `${JSON.stringify(path)}: function (exports, require, module) {${code}\n}`,
+    ([path, code]) =>
+      `${JSON.stringify(path)}: function (exports, require, module, noteIfCrash) {${code}\n}`,
   );
   return new Script(`({${bodies.join(',\n')}})`, { filename });
 }
@@ -88,7 +100,7 @@ function run(bodies: Bodies, entry: string): unknown {
     all.set(path, module);
     const requireFromThere = (name: string) =>
       name.startsWith('.') ? require(join(dirname(path), name)) : requireFromHere(name);
-    body(module.exports, requireFromThere, module);
+    body(module.exports, requireFromThere, module, noteIfCrash);
     return module.exports;
   };
   return require(entry);

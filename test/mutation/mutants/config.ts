@@ -20,7 +20,7 @@ export const CONFIG_MUTANTS = [
     realBug: 'a signal ends only the wait, and the version is published long after the error',
     file: 'lib/config/chain.ts',
     find: 'body(new DocumentCall(this, call, kind))',
-    replace: "body(new DocumentCall(this, this.runtime.openCall({ kind, name: '' }, {})))",
+    replace: "body(new DocumentCall(this, this.runtime.openCall({ kind, name: '' }, {}), kind))",
   },
   {
     name: 'config-own-write-unseen',

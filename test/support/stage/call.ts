@@ -1,3 +1,5 @@
+import { noteIfCrash } from '../../mutation/crashes.ts';
+
 /** A running call with its result or error. */
 export class Call<Result> {
   result: Result | undefined;
@@ -9,6 +11,7 @@ export class Call<Result> {
         this.result = result;
       },
       (error: unknown) => {
+        noteIfCrash(error);
         this.error = error;
       },
     );

@@ -181,7 +181,7 @@ export const SCOPE_MUTANTS = [
     realBug: 'a poller that sets its timer under a lock keeps every round in memory',
     file: 'lib/core/scope/callback.ts',
     find: '    this.holds = holds;\n',
-    replace: 'this.holds = holds; this.before = CURRENT.getStore();',
+    replace: 'this.holds = holds; Object.assign(this, { before: CURRENT.getStore() });',
   },
   {
     name: 'retries-ignore-the-invocation',

@@ -132,7 +132,7 @@ export const JOBS_MUTANTS = [
     realBug: 'an invocation waits for a call that ends with another invocation',
     file: 'lib/extras/jobs/once-call.ts',
     find: 'if (this.#applies(newest)) return newest;',
-    replace: 'return (this.#shared.call ??= this.#runOrWait(endTurn));',
+    replace: 'return ((this.#shared as { call?: unknown }).call ??= this.#runOrWait(endTurn));',
   },
   {
     name: 'once-starts-for-nobody',
