@@ -25,29 +25,28 @@ let graph: Promise<ModuleGraph> | undefined;
  * bug is the only difference.
  */
 export function loadLibrary(name?: MutantName): Promise<Library> {
-  const library = loaded.get(name) ?? load(name);
+  const library = loaded.get(name) ?? run(changesOf(name));
   loaded.set(name, library);
   return library;
 }
 
-async function load(name: MutantName | undefined): Promise<Library> {
-  const mutant = MUTANTS.find((candidate) => candidate.name === name);
-  return run(mutant && changeOf(mutant));
+function changesOf(name: MutantName | undefined): Change[] {
+  return MUTANTS.filter((candidate) => candidate.name === name).map(changeOf);
 }
 
 /** Loads a library that no other test has used, and that therefore has emitted no warning yet. */
 export function loadUnusedLibrary(): Promise<Library> {
-  return run();
+  return run([]);
 }
 
-/** Loads the library with the source of one file replaced. */
-export function loadChanged(path: string, source: string): Promise<Library> {
-  return run({ path, source });
+/** Loads the library with the source of one file replaced, and perhaps a bug in another. */
+export function loadChanged(path: string, source: string, bug?: MutantName): Promise<Library> {
+  return run([{ path, source }, ...changesOf(bug)]);
 }
 
-async function run(other?: Change): Promise<Library> {
+async function run(others: readonly Change[]): Promise<Library> {
   graph ??= ModuleGraph.of('test/mutation/surface.ts');
-  return (await (await graph).run(other)) as Library;
+  return (await (await graph).run(others)) as Library;
 }
 
 /** Returns the file that a planted bug changes, with the bug in it. */

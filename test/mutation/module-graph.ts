@@ -63,17 +63,20 @@ export class ModuleGraph {
   }
 
   /**
-   * Runs the program and returns its exports. `other` replaces the source of one module, whose
-   * crashes are recorded.
+   * Runs the program and returns its exports. Each of `others` replaces the source of one module,
+   * whose crashes are recorded.
    */
-  async run(other?: { readonly path: string; readonly source: string }): Promise<unknown> {
-    const bodies = bodiesOf(this.#bodies);
-    if (other === undefined) return run(bodies, this.#entry);
-    const { path, source } = other;
-    if (bodies[path] === undefined) throw new Error(`no module is called ${path}`);
-    const { code } = await transform(source, { ...AS_FUNCTIONS, loader: 'ts', sourcefile: path });
-    const watched = await reportThrows(code, 'noteIfCrash');
-    return run({ ...bodies, ...bodiesOf(scriptOf([[path, watched]], path)) }, this.#entry);
+  async run(
+    others: readonly { readonly path: string; readonly source: string }[],
+  ): Promise<unknown> {
+    const bodies = { ...bodiesOf(this.#bodies) };
+    for (const { path, source } of others) {
+      if (bodies[path] === undefined) throw new Error(`no module is called ${path}`);
+      const { code } = await transform(source, { ...AS_FUNCTIONS, loader: 'ts', sourcefile: path });
+      const watched = await reportThrows(code, 'noteIfCrash');
+      Object.assign(bodies, bodiesOf(scriptOf([[path, watched]], path)));
+    }
+    return run(bodies, this.#entry);
   }
 }
 

@@ -7,7 +7,7 @@ import { runJobs } from '../../simulation/long-runs/pool.ts';
 import { LATEST_RELEASE, RELEASES } from '../../support/git/releases.ts';
 import { type Built, folderOf } from '../recorder.ts';
 import { describeDifference, describeFinding, listDifferences } from './report.ts';
-import { PROGRAM_NAMES, programOf, SAMPLE, scenarioIds } from './scenario.ts';
+import { PROGRAM_NAMES, programOf, programsOf, SAMPLE, scenarioIds } from './scenario.ts';
 import type { Version } from './versions.ts';
 
 const USAGE = `npm run compare -- [--from RELEASE] [--to RELEASE] [--seed N] [--count N]
@@ -41,10 +41,10 @@ const from = (values.from ?? (values.weigh ? LATEST_RELEASE : 'baseline')) as Bu
 const to = values.to as Version;
 const releases = to === 'today' ? [from] : [from, to];
 const processes = Number(values.processes);
+const programs =
+  values.programs?.split(',') ?? programsOf(RELEASES.filter((each) => releases.includes(each)));
 const ids =
-  positionals.length > 0
-    ? positionals
-    : scenarioIds(values.seed, Number(values.count), values.programs?.split(','));
+  positionals.length > 0 ? positionals : scenarioIds(values.seed, Number(values.count), programs);
 const isValid =
   releases.every((release) => release === 'baseline' || RELEASES.includes(release)) &&
   processes >= 1 &&

@@ -1,12 +1,20 @@
 /** The fixed sample of the comparison of releases. `.ci/checks/compare` draws fresh scenarios. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { compareLibraries } from '../../behavior/compare/compare.ts';
 import { describeDifference, listDifferences } from '../../behavior/compare/report.ts';
-import { type ProgramName, programOf, SAMPLE } from '../../behavior/compare/scenario.ts';
+import {
+  type ProgramName,
+  programOf,
+  SAMPLE,
+  scenarioIds,
+} from '../../behavior/compare/scenario.ts';
 import { libraryOf } from '../../behavior/compare/versions.ts';
-import { forgetOtherCopies } from '../../behavior/recorder.ts';
+import { buildBaseline, type Patch, readIntended } from '../../behavior/intended.ts';
+import { forgetOtherCopies, loadPackage } from '../../behavior/recorder.ts';
 import { expectFound } from '../../mutation/control.ts';
-import { loadLibrary } from '../../mutation/load.ts';
+import { loadChanged, loadLibrary } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
 import { runQuickJobs } from '../../simulation/long-runs/quick-jobs.ts';
 
@@ -23,16 +31,65 @@ test('each scenario of the sample runs exactly as on the baseline', LONG, async 
   expect(events).toBeGreaterThan(100 * SAMPLE.length);
 });
 
+// The controls run on top of an intended change: a reworded timeout, which many programs reach.
+const ERRORS = 'lib/core/util/errors.ts';
+const reword = (source: string) => source.replace(/super\(\s*'acquire-timeout',/, "$& 'Sorry. ' +");
+
+/** Made from the baseline's file, so that it applies after any real patch of that message. */
+function rewording(): Patch {
+  const source = readFileSync(join(buildBaseline(), ERRORS), 'utf8').trimEnd();
+  const hunk = [source.replace(/^/gm, '-'), reword(source).replace(/^/gm, '+')].join('\n');
+  const text = `Apologize.\n\n--- a/${ERRORS}\n+++ b/${ERRORS}\n@@ -1 +1 @@\n${hunk}\n`;
+  return { name: 'rewording.patch', text };
+}
+
+function rewordedBaseline() {
+  forgetOtherCopies();
+  return loadPackage(buildBaseline([...readIntended(), rewording()]));
+}
+
+function rewordedToday(bug?: MutantName) {
+  forgetOtherCopies();
+  return loadChanged(ERRORS, reword(readFileSync(ERRORS, 'utf8')), bug);
+}
+
+test.each([48_611, 902_113])(
+  'a change passes with its patch, and neither alone: seed %i',
+  LONG,
+  async (seed) => {
+    const [released, patched] = [await libraryOf('baseline'), rewordedBaseline()];
+    const changed = await rewordedToday();
+    for (const id of scenarioIds(seed, 40, ['lock', 'semaphore'])) {
+      expect((await compareLibraries([id], patched, changed)).differences).toEqual([]);
+      const [unintended] = (await compareLibraries([id], released, changed)).differences;
+      if (unintended === undefined) continue;
+      expect(unintended.after).toContain('Sorry. ');
+      const [outdated] = (await compareLibraries([id], patched, await loadLibrary())).differences;
+      return expect(outdated?.before).toContain('Sorry. ');
+    }
+    expect.fail('No scenario reaches the message.');
+  },
+);
+
+test.each([
+  ['Apologize.', '', 'must begin with its reason'],
+  ['\n-import', '\n-no such line', "doesn't apply"],
+])('a patch without %j is refused', LONG, (find, replace, message) => {
+  const { name, text } = rewording();
+  const patches = [...readIntended(), { name, text: text.replace(find, replace) }];
+  expect(() => buildBaseline(patches)).toThrow(`${name} ${message}`);
+});
+
 test.each<[MutantName, ProgramName, RegExp]>([
   ['extra-read-is-copied-sooner', 'copiedRead', /\+ .* get /],
   ['take-backs-off-longer', 'rush', /- .* (write|get) /],
   ['conflict-pauses-longer', 'transact', /- .* get /],
   ['leader-reads-eventually', 'leader', /\+ .* get .*"consistent":false/],
   ['record-is-given-up-early', 'lateRecord', /[-+] .*(write|warning)/],
+  ['claim-is-read-before-release', 'claims', /\+ .* get .*#claims#/],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
-  const released = await libraryOf('baseline');
-  forgetOtherCopies();
-  const [changed, unchanged] = [await loadLibrary(bug), await loadLibrary()];
+  const released = rewordedBaseline();
+  const [changed, unchanged] = [await rewordedToday(bug), await rewordedToday()];
   for (const id of SAMPLE.filter((each) => programOf(each) === program)) {
     const [difference] = (await compareLibraries([id], released, changed)).differences;
     if (difference === undefined) continue;

@@ -35,6 +35,9 @@ export const RELEASE_ONLY: readonly string[] = [
   // It runs the sample of the comparison a second time, to measure its coverage.
   'test/behavior/compare/coverage.slow.test.ts',
 
+  // It starts the commands of the release's checks.
+  'test/simulation/long-runs/commands.slow.test.ts',
+
   // It repeats each check of an account for each of its requests and each fault.
   'test/stack/account/one-fault.slow.test.ts',
 
