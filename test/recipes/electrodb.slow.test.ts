@@ -29,7 +29,7 @@ const id = 'ada';
 const { Key } = Account.get({ id }).params();
 const stored = async () => (await Account.get({ id }).go({ consistent: true })).data;
 
-type Recipe = (id: string, amount: number) => Promise<unknown>;
+type Recipe = (id: string, amount: number, key?: string) => Promise<unknown>;
 const addInterest = findRecipe<Recipe>(['addInterest'])({ Account, bank });
 const withdraw = findRecipe<Recipe>(['withdraw'])({ Account, bank });
 
@@ -95,20 +95,20 @@ async function changeAccount(world: World, start: (provided: object) => Recipe, 
   const observer = bankOf(world.observer());
   const { Item } = Account.put({ id, balance: 100, version: 0 }).params();
   await observer.transact((tx) => tx.put('bank', Item));
-  const change = world.services<void, unknown>(({ holdfast }) => {
+  const change = world.services<string, unknown>(({ holdfast }) => {
     const recipe = start({ Account, bank: bankOf(holdfast) });
-    return () =>
-      recipe(id, amount).catch((error: Error) => {
+    return (key) =>
+      recipe(id, amount, key).catch((error: Error) => {
         if (error.message !== 'not enough money') throw error;
       });
   });
-  await world.callers(6, 100, () => world.deliver(change));
+  await world.callers(6, 100, (index) => world.deliver(() => change(`request/${index}`)));
   const [account] = await observer.read([['bank', Key]]);
   return { balance: Number(account?.balance), version: Number(account?.version) };
 }
 
 promise<Recipe>(
-  'no payment of interest overwrites another',
+  'no payment of interest overwrites another, or is repeated',
   {
     names: ['addInterest'],
     tables,
@@ -118,11 +118,13 @@ promise<Recipe>(
         replace: '(await bank.read([[TableName, Key]]))[0]',
         violation: 'update lost',
       },
+      { find: ', { key }', replace: '', violation: 'paid twice' },
     ],
   },
   async (world, recipe) => {
     const { balance, version } = await changeAccount(world, recipe, 1);
     world.check(version >= 6 && balance === 100 * 2 ** version, 'update lost');
+    world.check(version <= 6, 'paid twice');
   },
 );
 
@@ -135,5 +137,17 @@ promise<Recipe>(
   },
   async (world, recipe) => {
     world.check((await changeAccount(world, recipe, 30)).balance === 10, 'overdrawn');
+  },
+);
+
+promise<Recipe>(
+  'a repeated request withdraws once',
+  {
+    names: ['withdraw'],
+    tables,
+    controls: [{ find: ', { key }', replace: '', violation: 'withdrawn twice' }],
+  },
+  async (world, recipe) => {
+    world.check((await changeAccount(world, recipe, 1)).balance === 94, 'withdrawn twice');
   },
 );

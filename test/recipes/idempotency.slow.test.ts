@@ -95,10 +95,13 @@ promise<Handler<object, { batchItemFailures: { itemIdentifier: string }[] }>>(
         violation: 'message lost',
       },
       {
-        find: 'keepMs: 14 * 24 * 3_600_000,',
+        find: 'keepMs: 30 * 86_400_000,',
         replace: '',
         violation: 'run again after its success',
       },
+      { find: '{parcel.id}', replace: '{messageId}', violation: 'not exactly one effect' },
+      { find: 'fingerprint: parcel,', replace: '', violation: 'reused id accepted' },
+      { find: '!parcel.id', replace: 'false', violation: 'missing id accepted' },
     ],
   },
   async (world, recipe) => {
@@ -106,11 +109,14 @@ promise<Handler<object, { batchItemFailures: { itemIdentifier: string }[] }>>(
     const invoke = world.functions(({ holdfast, sleep }) =>
       recipe({ holdfast, ship: provider.client(sleep), console: QUIET }),
     );
-    const send = (batch: readonly string[]) =>
+    const send = (batch: readonly string[], prefix = '') =>
       world.deliver(async () => {
-        const Records = batch.map((order) => ({ messageId: order, body: `{"order":"${order}"}` }));
+        const Records = batch.map((order) => ({
+          messageId: prefix + order,
+          body: JSON.stringify({ id: order, order }),
+        }));
         const failed = (await invoke({ Records })).batchItemFailures.map((it) => it.itemIdentifier);
-        for (const order of batch.filter((each) => !failed.includes(each))) {
+        for (const order of batch.filter((each) => !failed.includes(prefix + each))) {
           world.check(provider.effects.has(order), 'message lost');
           provider.done.add(order);
         }
@@ -118,8 +124,17 @@ promise<Handler<object, { batchItemFailures: { itemIdentifier: string }[] }>>(
       });
     // Each message is in two batches.
     await world.callers(4, 10_000, (index) => send([`m${index}`, `m${(index + 1) % 4}`]));
+    // A redrive from the dead-letter queue assigns new message ids.
     await world.sleep(3 * 86_400_000);
-    await send(['m0']);
+    await send(['m0'], 'redriven ');
+    for (const [id, violation] of [
+      ['m1', 'reused id accepted'],
+      [undefined, 'missing id accepted'],
+    ] as const) {
+      const Records = [{ messageId: violation, body: JSON.stringify({ id, order: violation }) }];
+      const { batchItemFailures } = await world.retry(() => invoke({ Records }));
+      world.check(batchItemFailures.length === 1, violation);
+    }
   },
 );
 

@@ -133,9 +133,7 @@ promise<(tenant: string, seats: number) => Promise<void>>(
   'each tenant that was added has a document, and is listed once',
   {
     names: ['addTenant'],
-    controls: [
-      { find: ', { expectedVersion: newestVersion }', replace: '', violation: 'wrong list' },
-    ],
+    controls: [{ find: ', { expectedVersion: version }', replace: '', violation: 'wrong list' }],
   },
   async (world, recipe) => {
     const add = world.services<number, void>(({ holdfast }) => {
@@ -152,5 +150,29 @@ promise<(tenant: string, seats: number) => Promise<void>>(
       const plan = config(holdfast, `plan/${tenant}`, { fallback: { seats: -1 } });
       world.check((await plan.get()).value.seats === Number(tenant), 'document missing');
     }
+  },
+);
+
+promise<Promise<{ results: PromiseSettledResult<unknown>[] }>>(
+  'a group commit sells each order once, whatever the ids of its messages are',
+  {
+    block: { path: 'docs/transactions.md', has: 'shop.transactAllSettled(' },
+    tables,
+    controls: [{ find: 'record.orderId', replace: 'record.messageId', violation: 'wrong stock' }],
+  },
+  async (world, block) => {
+    const observer = transactions(world.observer(), { tables });
+    await observer.transact((tx) => tx.put('stock', { sku: 'tea', left: 9 }));
+    const sell = world.services<string, void>(({ holdfast }) => async (prefix) => {
+      const records = ['o1', 'o2'].map((orderId) => ({
+        orderId,
+        messageId: prefix + orderId,
+        sku: 'tea',
+      }));
+      await block({ shop: transactions(holdfast, { tables }), records, console: { log() {} } });
+    });
+    await world.deliver(() => sell('first'));
+    await world.deliver(() => sell('redriven'));
+    world.check(itemsOf(world, 'stock')[0]?.left === 7, 'wrong stock');
   },
 );
