@@ -35,7 +35,10 @@ const orders = createFunction('orders');
 queue.grantSendMessages(orders);
 const source = new SqsEventSource(queue, { reportBatchItemFailures: true });
 createFunction('worker').addEventSource(source);
-coordination.subscribe(createFunction('changes'), { names: ['settings', 'printers'] });
+coordination.subscribe(createFunction('changes'), {
+  names: ['settings', 'printers'],
+  namespaces: ['default'],
+});
 
 // The path for a rush: bookings wait in a FIFO queue, and the seller commits ten at a time.
 const requested = new Queue(stack, 'Requested', {

@@ -16,14 +16,17 @@ class SoldOut extends Error {}
 
 export const handler = holdfast.handler((request: Request) => takeOrder(request, sendToWorker));
 
-/** Sells seats. A request can be repeated safely with the same `Idempotency-Key`. */
+/** Sells seats. A request can be repeated safely for 30 days, with the same `Idempotency-Key`. */
 export async function takeOrder(request: Request, enqueue: (order: Order) => Promise<void>) {
   const body = v.safeParse(Body, request.body);
   const requestId = request.headers['idempotency-key'];
   if (!v.is(IdempotencyKey, requestId)) return BAD_KEY;
   if (!body.success) return respond(400, 'send JSON such as {"seats":2}');
   const customer = request.requestContext.authorizer.iam.userId;
-  const { ordersPerHour: limit, seats: capacity } = (await settings.get()).value;
+  const { value, stale, rejected } = await settings.get();
+  // The published number of seats is unknown, and the fallback or an old number could oversell.
+  if (stale || (rejected && settings.status.isFallback)) return BUSY;
+  const { ordersPerHour: limit, seats: capacity } = value;
   const rate = await rateLimit(holdfast, 'orders', { limit, perMs: 3_600_000 }).tryTake(customer);
   const retryAfter = { 'retry-after': Math.ceil(rate.retryAfterMs / 1_000) };
   if (!rate.allowed) return respond(429, 'too many orders', retryAfter);
@@ -35,6 +38,7 @@ export async function takeOrder(request: Request, enqueue: (order: Order) => Pro
     const { value: order } = await shop.transact((tx) => sell(tx, customer, seats, capacity), {
       key,
       fingerprint: body.output,
+      keepMs: 30 * 86_400_000,
     });
     // Also for a duplicate, because the first invocation may have died before this line.
     await enqueue(order);
