@@ -1,11 +1,12 @@
 /** A front end: accepts photos from visitors, and keeps the front page up to date. */
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import { ConditionalCheckFailedException, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocumentClient, UpdateCommand } from '@aws-sdk/lib-dynamodb';
+import { isHoldfastError } from 'holdfast';
 import type { Transaction } from 'holdfast/transaction';
 import { ALBUMS, COPIES, loadPicture, log, openSite, storePicture } from './site.ts';
 
@@ -28,6 +29,7 @@ const servers = imageServers.balancer();
 
 const server = createServer(async (request, response) => {
   const { status, body } = await respond(request).catch((error) => {
+    if (isHoldfastError(error, 'fingerprint-mismatch')) return { status: 422, body: '' };
     log('failed', `can't respond: ${error}`);
     return { status: 503, body: '' };
   });
@@ -45,7 +47,7 @@ process.once('SIGTERM', async () => {
 void tellLimits();
 void tellMembers();
 
-/** `GET /<key>` shows a picture, `POST /<album>` uploads one. */
+/** `GET /<sha256>` shows a picture, `POST /<album>` uploads one. */
 async function respond(request: IncomingMessage): Promise<Reply> {
   // Servers leave the group while they have no name, as after an outage. Visitors then try again.
   if ((imageServers.current?.members.length ?? 0) < COPIES) return { status: 503, body: '' };
@@ -57,27 +59,30 @@ async function respond(request: IncomingMessage): Promise<Reply> {
   if (!ALBUMS.some((album) => album === path)) return { status: 404, body: '' };
   const picture = await buffer(request);
   if (picture.length > 1_000 * limits.current.photoKb) return { status: 413, body: '' };
-  // The key makes retries safe: the photo is stored once, however often the visitor sends it.
+  // The key makes retries safe for a day: the photo is stored once, however often it is sent.
   const key = `${request.headers['idempotency-key'] ?? randomUUID()}`;
   return { status: 201, body: `${await takePhoto(path, key, picture)}` };
 }
 
 /** Stores the picture, then adds the photo, its number and its quota in one transaction. */
 async function takePhoto(album: string, key: string, picture: Buffer): Promise<number> {
-  await storePicture(servers, key, picture);
+  // Named by its content, so that an upload with a reused key can't replace another picture.
+  const pictureId = createHash('sha256').update(picture).digest('hex');
+  await storePicture(servers, pictureId, picture);
   const bytes = picture.length;
   const { value: number } = await site.transact(
     async (tx) => {
       const { free, used } = await makeRoom(tx, album, bytes);
       tx.update('site', { id: album }, { set: { free: free - bytes, used: used + bytes } });
       const number = await tx.next(photoNumbers);
-      await tx.insert('site', { id: `photo/${number}`, album, bytes, picture: key });
+      await tx.insert('site', { id: `photo/${number}`, album, bytes, picture: pictureId });
+      tx.put('site', { id: 'newest-photo', number });
       return number;
     },
-    { key },
+    { key, fingerprint: { album, pictureId } },
   );
   if (number % PHOTOS_A_PAGE === 0) {
-    makeFrontPage(number).catch((error) => log('failed', `can't make the front page: ${error}`));
+    makeFrontPage().catch((error) => log('failed', `can't make the front page: ${error}`));
   }
   return number;
 }
@@ -87,25 +92,29 @@ async function makeRoom(tx: Transaction, album: string, bytes: number) {
   const account = await tx.get('site', { id: album });
   const [free, used] = [Number(account?.free ?? 0), Number(account?.used ?? 0)];
   if (free >= bytes) return { free, used };
-  const reserve = Number((await tx.get('site', { id: 'reserve' }))?.free);
-  if (reserve < PORTION_BYTES) throw new Error('the site is full');
-  tx.update('site', { id: 'reserve' }, { set: { free: reserve - PORTION_BYTES } });
-  return { free: free + PORTION_BYTES, used };
+  const reserve = Number((await tx.get('site', { id: 'reserve' }))?.free ?? 0);
+  const portion = Math.max(PORTION_BYTES, bytes);
+  if (reserve < portion) throw new Error('the site is full');
+  tx.update('site', { id: 'reserve' }, { set: { free: reserve - portion } });
+  return { free: free + portion, used };
 }
 
 /** Updates the front page. Does nothing if another front end is already doing it. */
-async function makeFrontPage(newest: number): Promise<void> {
+async function makeFrontPage(): Promise<void> {
   const attempt = await holdfast.lock('front-page').tryAcquire();
   if (!attempt.acquired) return;
   await using hold = attempt.hold;
   const { token } = hold;
+  // Read under the lock. The number of a slow or repeated upload would move the page back.
+  const [newest] = await site.read([['site', { id: 'newest-photo' }]]);
+  hold.throwIfEnded();
   log('page-begun', 'makes a new front page', { token, takesMs: PAGE_MS });
   await delay(PAGE_MS); // Stands in for the work.
   const update = {
     TableName: 'site',
     Key: { id: 'front-page' },
     UpdateExpression: 'SET newest = :newest',
-    ExpressionAttributeValues: { ':newest': newest },
+    ExpressionAttributeValues: { ':newest': newest?.number },
   };
   try {
     // If this process was paused in the meantime, another one may have saved a newer page.

@@ -18,7 +18,11 @@ const pictures = new Map<string | undefined, Buffer>();
 let lastName: string | undefined;
 
 const server = createServer(async (request, response) => {
-  if (request.method === 'PUT') pictures.set(request.url, await buffer(request));
+  if (request.method === 'PUT') {
+    // A sender can die during its upload. Uncaught, that error would end this process too.
+    const body = await buffer(request).catch(() => undefined);
+    if (body !== undefined) pictures.set(request.url, body);
+  }
   const picture = pictures.get(request.url);
   response.writeHead(picture === undefined ? 404 : 200).end(picture);
 });
@@ -46,7 +50,7 @@ await imageServers.follow();
 const servers = imageServers.balancer();
 for (;;) {
   try {
-    // Campaigns again after a loss. Ends when the instance closes.
+    // Campaigns again after a loss, but ends if the callback throws, even the table's error.
     await holdfast.election('thumbnails').lead(address, makeThumbnails);
     break;
   } catch (error) {

@@ -46,9 +46,9 @@ export async function gatherFacts(evidence: Evidence): Promise<readonly Fact[]> 
 }
 
 function naming(photos: readonly Item[], { uploads, names }: Evidence): Fact {
-  const keys = new Map(uploads.map(({ number, key }) => [number, key]));
+  const pictures = new Map(uploads.map(({ number, sha256 }) => [number, sha256]));
   const isRight = photos.every((photo, index) => {
-    return numberOf(photo) === index + 1 && photo.picture === keys.get(index + 1);
+    return numberOf(photo) === index + 1 && photo.picture === pictures.get(index + 1);
   });
   const kept = names.before.filter(({ id, address }) =>
     names.after.some((now) => now.id === id && now.address === address),
@@ -112,8 +112,8 @@ function transactions(items: readonly Item[], photos: readonly Item[], { log }: 
 }
 
 function leaderElection(photos: readonly Item[], { uploads }: Evidence): Fact {
-  const pictures = new Map(uploads.map(({ key, sha256 }) => [key, sha256]));
-  const right = photos.filter(({ picture, thumbnail }) => pictures.get(`${picture}`) === thumbnail);
+  const pictures = new Map(uploads.map(({ number, sha256 }) => [number, sha256]));
+  const right = photos.filter((photo) => pictures.get(numberOf(photo)) === photo.thumbnail);
   const terms = photos.map(({ term }) => Number(term));
   const isInTurn = terms.every((term, index) => term >= (terms[index - 1] ?? 0));
   return {

@@ -6,7 +6,6 @@ import { ALBUMS } from '../site/site.ts';
 export interface Upload {
   readonly at: number;
   readonly number: number;
-  readonly key: string;
   readonly bytes: number;
   readonly sha256: string;
 }
@@ -41,8 +40,8 @@ export class Visitors {
   async visitAll(): Promise<number> {
     let right = 0;
     let retries = PATIENCE_MS / 100;
-    for (const { key, sha256 } of this.uploads) {
-      const look = () => this.#ask(`/${key}`, {});
+    for (const { sha256 } of this.uploads) {
+      const look = () => this.#ask(`/${sha256}`, {});
       let reply = await look();
       for (; reply.status === 404 && retries > 0; retries -= 1) reply = await delay(100).then(look);
       if (sha256Of(reply.body) === sha256) right += 1;
@@ -58,7 +57,7 @@ export class Visitors {
       const key = randomUUID();
       const request = { method: 'POST', headers: { 'idempotency-key': key }, body: picture };
       const { status, body } = await this.#ask(`/${album}`, request);
-      const known = { at: Date.now(), number: Number(body), key, bytes: picture.length };
+      const known = { at: Date.now(), number: Number(body), bytes: picture.length };
       if (status === 201) this.uploads.push({ ...known, sha256: sha256Of(picture) });
       await delay(pauseMs);
     }
