@@ -116,7 +116,7 @@ test('two servers with the store count only failed requests, and count them toge
   expect(one.errors).not.toHaveBeenCalled();
 });
 
-test.each([7, 'x'.repeat(2_000)])('an odd key is limited too (%#)', async (key) => {
+test.each([7, '', 'x'.repeat(2_000)])('an odd key is limited too (%#)', async (key) => {
   const options = { keyGenerator: () => key as string, passOnStoreError: true };
   const { request } = await serve(new MemoryEngine(), options);
   const statuses = [];
@@ -159,3 +159,33 @@ test.each<[string, Partial<Options>]>([
     expect.objectContaining({ code: 'invalid-argument' }),
   );
 });
+
+promise<Create>(
+  'clients whose long keys begin alike each have their own limit',
+  {
+    names,
+    faults: {},
+    controls: [
+      {
+        find: 'const keyOf = ',
+        replace: 'const keyOf = (key) => String(key).slice(0, 250);\nconst unused = ',
+        violation: 'limit shared',
+      },
+    ],
+  },
+  async (world, recipe) => {
+    const isAllowed = (user: string) =>
+      new Promise<boolean>((resolve, reject) => {
+        const limiter = recipe({ request: storage })(world.observer(), 'api', {
+          ...{ limit: 1, windowMs: WINDOW_MS, legacyHeaders: false, validate: false },
+          keyGenerator: () => `${'x'.repeat(1_000)}${user}`,
+          handler: () => resolve(false),
+        });
+        void limiter({} as Request, {} as Response, (error) =>
+          error ? reject(error) : resolve(true),
+        );
+      });
+    world.check((await isAllowed('ada')) && !(await isAllowed('ada')), 'limit not applied');
+    world.check(await isAllowed('bob'), 'limit shared');
+  },
+);
