@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from './errors.ts';
+import { hintFor } from './option-hints.ts';
 import { warn } from './warn.ts';
 
 /** Checks shared by all options, so that the same mistake always gets the same message. */
@@ -24,7 +25,7 @@ export function checkKnown(options: object, known: readonly string[], argument =
   }
   for (const name of Object.keys(options)) {
     if (known.includes(name)) continue;
-    const expected = `one of ${known.join(', ')} (did you mean '${nearest(name, known)}'?)`;
+    const expected = `one of ${known.join(', ')}${hintFor(name, known) ?? ''}`;
     throw new InvalidArgumentError(argument, expected, name);
   }
 }
@@ -37,30 +38,9 @@ export function warnUnknown(call: string, options: unknown, known: readonly stri
   if (typeof options !== 'object') return;
   for (const name of Object.keys(options ?? {})) {
     if (known.includes(name)) continue;
-    const hint = `did you mean '${nearest(name, known)}'?`;
-    warn('HOLDFAST_UNKNOWN_OPTION', `${call} ignores the option '${name}' (${hint})`);
+    const hint = hintFor(name, known) ?? ` (it takes ${known.join(', ')})`;
+    warn('HOLDFAST_UNKNOWN_OPTION', `${call} ignores the option '${name}'${hint}`);
   }
-}
-
-/** Returns the known name that is most similar to `name`, ignoring case. */
-export function nearest(name: string, known: readonly string[]): string | undefined {
-  const scores = known.map((each) => similarity(name.toLowerCase(), each.toLowerCase()));
-  return known[scores.indexOf(Math.max(...scores))];
-}
-
-/** Relative length of the longest common subsequence, which also matches `tz` to `timezone`. */
-function similarity(one: string, other: string): number {
-  let lengths = [...other].map(() => 0);
-  for (const letter of one) {
-    let longest = 0;
-    lengths = lengths.map((length, index, before) => {
-      const extended = letter === other[index] ? (before[index - 1] ?? 0) + 1 : 0;
-      longest = Math.max(longest, length, extended);
-      return longest;
-    });
-  }
-  // A name that contains the whole word wins: `bus` means `eventBus`, not `push`.
-  return Number(other.includes(one)) + Math.max(...lengths) / (one.length + other.length);
 }
 
 /** Checks an optional number. Both bounds are inclusive. */

@@ -30,9 +30,27 @@ describe('an unknown option', () => {
     ['abortSignal', 'signal'],
     ['TableName', 'table'],
     ['maxAttempts', 'attempts'],
+    ['lable', 'label'],
+    ['singal', 'signal'],
+    ['timoutMs', 'timeoutMs'],
+    ['leaseSeconds', 'leaseMs'],
+    ['lockTimeoutMs', 'leaseMs'],
+    ['retries', 'attempts'],
   ])('such as %s is refused with a pointer to %s', (given, meant) => {
     expect(() => checkKnown({ [given]: 1 }, known)).toThrow(`did you mean '${meant}'?`);
   });
+
+  it.each(['ttlMs', 'delayMs', 'timeZone', 'name', 'lock', 'endpoint', 'ms', '0', ''])(
+    "such as '%s' gets the list of options, and no hint",
+    (given) => {
+      const warnings = captureWarnings();
+      const others = ['timeoutMs', 'namespace', 'clock', 'engine', 'pollMs'];
+      const list = others.join(', ');
+      expect(() => checkKnown({ [given]: 1 }, others)).toThrow(`one of ${list}, got`);
+      warnUnknown('plan()', { [given]: 1 }, others);
+      expect(warnings).toEqual([`plan() ignores the option '${given}' (it takes ${list})`]);
+    },
+  );
 
   it('points to a name that contains it, rather than to a shorter one', () => {
     expect(() => checkKnown({ bus: 1 }, ['push', 'eventBus'])).toThrow("did you mean 'eventBus'?");
@@ -75,6 +93,25 @@ describe('a misspelled option of a public call', () => {
       return error.message;
     }
   }
+
+  it.each<Case>([
+    ['ttlMs', "'keepMs'?", (h, o) => jobs.once(h, 'a', work, o)],
+    ['ttl', "'keepMs'?", (h, o) => transactions(h, { tables: {} }).transact(work, o)],
+    ['expiresAfterSeconds', "'keepMs'?", (h, o) => jobs.once(h, 'a', work, o)],
+    ['ttlMs', "'leaseMs'?", (h, o) => h.lock('a').acquire(o)],
+    ['ttl', "'leaseMs'?", (h, o) => group(h, 'a').join(o)],
+    ['ttl', "'maxAgeMs'?", (h, o) => config(h, 'a').get(o)],
+    ['ttlMs', "'pollMs'?", (h, o) => config(h, 'a', o)],
+    ['windowMs', "'perMs'?", (h, o) => jobs.rateLimit(h, 'a', o)],
+    ['default', "'fallback'?", (h, o) => config(h, 'a', o)],
+    ['tableName', "'table'?", (_, o) => new Holdfast(o)],
+    ['endpoint', 'clientConfig: { endpoint }', (_, o) => new Holdfast(o)],
+    ['region', 'clientConfig: { region }', (_, o) => new Holdfast(o)],
+    ['region', 'awsIot: { region }', (_, o) => new MqttHints(o)],
+  ])("that is another library's %s is told %s", async (guess, hint, call) => {
+    const { holdfast } = new testing.VirtualTable().process('a');
+    await expect(async () => call(holdfast, { [guess]: 1 } as never)).rejects.toThrow(hint);
+  });
 
   it.each<Case>([
     ['Holdfast', 'table', (_, o) => new Holdfast(o)],
