@@ -7,6 +7,7 @@
  * @module
  */
 
+import { checkCall } from '../core/runtime/check-call.ts';
 import { checkName } from '../core/runtime/options.ts';
 import type { HoldfastInstance } from '../core/runtime/runtime.ts';
 import { runtimeOf } from '../core/runtime/runtime.ts';
@@ -83,6 +84,7 @@ export function config(
   name: string,
   options: ConfigOptions = {},
 ): Config<unknown> {
+  checkCall('config(holdfast, name)', holdfast);
   checkName(name);
   return new Config(chainOf(runtimeOf(holdfast), name), options);
 }

@@ -7,6 +7,7 @@
  * @module
  */
 
+import { checkCall } from '../core/runtime/check-call.ts';
 import { checkName } from '../core/runtime/options.ts';
 import type { HoldfastInstance } from '../core/runtime/runtime.ts';
 import { runtimeOf } from '../core/runtime/runtime.ts';
@@ -63,6 +64,7 @@ export function group<Meta extends object = ValueMap>(
   name: string,
   options: GroupOptions<Meta> = {},
 ): Group<Meta> {
+  checkCall('group(holdfast, name)', holdfast);
   checkName(name);
   checkGroupOptions(options as GroupOptions<never>);
   const { pollMs = DEFAULT_POLL_MS, sweepMs = DEFAULT_SWEEP_MS, schema } = options;

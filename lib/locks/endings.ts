@@ -5,6 +5,7 @@ import {
   placeOfEviction,
 } from '../core/hold/eviction-rows.ts';
 import { HELD_KINDS, type HeldKind } from '../core/hold/kinds.ts';
+import { checkCall } from '../core/runtime/check-call.ts';
 import { checkName } from '../core/runtime/options.ts';
 import type { HoldfastInstance } from '../core/runtime/runtime.ts';
 import { runtimeOf } from '../core/runtime/runtime.ts';
@@ -41,6 +42,7 @@ export async function endings(
   name: string,
   options: EndingsOptions = {},
 ): Promise<readonly EvictionRecord[]> {
+  checkCall('endings(holdfast, name)', holdfast);
   checkName(name);
   checkWait(options, 'kind', 'part', 'limit');
   const { kind = 'lock', part, limit = 20 } = options;

@@ -8,6 +8,7 @@
  */
 
 import { holdsOf } from '../core/holdable/holds.ts';
+import { checkCall } from '../core/runtime/check-call.ts';
 import { warnMisplaced } from '../core/runtime/misplaced-options.ts';
 import { checkName } from '../core/runtime/options.ts';
 import type { HoldfastInstance } from '../core/runtime/runtime.ts';
@@ -55,6 +56,7 @@ export function sequence(
   name: string,
   options: SequenceOptions = {},
 ): Sequence {
+  checkCall('sequence(holdfast, name)', holdfast);
   checkName(name);
   return new Sequence(runtimeOf(holdfast), name, options);
 }
@@ -72,6 +74,7 @@ export function sequence(
  * ```
  */
 export function slots(holdfast: HoldfastInstance, name: string, options: SlotsOptions): Slots {
+  checkCall('slots(holdfast, name, { size })', holdfast, { name, options });
   checkName(name);
   return new Slots(holdsOf(runtimeOf(holdfast)), name, options);
 }
@@ -94,6 +97,7 @@ export function ids<Kind extends IdKind = 'bigint'>(
   name: string,
   options: IdOptions<Kind> = {},
 ): Ids<IdKinds[Kind]> {
+  checkCall('ids(holdfast, name)', holdfast);
   checkName(name);
   const runtime = runtimeOf(holdfast);
   // Each `Ids` reserves timestamps until its instance closes, so a second one would cost twice.
@@ -118,6 +122,7 @@ export function ids<Kind extends IdKind = 'bigint'>(
  * ```
  */
 export function names(holdfast: HoldfastInstance, scope: string, ...extra: []): Names {
+  checkCall('names(holdfast, scope)', holdfast);
   warnMisplaced('names()', extra, 'pass options to its claim() or release()');
   checkName(scope);
   return new Names(runtimeOf(holdfast), scope);

@@ -1,3 +1,4 @@
+import { checkCall } from '../core/runtime/check-call.ts';
 import { type HoldfastInstance, noteReset, runtimeOf } from '../core/runtime/runtime.ts';
 import { InvalidArgumentError } from '../core/util/errors.ts';
 import type { MemoryEngine } from './emulator/engine.ts';
@@ -18,6 +19,7 @@ import type { MemoryEngine } from './emulator/engine.ts';
  * ```
  */
 export function resetMemory(holdfast: HoldfastInstance): void {
+  checkCall('resetMemory(holdfast)', holdfast);
   const { client, platform } = runtimeOf(holdfast);
   // Not `instanceof`, because a test runner may load a mocked module with a copy of the package.
   const { tables } = client.engine as Partial<MemoryEngine>;

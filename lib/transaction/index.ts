@@ -7,6 +7,7 @@
  * @module
  */
 
+import { checkCall } from '../core/runtime/check-call.ts';
 import type { HoldfastInstance } from '../core/runtime/runtime.ts';
 import { runtimeOf } from '../core/runtime/runtime.ts';
 import type { Engine } from '../core/table/engine.ts';
@@ -80,6 +81,7 @@ export function transactions(
   holdfast: HoldfastInstance,
   options: TransactionsOptions,
 ): Transactions {
+  checkCall('transactions(holdfast, { tables })', holdfast, { options });
   const runtime = runtimeOf(holdfast);
   warnUnknown('transactions()', options, ['tables', 'fenceAttributes', 'engine']);
   const { tables, fenceAttributes, engine } = options;

@@ -3,6 +3,7 @@ import { Hold, type SharedHold } from '../../core/hold/hold.ts';
 import { labelOf } from '../../core/hold/rows.ts';
 import type { AcquireOptions, Holdable, TryAcquireResult } from '../../core/holdable/holdable.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { runtimeOf } from '../../core/runtime/runtime.ts';
 import { InvalidArgumentError, isHoldfastError } from '../../core/util/errors.ts';
 import { checkLength, type WaitOptions } from '../../core/util/option-checks.ts';
@@ -64,6 +65,8 @@ export async function explain(
   kind: Place['kind'],
   name: string,
 ): Promise<Explanation> {
+  // A test's fake may have only the method that this call uses.
+  if (holdfast?.[kind] === undefined) checkCall('explain(holdfast, kind, name)', holdfast);
   if (kind !== 'lock' && kind !== 'election') {
     throw new InvalidArgumentError('kind', "'lock' or 'election'", kind);
   }
@@ -98,6 +101,7 @@ export async function revoke(
   name: string,
   options: RevokeOptions = {},
 ): Promise<RevokeResult> {
+  checkCall('revoke(holdfast, name)', holdfast, { name, options });
   if (options.reason) checkLength('reason', options.reason, 128);
   const lock = holdfast.lock(name);
   const row = await holdsOf(runtimeOf(holdfast)).row({ kind: 'lock', name }).load();

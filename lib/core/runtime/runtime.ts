@@ -162,6 +162,11 @@ export function shareRuntime(instance: object, runtime: Runtime): void {
   Object.defineProperty(instance, RUNTIME, { value: { version: VERSION, runtime } });
 }
 
+/** True for an instance, also if it comes from another copy or version of the package. */
+export function hasRuntime(instance: unknown): boolean {
+  return (instance as Shared | undefined)?.[RUNTIME] !== undefined;
+}
+
 /** @throws `invalid-argument` for anything but an instance of this version of the package */
 export function runtimeOf(instance: object): Runtime {
   const shared = (instance as Shared | undefined)?.[RUNTIME];

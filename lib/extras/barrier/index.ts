@@ -1,3 +1,4 @@
+import { checkCall } from '../../core/runtime/check-call.ts';
 import type { HoldfastInstance } from '../../core/runtime/runtime.ts';
 import { runtimeOf } from '../../core/runtime/runtime.ts';
 import { warnUnknown } from '../../core/util/option-checks.ts';
@@ -29,6 +30,7 @@ export type { Latch, LatchOptions } from './latch.ts';
  * ```
  */
 export function latch(holdfast: HoldfastInstance, name: string, options: LatchOptions): Latch {
+  checkCall('latch(holdfast, name, { count })', holdfast, { name, options });
   warnUnknown('latch()', options, ['count']);
   return new Latch(runtimeOf(holdfast), name, options);
 }
@@ -50,6 +52,7 @@ export function barrier(
   name: string,
   options: BarrierOptions,
 ): Barrier {
+  checkCall('barrier(holdfast, name, { parties })', holdfast, { name, options });
   warnUnknown('barrier()', options, ['parties']);
   return new Barrier(runtimeOf(holdfast), name, options);
 }
@@ -73,6 +76,7 @@ export function doubleBarrier(
   name: string,
   options: BarrierOptions,
 ): DoubleBarrier {
+  checkCall('doubleBarrier(holdfast, name, { parties })', holdfast, { name, options });
   warnUnknown('doubleBarrier()', options, ['parties']);
   return new DoubleBarrier(runtimeOf(holdfast), name, options);
 }

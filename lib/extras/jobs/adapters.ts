@@ -1,5 +1,6 @@
 import type { Hold } from '../../core/hold/hold.ts';
 import type { InvocationContext } from '../../core/lambda/context.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { warnMisplaced } from '../../core/runtime/misplaced-options.ts';
 import type { HoldfastInstance } from '../../core/runtime/runtime.ts';
 import { runtimeOf } from '../../core/runtime/runtime.ts';
@@ -23,6 +24,7 @@ import { type RunningSchedule, schedule } from './schedule/schedule.ts';
  * ```
  */
 export function runCoordinator(holdfast: HoldfastInstance) {
+  checkCall('runCoordinator(holdfast)', holdfast);
   const { random } = runtimeOf(holdfast).client;
   const shouldRun = async (run: string): Promise<boolean> => {
     const own = random.id();
@@ -67,10 +69,17 @@ export function distributeCronJobs(
   registry: { getCronJobs(): ReadonlyMap<string, CronJob> },
   options: Omit<ScheduleOptions, 'timeZone' | 'overlap'> = {},
 ): readonly RunningSchedule[] {
+  const usage = 'distributeCronJobs(holdfast, registry)';
+  if (typeof registry?.getCronJobs !== 'function') {
+    checkCall(usage, holdfast);
+    throw new InvalidArgumentError('registry', `a SchedulerRegistry, as in ${usage}`, registry);
+  }
   // Each job has its own time zone.
   const known = SCHEDULE_OPTIONS.filter((option) => option !== 'timeZone');
   warnUnknown('distributeCronJobs()', options, known);
   const jobs = [...registry.getCronJobs()].filter(([, { isActive }]) => isActive);
+  // A test without jobs may pass anything as the instance.
+  if (jobs.length > 0) checkCall(usage, holdfast);
   if (jobs.some(([name]) => RANDOM_NAME.test(name))) {
     const expected = "a name for each job: @Cron('0 3 * * *', { name: 'report' })";
     throw new InvalidArgumentError('registry', expected, undefined);
@@ -130,6 +139,8 @@ export function onSchedule<
 ): (event: Event, context: Context) => Promise<Result> {
   warnMisplaced('onSchedule()', extra, 'for options, call once() in a handler of your own');
   return async (event, context) => {
+    // Not checked earlier, because an error at load time would break the module's other handlers.
+    checkCall('onSchedule(holdfast, fn)', holdfast);
     holdfast.beginInvocation(context);
     if (typeof event?.time !== 'string' || typeof event.schedule !== 'string') {
       const expected =

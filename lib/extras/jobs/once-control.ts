@@ -4,6 +4,7 @@ import { timeOfToken } from '../../core/hold/tokens.ts';
 import { statusOf } from '../../core/holdable/holdable.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
 import type { RetryingClient } from '../../core/request/retrying-client.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { warnMisplaced } from '../../core/runtime/misplaced-options.ts';
 import { checkName } from '../../core/runtime/options.ts';
 import { type HoldfastInstance, type Runtime, runtimeOf } from '../../core/runtime/runtime.ts';
@@ -51,6 +52,7 @@ export interface OnceStatusOptions extends WaitOptions {
  * ```
  */
 export function onceControl(holdfast: HoldfastInstance, key: string, ...extra: []): OnceControl {
+  checkCall('onceControl(holdfast, key)', holdfast);
   warnMisplaced('onceControl()', extra, 'pass options to its status() or forget()');
   checkName(key);
   return new OnceControl(runtimeOf(holdfast), key);

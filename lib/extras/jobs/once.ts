@@ -1,6 +1,7 @@
 import type { Hold } from '../../core/hold/hold.ts';
 import { checkLease, type LeaseOptions } from '../../core/holdable/holdable.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { checkName } from '../../core/runtime/options.ts';
 import { type HoldfastInstance, runtimeOf } from '../../core/runtime/runtime.ts';
 import { Callback } from '../../core/scope/callback.ts';
@@ -95,6 +96,7 @@ export async function once(
   fn: Work,
   options: CallOptions = {},
 ): Promise<unknown> {
+  checkCall('once(holdfast, key, fn)', holdfast);
   const { success, isReplay } = await runOnce(holdfast, key, fn, options);
   const value = options.ignoreResult ? undefined : parseResult(key, success);
   if (isReplay && options.onReplay) await options.onReplay();

@@ -1,4 +1,5 @@
 import { longestTryMs, OUTAGE_MAX_MS, RetryLoop } from '../../core/request/retry-loop.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { checkName } from '../../core/runtime/options.ts';
 import type { HoldfastInstance } from '../../core/runtime/runtime.ts';
 import { type Runtime, runtimeOf } from '../../core/runtime/runtime.ts';
@@ -99,6 +100,7 @@ export function rateLimit(
   name: string,
   options: RateLimitOptions,
 ): RateLimit {
+  checkCall('rateLimit(holdfast, name, { limit, perMs })', holdfast, { name, options });
   checkName(name);
   checkKnown(options, ['limit', 'perMs', 'burst']);
   const { limit, perMs, burst = limit } = options;

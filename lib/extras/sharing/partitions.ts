@@ -6,6 +6,7 @@ import type { HoldSpec, Holds } from '../../core/holdable/holds.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
 import { outlast } from '../../core/request/outlast.ts';
 import { Pacer } from '../../core/request/pacer.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { checkName } from '../../core/runtime/options.ts';
 import type { HoldfastInstance } from '../../core/runtime/runtime.ts';
 import { lastingRuntimeOf } from '../../core/runtime/runtime.ts';
@@ -81,6 +82,7 @@ export async function partitions(
   work: PartitionWork,
   options: PartitionsOptions,
 ): Promise<void> {
+  checkCall('partitions(holdfast, name, work, { count })', holdfast);
   checkName(name);
   if (typeof work !== 'function') throw new InvalidArgumentError('work', 'a function', work);
   checkKnown(options, ['count', 'leaseMs', 'signal', 'onError']);

@@ -1,3 +1,4 @@
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { checkName } from '../../core/runtime/options.ts';
 import type { HoldfastInstance, Runtime } from '../../core/runtime/runtime.ts';
 import { lastingRuntimeOf } from '../../core/runtime/runtime.ts';
@@ -43,6 +44,7 @@ export interface QuotaOptions {
  * ```
  */
 export function quota(holdfast: HoldfastInstance, name: string, options: QuotaOptions): Quota {
+  checkCall('quota(holdfast, name, { limit, perMs })', holdfast, { name, options });
   checkName(name);
   checkKnown(options, ['limit', 'perMs', 'concurrency']);
   const { limit, perMs, concurrency } = options;

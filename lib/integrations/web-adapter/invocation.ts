@@ -1,5 +1,6 @@
 import type { Holdfast } from '../../api/holdfast.ts';
 import type { InvocationContext } from '../../core/lambda/context.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { runtimeOf } from '../../core/runtime/runtime.ts';
 import { InvalidArgumentError } from '../../core/util/errors.ts';
 
@@ -30,6 +31,7 @@ export async function asInvocation<Result>(
   headers: RequestHeaders,
   work: () => Result,
 ): Promise<Awaited<Result>> {
+  checkCall('asInvocation(holdfast, headers, work)', holdfast);
   if (typeof work !== 'function') throw new InvalidArgumentError('work', 'a function', work);
   const context = findContext(holdfast, headers);
   if (context === undefined) return await work();

@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Holdfast } from '../../api/holdfast.ts';
 import { InvocationHolds } from '../../core/lambda/invocation-holds.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { runtimeOf } from '../../core/runtime/runtime.ts';
 import { findContext } from './invocation.ts';
 
@@ -21,6 +22,7 @@ import { findContext } from './invocation.ts';
 export function webAdapter(
   holdfast: Holdfast,
 ): (request: IncomingMessage, response: ServerResponse, next: (error?: unknown) => void) => void {
+  checkCall('webAdapter(holdfast)', holdfast);
   // Fails at the start, and not in each request, if this is no instance.
   const runtime = runtimeOf(holdfast);
   return (request, response, next) => {

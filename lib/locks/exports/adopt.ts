@@ -6,6 +6,7 @@ import { proposeToken, TOKENS_PER_GRANT } from '../../core/hold/tokens.ts';
 import { Holdable, type LeaseOptions } from '../../core/holdable/holdable.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
 import type { LocalQueue } from '../../core/holdable/local-queue.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { type HoldfastInstance, runtimeOf } from '../../core/runtime/runtime.ts';
 import type { Failure, WriteStatement } from '../../core/table/engine.ts';
 import { errorOf } from '../../core/table/failure.ts';
@@ -73,6 +74,7 @@ export async function adopt<From extends Exported = ExportedHold>(
   exported: From,
   options: AdoptOptions = {},
 ): Promise<Adopted<From>> {
+  checkCall('adopt(holdfast, exported)', holdfast);
   checkWait(options, 'leaseMs', 'repeatable');
   const { repeatable = false, timeoutMs, signal, ...lease } = options;
   if (typeof repeatable !== 'boolean') {

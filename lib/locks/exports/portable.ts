@@ -7,6 +7,7 @@ import type { Holder } from '../../core/hold/rows.ts';
 import { release } from '../../core/hold/statements.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
 import { RetryLoop } from '../../core/request/retry-loop.ts';
+import { checkCall } from '../../core/runtime/check-call.ts';
 import { type HoldfastInstance, runtimeOf } from '../../core/runtime/runtime.ts';
 import { DAY_MS } from '../../core/util/clock.ts';
 import { HoldEndedError, InvalidArgumentError } from '../../core/util/errors.ts';
@@ -173,6 +174,7 @@ export async function releaseExport(
   exported: Exported,
   options?: WaitOptions,
 ): Promise<void> {
+  checkCall('releaseExport(holdfast, exported)', holdfast);
   warnUnknown('releaseExport()', options, WAIT_OPTIONS);
   const runtime = runtimeOf(holdfast);
   const row = holdsOf(runtime).row(specOf(exported));

@@ -1,3 +1,4 @@
+import { checkCall } from '../../../core/runtime/check-call.ts';
 import { warnMisplaced } from '../../../core/runtime/misplaced-options.ts';
 import { checkName } from '../../../core/runtime/options.ts';
 import type { HoldfastInstance } from '../../../core/runtime/runtime.ts';
@@ -56,6 +57,7 @@ export function scheduleControl(
   name: string,
   ...extra: []
 ): ScheduleControl {
+  checkCall('scheduleControl(holdfast, name)', holdfast);
   warnMisplaced('scheduleControl()', extra, 'pass options to schedule(), or to each call');
   checkName(name);
   return new ScheduleControl(runtimeOf(holdfast), name);

@@ -1,3 +1,4 @@
+import { checkCall } from '../../../core/runtime/check-call.ts';
 import { warnIfOptions } from '../../../core/runtime/misplaced-options.ts';
 import { checkName } from '../../../core/runtime/options.ts';
 import type { HoldfastInstance, Runtime } from '../../../core/runtime/runtime.ts';
@@ -43,6 +44,7 @@ export function schedule(
   job: Job,
   options: ScheduleOptions = {},
 ): RunningSchedule {
+  checkCall('schedule(holdfast, name, cron, job)', holdfast);
   checkName(name);
   if (typeof job !== 'function') throw new InvalidArgumentError('job', 'a function', job);
   const policy = runPolicyOf(options);
