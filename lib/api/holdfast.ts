@@ -6,7 +6,12 @@ import { Invocations, invocationsOf } from '../core/lambda/invocations.ts';
 import { TableClient } from '../core/request/client.ts';
 import { SLOWEST_RESPONSE_MS } from '../core/request/request-timeout.ts';
 import { leaseLasting } from '../core/request/time.ts';
-import { TO_ACQUISITION, warnIfOptions, warnMisplaced } from '../core/runtime/misplaced-options.ts';
+import {
+  TO_ACQUISITION,
+  warnAfterName,
+  warnIfOptions,
+  warnMisplaced,
+} from '../core/runtime/misplaced-options.ts';
 import {
   DEFAULT_CLOSE_TIMEOUT_MS,
   DEFAULT_NAMESPACE,
@@ -114,7 +119,7 @@ export class Holdfast implements AsyncDisposable {
    * ```
    */
   lock(name: string, ...extra: []): Lock {
-    warnMisplaced('lock()', extra, TO_ACQUISITION);
+    warnAfterName('lock()', extra, TO_ACQUISITION);
     return new Lock(this.#holds, name);
   }
 
@@ -135,7 +140,12 @@ export class Holdfast implements AsyncDisposable {
    * ```
    */
   election(name: string, ...extra: []): Election {
-    warnMisplaced('election()', extra, 'pass options to its lead() or campaign()');
+    warnAfterName(
+      'election()',
+      extra,
+      'pass options to its lead() or campaign()',
+      'lead(value, work',
+    );
     return new Election(this.#holds, name);
   }
 

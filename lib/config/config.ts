@@ -1,4 +1,5 @@
 import type { JoiningStep } from '../core/runtime/joining.ts';
+import { TO_LOOP, warnIfCallback } from '../core/runtime/misplaced-options.ts';
 import type { Runtime } from '../core/runtime/runtime.ts';
 import type { Failure } from '../core/table/engine.ts';
 import { failureOf } from '../core/table/failure.ts';
@@ -142,6 +143,7 @@ export class Config<Output, Input = Output> {
    * @throws the same errors as {@link get}
    */
   async ready(options?: WaitOptions): Promise<void> {
+    warnIfCallback('ready()', [options], 'await it, or iterate over watch() for changes');
     warnUnknown('ready()', options, WAIT_OPTIONS);
     this.#runtime.scope.stopping.throwIfAborted();
     options?.signal?.throwIfAborted();
@@ -425,7 +427,11 @@ export class Config<Output, Input = Output> {
    * }
    * ```
    */
-  watch(options: WatchOptions = {}): AsyncGenerator<ConfigEvent<Output>, void, undefined> {
+  watch(
+    options: WatchOptions = {},
+    ...extra: []
+  ): AsyncGenerator<ConfigEvent<Output>, void, undefined> {
+    warnIfCallback('watch()', extra, TO_LOOP);
     checkWatchOptions(options);
     const { cursor = options.from, mode = 'latest', signal } = options;
     const from = cursor === undefined ? undefined : placeOf(this.#chain, cursor);

@@ -1,5 +1,6 @@
 import { checkLease } from '../core/holdable/holdable.ts';
 import { outlast } from '../core/request/outlast.ts';
+import { TO_LOOP, warnIfCallback } from '../core/runtime/misplaced-options.ts';
 import type { Runtime } from '../core/runtime/runtime.ts';
 import type { Call } from '../core/scope/call.ts';
 import type { ValueMap } from '../core/table/value.ts';
@@ -169,6 +170,7 @@ export class Group<Meta extends object = ValueMap> {
    * ```
    */
   async follow(options?: WaitOptions): Promise<Following> {
+    warnIfCallback('follow()', [options], 'for changes, iterate over watch() with for await');
     warnUnknown('follow()', options, WAIT_OPTIONS);
     this.#needBackground();
     await this.#runtime.call({ kind: 'read', name: this.#roster.store.title }, options, (call) =>
@@ -197,7 +199,8 @@ export class Group<Meta extends object = ValueMap> {
    * }
    * ```
    */
-  watch(options: WatchOptions = {}): AsyncIterable<GroupEvent> {
+  watch(options: WatchOptions = {}, ...extra: []): AsyncIterable<GroupEvent> {
+    warnIfCallback('watch()', extra, TO_LOOP);
     checkWatch(options);
     this.#needBackground();
     return this.#roster.events(this.#intervals, { ...options });

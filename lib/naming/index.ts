@@ -9,7 +9,7 @@
 
 import { holdsOf } from '../core/holdable/holds.ts';
 import { checkCall } from '../core/runtime/check-call.ts';
-import { warnMisplaced } from '../core/runtime/misplaced-options.ts';
+import { warnAfterName, warnMisplaced } from '../core/runtime/misplaced-options.ts';
 import { checkName } from '../core/runtime/options.ts';
 import type { HoldfastInstance } from '../core/runtime/runtime.ts';
 import { runtimeOf } from '../core/runtime/runtime.ts';
@@ -73,9 +73,15 @@ export function sequence(
  * await work(slot.number, slot.signal);
  * ```
  */
-export function slots(holdfast: HoldfastInstance, name: string, options: SlotsOptions): Slots {
+export function slots(
+  holdfast: HoldfastInstance,
+  name: string,
+  options: SlotsOptions,
+  ...extra: []
+): Slots {
   checkCall('slots(holdfast, name, { size })', holdfast, { name, options });
   checkName(name);
+  warnAfterName('slots()', extra, 'pass options to its keep() or acquire()', 'keep(work');
   return new Slots(holdsOf(runtimeOf(holdfast)), name, options);
 }
 

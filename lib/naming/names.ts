@@ -2,6 +2,7 @@ import { READS_AT_ONCE } from '../core/hold/held-row.ts';
 import type { Hold } from '../core/hold/hold.ts';
 import { holdsOf } from '../core/holdable/holds.ts';
 import type { JoiningStep } from '../core/runtime/joining.ts';
+import { TO_LOOP, warnIfCallback } from '../core/runtime/misplaced-options.ts';
 import { checkValue, type ObserveOptions } from '../core/runtime/options.ts';
 import { retryInTurn } from '../core/runtime/retry-turns.ts';
 import type { Runtime } from '../core/runtime/runtime.ts';
@@ -167,7 +168,8 @@ export class Names {
   }
 
   /** @deprecated Poll {@link list}, as this does, or use a group. */
-  watch(options: ObserveOptions = {}): AsyncGenerator<NameChange> {
+  watch(options: ObserveOptions = {}, ...extra: []): AsyncGenerator<NameChange> {
+    warnIfCallback('watch()', [options, ...extra], TO_LOOP);
     return watchNames(this, this.#runtime, options);
   }
 

@@ -1,6 +1,6 @@
 import { setMaxListeners } from 'node:events';
 import type { TransactionalRelease } from '../runtime/joining.ts';
-import { TO_INSTANCE, warnIfOptions, warnMisplaced } from '../runtime/misplaced-options.ts';
+import { warnMisplaced, warnOfReleaseOptions } from '../runtime/misplaced-options.ts';
 import type { Callback } from '../scope/callback.ts';
 import type { Attributes } from '../table/attribute.ts';
 import { decodeItem, type PlainItem } from '../table/codec.ts';
@@ -288,7 +288,7 @@ export class Hold implements AsyncDisposable {
    * Never throws. Calling it again returns the same result.
    */
   release(...extra: []): Promise<ReleaseResult> {
-    warnIfOptions('release()', extra, TO_INSTANCE);
+    warnOfReleaseOptions(extra);
     if (this.#released === undefined) {
       this.#endAs('released', 'it was released');
       this.#released = this.#origin.giveUp(this);

@@ -9,6 +9,7 @@ import { originalId, revocation } from '../hold/tombstone.ts';
 import { moreWaiting } from '../hold/waiting.ts';
 import { RetryLoop } from '../request/retry-loop.ts';
 import type { TableTime } from '../request/table-clock.ts';
+import { TO_USING, warnIfCallback } from '../runtime/misplaced-options.ts';
 import { Callback } from '../scope/callback.ts';
 import {
   checkKnown,
@@ -157,7 +158,8 @@ export class Holdable<Made extends Hold = Hold> {
    * else console.log(`held by ${attempt.holders[0]?.label}`);
    * ```
    */
-  async tryAcquire(options: AcquireOptions = {}): Promise<TryAcquireResult<Made>> {
+  async tryAcquire(options: AcquireOptions = {}, ...extra: []): Promise<TryAcquireResult<Made>> {
+    warnIfCallback('tryAcquire()', extra, TO_USING);
     checkWait(options, 'leaseMs');
     const { timeoutMs, signal, ...lease } = options;
     const queue = this.queue(lease);
@@ -188,7 +190,8 @@ export class Holdable<Made extends Hold = Hold> {
    * await using hold = await holdfast.lock('album/7').acquire({ timeoutMs: 5_000 });
    * ```
    */
-  async acquire(options: AcquireOptions & PlaceOptions = {}): Promise<Made> {
+  async acquire(options: AcquireOptions & PlaceOptions = {}, ...extra: []): Promise<Made> {
+    warnIfCallback('acquire()', extra, TO_USING);
     checkWait(options, 'leaseMs', 'ownPlace');
     const { timeoutMs, signal, ...lease } = options;
     return this.queue(lease).acquire({ timeoutMs, signal });
