@@ -251,7 +251,12 @@ export class Group<Meta extends object = ValueMap> {
    * @throws `invalid-argument`
    */
   balancer(options: BalancerOptions = {}): Balancer {
-    return new Balancer(this.name, () => this.#roster.known?.members, this.#runtime, options);
+    const readMembers = () => {
+      // Unlike `current`, a pick has no field that says that it is stale.
+      this.#roster.warnIfForgotten(this.#intervals);
+      return this.#roster.known?.members;
+    };
+    return new Balancer(this.name, readMembers, this.#runtime, options);
   }
 
   #readerOf(call: Call): Reader & { readonly signal: AbortSignal } {

@@ -7,6 +7,7 @@ import { ageOf, type Instant, instantOf } from '../core/util/clock.ts';
 import { isHoldfastError } from '../core/util/errors.ts';
 import { FailureMonitor } from '../core/util/failure-monitor.ts';
 import { invariant } from '../core/util/invariant.ts';
+import { warn } from '../core/util/warn.ts';
 import { HINTED_FACTOR } from '../core/watch/decide.ts';
 import { type PollResult, sharedPollSlot } from '../core/watch/head-poller.ts';
 import { SharedPoll } from '../core/watch/shared-poll.ts';
@@ -63,6 +64,17 @@ export class Roster {
   /** The members, or `undefined` if they were never read. */
   get known(): Known | undefined {
     return this.#list.known;
+  }
+
+  /** Warns if nothing has refreshed the members for longer than any invocation can last. */
+  warnIfForgotten({ pollMs }: GroupIntervals): void {
+    if (this.isFollowed || this.#isFailing || this.#confirmed === undefined) return;
+    const { client, platform, renews, scope } = this.store.runtime;
+    const isOld = ageOf(client.clock, this.#confirmed) > pollMs + platform.longestTimeoutMs;
+    if (!isOld || scope.stopping.aborted) return;
+    const remedy = renews ? 'call follow(), and keep it running' : 'call view() in each invocation';
+    const message = `${this.store.title}: the balancer's members are out of date; ${remedy}`;
+    warn('HOLDFAST_GROUP_NOT_REFRESHED', message);
   }
 
   /** Returns the last known view. The caller's intervals decide when that is stale. */

@@ -123,6 +123,11 @@ export class DocumentCache<Output> implements Copy {
     return !this.#isRead && this.#newest === undefined;
   }
 
+  /** True if the program has read the cache and hasn't stopped it, but nothing polls for it. */
+  get isUnattended(): boolean {
+    return this.#isRead && this.#users === 0;
+  }
+
   /** The version that a publication has to expect, as of the last read. */
   get newestVersion(): number {
     return this.#view === undefined ? 0 : standing(this.#view.head).version;

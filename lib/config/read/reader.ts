@@ -96,10 +96,14 @@ export class Reader<Output> {
     const { cache } = this;
     const { runtime, title } = cache.chain;
     // Warn if the value is older than a poll interval plus the longest possible invocation. The
-    // running invocation must then have forgotten to call `get()`.
+    // running invocation must then have forgotten to call `get()`, or a service `ready()`.
     const forgottenMs = cache.pollMs + runtime.platform.longestTimeoutMs;
-    if (!runtime.renews && !cache.failed && (cache.ageMs ?? 0) > forgottenMs) {
-      const message = `${title}: \`current\` is out of date; call get() in each invocation`;
+    const needsGet = !runtime.renews || (cache.isUnattended && !runtime.scope.stopping.aborted);
+    if (needsGet && !cache.failed && (cache.ageMs ?? 0) > forgottenMs) {
+      const remedy = runtime.renews
+        ? 'call ready() to poll, or stop() to keep this value'
+        : 'call get() in each invocation';
+      const message = `${title}: \`current\` is out of date; ${remedy}`;
       warn('HOLDFAST_CONFIG_NOT_REFRESHED', message);
     }
     if (this.#fallback !== undefined) warnIfNeverLoaded(cache);
