@@ -5,6 +5,7 @@ import { onAbort } from '../util/abort.ts';
 import { InvalidArgumentError } from '../util/errors.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
 import { warn } from '../util/warn.ts';
+import { warnIfEndedByOutage } from './ended-by-outage.ts';
 import { warnIfSignalIgnored } from './ignored-signal.ts';
 import { isInterruption, runWith } from './run-with.ts';
 
@@ -37,6 +38,9 @@ export async function runThroughLosses<Made extends Hold, Result>(
       try {
         return await runWith(runtime, hold, start, [hold], call);
       } catch (error) {
+        if (hold.grant.loss === undefined && !stop.signal.aborted) {
+          warnIfEndedByOutage(hold.name, error, 'catch errors inside the function');
+        }
         if (hold.grant.loss === undefined) throw error;
         if (!isInterruption(error, hold.signal)) {
           const message = `${hold.name}: the function failed after losing it, and runs again`;

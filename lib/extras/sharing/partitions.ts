@@ -19,6 +19,7 @@ import { escapeName } from '../../core/util/escape.ts';
 import { FailureMonitor } from '../../core/util/failure-monitor.ts';
 import { host } from '../../core/util/host.ts';
 import { checkKnown, checkSignal, checkWhole } from '../../core/util/option-checks.ts';
+import { warnIfEndedByOutage } from '../../core/work/ended-by-outage.ts';
 import { warnIfSignalIgnored } from '../../core/work/ignored-signal.ts';
 import { isInterruption, runWith } from '../../core/work/run-with.ts';
 import { countOf, ownersOf, proposalOf, rotationOf } from './assignment.ts';
@@ -100,6 +101,7 @@ export async function partitions(
   let failure: { readonly error: unknown } | undefined;
   const report: PartitionSet['report'] = async (error, partition) => {
     if (onError !== undefined) return void (await onError(error, partition));
+    if (!signal.aborted) warnIfEndedByOutage(`partitions '${name}'`, error, 'pass onError');
     failure ??= { error };
     stop.abort(error);
   };
