@@ -24,8 +24,12 @@ export class TransactionConflictError extends HoldfastError {
   readonly attempts: number;
 
   /** @internal */
-  constructor(attempts: number, obstacle: string) {
-    const advice = 'spread the writes over more items, or allow more attempts (maxAttempts)';
+  constructor(attempts: number, obstacle: string, { hasInner } = { hasInner: false }) {
+    // Each further attempt would commit the inner transaction once more.
+    const advice = hasInner
+      ? 'the function starts another transaction, whose commits remain. If that one changes this ' +
+        'item, pass `tx` on instead. Otherwise spread the writes over more items'
+      : 'spread the writes over more items, or allow more attempts (maxAttempts)';
     const message = `gave up after ${attempts} attempts, the last time at ${escapeName(obstacle)}: ${advice}`;
     super('transaction-conflict', message);
     this.item = obstacle;

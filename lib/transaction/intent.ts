@@ -10,7 +10,7 @@ import { FenceLostError } from './errors.ts';
 import type { Fences } from './fences.ts';
 import { Marker } from './marker.ts';
 import type { Committed, MarkerContent } from './marker-rows.ts';
-import { PendingCalls } from './pending-calls.ts';
+import { type Nesting, PendingCalls } from './pending-calls.ts';
 import type { Releases } from './releases.ts';
 import { newId } from './requests.ts';
 import { encodeResult } from './result.ts';
@@ -25,6 +25,7 @@ export interface CallParts extends Pick<DeprecatedTransactOptions, 'onRetry'> {
   readonly fences: Fences;
   readonly releases: Releases;
   readonly call: Call;
+  readonly nesting: Nesting;
   readonly maxAttempts: number;
   readonly keepMs: number | undefined;
 }
@@ -88,7 +89,7 @@ export class Intent<Value> {
     const { body } = this.#spec;
     this.#runs += 1;
     const attempt = this.#runs;
-    const calls = new PendingCalls(runtime.client.clock, call.signal);
+    const calls = new PendingCalls(runtime.client.clock, call.signal, this.#parts.nesting);
     const marshalling = runtime.connection?.marshallOptions;
     const tx = new Transaction({
       tables,

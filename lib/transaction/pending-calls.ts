@@ -8,9 +8,15 @@ import { warn } from '../core/util/warn.ts';
 /** The run that a callback belongs to. Node restores it when it reports the callback's rejection. */
 const RUNS = new AsyncLocalStorage<Run>();
 
-/** Refers to nothing else, because the asynchronous context of a poller outlives its rounds. */
+/** Records whether any run of a call's function has started a transaction of its own. */
+export interface Nesting {
+  hasInner: boolean;
+}
+
+/** Refers to no data, because the asynchronous context of a poller outlives its rounds. */
 interface Run {
   hasReturned: boolean;
+  readonly nesting: Nesting;
 }
 
 /**
@@ -23,14 +29,15 @@ export class PendingCalls {
   readonly #pending = new Set<Promise<unknown>>();
   readonly #failures: { readonly error: unknown; readonly call: Pick<Tracked, 'isHandled'> }[] = [];
   #started = 0;
-  readonly #run: Run = { hasReturned: false };
+  readonly #run: Run;
   #isOver = false;
   #hasSucceeded = false;
   /** The first failure that rules out a commit. */
   #fatal: { readonly error: unknown } | undefined;
 
   /** @param signal makes all further calls fail */
-  constructor(clock: Clock, signal: AbortSignal) {
+  constructor(clock: Clock, signal: AbortSignal, nesting: Nesting) {
+    this.#run = { hasReturned: false, nesting };
     this.#clock = clock;
     this.#signal = signal;
   }
@@ -38,6 +45,12 @@ export class PendingCalls {
   /** True if the running code was called from a transaction's function that has not returned. */
   static get isInside(): boolean {
     return RUNS.getStore()?.hasReturned === false;
+  }
+
+  /** Tells the transaction around the running code, if there is one, that another one starts. */
+  static noteInnerTransaction(): void {
+    const run = RUNS.getStore();
+    if (run?.hasReturned === false) run.nesting.hasInner = true;
   }
 
   /** Runs the function, and waits for its calls and for those that they start. */

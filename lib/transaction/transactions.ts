@@ -186,6 +186,7 @@ export class Transactions {
    * Runs a {@link transact} with a key for each input, in order, and commits as many together as
    * fit into one request. So one writer can change a popular item hundreds of times a second.
    * `body`, `key` and `fingerprint` also get the input's index, unless that parameter has a default.
+   * A wrapper such as `(...args) => sell(...args)` hides the default, and passes the index on.
    *
    * An input that throws, fails a check, or has the wrong fingerprint writes nothing, and doesn't
    * fail the others. If the whole call throws, some inputs may be committed, and repeating it is
@@ -289,11 +290,13 @@ export class Transactions {
     const { signal, timeoutMs, onRetry, keepMs, maxAttempts = DEFAULT_MAX_ATTEMPTS } = options;
     checkNumber('maxAttempts', maxAttempts, 1, 10_000, true);
     checkNumber('keepMs', keepMs, 0, Infinity);
+    PendingCalls.noteInnerTransaction();
+    const nesting = { hasInner: false };
     const releases = new Releases();
     const caller = releases.follow(signal);
     const own = { runtime: this.#runtime, tables: this.#tables, fences: this.#fences };
     const commit = (call: Call) => {
-      const parts = { ...own, releases, onRetry, maxAttempts, keepMs, call };
+      const parts = { ...own, releases, onRetry, maxAttempts, keepMs, call, nesting };
       return Callback.nest((callback) => run(parts, callback), { isTransaction: true });
     };
     try {
