@@ -41,6 +41,8 @@ const ROWS_KEPT = 1_000;
  * stops a reader for each request would write and remove the row each time.
  */
 const LINGER_MS = 5_000;
+/** A write that fails after this many times its timeout was paused with its process. */
+const OVERDUE = 1.5;
 
 /** Writes and removes the reports of one instance. */
 export class Reporter {
@@ -87,6 +89,7 @@ export class Reporter {
     const state = rejected === undefined ? 'applied' : 'rejected';
     const reportedAt = client.time.latest();
     const report = { label, version, state, runningVersion, issues, reportedAt } as const;
+    const wasFrozen = this.#watchForFreeze();
     const writing = client.write(writeReport(chain.address, row.id, report), reportOf);
     row.writing = writing;
     const reply = await writing;
@@ -94,8 +97,24 @@ export class Reporter {
     // If the write wasn't applied, forget its content, so that the next poll reports again.
     if (reply.kind !== 'applied') row.content = undefined;
     if (!('failure' in reply)) return this.#monitor.succeeded();
+    // A freeze uses up the write's time, or breaks its connection, also on a healthy table.
+    if (['timeout', 'unavailable'].includes(reply.failure.reason) && wasFrozen()) return;
     const effect = 'readers() and converged() miss the `report` of this process';
     this.#monitor.failed(errorOf(chain.title, reply.failure), effect, 'report');
+  }
+
+  /**
+   * Returns a function that tells whether Lambda has frozen a request that starts now. Without the
+   * handler wrapper, nothing waits for a report.
+   */
+  #watchForFreeze(): () => boolean {
+    const { client, platform } = this.#runtime;
+    if (!this.#runtime.mayFreeze()) return () => false;
+    const { thaws } = platform;
+    const sentAt = instantOf(client.clock);
+    // An overdue timer can fire before the next handler has called `beginInvocation`.
+    return () =>
+      platform.thaws !== thaws || ageOf(client.clock, sentAt) > OVERDUE * client.timeout.currentMs;
   }
 
   /**
