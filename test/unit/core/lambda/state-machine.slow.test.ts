@@ -8,7 +8,7 @@ test('500 executions on 64 permits all finish on a table that throttles', async 
   const inputs = Array.from({ length: 500 }, () => ({ crashes: 0 }));
   const outcome = await runExecutions(table, 64, inputs);
   expect(outcome).toEqual({
-    results: inputs.map(() => true),
+    results: inputs.map(() => 'succeeded'),
     mostScanning: 64,
     free: 64,
   });

@@ -1,7 +1,5 @@
 /** Runs the state machine of the manual on virtual functions that crash and fail. */
-import { readFileSync } from 'node:fs';
 import * as recipes from '../../../../lib/api/recipes.ts';
-import { type Clock, sleep } from '../../../../lib/core/util/clock.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import {
   SeededRandom,
@@ -9,7 +7,8 @@ import {
   type VirtualFunction,
   type VirtualTable,
 } from '../../../../lib/testing/index.ts';
-import { findRecipe } from '../../../recipes/load.ts';
+import { Execution } from '../../../recipes/states-language.ts';
+import { machineOf, PAGE, Workflow } from '../../../recipes/workflow.ts';
 
 interface Data {
   /** Number of attempts at the scan that crash. */
@@ -18,99 +17,20 @@ interface Data {
   readonly claim?: unknown;
 }
 
-interface State {
-  readonly Type: 'Task' | 'Fail';
-  readonly Resource: string;
-  readonly Parameters?: { readonly 'owner.$': string };
-  readonly ResultPath: string | null;
-  readonly Retry: readonly {
-    ErrorEquals: string[];
-    IntervalSeconds: number;
-    MaxAttempts: number;
-    MaxDelaySeconds?: number;
-    JitterStrategy?: 'FULL';
-  }[];
-  readonly Catch?: readonly { Next: string }[];
-  readonly Next?: string;
-}
-
-/** What Step Functions itself needs. */
-interface Service {
-  readonly clock: Clock;
-  readonly random: SeededRandom;
-}
-
-const [, json = ''] = /```json(.*?)```/s.exec(readFileSync('docs/step-functions.md', 'utf8')) ?? [];
-const MACHINE: { StartAt: string; States: Record<string, State> } = JSON.parse(json);
-
-async function withRetries(
-  { clock, random }: Service,
-  { Retry }: State,
-  task: () => Promise<unknown>,
-) {
-  const retriers = Retry.map((retrier) => ({ ...retrier, used: 0 }));
-  while (true) {
-    try {
-      return await task();
-    } catch (error) {
-      const names = ['States.ALL', (error as Error).name];
-      const retrier = retriers.find(({ ErrorEquals }) =>
-        ErrorEquals.some((name) => names.includes(name)),
-      );
-      if (retrier === undefined || retrier.used === retrier.MaxAttempts) throw error;
-      const seconds = retrier.IntervalSeconds * 2 ** retrier.used++;
-      const delayMs = 1_000 * Math.min(seconds, retrier.MaxDelaySeconds ?? seconds);
-      await sleep(clock, retrier.JitterStrategy ? random.between(0, delayMs) : delayMs);
-    }
-  }
-}
-
-/** Returns true if the execution succeeds, and false if it reaches a `Fail` state. */
-async function execute(service: Service, functions: readonly VirtualFunction<Data>[], input: Data) {
-  const context: Record<string, string> = { '$$.Execution.Id': `arn:${service.random.id()}` };
-  let data = input;
-  for (let name: string | undefined = MACHINE.StartAt; name !== undefined; ) {
-    const state = MACHINE.States[name] as State;
-    if (state.Type === 'Fail') return false;
-    const fn = functions.find((each) =>
-      state.Resource.includes(each.name),
-    ) as VirtualFunction<Data>;
-    try {
-      const path = state.Parameters?.['owner.$'];
-      const payload = path === undefined ? data : ({ owner: context[path] } as never);
-      const result = await withRetries(service, state, () => fn.invoke(payload));
-      if (state.ResultPath) data = { ...data, [state.ResultPath.slice(2)]: result };
-      name = state.Next;
-    } catch (error) {
-      name = state.Catch?.[0]?.Next;
-      if (name === undefined) throw error;
-    }
-  }
-  return true;
-}
-
-type Step = (data: Data, context: unknown) => Promise<unknown>;
-
 /** Starts one execution for each input, all at once, with the functions of the manual. */
-export async function runWithClaims(table: VirtualTable, inputs: readonly Data[]) {
-  const stepOf = (name: string, holdfast: Holdfast) =>
-    findRecipe<Step>([name, 'cleanUp'])({ holdfast });
-  const deploy = (name: string) => table.function<Data>(name, (it) => stepOf(name, it.holdfast));
-  const scanning = new Scanning();
-  const scan = table.function<Data>(
-    'scan',
-    (environment) => {
-      const step = stepOf('scan', environment.holdfast);
-      return async (data, context) => {
-        await step(data, context);
-        await scanning.run(environment, (data.claim as recipes.Claim).owner, data.crashes);
-      };
+export async function runWithClaims(inputs: readonly Data[]) {
+  const crashesLeft = inputs.map(({ crashes }) => crashes);
+  const workflow = new Workflow({
+    async work({ sleep }, owner) {
+      await sleep(30_000);
+      const index = Number.parseInt(owner, 10);
+      const left = crashesLeft[index] ?? 0;
+      crashesLeft[index] = left - 1;
+      return left > 0 ? 'crash' : 'scanned';
     },
-    { timeoutMs: 60_000 },
-  );
-  const results = await executeAll(table, [deploy('acquire'), scan, deploy('release')], inputs);
-  const scans = recipes.claims(table.process('observer').holdfast, 'scans');
-  return { results, mostScanning: scanning.most, ...(await table.clock.run(scans.explain())) };
+  });
+  const results = await workflow.run(...inputs.map((_, index) => workflow.execution(`${index}`)));
+  return { results, mostScanning: workflow.mostScanning, owners: await workflow.owners() };
 }
 
 /** The work of the step `Scan`. */
@@ -134,8 +54,14 @@ function executeAll(
   functions: readonly VirtualFunction<Data>[],
   inputs: readonly Data[],
 ) {
-  const service = { clock: table.clock, random: new SeededRandom('jitter') };
-  return table.clock.run(Promise.all(inputs.map((input) => execute(service, functions, input))));
+  const invoke = (name: string, payload: object) =>
+    (functions.find((each) => each.name === name) as VirtualFunction<Data>).invoke(payload as Data);
+  const service = { clock: table.clock, random: new SeededRandom('jitter'), invoke };
+  const machine = machineOf(PAGE);
+  const runs = inputs.map((input, index) =>
+    new Execution(service, machine, `${index}`, input).run(),
+  );
+  return table.clock.run(Promise.all(runs));
 }
 
 /** Like {@link runWithClaims}, with functions that pass an exported permit from step to step. */
@@ -163,7 +89,13 @@ export async function runExecutions(table: VirtualTable, permits: number, inputs
   const release = table.function<Data>('release', ({ holdfast }) =>
     holdfast.handler((data) => recipes.releaseExport(holdfast, permitOf(data))),
   );
-  const results = await executeAll(table, [acquire, scan, release], inputs);
+  const recover = table.function<Data>('recover', ({ holdfast }) =>
+    holdfast.handler(async (data) => {
+      await recipes.releaseExport(holdfast, permitOf(data));
+      throw Object.assign(new Error(), { name: 'ScanFailed' });
+    }),
+  );
+  const results = await executeAll(table, [acquire, scan, release, recover], inputs);
   const { free } = await table.clock.run(scans(table.process('observer').holdfast).explain());
   return { results, mostScanning: scanning.most, free };
 }
