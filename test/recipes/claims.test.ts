@@ -1,24 +1,9 @@
 import { expect, test } from 'vitest';
-import { claims } from '../../lib/api/recipes.ts';
+import { type Claim, claims } from '../../lib/api/recipes.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
 import { transactions } from '../../lib/transaction/index.ts';
-import { findRecipe, type Recipe } from './load.ts';
+import { type Call, recipeOf, serve, tables } from './claims.ts';
 import { promise } from './promise.ts';
-import type { World } from './world.ts';
-
-type Call<Result> = (...given: readonly unknown[]) => Promise<Result>;
-
-const tables = { jobs: ['id'] };
-const recipeOf = (name: string) => findRecipe<Call<unknown>>([name]);
-
-/** Returns a function that runs a recipe in any process, and repeats it after a failure. */
-function serve<Result>(world: World, recipe: Recipe<Call<Result>>): Call<Result> {
-  const fleet = world.services<readonly unknown[], Result>(({ holdfast }) => {
-    const call = recipe({ holdfast });
-    return (given) => call(...given);
-  });
-  return (...given) => world.retry(() => fleet(given));
-}
 
 promise<Call<string>>(
   'a tenant runs no more jobs than its plan allows',
@@ -41,23 +26,28 @@ promise<Call<string>>(
   },
 );
 
-promise<Call<string>>(
+promise<Call<unknown>>(
   'one user at a time edits a page',
   {
     names: ['editPage'],
-    controls: [{ find: 'user, leaseMs', replace: 'page, leaseMs', violation: 'two editors' }],
+    tables,
+    controls: [
+      { find: 'owner, leaseMs', replace: 'owner: page, leaseMs', violation: 'two editors' },
+    ],
   },
   async (world, recipe) => {
     const [edit, close] = [serve(world, recipe), serve(world, recipeOf('closePage'))];
     let editors = 0;
     await world.callers(3, 200, async (index) => {
       const user = `user-${index}`;
-      while ((await edit('home', user)) !== `${user} may edit`) await world.sleep(5_000);
+      const open = async () => ((await edit('home', user)) as { claim?: Claim }).claim;
+      let claim = await open();
+      for (; claim === undefined; claim = await open()) await world.sleep(5_000);
       editors += 1;
       world.check(editors === 1, 'two editors');
       await world.sleep(world.random.between(0, 20_000));
       editors -= 1;
-      await close('home', user);
+      await close('home', user, claim.token);
     });
   },
 );
@@ -68,15 +58,21 @@ promise<Call<string>>(
     names: ['startJob'],
     tables,
     controls: [
-      { find: 'await tx.claim(limit, ', replace: 'void (', violation: 'claims and records differ' },
+      {
+        find: 'await tx.claim(limit, ',
+        replace: '(() => ({ isNew: true }))(',
+        violation: 'claims and records differ',
+      },
     ],
   },
   async (world, recipe) => {
     const [start, finish] = [serve(world, recipe), serve(world, recipeOf('finishJob'))];
     const ids = ['0', '1', '2', '3', '4'];
-    const results = await world.callers(ids.length, 200, (index) => start('acme', `${index}`));
-    const started = ids.filter((_, index) => results[index] === 'started');
-    await finish('acme', started.pop());
+    const results = await world.callers(ids.length, 200, (index) =>
+      start('acme', `${index}`, 'run'),
+    );
+    const started = ids.filter((_, index) => !results[index]?.endsWith('is full'));
+    await finish('acme', started.pop(), 'run');
     const holdfast = world.observer();
     const jobs = await transactions(holdfast, { tables }).read(ids.map((id) => ['jobs', { id }]));
     const running = jobs.flatMap((job) => (job?.state === 'running' ? [job.id] : []));
@@ -96,22 +92,25 @@ test('a migration saves checkpoints only while it has its claim', async () => {
   await clock.run(claims(holdfast, 'migration').tryAcquire({ owner: 'run', leaseMs: 60_000 }));
   await clock.run(save('run', 'first'));
   await clock.advance(65_000);
-  await expect(clock.run(save('run', 'second'))).rejects.toMatchObject({ code: 'fence-lost' });
+  await expect(clock.run(save('run', 'second', 'first'))).rejects.toMatchObject({
+    code: 'fence-lost',
+  });
   const stored = transactions(holdfast, { tables }).read([['jobs', { id: 'migration' }]]);
   expect(await clock.run(stored)).toMatchObject([{ cursor: 'first' }]);
 });
 
-test('a cleanup frees the place of a stopped execution by its ARN', async () => {
+test('expired claims are billed until the release of an unknown owner prunes them', async () => {
   const table = new VirtualTable();
-  const invoke = (name: string, event: object) => {
-    const recipe = findRecipe<Call<unknown>>([name, 'cleanUp']);
-    return table.clock.run(
-      table.function(name, ({ holdfast }) => recipe({ holdfast })).invoke(event),
-    );
+  const { clock, capacity } = table;
+  const seats = claims(table.process('web').holdfast, 'seats', { limit: 50 });
+  const unitsOfTake = async (index: number) => {
+    capacity.reset();
+    await clock.run(seats.tryAcquire({ owner: `${index}`.padStart(36, '0'), leaseMs: 1_000 }));
+    return capacity.bill().writeUnits;
   };
-  const executionArn = 'arn:aws:states:eu-west-1:111122223333:execution:scans:7';
-  const claim = await invoke('acquire', { owner: executionArn });
-  expect(await invoke('scan', { claim })).toBe('scanned');
-  expect(await invoke('cleanUp', { detail: { executionArn } })).toBe(true);
-  await expect(invoke('scan', { claim })).rejects.toThrow('the claim has ended');
+  for (let index = 0; index < 20; index += 1) await unitsOfTake(index);
+  await clock.advance(10_000);
+  expect(await unitsOfTake(20)).toBe(3);
+  await clock.run(seats.release({ owner: 'nobody' }));
+  expect(await unitsOfTake(21)).toBe(1);
 });
