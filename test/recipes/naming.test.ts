@@ -64,3 +64,34 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
     world.check(owned.length === 3 && `${shown}` === `${owned}`, 'wrong names');
   },
 );
+
+promise<(holdfast: Holdfast, address: string) => Promise<void>>(
+  'a server survives an outage that begins while it joins',
+  {
+    names: ['serveImages'],
+    faults: {},
+    controls: [
+      {
+        find: 'const membership =',
+        replace: 'await images.view({ timeoutMs: 2_000 }); const membership =',
+        violation: 'keep has ended',
+      },
+    ],
+  },
+  async (world, recipe) => {
+    const { holdfast, network } = world.table.process('server');
+    const observer = world.observer();
+    const numbers = slots(observer, 'image-servers', { size: 16 });
+    network.setLatency({ fromMs: 50, toMs: 50 });
+    const end = () => world.check(false, 'keep has ended');
+    void recipe()(holdfast, 'server').then(end, end);
+    while ((await numbers.holders()).length === 0) await world.sleep(20);
+    await world.sleep(world.random.between(50, 400));
+    network.isolate();
+    await world.sleep(world.random.pick([8_000, 15_000, 90_000]));
+    network.heal();
+    await world.sleep(60_000);
+    const { members } = await group(observer, 'image-servers').view();
+    world.check(members.length === 1, 'not in its group once');
+  },
+);
