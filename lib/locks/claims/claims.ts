@@ -32,6 +32,9 @@ export interface ClaimsOptions {
  *
  * At most `limit` owners have a claim at a time, each until its lease ends or any process releases
  * it. Neither `close()` nor the end of a handler releases a claim. Every call is safe to repeat.
+ *
+ * All owners share one row. Each write pays for all of it, expired claims included, so throughput
+ * falls as owners are added: see `docs/reference/claims.md`.
  */
 export class Claims {
   /** The name that was passed to `claims()`. */
@@ -50,6 +53,8 @@ export class Claims {
   /**
    * Acquires a claim if there is room, or extends the one that the owner has. Never waits for room.
    * Two callers with the same owner both succeed: `isNew` tells which of them has made the claim.
+   * Redelivered messages would keep extending a crashed job's claim, so look for their owner with
+   * {@link explain} first.
    *
    * Costs one write, and two if the owner has a claim already or an expired claim is in the way.
    * If the call throws, the owner may have a claim: repeat the call, or release the owner.
