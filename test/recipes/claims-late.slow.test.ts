@@ -44,7 +44,7 @@ promise<Call<unknown>>(
         replace: '(page), { owner }',
         violation: 'former editor',
       },
-      { find: 'saved.number > number', replace: 'false', violation: 'delayed save' },
+      { find: 'Number(saved?.number) > number', replace: 'false', violation: 'delayed save' },
     ],
   },
   async (world, recipe) => {

@@ -34,7 +34,7 @@ export interface ClaimsOptions {
  * it. Neither `close()` nor the end of a handler releases a claim. Every call is safe to repeat.
  *
  * All owners share one row. Each write pays for all of it, expired claims included, so throughput
- * falls as owners are added: see `docs/reference/claims.md`.
+ * falls as owners are added.
  */
 export class Claims {
   /** The name that was passed to `claims()`. */

@@ -3,10 +3,10 @@ import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { runExecutions, runWithClaims } from './state-machine.ts';
 
 test('the state machine limits concurrency despite crashes, and releases on failure', async () => {
-  const inputs = Array.from({ length: 16 }, (_, number) => ({ crashes: number % 4 }));
-  expect(await runWithClaims(inputs)).toEqual({
+  const inputs = Array.from({ length: 5 }, (_, number) => ({ crashes: number % 4 }));
+  expect(await runWithClaims(3, inputs)).toEqual({
     results: inputs.map(({ crashes }) => (crashes < 3 ? 'succeeded' : 'ScanFailed')),
-    mostScanning: 10,
+    mostScanning: 3,
     owners: [],
   });
 });

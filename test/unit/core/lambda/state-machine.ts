@@ -18,9 +18,10 @@ interface Data {
 }
 
 /** Starts one execution for each input, all at once, with the functions of the manual. */
-export async function runWithClaims(inputs: readonly Data[]) {
+export async function runWithClaims(limit: number, inputs: readonly Data[]) {
   const crashesLeft = inputs.map(({ crashes }) => crashes);
   const workflow = new Workflow({
+    limit,
     async work({ sleep }, owner) {
       await sleep(30_000);
       const index = Number.parseInt(owner, 10);
