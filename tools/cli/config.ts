@@ -16,7 +16,7 @@ import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { HoldfastError, isHoldfastError } from '../../lib/core/util/errors.ts';
 import type { Format } from '../admin/document/read.ts';
 import { typeChangeOf } from '../admin/document/types.ts';
-import { checkRollback } from '../admin/rollback.ts';
+import { checkRollback, describeUndoneRollback } from '../admin/rollback.ts';
 import { columns, escaped, jsonLines, printable } from '../admin/text.ts';
 import { readInput, runEditor } from './config-input.ts';
 import { outputClosed } from './output.ts';
@@ -160,7 +160,7 @@ export async function rollback(
   // Fails if the document doesn't exist.
   await newestOf(document);
   // A script that pins a version gets the content it asked for, and needs no warning.
-  if (isSure && version) return published(await document.rollback({ to: version }));
+  if (isSure && version) return restored(version, await document.rollback({ to: version }));
   const head = await chainOf(runtimeOf(holdfast), name).freshHead();
   const to = version ?? (await document.rollbackTarget(head));
   if (to === 0) {
@@ -169,16 +169,22 @@ export async function rollback(
   }
   // A failed check must not prevent the rollback, which reports the table's errors itself.
   const warning = await checkRollback(holdfast, name, to, head).catch(() => undefined);
-  if (warning !== undefined)
-    console.error(`holdfast: warning: ${warning}. Choose a version with --to`);
-  if (isSure) return published(await document.rollback({ to }));
+  if (warning !== undefined) warnOfTarget(warning);
+  const mayUndo = version === undefined && warning === undefined;
+  const undone = mayUndo ? await describeUndoneRollback(holdfast, name, head) : undefined;
+  if (isSure) {
+    const publication = await document.rollback({ to });
+    if (undone !== undefined) warnOfTarget(`This undid a rollback: ${undone}`);
+    return restored(to, publication);
+  }
+  if (undone !== undefined) warnOfTarget(`This would undo a rollback: ${undone}`);
   const { version: shown } = await baseOf(holdfast, name);
   console.error((await differences(document, shown, to)).text);
   const isWanted = await confirm(`Publish version ${to} of ${printable(name)} again?`);
   if (!isWanted) return UNCHANGED;
   // Expect the version that was shown, or the rollback could overwrite a version that was
   // published while the question was open.
-  return published(await document.rollback({ to, expectedVersion: shown }));
+  return restored(to, await document.rollback({ to, expectedVersion: shown }));
 }
 
 /** `config rollout`: pauses, resumes, aborts or finishes the rollout of the newest version. */
@@ -308,6 +314,14 @@ async function differences(
 
 function published({ version }: { readonly version: number }): CommandResult {
   return { data: { version }, text: `This is version ${version}.` };
+}
+
+function restored(to: number, { version }: { readonly version: number }): CommandResult {
+  return { data: { version }, text: `Restored version ${to}. This is version ${version}.` };
+}
+
+function warnOfTarget(warning: string): void {
+  console.error(`holdfast: warning: ${warning}. Choose a version with --to`);
 }
 
 function jsonOf(value: unknown): string {

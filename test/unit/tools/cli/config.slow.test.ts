@@ -90,6 +90,25 @@ test('a rollback that changes nothing names the last version that differs', asyn
   vi.restoreAllMocks();
 });
 
+test('a second rollback says that it undoes the first', async () => {
+  for (const size of [10, 0]) await config(holdfast, 'twice').publish(size);
+  const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
+  await rollback(holdfast, 'twice', undefined, true);
+  expect(printed).not.toHaveBeenCalled();
+  await expect(rollback(holdfast, 'twice', undefined, false)).rejects.toThrow('--yes');
+  expect(printed).toHaveBeenCalledWith(expect.stringContaining('would undo a rollback'));
+  printed.mockClear();
+  expect(await rollback(holdfast, 'twice', undefined, true)).toEqual({
+    data: { version: 4 },
+    text: 'Restored version 2. This is version 4.',
+  });
+  expect((await rollback(holdfast, 'twice', 1, true)).text).toContain('Restored version 1.');
+  expect(printed.mock.calls).toEqual([
+    [expect.stringMatching(/undid a rollback: version 3 had restored version 1\b.*--to/)],
+  ]);
+  vi.restoreAllMocks();
+});
+
 test('a document begins in the editor, and its first version can be compared', async () => {
   await expect(get(holdfast, 'new')).rejects.toThrow('there is no document new');
   const newest = { before: undefined, after: undefined };
