@@ -1,16 +1,25 @@
 import { spawnSync } from 'node:child_process';
 import { createReadStream } from 'node:fs';
+import type { Advice } from '../admin/document/advice.ts';
 import { type Format, formatOf, readBytes, readDocument } from '../admin/document/read.ts';
 import { escaped } from '../admin/text.ts';
 import { INHERITED_ENVIRONMENT } from './aws-options.ts';
 
+interface InputOptions {
+  readonly format?: Format | undefined;
+  readonly advice?: Advice;
+}
+
 /** Reads a document from a file, or from standard input for `-`, and prints its warnings. */
-export async function readInput(file = '-', format: Format = formatOf(file)): Promise<unknown> {
+export async function readInput(
+  file = '-',
+  { format = formatOf(file), advice }: InputOptions = {},
+): Promise<unknown> {
   const isStdin = file === '-';
   if (isStdin && process.stdin.isTTY === true) {
     console.error(`Type the document as ${format.toUpperCase()}, and end it with Ctrl+D:`);
   }
-  const source = { name: isStdin ? 'the input' : file, format };
+  const source = { name: isStdin ? 'the input' : file, format, advice };
   const bytes = await readBytes(isStdin ? process.stdin : createReadStream(file), source);
   const { value, warnings } = readDocument(bytes, source);
   for (const warning of warnings) console.error(`holdfast: warning: ${escaped(warning)}`);

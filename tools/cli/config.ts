@@ -54,7 +54,7 @@ export async function set(
   { format, ...options }: PublishOptions & { readonly format?: Format | undefined },
 ): Promise<CommandResult> {
   const document = config(holdfast, name);
-  const value = await readInput(file, format);
+  const value = await readInput(file, { format });
   // A version whose row is lost must not keep an operator from publishing a new one.
   const base = await baseOf(holdfast, name).catch((error: unknown) => {
     if (!isHoldfastError(error, 'version-missing')) throw error;

@@ -3,20 +3,18 @@ import { join } from 'node:path';
 import { systemClock } from '../../lib/core/util/clock.ts';
 import { checkWhole } from '../../lib/core/util/option-checks.ts';
 import { deploy, type LocalHandler, TIMEOUT_MS_MAX } from '../../lib/local/stack/invoke.ts';
-import { LocalStack, type LocalStackOptions } from '../../lib/local/stack/stack.ts';
+import { LocalStack } from '../../lib/local/stack/stack.ts';
 import { operatorLabel } from '../admin/operator.ts';
 import { startConsole } from '../console/console.ts';
 import { type Broker, startBroker } from './broker.ts';
-import { readInput } from './config-input.ts';
 import { loadHandler } from './load-handler.ts';
 import { whenStopped } from './signals.ts';
+import { readTables } from './tables-file.ts';
 
 /** Lambda waits a minute before it retries, which is too long for development. */
 const RETRY_MS = 5_000;
 /** Lambda also gives an event up after three attempts. */
 const ATTEMPTS_MAX = 3;
-
-type Tables = NonNullable<LocalStackOptions['tables']>;
 
 export interface DevOptions {
   readonly table: string;
@@ -24,7 +22,7 @@ export interface DevOptions {
   /** Port of the table. The next one is for hints, and the one after that for the console. */
   readonly port: number;
   readonly data: string;
-  /** File with the option `tables` of `startLocalStack`. */
+  /** File that defines the user's own tables. */
   readonly tables?: string | undefined;
   /** Module that exports a `handler` for the events of the stack. */
   readonly handler?: string | undefined;
@@ -35,8 +33,7 @@ export async function dev(options: DevOptions): Promise<void> {
   const { table, namespace, port, data, handler } = options;
   // The next two are needed too.
   checkWhole('port', port, 0, 65_533);
-  // The stack checks the content.
-  const tables = (options.tables === undefined ? {} : await readInput(options.tables)) as Tables;
+  const tables = options.tables === undefined ? {} : await readTables(options.tables);
   const stopped = whenStopped();
   let broker: Broker | undefined;
   const stack = await LocalStack.start(

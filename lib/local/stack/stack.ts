@@ -7,6 +7,7 @@ import { noteReset, runtimeOf } from '../../core/runtime/runtime.ts';
 import { resolveTableName } from '../../core/table/table-name.ts';
 import { ClosedError, InvalidArgumentError } from '../../core/util/errors.ts';
 import { checkKnown } from '../../core/util/option-checks.ts';
+import { isRecord } from '../../core/util/record.ts';
 import type { LocalEngine } from '../local-engine.ts';
 import {
   type LocalClientConfig,
@@ -123,10 +124,10 @@ export class LocalStack implements AsyncDisposable {
     try {
       holdfast = new Holdfast({ table, namespace, clientConfig, label, mode: 'service' });
       await holdfast.createTable();
-      await createTables(clientConfig, tables);
-      if (Object.hasOwn(tables, table)) {
+      if (isRecord(tables) && Object.hasOwn(tables, table)) {
         throw new InvalidArgumentError('tables', "your own tables, not Holdfast's", table);
       }
+      await createTables(clientConfig, tables, directory);
       const documents = new DocumentChanges(await engine.changes(table));
       const errors: unknown[] = [];
       const bus = new LocalBus((error) => errors.push(error));

@@ -2,7 +2,10 @@ import type { CreateTableCommandInput } from '@aws-sdk/client-dynamodb';
 import { checkKeyNames } from '../../core/table/key-names.ts';
 import { HoldfastError, InvalidArgumentError } from '../../core/util/errors.ts';
 import { isRecord } from '../../core/util/record.ts';
+import { warn } from '../../core/util/warn.ts';
 import type { LocalClientConfig } from '../local-table.ts';
+import type { Schema } from '../schema.ts';
+import { listSchemaDifferences } from './schema-differences.ts';
 
 /**
  * One of your tables: the names of its partition key and, if it has one, its sort key. Both are
@@ -10,26 +13,63 @@ import type { LocalClientConfig } from '../local-table.ts';
  */
 export type LocalTableDefinition = readonly string[] | Omit<CreateTableCommandInput, 'TableName'>;
 
-/** Creates the tables that don't exist yet. @throws `invalid-argument` */
+/** The fields in which `DescribeTable` and `CreateTable` return a table's description. */
+export const DESCRIPTION_FIELDS: readonly string[] = ['Table', 'TableDescription'];
+
+/**
+ * Creates the tables that don't exist yet, and warns if an existing table differs.
+ *
+ * @param directory where the existing tables are stored
+ * @throws `invalid-argument`
+ */
 export async function createTables(
   clientConfig: LocalClientConfig,
   tables: Readonly<Record<string, LocalTableDefinition>>,
+  directory?: string,
 ): Promise<void> {
   if (!isRecord(tables)) {
     throw new InvalidArgumentError('tables', "keys by table, as { photos: ['pk', 'sk'] }", tables);
   }
-  const { CreateTableCommand, DynamoDBClient } = await import('@aws-sdk/client-dynamodb');
-  const client = new DynamoDBClient(clientConfig);
+  const sdk = await import('@aws-sdk/client-dynamodb');
+  const client = new sdk.DynamoDBClient(clientConfig);
   try {
     for (const [table, definition] of Object.entries(tables)) {
-      await client.send(new CreateTableCommand(buildInput(table, definition))).catch((cause) => {
-        if (cause.name === 'ResourceInUseException') return;
+      const input = buildInput(table, definition);
+      const created = await client.send(new sdk.CreateTableCommand(input)).catch((cause) => {
+        if (cause.name === 'ResourceInUseException') return undefined;
         throw new HoldfastError('invalid-argument', `tables.${table}: ${cause.message}`, { cause });
       });
+      warnIfResponse(table, definition);
+      if (created !== undefined) continue;
+      const { Table } = await client.send(new sdk.DescribeTableCommand({ TableName: table }));
+      warnIfChanged(Table as Schema, input as Schema, directory);
     }
   } finally {
     client.destroy();
   }
+}
+
+/** A response of DynamoDB can pass for the option `tables`, with a field as a table's name. */
+function warnIfResponse(table: string, definition: LocalTableDefinition): void {
+  const { TableName = table } = definition as Partial<CreateTableCommandInput>;
+  const isDescription = DESCRIPTION_FIELDS.includes(table) && TableName !== table;
+  if (!isDescription && table !== 'TableNames') return;
+  warn(
+    'HOLDFAST_UNKNOWN_OPTION',
+    `tables: this looks like a response of DynamoDB, and defines a table named '${table}'. ` +
+      'Put each definition under the name of its table, as in { "photos": ["pk", "sk"] }',
+  );
+}
+
+function warnIfChanged(stored: Schema, defined: Schema, directory: string | undefined): void {
+  const differences = listSchemaDifferences(stored, defined);
+  if (differences.length === 0) return;
+  warn(
+    'HOLDFAST_TABLE_KEPT',
+    `table '${stored.TableName}' already exists, and keeps its old keys and indexes: ` +
+      `${differences.join('; ')}. To apply the new definition, delete the table, or the folder ` +
+      `${directory} with the data of all tables, and start again`,
+  );
 }
 
 function buildInput(TableName: string, definition: LocalTableDefinition): CreateTableCommandInput {

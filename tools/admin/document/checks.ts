@@ -1,5 +1,6 @@
 import { HoldfastError } from '../../../lib/core/util/errors.ts';
 import { printable } from '../text.ts';
+import type { Advice } from './advice.ts';
 import { explainNumber, explainText } from './ambiguity.ts';
 
 /** Keys and list indexes, from the root of the document. */
@@ -21,13 +22,15 @@ const EXCERPT_MAX = 80;
 /** Rules that JSON and YAML share, for one document. */
 export class DocumentChecks {
   readonly warnings: string[] = [];
+  readonly advice: Advice;
   readonly #name: string;
   readonly #text: string;
   /** Each alias in YAML reads the same place again. */
   readonly #warned = new Set<string>();
   #characters = 0;
 
-  constructor(name: string, text: string) {
+  constructor(name: string, text: string, advice: Advice) {
+    this.advice = advice;
     this.#name = name;
     this.#text = text;
   }
@@ -61,6 +64,8 @@ export class DocumentChecks {
 
   /** Checks YAML text that has no quotes. */
   plainText(written: string, position: Position): void {
+    // DynamoDB's name for a number, as the AWS CLI prints it. Nobody means `false` there.
+    if (written === 'N' && position.path.at(-1) === 'AttributeType') return;
     const doubt = explainText(written);
     if (doubt !== undefined) this.warn(position, `${excerpt(written)} ${doubt}`);
   }

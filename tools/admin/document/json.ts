@@ -34,7 +34,7 @@ export function parseJson(text: string, checks: DocumentChecks): unknown {
           .toLowerCase();
         const found = length === 0 ? 'the end' : excerpt(text.slice(offset, offset + length));
         const isYamlLike = root.length === 0 && /^(---|- |[\w."'/-]+:\s)/m.test(text.slice(offset));
-        const hint = isYamlLike ? '. YAML needs a file named *.yaml, or --format yaml' : '';
+        const hint = isYamlLike ? `. ${checks.advice.unexpectedYaml}` : '';
         throw checks.error({ offset, path: [] }, `not JSON: ${cause} at ${found}${hint}`);
       },
     },

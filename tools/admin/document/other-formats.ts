@@ -1,5 +1,6 @@
 /** Recognizes formats of settings that are not read, so that the error can name them. */
 import { HoldfastError } from '../../../lib/core/util/errors.ts';
+import type { Advice } from './advice.ts';
 
 const BY_NAME: readonly (readonly [RegExp, string])[] = [
   [/\.toml$/i, 'TOML'],
@@ -18,13 +19,11 @@ const VARIABLE = /^(export \w+=|[A-Z][A-Z\d_]*=[^=])/;
  *
  * @throws `invalid-argument` if the text is in one of these formats
  */
-export function refuseOtherFormat(text: string, name: string): void {
+export function refuseOtherFormat(text: string, name: string, advice: Advice): void {
   const format = findFormat(text, name);
   if (format === undefined) return;
-  const message =
-    `${name} looks like ${format}, but only JSON and YAML are accepted: ` +
-    'convert it to one of them, or put it in quotes to publish it as text';
-  throw new HoldfastError('invalid-argument', message);
+  const cause = `${name} looks like ${format}, but only JSON and YAML are accepted`;
+  throw new HoldfastError('invalid-argument', `${cause}: ${advice.otherFormat}`);
 }
 
 function findFormat(text: string, name: string): string | undefined {

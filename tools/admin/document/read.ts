@@ -1,4 +1,5 @@
 import { HoldfastError } from '../../../lib/core/util/errors.ts';
+import { type Advice, PUBLISHING_ADVICE } from './advice.ts';
 import { DocumentChecks } from './checks.ts';
 import { decodeText } from './encoding.ts';
 import { parseJson } from './json.ts';
@@ -14,6 +15,8 @@ export interface Source {
   /** File name, or other words for messages. */
   readonly name: string;
   readonly format: Format;
+  /** @default PUBLISHING_ADVICE */
+  readonly advice?: Advice | undefined;
 }
 
 export interface ParsedDocument {
@@ -38,11 +41,10 @@ export function formatOf(fileName: string): Format {
 }
 
 /** @throws `config-too-large` */
-export function checkSize(bytes: number, { name, format }: Source): void {
+export function checkSize(bytes: number, source: Source): void {
+  const { name, format, advice = PUBLISHING_ADVICE } = source;
   if (bytes <= INPUT_BYTES_MAX[format]) return;
-  const message =
-    `${name} is larger than ${INPUT_BYTES_MAX[format] / MEGABYTE} MB: ` +
-    'store large values elsewhere, such as in S3, and publish their location';
+  const message = `${name} is larger than ${INPUT_BYTES_MAX[format] / MEGABYTE} MB: ${advice.tooLarge}`;
   throw new HoldfastError('config-too-large', message);
 }
 
@@ -71,17 +73,18 @@ export function readDocument(input: Uint8Array | string, source: Source): Parsed
   const decoded = typeof input === 'string' ? input : decodeText(input, source.name);
   // Neither format allows a raw carriage return inside a value.
   const text = decoded.replace(/^\uFEFF+/, '').replace(/\r\n?/g, '\n');
-  const checks = new DocumentChecks(source.name, text);
+  const { name, advice = PUBLISHING_ADVICE } = source;
+  const checks = new DocumentChecks(name, text, advice);
   let value: unknown;
   try {
     value = source.format === 'yaml' ? parseYaml(text, checks) : parseJson(text, checks);
   } catch (error) {
-    refuseOtherFormat(text, source.name);
+    refuseOtherFormat(text, name, advice);
     throw error;
   }
   // To YAML, lines of `KEY=value` are one long string.
-  if (typeof value === 'string') refuseOtherFormat(text, source.name);
-  checkPresent(value, source.name);
+  if (typeof value === 'string') refuseOtherFormat(text, name, advice);
+  checkPresent(value, name, advice);
   return { value, warnings: checks.warnings };
 }
 
@@ -90,10 +93,8 @@ export function readDocument(input: Uint8Array | string, source: Source): Parsed
  *
  * @throws `invalid-argument`
  */
-export function checkPresent(value: unknown, name: string): void {
+export function checkPresent(value: unknown, name: string, advice = PUBLISHING_ADVICE): void {
   if (value !== null && value !== undefined) return;
-  const message =
-    `${name} is ${value === null ? 'null' : 'empty'}, which is not a document: ` +
-    'publish {} for an empty one, or remove it with `holdfast config delete`';
-  throw new HoldfastError('invalid-argument', message);
+  const cause = `${name} is ${value === null ? 'null' : 'empty'}, which is not a document`;
+  throw new HoldfastError('invalid-argument', `${cause}: ${advice.empty}`);
 }

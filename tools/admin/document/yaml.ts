@@ -74,7 +74,10 @@ function parseOnlyDocument(text: string, checks: DocumentChecks): Document.Parse
   }
   const [document, second] = documents.filter(hasContent);
   if (second !== undefined) {
-    throw refuse(second.range[0], 'a second document begins here: publish each from its own file');
+    throw refuse(
+      second.range[0],
+      `a second document begins here: ${checks.advice.severalDocuments}`,
+    );
   }
   return document;
 }

@@ -16,7 +16,8 @@ export function addServerCommands(program: Command): void {
     .option('-d, --data <folder>', 'folder for the data', '.holdfast')
     .option(
       '--tables <file>',
-      'your own tables, in JSON or YAML, such as { "photos": ["pk", "sk"] }',
+      'your own tables, in JSON or YAML: { "photos": ["pk", "sk"] }, the output of ' +
+        'describe-table, the input of create-table, or a list of either',
     )
     .option(
       '--handler <file>',
