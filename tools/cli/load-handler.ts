@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { HoldfastError, InvalidArgumentError } from '../../lib/core/util/errors.ts';
 import type { LocalHandler } from '../../lib/local/stack/invoke.ts';
+import { HandlerLoadError } from './handler-error.ts';
 
 /** Errors of a Node that can't run TypeScript, or not this TypeScript. */
 const UNSUPPORTED = /^ERR_(UNKNOWN_FILE_EXTENSION|UNSUPPORTED_TYPESCRIPT_SYNTAX|MODULE_NOT_FOUND)$/;
@@ -12,7 +13,10 @@ const UNSUPPORTED = /^ERR_(UNKNOWN_FILE_EXTENSION|UNSUPPORTED_TYPESCRIPT_SYNTAX|
 export async function loadHandler(file: string): Promise<LocalHandler<unknown, unknown>> {
   const path = resolve(file);
   const load = /\.[cm]?tsx?$/.test(path) ? importTypeScript : importFile;
-  const module = existsSync(path) ? await load(path) : {};
+  if (!existsSync(path)) throw new InvalidArgumentError('handler', 'a file that exists', file);
+  const module = await load(path).catch((cause: unknown) => {
+    throw new HandlerLoadError(file, cause);
+  });
   // Node doesn't find every export of a CommonJS module by name.
   const handler = module.handler ?? module.default?.handler;
   if (typeof handler === 'function') return handler;
@@ -29,6 +33,8 @@ async function importTypeScript(path: string) {
   if (esbuild === undefined) return importFile(path).catch(adviseEsbuild);
   // Beside the source, where its packages are found.
   const outfile = `${path}.${process.pid}.mjs`;
+  // Errors must name the lines of the source, because the bundle is deleted.
+  process.setSourceMapsEnabled(true);
   try {
     await esbuild.build({
       entryPoints: [path],
@@ -39,6 +45,7 @@ async function importTypeScript(path: string) {
       format: 'esm',
       target: `node${process.versions.node}`,
       banner: { js: "const require = (await import('module')).createRequire(import.meta.url);" },
+      sourcemap: 'inline',
       logLevel: 'silent',
     });
     return await importFile(outfile);

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { readFileSync } from 'node:fs';
+import { HandlerLoadError } from './handler-error.ts';
 import { tolerateClosedPipes } from './output.ts';
 import { runProgram } from './program.ts';
 import { reportError, reportWarning } from './report-error.ts';
@@ -18,4 +19,6 @@ try {
   await runProgram(process.argv.slice(2), version);
 } catch (error) {
   process.exitCode = reportError(error);
+  // The user's module may have started a timer or opened a connection before it threw.
+  if (error instanceof HandlerLoadError) process.exit();
 }

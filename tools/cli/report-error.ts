@@ -1,6 +1,7 @@
 import { CommanderError } from 'commander';
 import { type HoldfastErrorCode, isHoldfastError } from '../../lib/core/util/errors.ts';
 import { escaped } from '../admin/text.ts';
+import { HandlerLoadError } from './handler-error.ts';
 import { EXIT } from './result.ts';
 
 const EXIT_CODES: Partial<Record<HoldfastErrorCode, number>> = {
@@ -15,6 +16,9 @@ const EXIT_CODES: Partial<Record<HoldfastErrorCode, number>> = {
   'rollout-aborted': EXIT.no,
   'rollout-missing': EXIT.no,
 };
+
+/** Node's own exit code for a module that throws. */
+const UNCAUGHT_EXIT_CODE = 1;
 
 /** Next steps for errors that `doctor` can explain. */
 const ADVICE: Partial<Record<HoldfastErrorCode, string>> = {
@@ -31,14 +35,18 @@ export function reportWarning({ name, message }: Error): void {
 export function reportError(error: unknown): number {
   // commander has printed it already. `--help` also ends this way, with exit code 0.
   if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : EXIT.usage;
-  if (!isHoldfastError(error)) {
-    // System errors, such as a missing file, need no stack. Anything else is a bug and does.
-    if (!(error instanceof Error && 'syscall' in error)) throw error;
-    console.error(`holdfast: ${escaped(error.message)}`);
-    return EXIT.failed;
-  }
-  console.error(`holdfast: ${escaped(error.message)}`);
-  const advice = ADVICE[error.code];
+  const exitCode = exitCodeOf(error);
+  // Any other error is a bug, and needs its stack.
+  if (exitCode === undefined) throw error;
+  console.error(`holdfast: ${escaped((error as Error).message)}`);
+  const advice = isHoldfastError(error) ? ADVICE[error.code] : undefined;
   if (advice !== undefined) console.error(advice);
-  return EXIT_CODES[error.code] ?? EXIT.failed;
+  return exitCode;
+}
+
+function exitCodeOf(error: unknown): number | undefined {
+  if (error instanceof HandlerLoadError) return exitCodeOf(error.cause) ?? UNCAUGHT_EXIT_CODE;
+  if (isHoldfastError(error)) return EXIT_CODES[error.code] ?? EXIT.failed;
+  // A system error, such as a missing file.
+  return error instanceof Error && 'syscall' in error ? EXIT.failed : undefined;
 }

@@ -237,6 +237,23 @@ describe('holdfast dev', { timeout: TIME_LIMIT_MS }, () => {
     expect(ended.code).toBeGreaterThan(0);
   });
 
+  it.each([
+    ['syntax.mjs', '\nexport const handler = ;', /SyntaxError.*syntax\.mjs:2\)/],
+    [
+      'throws.cjs',
+      'setInterval(() => {}, 1e3);\nthrow Error("no");',
+      /Error: no .*throws\.cjs:2\)/,
+    ],
+    ['imports.mjs', 'import "./lost.mjs";', /Cannot find module.*lost\.mjs/],
+  ])('says in one line why the handler %s does not load, and ends', async (name, text, cause) => {
+    const file = join(folder, name);
+    writeFileSync(file, text);
+    const place = ['--port', `${await freePort(3)}`, '--data', `${file}-data`];
+    const ended = await run('dev', ...place, '--handler', file);
+    expect(ended).toMatchObject({ code: 1, complaint: expect.stringMatching(cause) });
+    expect(ended.complaint).toMatch(/^holdfast: the handler .* again\n$/);
+  });
+
   it('keeps locks when it is killed, and a command that loses its lock ends', async () => {
     const holder = start('lock', ...LEASE, 'c', '--', 'sh', '-c', 'echo up; sleep 60');
     await firstLine(holder);
