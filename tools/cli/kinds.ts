@@ -21,6 +21,18 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ['limit', 'rate-limit'],
 ]);
 
+/** Commands for the kinds that `ls` lists, but `show`, `history`, or `end` doesn't take. */
+const OWN_COMMANDS: Readonly<Record<string, readonly string[]>> = {
+  config: ['config get <name>', 'config history <name>', 'config delete <name>'],
+  group: ['group <name>'],
+  schedule: ['schedule show <name>', 'schedule pause <name>'],
+  sequence: ['ls sequence'],
+  session: ['ls session'],
+  ending: ['ls ending', 'history <kind> <name>'],
+  'rate-limit': ['show rate-limit <name> [key]', 'reset rate-limit <name> [key]'],
+  name: ['show name <directory> <name>'],
+};
+
 /**
  * Finds the kind that a word names, in the singular or the plural.
  *
@@ -28,8 +40,15 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
  */
 export function parseKind<Kind extends string>(word: string, kinds: readonly Kind[]): Kind {
   const stem = singular(word.toLowerCase());
-  const kind = kinds.find((each) => singular(each) === (SYNONYMS.get(stem) ?? stem));
+  const isNamed = (each: string) => singular(each) === (SYNONYMS.get(stem) ?? stem);
+  const kind = kinds.find(isNamed);
   if (kind !== undefined) return kind;
+  const [other, commands] = Object.entries(OWN_COMMANDS).find(([each]) => isNamed(each)) ?? [];
+  if (commands !== undefined) {
+    const advice = commands.map((command) => `\`holdfast ${command}\``).join(' or ');
+    const message = `this command doesn't take the kind ${other}. Use ${advice}`;
+    throw new HoldfastError('invalid-argument', message);
+  }
   const message = `unknown kind ${printable(word)}: choose from ${[...new Set(kinds)].join(', ')}`;
   throw new HoldfastError('invalid-argument', message);
 }

@@ -8,6 +8,7 @@ import { slots } from '../../../../lib/naming/index.ts';
 import { end, show } from '../../../../tools/cli/held.ts';
 import { history } from '../../../../tools/cli/history.ts';
 import { list } from '../../../../tools/cli/list.ts';
+import { show as showAny } from '../../../../tools/cli/show.ts';
 import { startLargeTable } from '../../../support/tables/large-table.ts';
 
 let holdfast: Holdfast;
@@ -85,6 +86,27 @@ test('kinds can be named in the plural, and an unknown kind is an error', async 
     await expect(list(holdfast, kind)).rejects.toThrow('unknown kind');
     await expect(show(holdfast, kind, 'a')).rejects.toMatchObject({ code: 'invalid-argument' });
   }
+});
+
+test('each kind that ls lists is taken by show, history and end, or gets its own command', async () => {
+  const { message } = await list(holdfast, 'typo').catch((error) => error);
+  const kinds: string[] = message.split('choose from ')[1].split(', ');
+  expect(kinds).toContain('schedule');
+  for (const kind of kinds) {
+    const calls = [
+      showAny(holdfast, [kind, 'unused'], {}),
+      history(holdfast, kind, 'unused', 1),
+      end(holdfast, { kind, name: 'unused', id: undefined }, true),
+    ];
+    const texts = await Promise.all(calls.map((call) => call.then(({ text }) => text, String)));
+    expect(texts.join()).not.toContain('unknown kind');
+  }
+  await expect(showAny(holdfast, ['documents', 'a'], {})).rejects.toThrow('holdfast config get');
+  await expect(history(holdfast, 'config', 'a', 1)).rejects.toThrow('holdfast config history');
+  await expect(showAny(holdfast, ['group', 'a'], {})).rejects.toMatchObject({
+    code: 'invalid-argument',
+    message: expect.stringContaining('`holdfast group <name>`'),
+  });
 });
 
 test('a scan of several pages shows its progress on a terminal, and erases it', async () => {
