@@ -6,6 +6,7 @@ import { resolveTableName } from '../../lib/core/table/table-name.ts';
 import { InvalidArgumentError } from '../../lib/core/util/errors.ts';
 import { columns, duration } from '../admin/text.ts';
 import { usageOf } from '../admin/usage.ts';
+import { sinceFirstUse } from '../admin/usage-period.ts';
 import type { CommandResult } from './result.ts';
 
 const DAY_MINUTES = 24 * 60;
@@ -19,10 +20,7 @@ export async function cost(holdfast: Holdfast): Promise<CommandResult> {
   const { table } = client;
   if (connection === undefined) throw new InvalidArgumentError('table', 'on DynamoDB', table);
   const { bytes, billing } = await describeTable(connection, table);
-  const day = await usageOf(holdfast, DAY_MINUTES);
-  const begin = day.findIndex(({ readUnits, writeUnits }) => readUnits + writeUnits > 0);
-  // A new table has not been used for a whole day.
-  const usage = begin === -1 ? day : day.slice(begin);
+  const usage = sinceFirstUse(await usageOf(holdfast, DAY_MINUTES));
   const write = perSecond(usage.map(({ writeUnits }) => writeUnits));
   const read = perSecond(usage.map(({ readUnits }) => readUnits));
   const onDemand = monthOnDemand({ writes: write.mean, reads: read.mean });
@@ -41,7 +39,7 @@ export async function cost(holdfast: Holdfast): Promise<CommandResult> {
     columns(['PER MONTH', 'FOR'], rows),
     '',
     `Based on ${basis}. The table is billed ${mode}.`,
-    ...(begin === -1 && resolveTableName(table) !== table ? [OTHER_ACCOUNT] : []),
+    ...(write.most + read.most === 0 && resolveTableName(table) !== table ? [OTHER_ACCOUNT] : []),
   ].join('\n');
   const dollars = { onDemand, provisioned, storage };
   return { data: { dollars, write, read, bytes, billing, minutes: usage.length }, text };

@@ -395,6 +395,21 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     guard.close();
   });
 
+  it('bases the monthly cost and the averages of a new table on the same period', async () => {
+    const page = await open();
+    // The table was first used three minutes ago, at 6 cents an hour.
+    const answer = Array.from({ length: 60 }, (_, minute) => {
+      const writeUnits = minute < 57 ? 0 : 1_600;
+      return { at: minute * 60_000, readUnits: 0, writeUnits, dollars: writeUnits / 1_600_000 };
+    });
+    await page.route(/\/usage\?/, (route) => route.fulfill({ json: { at: Date.now(), answer } }));
+    await page.evaluate("location.hash = '#/costs'");
+    expect(await page.getByText('At the rate').textContent()).toContain('last 3 minutes: $43.20');
+    expect(await page.getByRole('figure').last().textContent()).toMatch(
+      /Cents per hour\s+6 on average in the last 3 minutes/,
+    );
+  });
+
   it('has no accessibility barrier in any view, light or dark', async () => {
     const server = join('server');
     await server.election('indexer').campaign('10.0.0.7');

@@ -1,4 +1,5 @@
 import { dollars } from '../../admin/text.ts';
+import { sinceFirstUse } from '../../admin/usage-period.ts';
 import type { Queries } from '../api.ts';
 import type { Snapshot } from '../scanner.ts';
 import { useLive } from './live.ts';
@@ -15,17 +16,15 @@ const HEIGHT = 120;
 /** Capacity that the table used in each minute, and its cost. */
 export function UsageView({ snapshot }: { readonly snapshot: Snapshot | undefined }) {
   const { data: usage = [], failure } = useLive('usage', { minutes: MINUTES }, () => POLL_MS);
-  // Skips the minutes before a new table was first used.
-  const used = usage.slice(usage.findIndex((minute) => minute.dollars > 0));
-  const total = used.reduce((sum, minute) => sum + minute.dollars, 0);
+  const perMonth = meanOf(usage, (minute) => minute.dollars) * MONTH_MINUTES;
   return (
     <>
       <header class="headline">
         <h1>Costs</h1>
         {usage.length > 0 && (
           <p>
-            At the rate of the last hour: {dollars((total / used.length) * MONTH_MINUTES)} per month
-            (on-demand, us-east-1 prices).
+            At the rate of {describePeriod(usage)}: {dollars(perMonth)} per month (on-demand,
+            us-east-1 prices).
           </p>
         )}
         {snapshot !== undefined && (
@@ -55,9 +54,9 @@ function Plot({ title, usage, measure }: PlotProps) {
   const values = usage.map(measure);
   const most = Math.max(...values);
   const top = most === 0 ? 1 : roundUp(most);
-  const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
+  const mean = meanOf(usage, measure);
   const width = WIDTH / usage.length;
-  const summary = `${short(mean)} on average, ${short(most)} at most`;
+  const summary = `${short(mean)} on average in ${describePeriod(usage)}, ${short(most)} at most`;
   return (
     <figure>
       <figcaption>
@@ -86,6 +85,18 @@ function Plot({ title, usage, measure }: PlotProps) {
       </p>
     </figure>
   );
+}
+
+/** Every average of the page comes from here, so that all cover the same period. */
+function meanOf(usage: readonly Minute[], measure: PlotProps['measure']): number {
+  const period = sinceFirstUse(usage);
+  return period.reduce((sum, minute) => sum + measure(minute), 0) / period.length;
+}
+
+function describePeriod(usage: readonly Minute[]): string {
+  const { length } = sinceFirstUse(usage);
+  if (length === MINUTES) return 'the last hour';
+  return length === 1 ? 'the last minute' : `the last ${length} minutes`;
 }
 
 function timeOf(minute: Minute | undefined): string {
