@@ -9,6 +9,7 @@ import { MemoryEngine } from '../../../lib/testing/emulator/engine.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
 import { checkAgreement } from '../../../tools/admin/verify/agreement.ts';
 import { checkDates } from '../../../tools/admin/verify/dates.ts';
+import { skipped } from '../../../tools/admin/verify/finding.ts';
 import { Fixture } from '../../../tools/admin/verify/fixture.ts';
 import * as guarantees from '../../../tools/admin/verify/guarantees.ts';
 import { checkOneItem } from '../../../tools/admin/verify/one-item.ts';
@@ -88,7 +89,8 @@ test('a table without transactions passes', SLOW, async () => {
   }
   const fixture = fixtureOf(new Regional());
   expect((await checkAgreement(fixture)).kind).toBe('holds');
-  expect((await guarantees.checkTransactions(fixture)).kind).toBe('skipped');
+  // An emulator may lack transactions too, so the finding must not speak of regions.
+  expect(await checkTransactions(fixture)).toEqual(skipped('this table has no transactions'));
 });
 
 test.each(['strong', 'unknown'] as const)(

@@ -96,7 +96,9 @@ export async function checkTransactions(fixture: Fixture): Promise<Finding> {
   const addresses = [from, to].map((key) => ({ table, key }));
   const read = () => engine.transactGet(addresses);
   if (isUnsupported(await resending(clock, read))) {
-    return skipped('this table has no transactions, like every table in several regions');
+    const isReplicated = fixture.replication.kind === 'strong';
+    const reason = isReplicated ? ', like every table in several regions' : '';
+    return skipped(`this table has no transactions${reason}`);
   }
   const set = (key: Attributes, seen: number, change: number): WriteStatement => ({
     kind: 'update',
