@@ -25,6 +25,7 @@ import { currentProps, type DeprecatedProps } from './deprecated.ts';
 import { FanOut } from './fan-out.ts';
 import type { FunctionSettings } from './function.ts';
 import { GarbageSweep } from './garbage-sweep.ts';
+import { ANY_NAMESPACE, recordGrant } from './granted-namespaces.ts';
 import {
   type Access,
   grantKey,
@@ -55,7 +56,7 @@ import { checkKind } from './resource-kinds.ts';
 import type { RolloutGuard } from './rollout-guard.ts';
 import { RolloutGuards } from './rollout-guards.ts';
 import { Sentinel } from './sentinel.ts';
-import { noteUnconnectedSubscriber } from './subscriber-check.ts';
+import { noteUnconnectedSubscriber, noteUnfilteredNamespaces } from './subscriber-check.ts';
 import { createSubscription, type Subscription } from './subscription.ts';
 import { createTable } from './table.ts';
 import { noteForeignTable } from './table-location-check.ts';
@@ -68,9 +69,6 @@ type Program = Connectable | ConnectableContainer | ConnectableWebFunction;
  * connection, which would overwrite the variables, and so move the program to other locks.
  */
 const CONNECTIONS = new WeakMap<Program, string>();
-
-/** The functions and roles that any instance has given access to its table. */
-const GRANTEES = new WeakSet<IGrantable>();
 
 /**
  * Creates the DynamoDB table that Holdfast needs, and grants your programs access to it. The table
@@ -227,7 +225,8 @@ export class Holdfast extends Construct {
   /**
    * Invokes a function with change events: all of them, or those that match `options`. Events that
    * it misses or fails on go to a dead-letter queue. To let it read the table, {@link connect} it.
-   * Synthesis prints an info message if a subscriber to documents isn't connected.
+   * Synthesis prints an info message if a subscriber to documents isn't connected, or if a
+   * function that uses one namespace of a shared table subscribes without `namespaces`.
    *
    * One function takes fewer than 20 subscriptions, so pass several names in one call.
    *
@@ -237,7 +236,8 @@ export class Holdfast extends Construct {
     if (this.eventBus === undefined) throw new Error('subscribe needs events: set fanOut: true');
     checkKind('subscribe', handler, 'function');
     const subscription = createSubscription(handler, this.eventBus, options, this.#alarms);
-    noteUnconnectedSubscriber(handler, options, GRANTEES);
+    noteUnconnectedSubscriber(handler, options);
+    noteUnfilteredNamespaces(handler, options, this.table);
     return subscription;
   }
 
@@ -274,20 +274,19 @@ export class Holdfast extends Construct {
    */
   grantClient(grantee: IGrantable, namespaces?: Partial<NamespaceProps>): Grant {
     checkKind('grantClient', grantee, 'grantee');
-    const statement = tableStatement(this.#tableArns(), 'write', withDefaultNamespace(namespaces));
-    return this.#grant(grantee, 'write', statement);
+    return this.#grantNamespaces(grantee, 'write', withDefaultNamespace(namespaces));
   }
 
   /** Like {@link grantClient}, but allows no writes. */
   grantReader(grantee: IGrantable, namespaces?: Partial<NamespaceProps>): Grant {
     checkKind('grantReader', grantee, 'grantee');
-    const statement = tableStatement(this.#tableArns(), 'read', withDefaultNamespace(namespaces));
-    return this.#grant(grantee, 'read', statement);
+    return this.#grantNamespaces(grantee, 'read', withDefaultNamespace(namespaces));
   }
 
   /** Gives people and tools that operate the table access to all namespaces and to its settings. */
   grantOperator(grantee: IGrantable): Grant {
     checkKind('grantOperator', grantee, 'grantee');
+    recordGrant(this, grantee, [ANY_NAMESPACE]);
     // The tools read the table's usage and cost from CloudWatch, whose permission for metrics
     // can't be limited to one table.
     const usage = { actions: ['cloudwatch:GetMetricData'], resourceArns: ['*'] };
@@ -321,8 +320,13 @@ export class Holdfast extends Construct {
     return [tableArn, ...(this.#multiRegion?.replicas ?? []).map(ofReplica)];
   }
 
+  #grantNamespaces(grantee: IGrantable, access: Access, scope: NamespaceProps): Grant {
+    const statement = tableStatement(this.#tableArns(), access, scope);
+    recordGrant(this, grantee, scope.namespaces);
+    return this.#grant(grantee, access, statement);
+  }
+
   #grant(grantee: IGrantable, access: Access, statement: PolicyStatement): Grant {
-    GRANTEES.add(grantee);
     grantKey(this.table, grantee, access);
     const replicaKeys = Object.values(this.#multiRegion?.replicaKeyArns ?? {});
     if (replicaKeys.length > 0) {

@@ -21,7 +21,11 @@ import { describeFilters } from './filter-cases.ts';
 import { describeLifecycle } from './lifecycle-cases.ts';
 import { describeLocation } from './location-cases.ts';
 import { describeMemory } from './memory-cases.ts';
-import { describeAlarmActions, describeSubscribers } from './notice-cases.ts';
+import {
+  describeAlarmActions,
+  describeSubscribedNamespaces,
+  describeSubscribers,
+} from './notice-cases.ts';
 import { isAllowed, statementsOf, textOf } from './policy.ts';
 import { describeProps, GUARDED, PUSH } from './props-cases.ts';
 import { describeAdditions, describeGeneratedName } from './replacement-cases.ts';
@@ -401,6 +405,7 @@ describeGivenResources();
 describeConnections();
 describeMemory();
 describeSubscribers();
+describeSubscribedNamespaces();
 describeAlarmActions();
 describeLocation();
 describeLifecycle();

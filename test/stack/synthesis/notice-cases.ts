@@ -94,6 +94,15 @@ export function describeSubscribers(): void {
       expect(infos).toEqual([]);
     });
 
+    test('is told only of the missing variable after a grant of the table', () => {
+      const infos = infosFor((holdfast, fn) => {
+        holdfast.table.grantReadWriteData(fn);
+        holdfast.subscribe(fn);
+      });
+      expect(infos).toEqual([expect.stringContaining('has no HOLDFAST_TABLE')]);
+      expect(infos[0]).not.toMatch(/access|throws/);
+    });
+
     // SQS takes at most 20 statements in a queue's policy.
     test("fills its queue's policy with 19 subscriptions, as the manual says", () => {
       const stack = new Stack(createApp(), 'Shop');
@@ -103,6 +112,47 @@ export function describeSubscribers(): void {
       const policies = resourcesIn(stack, 'SQS::QueuePolicy');
       const sizes = policies.map(({ Properties }) => Properties.PolicyDocument.Statement.length);
       expect(Math.max(...sizes)).toBe(20);
+    });
+  });
+}
+
+/** Checks the message about a subscriber that gets the events of other namespaces. */
+export function describeSubscribedNamespaces(): void {
+  describe('a subscriber in one namespace', { timeout: 120_000 }, () => {
+    const infosOf = useInfos();
+    const adviceFor = (namespace: string) =>
+      expect.stringContaining(`namespaces: ['${namespace}']`);
+
+    test('is told once to filter, unless it filters or uses other namespaces too', () => {
+      const arrangements: Readonly<Record<string, Arrange>> = {
+        default: (holdfast, fn) => holdfast.subscribe(fn, { types: ['group.member-left'] }),
+        alias: (holdfast, fn) => holdfast.subscribe(aliasOf(fn)),
+        twice: (holdfast, fn) => [holdfast.subscribe(fn), holdfast.subscribe(fn, DOCUMENTS)],
+        filtered: (holdfast, fn) => holdfast.subscribe(fn, { namespaces: ['filtered'] }),
+        several: (holdfast, fn) => [holdfast.subscribe(fn), holdfast.grantReader(fn)],
+        operator: (holdfast, fn) => [holdfast.subscribe(fn), holdfast.grantOperator(fn)],
+      };
+      const infos = infosOf((stack) => {
+        const holdfast = new Holdfast(stack, 'Holdfast', { fanOut: true });
+        for (const [namespace, arrange] of Object.entries(arrangements)) {
+          const fn = functionIn(stack, `In-${namespace}`);
+          arrange(holdfast, fn, stack);
+          holdfast.connect(fn, { namespace });
+        }
+      });
+      expect(infos.sort()).toEqual(['alias', 'default', 'twice'].map(adviceFor));
+    });
+
+    test("is told to filter the events of another app's table", () => {
+      const infos = infosOf((stack) => {
+        const tableStreamArn = 'arn:aws:dynamodb:eu-west-1:123456789012:table/shared/stream/1';
+        const table = { tableName: 'shared', tableStreamArn };
+        const holdfast = Holdfast.fromTable(stack, 'Holdfast', table, { fanOut: true });
+        const fn = functionIn(stack, 'Function');
+        holdfast.connect(fn);
+        holdfast.subscribe(fn);
+      });
+      expect(infos).toEqual([adviceFor('default')]);
     });
   });
 }
