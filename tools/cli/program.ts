@@ -27,7 +27,7 @@ export async function runProgram(words: readonly string[], version: string): Pro
 }
 
 /** Declares all commands. The code of a command is loaded only when it runs. */
-function createProgram(): Command {
+export function createProgram(): Command {
   const program = new Command('holdfast')
     .description('Inspect and manage the locks, configuration and groups in a Holdfast table.')
     .addOption(
