@@ -11,6 +11,7 @@ const GUESSES: readonly (readonly [guess: RegExp, ...options: string[]])[] = [
   [/^table(name)?$/, 'table', 'tables'],
   [/^default(s|value)?$/, 'fallback'],
   [/^(max)?retries$/, 'maxAttempts', 'attempts'],
+  [/^(permits|limit|size|max|concurrency)$/, 'permits', 'limit', 'size'],
   [/^window$/, 'perMs'],
   [/^tz$/, 'timeZone'],
 ];
