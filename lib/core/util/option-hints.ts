@@ -43,7 +43,9 @@ export function findCloseName(name: string, known: readonly string[]): string | 
   const scores = known.map(wordsOf).map((words) => {
     const shared = words.filter((word) => given.includes(word)).length;
     const isPart = shared > 0 && shared === Math.min(words.length, given.length);
-    return Number(isPart) + similarity(given.join(''), words.join(''));
+    const score = Math.max(0, similarity(given.join(''), words.join('')));
+    // Further words are close enough, but a nearly equal name is closer.
+    return isPart ? Math.max(score, CLOSE + score / 10) : score;
   });
   const best = Math.max(...scores);
   return best >= CLOSE ? known[scores.indexOf(best)] : undefined;

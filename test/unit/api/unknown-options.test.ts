@@ -52,6 +52,10 @@ describe('an unknown option', () => {
     },
   );
 
+  it('points to a nearly equal name, rather than to one with further words', () => {
+    expect(() => checkKnown({ replica: 1 }, ['replicaKeyArns', 'replicas'])).toThrow("'replicas'?");
+  });
+
   it('points to a name that contains it, rather than to a shorter one', () => {
     expect(() => checkKnown({ bus: 1 }, ['push', 'eventBus'])).toThrow("did you mean 'eventBus'?");
   });
