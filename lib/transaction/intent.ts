@@ -120,7 +120,7 @@ export class Intent<Value> {
   /** Returns what the marker records for a run. @throws `invalid-argument` for its result */
   endingOf(attempt: number): MarkerContent {
     const value = this.#returned.get(attempt)?.value;
-    const result = this.key === undefined ? undefined : encodeResult(value, warnOfMethods);
+    const result = this.key === undefined ? undefined : encodeResult(value, warnOfLoss);
     const { fingerprint } = this.#spec;
     return { run: this.id, attempt, result, fingerprint, keepMs: this.#parts.keepMs };
   }
@@ -182,9 +182,14 @@ async function runCallbacks(callbacks: Effects['afterCommit']): Promise<unknown[
   return errors;
 }
 
-function warnOfMethods(value: unknown): void {
+function warnOfLoss(value: unknown, lost: 'methods' | 'class'): void {
+  const consequence =
+    lost === 'methods'
+      ? 'its data without its methods, so return plain data'
+      : "an ExactNumber, which the SDK's document client can't store as a number, so return its " +
+        'toString(), and give that client NumberValue.from(text)';
   const message =
     `the result of a transaction with a key contains ${describeValue(value)}: a repeated call ` +
-    'returns its data without its methods, so return plain data';
+    `returns ${consequence}`;
   warn('HOLDFAST_INSTANCE_AS_DATA', message);
 }

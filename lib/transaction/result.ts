@@ -36,12 +36,13 @@ const DECODERS = {
 type Type = keyof typeof DECODERS;
 
 /**
- * @param onMethods called for each instance that a repeated call would return without its methods
+ * @param onLoss called for each instance that a repeated call would return without its methods or,
+ *   for a `NumberValue`, as an instance of another class
  * @throws `invalid-argument` for a value that a repeated call couldn't return
  */
 export function encodeResult(
   result: unknown,
-  onMethods?: (instance: unknown) => void,
+  onLoss?: (instance: unknown, lost: 'methods' | 'class') => void,
 ): StoredResult {
   let isJson = true;
   const tag = (value: unknown, path: string, levels: number): unknown => {
@@ -52,12 +53,14 @@ export function encodeResult(
       tag(member, `${path}.${name}`, levels - 1);
     if (Array.isArray(value)) return ['Array', Array.from(value, inner)];
     if (isBareNumberValue(value)) {
+      // The SDK's `marshall` recognizes a `NumberValue` by `instanceof`.
+      if (!(value instanceof ReplayedNumber)) onLoss?.(value, 'class');
       isJson = false;
       return { value: value.value, [NUMBER_MARK]: tagScalar(undefined, path) };
     }
     if (isRecord(value)) {
       const json = typeof value.toJSON === 'function' ? value.toJSON() : value;
-      if (json !== value || hasMethods(value)) onMethods?.(value);
+      if (json !== value || hasMethods(value)) onLoss?.(value, 'methods');
       // The fields may be secrets that `toJSON` leaves out.
       if (json !== value) return tag(json, path, levels - 1);
       const fields = Object.entries(fieldsOf(path, value)).filter(([, each]) => each !== undefined);

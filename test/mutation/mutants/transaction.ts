@@ -260,6 +260,13 @@ export const TRANSACTION_MUTANTS = [
     replace: 'if (false) {',
   },
   {
+    name: 'number-value-replayed-in-silence',
+    realBug: 'without a warning, a handler that stores its result fails only for a duplicate',
+    file: 'lib/transaction/result.ts',
+    find: "onLoss?.(value, 'class');",
+    replace: ';',
+  },
+  {
     name: 'transaction-counts-versions',
     realBug: 'the version is a counter, which repeats after the item was deleted and recreated',
     file: 'lib/transaction/statements.ts',

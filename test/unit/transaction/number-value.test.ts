@@ -97,13 +97,34 @@ guarantee(
 );
 
 test('a replayed NumberValue has the same JSON and methods, and can be stored', async () => {
-  const warnings = captureWarnings();
   const result = { long, list: [NumberValue.from('12')] };
   const replay = await replayOf(result);
   expect(JSON.stringify(replay)).toBe(JSON.stringify(result));
   expect(replay.list[0]?.toBigInt()).toBe(12n);
   expect(replay.long.toAttributeValue()).toEqual({ N: LONG });
   expect((await stored((tx) => tx.put('items', { ...KEY, ...replay })))?.long).toEqual({ N: LONG });
+});
+
+guarantee(
+  'a NumberValue in a result causes a warning, but only under a key',
+  { without: 'number-value-replayed-in-silence' },
+  async (lib) => {
+    // A process emits each text only once, so this test needs a class name of its own.
+    class Price extends NumberValue {}
+    const body = () => ({ prices: new Set([new Price('19.99')]) });
+    const warnings = captureWarnings();
+    const stage = new TransactionStage(lib);
+    await stage.run(stage.client().transact(body));
+    expect(warnings).toEqual([]);
+    await stage.run(stage.client().transact(body, { key: 'k' }));
+    return warnings.length === 1 && /Price.*NumberValue\.from\(text\)/.test(`${warnings}`);
+  },
+);
+
+test('a replayed NumberValue causes no warning as the result of another transaction', async () => {
+  const replay = await replayOf(long);
+  const warnings = captureWarnings();
+  expect(await replayOf(replay)).toStrictEqual(replay);
   expect(warnings).toEqual([]);
 });
 
