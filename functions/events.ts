@@ -8,7 +8,7 @@
 export const EVENT_SOURCE = 'holdfast';
 
 /** Members that all details have. */
-interface Detail extends Partial<Position> {
+export interface ChangeDetail extends Partial<ChangePosition> {
   /** Version of the format. New members may be added without a new version. */
   readonly v: 1;
   /** Namespace of the `Holdfast` instance. */
@@ -18,7 +18,7 @@ interface Detail extends Partial<Position> {
 }
 
 /** The place of a change among the others. An event that you build for a test can leave it out. */
-interface Position {
+export interface ChangePosition {
   /**
    * Whole number that grows strictly for each resource, and in a group for each member id. Skip an
    * event unless its number is larger than the last one that you handled.
@@ -29,10 +29,10 @@ interface Position {
 }
 
 /** A detail as `onChanges` passes it on: `sequence` and `changedAt` are always there. */
-export type Sequenced<Given extends Detail> = Given & Position;
+export type Sequenced<Given extends ChangeDetail> = Given & ChangePosition;
 
 /** Detail of `config.changed`: a version was published, or a rollout was changed. */
-export interface ConfigChangedDetail extends Detail {
+export interface ConfigChangedDetail extends ChangeDetail {
   /** Number that grows with every change. */
   readonly revision: number;
   /** Number of the newest version. Absent if the document's row was deleted by hand. */
@@ -42,7 +42,7 @@ export interface ConfigChangedDetail extends Detail {
 }
 
 /** Detail of the `group.member-...` events: a member joined, changed its details, or left. */
-export interface MemberDetail extends Detail {
+export interface MemberDetail extends ChangeDetail {
   /** Id of the member. */
   readonly member: string;
   /** Unique id of this incarnation of the member. It changes when the member joins again. */
@@ -85,7 +85,7 @@ export interface MemberMetadata {
  * Detail of `leader.changed`: an election has another leader or none, or the leader's value
  * changed.
  */
-export interface LeaderChangedDetail extends Detail {
+export interface LeaderChangedDetail extends ChangeDetail {
   /** Fencing token of the term. It grows with each leader. */
   readonly term: number;
   /** `proclaimed` if the same leader published another value. */
@@ -95,7 +95,7 @@ export interface LeaderChangedDetail extends Detail {
 }
 
 /** Detail of `lock.released`: a lock is free, and no process waits for it. */
-export interface LockReleasedDetail extends Detail {
+export interface LockReleasedDetail extends ChangeDetail {
   /**
    * Fencing token of the hold that ended. It grows with each hold. If the last waiter has left a
    * free lock, it is a number between that token and the next.

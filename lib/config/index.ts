@@ -26,7 +26,7 @@ export type {
 export type { PastState } from './config.ts';
 export { Config, type HistoryEntry } from './config.ts';
 export type { Convergence } from './convergence.ts';
-export type { HistoryOptions, RolloutSchedule } from './deprecated-options.ts';
+export type { HistoryOptions, RolloutSchedule, ScheduledSteps } from './deprecated-options.ts';
 export { ConfigInvalidError, type Difference } from './document.ts';
 export type {
   AnyPublishOptions,

@@ -35,6 +35,7 @@ export type {
   JoinOptions,
   MemberDetails,
   MetaInput,
+  NoList,
   WatchOptions,
 } from './options.ts';
 export type { GroupMember, MemberState } from './rows.ts';

@@ -40,7 +40,8 @@ export type MetaInput<Meta extends object, Given> =
   | Meta
   | (ValueMap extends Meta ? ValueInput<Given> & object & NoList : never);
 
-interface NoList {
+/** Rules out arrays and other iterables as metadata. */
+export interface NoList {
   readonly [Symbol.iterator]?: never;
 }
 

@@ -54,6 +54,7 @@ export {
 export type { LastingFault, ScriptedFault, ScriptLine } from './fault-script.ts';
 export { type EngineCall, type EngineResult, type Interceptor, intercept } from './intercept.ts';
 export { ItemHistory } from './item-history.ts';
+export type { LocalContext } from './lambda-context.ts';
 export { resetMemory } from './reset-memory.ts';
 export { SeededRandom } from './seeded-random.ts';
 export { VirtualClock, type VirtualClockOptions } from './virtual-clock.ts';

@@ -16,7 +16,12 @@ import { Fences } from './fences.ts';
 import { Tables } from './tables.ts';
 import { Transactions } from './transactions.ts';
 
-export type { JoiningStep, KeyedStatement } from '../core/runtime/joining.ts';
+export type {
+  JoiningStatement,
+  JoiningStep,
+  KeyedStatement,
+  StepHost,
+} from '../core/runtime/joining.ts';
 export { ExactNumber, type PlainItem, type PlainValue } from '../core/table/codec.ts';
 export type { Changes } from './arguments.ts';
 export {
@@ -33,9 +38,10 @@ export {
   TransactionTooLargeError,
 } from './errors.ts';
 export type { Committed } from './marker-rows.ts';
+export type { NumberValueLike } from './number-value.ts';
 export type { KeyNames } from './tables.ts';
 export type { TransactInput, TransactItem } from './transact-item.ts';
-export type { ItemKey, Transaction } from './transaction.ts';
+export type { ClaimSteps, ItemKey, Transaction } from './transaction.ts';
 export type { TransactAllOptions, Transactions, TransactOptions } from './transactions.ts';
 
 /** Options of {@link transactions}. */

@@ -21,7 +21,7 @@ export interface ValueMap {
 export type ValueInput<Given> = Value | (Given & JsonShape<Given>);
 
 /** `Given`, with `never` in place of everything that JSON can't hold. */
-type JsonShape<Given> = Given extends Value
+export type JsonShape<Given> = Given extends Value
   ? Given
   : Given extends readonly (infer Member)[]
     ? readonly JsonShape<Member>[]

@@ -154,7 +154,7 @@ export type HoldfastErrorWith<Code> = Code extends keyof AllErrorTypes
  * Makes the type for a code without fields differ from `HoldfastError`. Otherwise, after a failed
  * test for one code, TypeScript would conclude that the error is no `HoldfastError` at all.
  */
-interface WithoutFields {
+export interface WithoutFields {
   readonly [BRAND]?: true;
 }
 

@@ -6,6 +6,8 @@
  * @module
  */
 
+export type { PermitHolder } from '../../locks/deprecated.ts';
+export type { PermitOptions, Semaphore } from '../../locks/semaphore.ts';
 export type { DurableHold, SharedDurableHold } from './durable-hold.ts';
-export type { DurableContextLike } from './steps.ts';
+export type { DurableContextLike, RetryDecision } from './steps.ts';
 export { type DurableOptions, usingDurably } from './using-durably.ts';

@@ -23,7 +23,8 @@ export interface DurableContextLike {
   ): PromiseLike<Result>;
 }
 
-interface RetryDecision {
+/** Tells the durable SDK whether to retry a failed step, and when. */
+export interface RetryDecision {
   shouldRetry: boolean;
   delay?: { seconds: number };
 }
