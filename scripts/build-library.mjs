@@ -56,7 +56,7 @@ export async function buildLibrary(folder) {
 }
 
 /** Maps the names of the built files to their sources: `lib/index` to `lib/index.ts`. */
-function entries() {
+export function entries() {
   const manifest = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const built = Object.values(manifest.exports).flatMap((target) => target.default ?? []);
   const names = built.map((path) => path.replace(/^\.\/dist\/|\.js$/g, ''));
