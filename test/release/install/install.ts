@@ -14,6 +14,8 @@ import { build } from 'esbuild';
 import { startLocalTable } from '../../../lib/local/index.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { runOrThrow } from '../../support/system/processes.ts';
+import { readEntryPoints } from '../package/declarations.ts';
+import { buildHelpers, TRANSACTION_HELPERS } from '../package/typed-helpers.ts';
 import { newestFor, type Published } from './newest-sdk.ts';
 import { followReadme } from './readme.ts';
 
@@ -197,6 +199,20 @@ async function withTypeScript(folder: string): Promise<void> {
   await compile(oldTsc, '--module', 'commonjs', '--moduleResolution', 'node10', 'all.ts');
 }
 
+/** Compiles each program by itself, because one program's imports would help the others. */
+async function withDeclarations(folder: string): Promise<void> {
+  const entries = readEntryPoints(join(folder, 'node_modules/holdfast'));
+  const tsc = 'node_modules/typescript/bin/tsc';
+  const strictly = ['--strict', '--module', 'nodenext', '--types', 'node'];
+  const options = ['--declaration', '--noEmit', '--skipLibCheck', '--lib', 'esnext'];
+  for (const program of [TRANSACTION_HELPERS, ...entries.map(buildHelpers)]) {
+    writeFileSync(join(folder, 'helpers.mts'), program);
+    for (const compiler of [join(folder, tsc), resolve(tsc)]) {
+      await execute(folder, process.execPath, compiler, ...strictly, ...options, 'helpers.mts');
+    }
+  }
+}
+
 async function lint(spec: string, path: string, ...args: readonly string[]): Promise<void> {
   await execute(root, process.execPath, await fetchProgram(spec, path), tarball, ...args);
 }
@@ -250,6 +266,7 @@ async function checkProjects(): Promise<void> {
     check('a bundle in CommonJS', withBundler(project)),
     check('npx holdfast', withCommandLine(project)),
     check('TypeScript: nodenext, bundler and node10', withTypeScript(project)),
+    check('TypeScript 5 and 7: declarations of helpers', withDeclarations(project)),
     bun && check('Bun', withRuntime(project, bun)),
     deno && check('Deno', withRuntime(project, deno, 'run', '--allow-all')),
   ]);

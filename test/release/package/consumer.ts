@@ -79,6 +79,7 @@ async function buildAndPack(root: string): Promise<string> {
   const errors = await runCompiler('.', ['-p', 'scripts/tsconfig.build.json', '--outDir', dist]);
   if (errors.length > 0) throw new Error(`The library does not build:\n${errors.join('\n')}`);
   // As processes: bundled into a command, each script would take itself for the main program.
+  await runOrThrow(process.execPath, ['scripts/finish-declarations.mjs', dist]);
   await runOrThrow(process.execPath, ['scripts/build-library.mjs', dist]);
   await runOrThrow(process.execPath, ['scripts/build-functions.mjs', join(dist, 'handlers')]);
   await runOrThrow(process.execPath, ['scripts/build-command.mjs', dist]);

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BUNDLED } from '../../../scripts/build-library.mjs';
 import { runOrThrow } from '../../support/system/processes.ts';
 import { type Consumer, installPackage } from './consumer.ts';
+import { describeDeclarations } from './declarations-cases.ts';
 import { describeAnnoyances, describeExamples, describeOutputs } from './examples-cases.ts';
 import { brokenLinks, readIfAny } from './markdown.ts';
 import { describeSellASeat } from './sell-a-seat-cases.ts';
@@ -164,6 +165,7 @@ describe('the package', () => {
     expect(outputFiles[0]?.text).not.toContain('attribute_not_exists');
   });
 
+  describeDeclarations(() => consumer);
   describeExamples(() => consumer);
   describeSellASeat(() => consumer);
   describeAnnoyances(() => consumer);

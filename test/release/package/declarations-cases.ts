@@ -1,0 +1,78 @@
+import { beforeAll, describe, expect, it } from 'vitest';
+import type { Consumer } from './consumer.ts';
+import {
+  type EntryPoint,
+  findUnexportedTypes,
+  listMembers,
+  readEntryPoints,
+} from './declarations.ts';
+import { buildHelpers, TRANSACTION_HELPERS } from './typed-helpers.ts';
+
+/**
+ * Classes that another entry point names than the one that exports them. A second export would
+ * hide the class from programs that re-export both entry points with `export *`.
+ */
+const EXPORTED_ELSEWHERE = /: ExactNumber$|^holdfast\/recipes: Slot$/;
+
+function listUnexported(entries: readonly EntryPoint[]): string[] {
+  return entries
+    .flatMap((entry) => findUnexportedTypes(entry).map((type) => `${entry.name}: ${type}`))
+    .filter((finding) => !EXPORTED_ELSEWHERE.test(finding));
+}
+
+/** Lists internal members that editors don't strike out, and public ones with the build's notice. */
+function listMismarked(entries: readonly EntryPoint[]): string[] {
+  return entries
+    .flatMap(listMembers)
+    .filter(({ isInternal, deprecation }) =>
+      isInternal ? deprecation === undefined : deprecation?.includes('Internal'),
+    )
+    .map(({ path }) => path);
+}
+
+export function describeDeclarations(consumer: () => Consumer): void {
+  describe('its declarations', () => {
+    let entries: EntryPoint[];
+
+    beforeAll(() => {
+      entries = readEntryPoints(consumer().packageFolder);
+    });
+
+    it('keep the internal members, and strike out exactly those', () => {
+      const internal = entries.flatMap(listMembers).filter(({ isInternal }) => isInternal);
+      expect(internal.map(({ path }) => path)).toEqual(
+        expect.arrayContaining(['Slot.close', 'Config.listen', 'FanOut.constructor']),
+      );
+      expect(listMismarked(entries)).toEqual([]);
+    });
+
+    it('export the types that public signatures name, for each entry point by itself', () => {
+      expect(listUnexported(entries)).toEqual([]);
+    });
+
+    it('are found wrong with a missing export, import or mark, or a mark too many', () => {
+      const broken = readEntryPoints(consumer().packageFolder, (text) =>
+        text
+          .replace(/^(export type \{ NumberValueLike|import type \{\}).*/gm, '')
+          .replaceAll('@deprecated Internal', 'Internal')
+          .replace('Reads an item of a type of yours.', '@deprecated Internal.'),
+      );
+      expect(listUnexported(broken)).toEqual(
+        expect.arrayContaining(['holdfast/transaction: NumberValueLike', 'holdfast/naming: Hold']),
+      );
+      expect(listMismarked(broken)).toEqual(
+        expect.arrayContaining(['Hold.close', 'Transaction.get']),
+      );
+    });
+
+    it('let helpers and fakes compile in a project that emits declarations', async () => {
+      const programs = [TRANSACTION_HELPERS, ...entries.map(buildHelpers)];
+      const files = Object.fromEntries(programs.map((text, index) => [`typed-${index}.mts`, text]));
+      // The control: the type of an internal member is not exported.
+      files['internal.mts'] =
+        "export const grantOf = (hold: import('holdfast').Hold) => hold.grant;";
+      const errors = await consumer().compile(files, ['--declaration', '--skipLibCheck']);
+      expect(errors).toEqual([expect.stringMatching(/^internal\.mts.*cannot be named/)]);
+    });
+  });
+}
