@@ -3,6 +3,7 @@ import { isOutage } from '../core/table/failure.ts';
 import { deriveAbort } from '../core/util/abort.ts';
 import { sleep } from '../core/util/clock.ts';
 import type { HoldfastError } from '../core/util/errors.ts';
+import { FAILING_MS_MAX, JITTER_MAX } from '../core/watch/decide.ts';
 import type { Chain } from './chain.ts';
 import { DocumentCall } from './document-call.ts';
 import { Lineage } from './lineage.ts';
@@ -41,6 +42,8 @@ interface Observed {
 }
 
 const POLL_EVERY_MS = 500;
+/** Longest time for which a reader's polls back off after an outage. */
+const BACKOFF_MAX_MS = JITTER_MAX * FAILING_MS_MAX;
 
 /** Waits until enough processes run a version, that can't happen, or the timeout is over. */
 export async function awaitConvergence(chain: Chain, options: ConvergedOptions): Promise<Observed> {
@@ -99,7 +102,7 @@ function observer(chain: Chain, version: number, options: ConvergedOptions, send
     const about = reports.filter((report) => report.version === version);
     const applied = reports.filter((report) => hasReached(report, lineage, head)).length;
     const rejected = rejections(about, version, rollout);
-    const silent = findSilent?.(reports, head);
+    const silent = findSilent?.(reports, head, sender.failures);
     const total = reports.length - (silent?.length ?? 0);
     const found = {
       applied,
@@ -143,15 +146,22 @@ function rejections(
 function silenceDetector(chain: Chain, lineage: Lineage, silentAfterMs: number) {
   const { clock, time } = chain.runtime.client;
   const dueSinceMs = new Map<string, number>();
-  return (reports: readonly ReaderReport[], head: Head): readonly ReaderReport[] => {
+  let previous = { atMs: clock.monotonicMs(), failures: 0 };
+  return (reports: readonly ReaderReport[], head: Head, failures: number): ReaderReport[] => {
+    const nowMs = clock.monotonicMs();
+    // Live readers can't report during an outage, and may back off for as long again. Starting over
+    // after each failure instead would never leave out a dead reader on a flaky network.
+    const outageMs = failures > previous.failures ? nowMs - previous.atMs : 0;
+    const excusedMs = outageMs + Math.min(outageMs, BACKOFF_MAX_MS);
+    previous = { atMs: nowMs, failures };
     const percent = percentAt(head, time.known()?.earliest);
     return reports.filter(({ label, reportedAt, version: reported }) => {
       const due = versionFor(head, label, percent).version;
       if (lineage.isReachedBy(reported, head) || !lineage.isReachedBy(due, head)) return false;
       const key = `${reportedAt} ${label}`;
-      const sinceMs = dueSinceMs.get(key) ?? clock.monotonicMs();
+      const sinceMs = Math.min((dueSinceMs.get(key) ?? nowMs) + excusedMs, nowMs + BACKOFF_MAX_MS);
       dueSinceMs.set(key, sinceMs);
-      return clock.monotonicMs() - sinceMs >= silentAfterMs;
+      return nowMs - sinceMs >= silentAfterMs;
     });
   };
 }

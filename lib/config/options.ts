@@ -147,6 +147,9 @@ export interface ConvergedOptions extends WaitOptions, DeprecatedConvergedOption
    * many milliseconds of the wait, and lists them as `silent`. They have crashed, are cut off, or
    * are idle Lambda functions. Choose a few times their `pollMs`.
    *
+   * Time in which this call can't read the table doesn't count, and the processes get up to 12
+   * seconds more after it.
+   *
    * @default none are left out
    */
   readonly silentAfterMs?: number | undefined;

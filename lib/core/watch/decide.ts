@@ -73,7 +73,7 @@ export const JITTER_MAX = 1.2;
 /** With hints, polls are this many times rarer. */
 export const HINTED_FACTOR = 6;
 /** Longest interval during an outage, unless `pollMs` is longer. It delays the recovery. */
-const FAILING_MS_MAX = 10_000;
+export const FAILING_MS_MAX = 10_000;
 
 /** Time until the next poll of a head row. */
 export function msUntilPoll({ pollMs, isHinted, failures, fraction }: PollPace): number {

@@ -37,6 +37,27 @@ export const CONFIG_MUTANTS = [
     replace: 'return rejected;',
   },
   {
+    name: 'outage-counts-as-silence',
+    realBug: 'after an outage, converged() leaves out live readers that run the old version',
+    file: 'lib/config/convergence.ts',
+    find: 'failures > previous.failures ?',
+    replace: 'false ?',
+  },
+  {
+    name: 'backoff-counts-as-silence',
+    realBug: 'converged() leaves out readers whose polls an outage has slowed down',
+    file: 'lib/config/convergence.ts',
+    find: 'outageMs + Math.min(outageMs, BACKOFF_MAX_MS)',
+    replace: 'outageMs',
+  },
+  {
+    name: 'each-fault-restarts-the-silence',
+    realBug: 'on a flaky network, converged() waits for a dead reader until its timeout',
+    file: 'lib/config/convergence.ts',
+    find: 'outageMs + Math.min(outageMs, BACKOFF_MAX_MS)',
+    replace: 'outageMs > 0 ? silentAfterMs : 0',
+  },
+  {
     name: 'publication-waits-past-its-timeout',
     realBug: 'a queued publication waits as long as the one before it',
     file: 'lib/config/document-call.ts',
