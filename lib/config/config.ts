@@ -265,7 +265,8 @@ export class Config<Output, Input = Output> {
    * @throws the same errors as {@link publish}, except for {@link ConfigConflictError}
    * @example
    * ```ts
-   * await limits.update((value) => ({ ...value, uploads: 20 }));
+   * // With the `fallback` that config() got, so that the first version has the other fields too.
+   * await limits.update((value = fallback) => ({ ...value, uploads: 20 }));
    * ```
    */
   async update(
@@ -423,7 +424,8 @@ export class Config<Output, Input = Output> {
    * @example
    * ```ts
    * for await (const event of limits.watch()) {
-   *   if (event.type === 'changed') resize(event.value.uploads);
+   *   // Not only 'changed': the first event, a reset, and a deletion can bring a new value too.
+   *   if (event.type !== 'rejected') resize(limits.current.uploads);
    * }
    * ```
    */

@@ -66,6 +66,7 @@ export type { ConfigEvent, ResetReason } from './watch.ts';
  * await limits.ready();
  * console.log(limits.current.uploads); // at any time, without a request
  *
+ * // In an operator's script, not at each start of a server. It replaces the whole document.
  * await limits.publish({ uploads: 20 }, { note: 'the new servers are up' });
  * ```
  */

@@ -64,7 +64,7 @@ export interface Following extends AsyncDisposable {
  * @example
  * ```ts
  * const images = group(holdfast, 'images');
- * await using following = await images.follow();
+ * await images.follow(); // until holdfast.close()
  * const servers = images.balancer();
  * const reply = await servers.using((member) => fetch(`http://${member.address}/upload`));
  * ```
@@ -108,8 +108,8 @@ export class Group<Meta extends object = ValueMap> {
    *   `table-missing`; `closed`; the signal's reason
    * @example
    * ```ts
-   * await using membership = await images.join({ address: '10.0.0.7:8080', zone: 'a' });
-   * process.once('SIGTERM', () => void membership.drain(10_000));
+   * const membership = await images.join({ address: '10.0.0.7:8080', zone: 'a' });
+   * process.once('SIGTERM', () => membership.drain(10_000).then(() => holdfast.close()));
    * ```
    */
   async join<Given = never>(
@@ -165,7 +165,7 @@ export class Group<Meta extends object = ValueMap> {
    *   runs in the background
    * @example
    * ```ts
-   * await using following = await images.follow();
+   * await images.follow(); // until holdfast.close()
    * console.log(images.current?.members.length);
    * ```
    */

@@ -52,10 +52,11 @@ export type { GroupEvent, GroupView, MemberChange, MemberEvent, ResetReason } fr
  * const images = group(holdfast, 'images');
  *
  * // On each server:
- * await using membership = await images.join({ address: '10.0.0.7:8080', zone: 'a' });
+ * const membership = await images.join({ address: '10.0.0.7:8080', zone: 'a' });
+ * process.once('SIGTERM', () => membership.drain(10_000).then(() => holdfast.close()));
  *
  * // On each client:
- * await using following = await images.follow();
+ * await images.follow(); // until holdfast.close()
  * const servers = images.balancer({ zone: 'a' });
  * await servers.using((member) => fetch(`http://${member.address}/upload`));
  * ```

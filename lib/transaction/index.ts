@@ -76,11 +76,13 @@ export interface TransactionsOptions {
  * @example
  * ```ts
  * const shop = transactions(holdfast, { tables: { stock: ['sku'] } });
+ * // With a key, a repeated request sells nothing more. Keep it beyond the sender's retries.
+ * const options = { key: `sell/${orderId}`, keepMs: 30 * 86_400_000 };
  * await shop.transact(async (tx) => {
  *   const item = await tx.get<Stock>('stock', { sku });
  *   if (!item || item.left < 1) throw new Error('sold out');
  *   tx.update('stock', { sku }, { set: { left: item.left - 1 } });
- * });
+ * }, options);
  * ```
  */
 export function transactions(

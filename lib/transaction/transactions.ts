@@ -151,12 +151,14 @@ export class Transactions {
    *   `native-unsupported`; `store-unavailable`; `table-missing`; `access-denied`; `closed`
    * @example
    * ```ts
+   * // With a key, a repeated request sells nothing more. Keep it beyond the sender's retries.
+   * const options = { key: `sell/${orderId}`, keepMs: 30 * 86_400_000 };
    * const { value } = await shop.transact(async (tx) => {
    *   const item = await tx.get<Stock>('stock', { sku: 'tea' });
    *   if (!item || item.left < 1) throw new Error('sold out');
    *   tx.update('stock', { sku: 'tea' }, { set: { left: item.left - 1 } });
    *   return item.left - 1;
-   * });
+   * }, options);
    * ```
    */
   async transact<Value>(
@@ -199,8 +201,8 @@ export class Transactions {
    *   `access-denied`; `closed`
    * @example
    * ```ts
-   * const results = await shop.transactAllSettled(event.Records, (tx, record) => sell(tx, record), {
-   *   key: (record) => `sell/${record.messageId}`,
+   * const results = await shop.transactAllSettled(orders, (tx, order) => sell(tx, order), {
+   *   key: (order) => `sell/${order.id}`, // not the id of an SQS message, which a redrive changes
    *   keepMs: 30 * 86_400_000, // beyond the queue's retries
    * });
    * ```

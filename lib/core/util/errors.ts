@@ -167,8 +167,9 @@ export interface WithoutFields {
  * try {
  *   await holdfast.lock('report').using(sendReport, { timeoutMs: 1_000 });
  * } catch (error) {
- *   if (!isHoldfastError(error, 'acquire-timeout')) throw error;
- *   console.log(`${error.heldBy} is sending the report.`);
+ *   // A timeout with a `cause` is an outage, in which nobody may be sending the report.
+ *   if (!isHoldfastError(error, 'acquire-timeout') || error.cause !== undefined) throw error;
+ *   console.log(`${error.heldBy ?? 'Another process'} is sending the report.`);
  * }
  * ```
  */

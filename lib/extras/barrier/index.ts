@@ -43,8 +43,10 @@ export function latch(holdfast: HoldfastInstance, name: string, options: LatchOp
  *
  * @example
  * ```ts
- * const round = barrier(holdfast, 'training/9', { parties: 4 });
- * await round.arrive({ id: 'worker-1', timeoutMs: 60_000 });
+ * // A new name for each run, because the parties of an aborted run still count as arrived.
+ * const epochs = barrier(holdfast, `training/${runId}`, { parties: 4 });
+ * // With `round`, a party that restarts doesn't count for the next round.
+ * await epochs.arrive({ id: workerId, round: epoch, timeoutMs: 60_000 });
  * ```
  */
 export function barrier(
@@ -65,10 +67,11 @@ export function barrier(
  *
  * @example
  * ```ts
- * const round = doubleBarrier(holdfast, 'load-test', { parties: 4 });
- * await round.enter({ id: 'worker-1', timeoutMs: 60_000 });
+ * // A new name for each run, because the parties of an aborted run still count as inside.
+ * const round = doubleBarrier(holdfast, `load-test/${runId}`, { parties: 4 });
+ * await round.enter({ id: workerId, timeoutMs: 60_000 });
  * await generateLoad();
- * await round.leave({ id: 'worker-1' });
+ * await round.leave({ id: workerId, timeoutMs: 600_000 }); // a dead party never leaves
  * ```
  */
 export function doubleBarrier(

@@ -61,7 +61,9 @@ const RANDOM_NAME = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
  * @example
  * ```ts
  * await app.listen(3000);
- * distributeCronJobs(holdfast, app.get(SchedulerRegistry));
+ * // A method gets no signal. After an outage that exceeds the lease, it can run in two processes
+ * // at once, so make it safe to repeat.
+ * distributeCronJobs(holdfast, app.get(SchedulerRegistry), { leaseMs: 120_000 });
  * ```
  */
 export function distributeCronJobs(
@@ -125,6 +127,7 @@ const REDRIVE_MS = 14 * 24 * 3_600_000;
  *   throws as {@link once} does.
  * @example
  * ```ts
+ * // A crash repeats the run with the same `time`, so sendReport uses it as its idempotency key.
  * export const handler = holdfast.handler(onSchedule(holdfast, ({ time }) => sendReport(time)));
  * ```
  */

@@ -26,7 +26,9 @@ async function deploy(lib: Library, pollMs: number) {
   const script = table.process('script');
   const servers = Array.from({ length: 6 }, (_, index) => table.process(`server-${index}`));
   for (const { holdfast } of servers) {
-    await table.clock.run(lib.config(holdfast, 'it', { fallback: 1, report: true, pollMs }).ready());
+    await table.clock.run(
+      lib.config(holdfast, 'it', { fallback: 1, report: true, pollMs }).ready(),
+    );
     await table.clock.advance(pollMs / 6);
   }
   servers[0]?.clock.stop();
@@ -44,14 +46,18 @@ for (const [pollMs, without] of [
   [5_000, 'outage-counts-as-silence'],
   [1_000, 'backoff-counts-as-silence'],
 ] as const) {
-  guarantee(`an outage silences no reader that polls every ${pollMs} ms`, { without }, async (lib) => {
-    const { table, script, servers, leavesOutOnlyTheDead } = await deploy(lib, pollMs);
-    for (const { network } of [script, ...servers]) {
-      table.clock.startTimer(0.3 * pollMs, () => network.isolate());
-      table.clock.startTimer(30_000, () => network.heal());
-    }
-    return leavesOutOnlyTheDead();
-  });
+  guarantee(
+    `an outage silences no reader that polls every ${pollMs} ms`,
+    { without },
+    async (lib) => {
+      const { table, script, servers, leavesOutOnlyTheDead } = await deploy(lib, pollMs);
+      for (const { network } of [script, ...servers]) {
+        table.clock.startTimer(0.3 * pollMs, () => network.isolate());
+        table.clock.startTimer(30_000, () => network.heal());
+      }
+      return leavesOutOnlyTheDead();
+    },
+  );
 }
 
 guarantee(

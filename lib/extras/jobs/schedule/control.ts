@@ -49,7 +49,10 @@ type Command = (control: Control, now: number, schedule: Schedule) => Control | 
  * @example
  * ```ts
  * const report = scheduleControl(holdfast, 'report');
- * if ((await report.status()).failing) await report.runNow();
+ * const { state, runs, requested } = await report.status();
+ * // The state stays 'failing' until a run has succeeded. Two monitors could each request a run.
+ * const isRetrying = requested !== undefined || runs.some(({ outcome }) => outcome === 'running');
+ * if (state === 'failing' && !isRetrying) await report.runNow();
  * ```
  */
 export function scheduleControl(

@@ -34,6 +34,7 @@ function runningIn(runtime: Runtime): Map<Scheduler, string> {
  * @throws `invalid-argument`, also in Lambda mode, where you need {@link onSchedule}
  * @example
  * ```ts
+ * // A crash or a lost lease repeats a run, so sendReport must be safe to repeat.
  * schedule(holdfast, 'report', '0 3 * * *', sendReport, { timeZone: 'Europe/Berlin' });
  * ```
  */
