@@ -32,7 +32,7 @@ const GUIDES = [
   'membership',
   'naming',
   'rate-limits',
-  'recipes',
+  'semaphores',
   'rollouts',
   'schedules',
   'share-work',

@@ -6,7 +6,7 @@ import { runProcess, startProcess } from '../../support/system/processes.ts';
 import { type Consumer, installPackage } from './consumer.ts';
 import { codeBlocks } from './markdown.ts';
 
-const page = readFileSync('docs/test-functions.md', 'utf8');
+const page = readFileSync('docs/testing.md', 'utf8');
 let consumer: Consumer;
 
 beforeAll(async () => {
