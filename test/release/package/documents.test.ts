@@ -65,6 +65,7 @@ describe('links in the documents', () => {
     '`[a](b.md)`',
     '```md\n[a](b.md)\n```\n',
     '## Here & there\n[a](#here--there)',
+    '<a id="old"></a>\n\n## New\n[a](#old)',
   ])('are found sound: %s', (text) => {
     expect(brokenLinks('docs/readme.md', text, read)).toEqual([]);
   });

@@ -108,14 +108,16 @@ export function readIfAny(path: string): string | undefined {
   return entry.isDirectory() ? '' : readFileSync(path, 'utf8');
 }
 
-/** The anchors that GitHub makes of headings. */
+/** The anchors that GitHub makes of headings, and those that keep an earlier heading's address. */
 function anchorsOf(markdown: string): string[] {
-  return Array.from(withoutCode(markdown).matchAll(HEADING), ([, heading = '']) =>
+  const prose = withoutCode(markdown);
+  const ofHeadings = Array.from(prose.matchAll(HEADING), ([, heading = '']) =>
     heading
       .toLowerCase()
       .replace(/[^\p{Letter}\p{Number}\s_-]/gu, '')
       .replace(/\s/g, '-'),
   );
+  return [...ofHeadings, ...Array.from(prose.matchAll(/<a id="([\w-]+)">/g), ([, id = '']) => id)];
 }
 
 function withoutCode(markdown: string): string {
