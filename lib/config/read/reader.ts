@@ -36,9 +36,11 @@ export interface UnitReading<Output> {
 /** Result of {@link Config.get}. */
 export interface ConfigReading<Output> extends UnitReading<Output> {
   /**
-   * Number to pass as `expectedVersion`: that of the newest version, unless its rollout was
-   * aborted. Larger than `version` if the schema rejects that one, or its rollout has not come this
-   * far. Always set: it is optional so that a test's own reading need not have it.
+   * Number of the newest version, unless its rollout was aborted. Larger than `version` if the
+   * schema rejects that one, or its rollout has not come this far. Pass it as `expectedVersion` to
+   * replace such a version unseen. To save an edit of `value`, pass `version` instead.
+   *
+   * Always set: it is optional so that a test's own reading need not have it.
    */
   readonly newestVersion?: number;
   /** True if the table could not be read, so a newer version may exist. */
