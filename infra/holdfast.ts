@@ -226,7 +226,7 @@ export class Holdfast extends Construct {
    * Invokes a function with change events: all of them, or those that match `options`. Events that
    * it misses or fails on go to a dead-letter queue. To let it read the table, {@link connect} it.
    * Synthesis prints an info message if a subscriber to documents isn't connected, or if a
-   * function that uses one namespace of a shared table subscribes without `namespaces`.
+   * function that uses one namespace subscribes without `namespaces`.
    *
    * One function takes fewer than 20 subscriptions, so pass several names in one call.
    *
@@ -237,7 +237,7 @@ export class Holdfast extends Construct {
     checkKind('subscribe', handler, 'function');
     const subscription = createSubscription(handler, this.eventBus, options, this.#alarms);
     noteUnconnectedSubscriber(handler, options);
-    noteUnfilteredNamespaces(handler, options, this.table);
+    noteUnfilteredNamespaces(handler, options);
     return subscription;
   }
 
@@ -286,7 +286,7 @@ export class Holdfast extends Construct {
   /** Gives people and tools that operate the table access to all namespaces and to its settings. */
   grantOperator(grantee: IGrantable): Grant {
     checkKind('grantOperator', grantee, 'grantee');
-    recordGrant(this, grantee, [ANY_NAMESPACE]);
+    recordGrant(grantee, [ANY_NAMESPACE]);
     // The tools read the table's usage and cost from CloudWatch, whose permission for metrics
     // can't be limited to one table.
     const usage = { actions: ['cloudwatch:GetMetricData'], resourceArns: ['*'] };
@@ -322,7 +322,7 @@ export class Holdfast extends Construct {
 
   #grantNamespaces(grantee: IGrantable, access: Access, scope: NamespaceProps): Grant {
     const statement = tableStatement(this.#tableArns(), access, scope);
-    recordGrant(this, grantee, scope.namespaces);
+    recordGrant(grantee, scope.namespaces);
     return this.#grant(grantee, access, statement);
   }
 

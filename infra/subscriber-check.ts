@@ -1,9 +1,7 @@
-import { Annotations, Resource, Stack, Token } from 'aws-cdk-lib';
-import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
+import { Annotations, Stack, Token } from 'aws-cdk-lib';
 import type { CfnFunction, IFunction, IVersion } from 'aws-cdk-lib/aws-lambda';
 import type { PatternOptions } from '../functions/index.ts';
 import { VARIABLE } from '../functions/settings.ts';
-import { DEFAULT_NAMESPACE } from '../lib/core/runtime/options.ts';
 import { functionResourceOf } from './function-resource.ts';
 import { ANY_NAMESPACE, listGrantedNamespaces } from './granted-namespaces.ts';
 import { overridesOf } from './overrides.ts';
@@ -41,7 +39,6 @@ export function noteUnconnectedSubscriber(subscriber: IFunction, { types }: Patt
 export function noteUnfilteredNamespaces(
   subscriber: IFunction,
   { namespaces }: PatternOptions,
-  table: ITableV2,
 ): void {
   if (namespaces !== undefined) return;
   const handler = functionOf(subscriber);
@@ -49,7 +46,7 @@ export function noteUnfilteredNamespaces(
     validate(): string[] {
       const [namespace, ...others] = listGrantedNamespaces(subscriber, handler, handler.role);
       const usesOne = namespace !== undefined && namespace !== ANY_NAMESPACE && others.length === 0;
-      if (!usesOne || !mayBeShared(table)) return [];
+      if (!usesOne) return [];
       const shown = Token.isUnresolved(namespace) ? 'namespace' : `'${namespace}'`;
       Annotations.of(handler).addInfoV2(
         'holdfast:unfilteredNamespaces',
@@ -59,12 +56,6 @@ export function noteUnfilteredNamespaces(
       return [];
     },
   });
-}
-
-/** False for an app that creates its table and names no namespace, which has nothing to filter. */
-function mayBeShared(table: ITableV2): boolean {
-  const isNamed = (each: string) => each !== DEFAULT_NAMESPACE && each !== ANY_NAMESPACE;
-  return !Resource.isOwnedResource(table) || listGrantedNamespaces(table.node.root).some(isNamed);
 }
 
 /** An alias or a version has the environment and the role of its function. */

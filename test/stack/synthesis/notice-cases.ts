@@ -68,7 +68,7 @@ export function describeSubscribers(): void {
 
     test.each(Object.entries(CONNECTED))('is told nothing after %s', (_, arrange) => {
       const infos = infosFor((holdfast, fn, stack) => {
-        holdfast.subscribe(fn);
+        holdfast.subscribe(fn, { namespaces: ['default'] });
         arrange(holdfast, fn, stack);
       });
       expect(infos).toEqual([]);
@@ -76,7 +76,7 @@ export function describeSubscribers(): void {
 
     test('is told nothing if it is the alias of a connected function', () => {
       const infos = infosFor((holdfast, fn) => {
-        holdfast.subscribe(aliasOf(fn));
+        holdfast.subscribe(aliasOf(fn), { namespaces: ['default'] });
         holdfast.connect(fn);
       });
       expect(infos).toEqual([]);
@@ -141,6 +141,16 @@ export function describeSubscribedNamespaces(): void {
         }
       });
       expect(infos.sort()).toEqual(['alias', 'default', 'twice'].map(adviceFor));
+    });
+
+    test('is told to filter in the default namespace, because other apps can share the table', () => {
+      const infos = infosOf((stack) => {
+        const holdfast = new Holdfast(stack, 'Holdfast', { fanOut: true });
+        const fn = functionIn(stack, 'Function');
+        holdfast.connect(fn);
+        holdfast.subscribe(fn);
+      });
+      expect(infos).toEqual([adviceFor('default')]);
     });
 
     test("is told to filter the events of another app's table", () => {
