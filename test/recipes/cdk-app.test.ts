@@ -1,0 +1,80 @@
+import { expect, test } from 'vitest';
+import { config } from '../../lib/config/index.ts';
+import { VirtualTable } from '../../lib/testing/index.ts';
+import { transactions } from '../../lib/transaction/index.ts';
+import { captureWarnings } from '../support/stage/warnings.ts';
+import { type Edit, findRecipe } from './load.ts';
+import { promise } from './promise.ts';
+
+type Handler = (event: object) => Promise<unknown>;
+
+const tables = { data: ['id'] } as const;
+const CHECKOUT = ['handler', 'sales', 'data'];
+const UNGUARDED_READ = {
+  find: 'await tx.get(table, key)',
+  replace: '(await data.read([[table, key]]))[0]',
+};
+
+promise<Handler>(
+  "the CDK app's seat has one buyer, whose retry succeeds after sales have closed",
+  {
+    names: CHECKOUT,
+    tables,
+    controls: [
+      { ...UNGUARDED_READ, violation: 'not exactly one buyer' },
+      { find: 'if (sale)', replace: 'if (sale && value.salesOpen)', violation: 'retry rejected' },
+    ],
+  },
+  async (world, recipe) => {
+    const sales = config(world.observer(), 'sales');
+    await sales.publish({ salesOpen: true });
+    const invoke = world.functions(({ holdfast }) => recipe({ holdfast, table: 'data' }));
+    const buy = (index: number) => world.retry(() => invoke({ seat: 'A7', customer: `c${index}` }));
+    const answers = await world.callers(3, 20, buy);
+    world.check([...answers].sort().join() === 'taken,taken,yours', 'not exactly one buyer');
+    await sales.publish({ salesOpen: false });
+    await world.sleep(10_000);
+    world.check((await buy(answers.indexOf('yours'))) === 'yours', 'retry rejected');
+  },
+);
+
+test("the CDK app's checkout doesn't take its fallback for closed sales", async () => {
+  captureWarnings();
+  const buyDuringOutage = async (edit?: Edit) => {
+    const table = new VirtualTable({ tables });
+    const sales = config(table.process('operator').holdfast, 'sales');
+    await table.clock.run(sales.publish({ salesOpen: true }));
+    const recipe = findRecipe<Handler>(CHECKOUT, edit);
+    const checkout = table.function<object, unknown>(
+      'checkout',
+      ({ holdfast }) => recipe({ holdfast, table: 'data' }),
+      { timeoutMs: 30_000 },
+    );
+    checkout.network.isolate();
+    table.clock.startTimer(10_000, () => checkout.network.heal());
+    return table.clock.run(checkout.invoke({ seat: 'A7', customer: 'ada' }));
+  };
+  await expect(buyDuringOutage()).rejects.toThrow('could not be read');
+  expect(await buyDuringOutage({ find: 'if (stale)', replace: 'if (false)' })).toBe('closed');
+});
+
+promise<Handler>(
+  "the CDK app's subscriber ends with the newest status",
+  {
+    names: ['handler', 'saveStatus'],
+    tables,
+    controls: [{ ...UNGUARDED_READ, violation: 'old status' }],
+  },
+  async (world, recipe) => {
+    const invoke = world.functions(({ holdfast }) => recipe({ holdfast, table: 'data' }));
+    const types = ['joined', 'changed', 'left'];
+    await world.callers(types.length, 20, (sequence) => {
+      const detail = { v: 1, namespace: 'default', name: 'workers', member: 'w1', sequence };
+      const type = `group.member-${types[sequence]}`;
+      return world.deliver(() => invoke({ source: 'holdfast', 'detail-type': type, detail }));
+    });
+    const key = { id: 'status/default/workers/w1' };
+    const [status] = await transactions(world.observer(), { tables }).read([['data', key]]);
+    world.check(status?.online === false, 'old status');
+  },
+);
