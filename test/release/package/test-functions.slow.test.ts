@@ -11,7 +11,8 @@ let consumer: Consumer;
 
 beforeAll(async () => {
   consumer = await installPackage();
-  write('package.json', '{ "type": "module" }');
+  // CommonJS, like a project from `cdk init`.
+  write('package.json', '{}');
   write('functions.ts', findBlock('ts'));
 }, 120_000);
 afterAll(() => consumer?.remove());
@@ -29,11 +30,15 @@ it("the manual's tests of functions pass in a new project, in parallel files", a
   write('worker.mjs', findBlock('js'));
   // The page's later blocks add tests to its first.
   const parts = codeBlocks(page).filter(({ language }) => language === 'typescript');
+  const name = /functions\.test\.\w+/.exec(page)?.[0];
   const tests = {
-    'one.test.ts': parts.map(({ code }) => code).join('\n'),
-    'two.test.ts': findBlock('typescript'),
+    [`one.${name}`]: parts.map(({ code }) => code).join('\n'),
+    [`two.${name}`]: findBlock('typescript'),
   };
   expect(await consumer.compile(tests, ['--skipLibCheck'])).toEqual([]);
+  // The control: a CommonJS file can't have the test's top-level await.
+  const commonJs = { 'control.ts': findBlock('typescript') };
+  expect((await consumer.compile(commonJs, ['--skipLibCheck'])).join()).toContain('TS1309');
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=2', '--reporter=json'];
   const { stdout } = await runProcess(process.execPath, [...vitest, '--testTimeout=30000'], {
     cwd: consumer.folder,
@@ -109,10 +114,12 @@ it.each([
   ['docs/flags.md', 'checkout'],
   ['docs/events.md', 'dead-workers'],
 ])('the function of %s passes the test on that page', async (path, name) => {
-  const blocks = codeBlocks(readFileSync(path, 'utf8'));
+  const guide = readFileSync(path, 'utf8');
+  const blocks = codeBlocks(guide);
   const find = (text: string) => blocks.find(({ code }) => code.includes(text))?.code ?? '';
   write(`${name}.ts`, find('export const handler'));
-  const tests = { [`${name}.test.ts`]: find("from 'vitest'") };
+  const [file = ''] = new RegExp(`${name}\\.test\\.\\w+`).exec(guide) ?? [];
+  const tests = { [file]: find("from 'vitest'") };
   expect(await consumer.compile(tests, ['--skipLibCheck'])).toEqual([]);
   const vitest = ['node_modules/vitest/vitest.mjs', 'run', name, '--reporter=json'];
   const { stdout } = await runProcess(process.execPath, [...vitest, '--testTimeout=30000'], {
