@@ -51,16 +51,18 @@ function scriptsOf(page: string): string[] {
 const EXPECTED = [/pass 1\n/, /AWS::DynamoDB::(Global)?Table/];
 
 /** Keeps the CDK from asking any server for an account, notices, or its newest version. */
-const OFFLINE = {
+export const OFFLINE = {
   AWS_EC2_METADATA_DISABLED: 'true',
   AWS_ENDPOINT_URL: 'http://127.0.0.1:9',
   CDK_DISABLE_CLI_TELEMETRY: 'true',
   CDK_DISABLE_VERSION_CHECK: 'true',
+  CDK_LOOKUPS: 'false',
+  CDK_NOTICES: 'false',
   npm_config_prefer_offline: 'true',
 };
 
 /** The files of the working tree, after `npm ci`. */
-async function copyRepository(folder: string): Promise<string> {
+export async function copyRepository(folder: string): Promise<string> {
   const { stdout } = await runOrThrow('git', ['ls-files', '-z', '-co', '--exclude-standard']);
   mkdirSync(folder);
   for (const file of stdout.split('\0').filter((path) => existsSync(path))) {
