@@ -109,7 +109,7 @@ async function openSales(): Promise<void> {
     assert.match(await buySeat(), /^closed\n/);
     await shell(commands.publish, { env });
     assert.match(await buySeat(), /^yours\n/);
-    await assert.rejects(shell(commands.publish, { env }), /version 1/);
+    await assert.rejects(shell(commands.publish, { env }), /expected version 0, found 1/);
   } finally {
     await stack.stop();
   }
