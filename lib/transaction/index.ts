@@ -77,7 +77,7 @@ export interface TransactionsOptions {
  * ```ts
  * const shop = transactions(holdfast, { tables: { stock: ['sku'] } });
  * // With a key, a repeated request sells nothing more. Keep it beyond the sender's retries.
- * const options = { key: `sell/${orderId}`, keepMs: 30 * 86_400_000 };
+ * const options = { key: `sell/${orderId}`, fingerprint: sku, keepMs: 30 * 86_400_000 };
  * await shop.transact(async (tx) => {
  *   const item = await tx.get<Stock>('stock', { sku });
  *   if (!item || item.left < 1) throw new Error('sold out');

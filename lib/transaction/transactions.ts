@@ -203,6 +203,7 @@ export class Transactions {
    * ```ts
    * const results = await shop.transactAllSettled(orders, (tx, order) => sell(tx, order), {
    *   key: (order) => `sell/${order.id}`, // not the id of an SQS message, which a redrive changes
+   *   fingerprint: (order) => order.sku, // rejects another order with the same id
    *   keepMs: 30 * 86_400_000, // beyond the queue's retries
    * });
    * ```

@@ -296,7 +296,7 @@ for (const [file, has, edit] of [
       const sell = (tx: Transaction) => tx.update('stock', { sku }, { add: { left: -1 } });
       await shop.transact((tx) => tx.put('stock', { sku, left: 5 }));
       for (const messageId of ['first', 'redriven']) {
-        await run({ shop, sku, sell, orderId: '7', orders: [{ id: '7', messageId }] });
+        await run({ shop, sku, sell, orderId: '7', orders: [{ id: '7', sku, messageId }] });
         await world.sleep(3 * 86_400_000);
       }
       return (await shop.transact((tx) => tx.get('stock', { sku }))).value?.left === 4;

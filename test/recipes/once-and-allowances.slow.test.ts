@@ -38,6 +38,24 @@ test('two instances never migrate concurrently after an outage', async () => {
   expect(await mostConcurrent(ignoresSignal)).toBe(2);
 });
 
+test('a migration whose last step returns early at a shutdown runs again', async () => {
+  captureWarnings();
+  const isFinished = async (edit?: Edit) => {
+    const table = new VirtualTable();
+    const start = findBlock({ path: 'docs/idempotency.md', has: 'migrateOnce' }, edit);
+    const finished: string[] = [];
+    const runStep = (step: string, signal: AbortSignal) =>
+      sleep(table.clock, 2_000, signal).then(() => signal.aborted || finished.push(step));
+    const { holdfast } = table.process('old');
+    table.clock.startTimer(5_000, () => void holdfast.close());
+    await table.clock.run(Promise.allSettled([start({ holdfast, runStep })]));
+    await table.clock.run(start({ holdfast: table.process('new').holdfast, runStep }));
+    return finished.includes('index it');
+  };
+  expect(await isFinished()).toBe(true);
+  expect(await isFinished({ find: 'signal.throwIfAborted();', replace: '' })).toBe(false);
+});
+
 test('a parcel that arrives again after four weeks in queues is not shipped again', async () => {
   const countShipments = async (edit?: Edit) => {
     const table = new VirtualTable();

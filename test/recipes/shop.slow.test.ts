@@ -79,7 +79,19 @@ test("the shop doesn't sell the seats of its fallback if its only settings are i
   const statusOf = async (edit?: Edit) =>
     (await (await deploy({ seats: 50 }, edit)).order(60)).statusCode;
   expect(await statusOf()).toBe(503);
-  expect(await statusOf({ find: 'rejected &&', replace: 'false &&' })).toBe(201);
+  expect(await statusOf({ find: ' || rejected', replace: '' })).toBe(201);
+});
+
+test("the shop doesn't sell the seats of an earlier version if the newest is invalid", async () => {
+  const statusOf = async (edit?: Edit) => {
+    const { table, order } = await deploy({ ordersPerHour: 5, seats: 200 }, edit);
+    await table.clock.run(
+      config(table.process('admin').holdfast, 'settings').publish({ seats: 50 }),
+    );
+    return (await order(60)).statusCode;
+  };
+  expect(await statusOf()).toBe(503);
+  expect(await statusOf({ find: ' || rejected', replace: '' })).toBe(201);
 });
 
 test('a request that is repeated after two weeks gets its first order', async () => {

@@ -49,7 +49,7 @@ describe('the iterations of a Map state', () => {
 });
 
 function withoutLock(page: string): string {
-  return page.replace(/holdfast\.lock\(`scans.*?\.using/, '((body) => body({}))');
+  return page.replace(/holdfast\.lock\(`scans.*?\.using/g, '((body) => body({}))');
 }
 
 describe('a failed execution releases its claim, and its redrive', () => {
@@ -112,6 +112,22 @@ describe('the function of a stopped execution', () => {
     });
     expect(await mostScanning(page, 'other')).toBe(2);
   });
+});
+
+test('`recover` keeps the claim while an earlier invocation still scans', async () => {
+  const ownersLeft = async (page: string) => {
+    const workflow = new Workflow({ page, work });
+    const { clock } = workflow.table;
+    const invoke = async (name: string, event: object) =>
+      workflow.functions.get(name)?.invoke(event);
+    const claim = await clock.run(invoke('acquire', { owner: 'stopped' }));
+    void invoke('scan', { claim });
+    await clock.advance(5_000);
+    await expect(clock.run(invoke('recover', { claim }))).rejects.toThrow();
+    return workflow.owners();
+  };
+  expect(await ownersLeft(PAGE)).toEqual(['stopped']);
+  expect(await ownersLeft(withoutLock(PAGE))).toEqual([]);
 });
 
 describe('30 executions in an account with a concurrency of 10', () => {

@@ -158,7 +158,14 @@ promise<Promise<{ results: PromiseSettledResult<unknown>[] }>>(
   {
     block: { path: 'docs/transactions.md', has: 'shop.transactAllSettled(' },
     tables,
-    controls: [{ find: 'record.orderId', replace: 'record.messageId', violation: 'wrong stock' }],
+    controls: [
+      { find: 'record.orderId', replace: 'record.messageId', violation: 'wrong stock' },
+      {
+        find: 'fingerprint: (record) => record.sku,',
+        replace: '',
+        violation: 'reused id accepted',
+      },
+    ],
   },
   async (world, block) => {
     const observer = transactions(world.observer(), { tables });
@@ -174,5 +181,8 @@ promise<Promise<{ results: PromiseSettledResult<unknown>[] }>>(
     await world.deliver(() => sell('first'));
     await world.deliver(() => sell('redriven'));
     world.check(itemsOf(world, 'stock')[0]?.left === 7, 'wrong stock');
+    const records = [{ orderId: 'o1', sku: 'jam' }];
+    const { results } = await block({ shop: observer, records, console: { log() {} } });
+    world.check(results[0]?.status === 'rejected', 'reused id accepted');
   },
 );

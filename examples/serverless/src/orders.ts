@@ -25,7 +25,7 @@ export async function takeOrder(request: Request, enqueue: (order: Order) => Pro
   const customer = request.requestContext.authorizer.iam.userId;
   const { value, stale, rejected } = await settings.get();
   // The published number of seats is unknown, and the fallback or an old number could oversell.
-  if (stale || (rejected && settings.status.isFallback)) return BUSY;
+  if (stale || rejected) return BUSY;
   const { ordersPerHour: limit, seats: capacity } = value;
   const rate = await rateLimit(holdfast, 'orders', { limit, perMs: 3_600_000 }).tryTake(customer);
   const retryAfter = { 'retry-after': Math.ceil(rate.retryAfterMs / 1_000) };

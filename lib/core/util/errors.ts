@@ -169,6 +169,7 @@ export interface WithoutFields {
  * } catch (error) {
  *   // A timeout with a `cause` is an outage, in which nobody may be sending the report.
  *   if (!isHoldfastError(error, 'acquire-timeout') || error.cause !== undefined) throw error;
+ *   // The holder may have crashed, so retry later if the report must go out.
  *   console.log(`${error.heldBy ?? 'Another process'} is sending the report.`);
  * }
  * ```
