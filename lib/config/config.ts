@@ -433,7 +433,7 @@ export class Config<Output, Input = Output> {
     options: WatchOptions = {},
     ...extra: []
   ): AsyncGenerator<ConfigEvent<Output>, void, undefined> {
-    warnIfCallback('watch()', extra, TO_LOOP);
+    warnIfCallback('watch()', [options, ...extra], TO_LOOP);
     checkWatchOptions(options);
     const { cursor = options.from, mode = 'latest', signal } = options;
     const from = cursor === undefined ? undefined : placeOf(this.#chain, cursor);

@@ -200,7 +200,7 @@ export class Group<Meta extends object = ValueMap> {
    * ```
    */
   watch(options: WatchOptions = {}, ...extra: []): AsyncIterable<GroupEvent> {
-    warnIfCallback('watch()', extra, TO_LOOP);
+    warnIfCallback('watch()', [options, ...extra], TO_LOOP);
     checkWatch(options);
     this.#needBackground();
     return this.#roster.events(this.#intervals, { ...options });

@@ -159,7 +159,7 @@ export class Holdable<Made extends Hold = Hold> {
    * ```
    */
   async tryAcquire(options: AcquireOptions = {}, ...extra: []): Promise<TryAcquireResult<Made>> {
-    warnIfCallback('tryAcquire()', extra, TO_USING);
+    warnIfCallback('tryAcquire()', [options, ...extra], TO_USING);
     checkWait(options, 'leaseMs');
     const { timeoutMs, signal, ...lease } = options;
     const queue = this.queue(lease);
@@ -191,7 +191,7 @@ export class Holdable<Made extends Hold = Hold> {
    * ```
    */
   async acquire(options: AcquireOptions & PlaceOptions = {}, ...extra: []): Promise<Made> {
-    warnIfCallback('acquire()', extra, TO_USING);
+    warnIfCallback('acquire()', [options, ...extra], TO_USING);
     checkWait(options, 'leaseMs', 'ownPlace');
     const { timeoutMs, signal, ...lease } = options;
     return this.queue(lease).acquire({ timeoutMs, signal });

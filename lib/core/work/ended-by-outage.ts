@@ -2,7 +2,13 @@ import { failureOf } from '../table/failure.ts';
 import { isHoldfastError } from '../util/errors.ts';
 import { warn } from '../util/warn.ts';
 
-const OUTAGE_CODES = ['store-unavailable', 'outcome-unknown', 'clock-unknown', 'ids-exhausted'];
+const OUTAGE_CODES = [
+  'store-unavailable',
+  'outcome-unknown',
+  'clock-unknown',
+  'ids-exhausted',
+  'transaction-timeout',
+];
 /** Limits the search, because causes can form a circle. */
 const CAUSES_MAX = 4;
 

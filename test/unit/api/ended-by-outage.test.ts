@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { partitions } from '../../../lib/api/sharing.ts';
-import type { Holdfast } from '../../../lib/index.ts';
+import { type Holdfast, HoldfastError } from '../../../lib/index.ts';
 import { slots } from '../../../lib/naming/index.ts';
 import { Stage } from '../../support/stage/stage.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
@@ -20,6 +20,7 @@ describe.each<[string, Start]>([
   test.each<[string, number, (error: unknown, stop: AbortController) => unknown]>([
     ["the table's error", 1, (error) => error],
     ['an error with that cause', 1, (cause) => new Error('no batch', { cause })],
+    ['the timeout of a transaction', 1, () => new HoldfastError('transaction-timeout', 'too late')],
     ['an error of its own', 0, () => new Error('bad batch')],
     [
       'at a shutdown',

@@ -56,6 +56,17 @@ test.each<[string, string, Program]>([
   expect(await warningsOf(program)).toEqual([expect.stringContaining(advice)]);
 });
 
+test.each<[string, string, Program]>([
+  ['config.watch', 'for await', (h) => call(lib.config(h, 'a'), 'watch', work)],
+  ['group.watch', 'for await', (h) => call(lib.group(h, 'a'), 'watch', work)],
+  ['lock.acquire', 'using(work', (h) => call(h.lock('a'), 'acquire', work)],
+  ['locks.tryAcquire', 'using(work', (h) => call(lib.locks(h, ['a']), 'tryAcquire', work)],
+])('%s refuses a callback in place of its options, and shows %s', async (_, advice, program) => {
+  const refused: Program = (h) =>
+    expect(async () => program(h)).rejects.toMatchObject({ code: 'invalid-argument' });
+  expect(await warningsOf(refused)).toEqual([expect.stringContaining(advice)]);
+});
+
 test('indexes, elements, results, and the context of a hook get no warning', async (context) => {
   const program: Program = async (holdfast) => {
     const lock = holdfast.lock.bind(holdfast);
