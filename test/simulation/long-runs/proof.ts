@@ -122,7 +122,8 @@ function report(parts: ReadonlyMap<string, PartReport>): boolean {
   const empty = [...planned].filter((name) => isEmpty(parts.get(name)));
   if (empty.length > 0) {
     // Saving would replace the published results of these parts with nothing.
-    console.error(`Nothing was checked in: ${empty.join('; ')}`);
+    const more = empty.length > 10 ? `; and ${empty.length - 10} more parts` : '';
+    console.error(`Nothing was checked in: ${empty.slice(0, 10).join('; ')}${more}`);
     console.error('Go on with --resume, allow more --minutes, or choose a smaller --scale.');
     return false;
   }
