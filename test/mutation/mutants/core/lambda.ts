@@ -6,7 +6,7 @@ export const LAMBDA_MUTANTS = [
     realBug: 'a function whose middleware drops the context waits past its timeout',
     file: 'lib/core/lambda/context.ts',
     find: 'if (!runtime.renews || host.isLambda()) return false;',
-    replace: '',
+    replace: 'if (!isContext(context)) return true;',
   },
   {
     name: 'event-kept',
