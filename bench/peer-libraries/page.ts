@@ -61,7 +61,7 @@ const SUMMARY: Readonly<Record<string, readonly [section: string, measure: strin
   'locks a second among 50': ['50 clients', 'grants'],
   'longest wait among 50': ['50 clients', 'longest wait'],
   'next holder after a kill': ['A holder that is killed', 'next holder'],
-  'two holders after a cut': ['A holder that is cut off', 'two holders'],
+  'two holders in a network partition': ['A holder that is cut off', 'two holders'],
 };
 
 /** @throws if a server is not installed, because its libraries would vanish from the pages */

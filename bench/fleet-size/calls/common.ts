@@ -11,7 +11,7 @@ import { transacting } from './transactions.ts';
 export const common: Cases = {
   'take a free lock': pick(holds, '`acquire()` of a free lock'),
   'release a lock': pick(holds, '`release()`'),
-  '`once` that runs its function': pick(jobs, '`once()` that runs the function'),
+  '`once` that runs its callback': pick(jobs, '`once()` that runs the function'),
   '`once` that finds a result': pick(jobs, '`once()` that finds a result'),
   'a transaction that reads and updates 1 item': pick(
     transacting,

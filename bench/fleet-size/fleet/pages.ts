@@ -67,7 +67,7 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
   return new Map([
     fill('docs/costs.md', { bills: billsTableOf(results) }),
     fill('docs/limits.md', {
-      ceilings: markdownOf([['', 'that use up the capacity of one key'], ...ceilings]),
+      ceilings: markdownOf([['', 'maximum for one partition key'], ...ceilings]),
     }),
     fill(FLEET_PAGE, {
       month: tableOf(costs, [10, ...CLIFF, 100, 1_000]),
