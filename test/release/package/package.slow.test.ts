@@ -45,9 +45,10 @@ const light = modules.filter((name) => name !== HEAVY);
 describe('the package', () => {
   let consumer: Consumer;
 
+  // In a job of its own, this also builds the package, while other tests use the cores.
   beforeAll(async () => {
     consumer = await installPackage();
-  });
+  }, 240_000);
 
   afterAll(() => consumer?.remove());
 
