@@ -11,29 +11,29 @@ type Rows = Readonly<Record<string, string>>;
 type Columns = Readonly<Record<string, (scenario: string) => string>>;
 
 const KEYS: Rows = {
-  'a lock, held for 50 ms; 55 offered': 'lock for 1, 3 times its capacity',
-  'a semaphore of 4, held for 50 ms; 220 offered': 'semaphore for 4, 3 times its capacity',
-  'a rate limit of 650 a second; 5,000 offered': 'limit of 650/s, tryTake, 5000/s',
+  'a lock held for 50 ms, 55 calls/s': 'lock for 1, 3 times its capacity',
+  'a 4-permit semaphore held for 50 ms, 220 calls/s': 'semaphore for 4, 3 times its capacity',
+  'a rate limit of 650/s, 5,000 calls/s': 'limit of 650/s, tryTake, 5000/s',
 };
 
 const ITEM: Rows = {
-  'read it, and set it': 'stock, transact, 100/s',
-  'take a number without gaps; 50 offered': 'numbered-seat, transact, 50/s',
-  'only read it': 'price, transact, 100/s',
-  'guard the same lock': 'guard, transact, 100/s, one service',
-  '`add` to it': 'stock, add, 100/s',
-  'add to it in hand-written code': 'stock, by hand, 100/s',
-  'group commit, 10 records at a time': 'queue, group commit, 1 at a time, 10 records',
-  'group commit, 100 records at a time': 'queue, group commit, 1 at a time, 100 records',
+  'reads and updates the item': 'stock, transact, 100/s',
+  'takes a consecutive order number (50 calls/s)': 'numbered-seat, transact, 50/s',
+  'only reads the item': 'price, transact, 100/s',
+  'checks the same lock with `tx.guard`': 'guard, transact, 100/s, one service',
+  'changes a counter with `add`': 'stock, add, 100/s',
+  'changes a counter without Holdfast': 'stock, by hand, 100/s',
+  'uses group commit, in batches of 10': 'queue, group commit, 1 at a time, 10 records',
+  'uses group commit, in batches of 100': 'queue, group commit, 1 at a time, 100 records',
 };
 
 const BURSTS: Rows = {
-  '1,000 buy different seats': 'seat, transact, burst of 1000, 12 ms',
-  '300 order one product, with numbers without gaps': 'order, transact, burst of 300, 12 ms',
-  '550 do that': 'order, transact, burst of 550, 12 ms',
-  '600 cold starts take a number of a sequence, and work for a second': 'sequence, a deployment',
-  'the same with `ids` and 2,048 slots, in a deployment': 'ids, a deployment with 2,048 slots',
-  'the same with only 1,024 slots': 'ids, a deployment with 1,024 slots',
+  '1,000 purchases of different seats': 'seat, transact, burst of 1000, 12 ms',
+  '300 consecutively numbered orders for one product': 'order, transact, burst of 300, 12 ms',
+  '550 consecutively numbered orders for one product': 'order, transact, burst of 550, 12 ms',
+  '600 cold starts using `sequence`': 'sequence, a deployment',
+  '600 cold starts using `ids` with 2,048 slots': 'ids, a deployment with 2,048 slots',
+  '600 cold starts using `ids` with 1,024 slots': 'ids, a deployment with 1,024 slots',
 };
 
 const SLOW: Rows = {
@@ -71,13 +71,17 @@ export function pageFiles(): [string, string][] {
     return `${wait('p50')(scenario)}, ${errors(scenario)} fail`;
   };
   const blocks = {
-    keys: tableOf('one key of', KEYS, { 'served a second': served, p99: wait('p99'), errors }),
-    item: tableOf('all transactions', ITEM, {
-      'served a second': (scenario) => served(`${scenario}, 12 ms`),
-      'if reserved for 4 ms': (scenario) => served(`${scenario}, 4 ms`),
-      'dollars a million': (scenario) => rounded(median(`${scenario}, 12 ms`, 'price')),
+    keys: tableOf('load on one key', KEYS, {
+      'served per second': served,
+      p99: wait('p99'),
+      errors,
     }),
-    bursts: tableOf('within one second', BURSTS, { 'longest call': wait('longest'), errors }),
+    item: tableOf('each transaction', ITEM, {
+      'served per second': (scenario) => served(`${scenario}, 12 ms`),
+      'if locked for 4 ms': (scenario) => served(`${scenario}, 4 ms`),
+      'dollars per million': (scenario) => rounded(median(`${scenario}, 12 ms`, 'price')),
+    }),
+    bursts: tableOf('one-second burst', BURSTS, { 'longest call': wait('longest'), errors }),
   };
   const badDays = {
     slow: tableOf('median call', SLOW, {
