@@ -73,6 +73,10 @@ export function apiSurface(folder: string, wanted?: ReadonlySet<string>) {
     if (symbol.flags & ts.SymbolFlags.Type) visit(path, checker.getDeclaredTypeOfSymbol(symbol), 0);
     if (symbol.flags & ts.SymbolFlags.Value) visit(path, checker.getTypeOfSymbol(symbol), 0);
   }
+  // Each package that stayed in the project would keep 18 MB of the worker's limited heap.
+  for (const { fileName } of project.getProgram().compilerObject.getSourceFiles().filter(isOwn)) {
+    project.getSourceFileOrThrow(fileName).forget();
+  }
   return { paths, objects, required };
 }
 
