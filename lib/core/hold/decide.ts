@@ -30,6 +30,8 @@ export interface HoldRequest {
   readonly value?: PlainValue | undefined;
   /** True if a take must show whether it has created the row. */
   readonly notesPrior?: boolean | undefined;
+  /** Fraction of a millisecond to add to the time in the token. @default 0 */
+  readonly tokenOffsetMs?: number | undefined;
   /** True if it may take free units ahead of the queue, which waits for its caller anyway. */
   readonly overtakes?: boolean | undefined;
 }

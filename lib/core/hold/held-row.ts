@@ -73,11 +73,14 @@ export class HeldRow {
    *
    * @param asked largest token that the same acquisition has requested before
    */
-  propose({ units, leaseMs, value, isNeverRenewed }: HoldRequest, asked?: number): Proposal {
+  propose(
+    { units, leaseMs, value, isNeverRenewed, tokenOffsetMs = 0 }: HoldRequest,
+    asked?: number,
+  ): Proposal {
     const { time } = this.client;
     const now = time.latest();
     const until = now + leaseMs;
-    const token = proposeToken(time.forToken(), this.last, asked);
+    const token = proposeToken(time.forToken() + tokenOffsetMs, this.last, asked);
     const guess = time.isKnown ? undefined : { until, leaseMs };
     const entry = { units, until, token, value, isFinal: isNeverRenewed || undefined, guess };
     return { entry, deadline: time.deadlineIn(leaseMs) };

@@ -27,6 +27,8 @@ export interface HoldSpec<Made extends Hold = Hold> extends Resource {
   readonly value?: PlainValue | undefined;
   /** True if a take must show whether it has created the row. The same for all its callers. */
   readonly notesPrior?: boolean | undefined;
+  /** Keeps its tokens apart from those of another resource. The same for all its callers. */
+  readonly tokenOffsetMs?: number | undefined;
   /** For a caller with `ownPlace`, the places that this process may have in the row. @default 0 */
   readonly places?: number | undefined;
   /** Creates the caller's hold. @default a plain {@link Hold} */
@@ -70,7 +72,7 @@ export class Holds {
    */
   queue<Made extends Hold>(spec: HoldSpec<Made>): LocalQueue<Made> {
     const { row, queues } = this.#find(spec);
-    const { units, limit, leaseMs, value, notesPrior, places } = spec;
+    const { units, limit, leaseMs, value, notesPrior, tokenOffsetMs, places } = spec;
     const { invocation } = invocationsOf(this.runtime);
     const shared = JSON.stringify([units, limit, leaseMs, value, invocation?.number]);
     const key = places ? choosePlace(queues, shared, places) : shared;
@@ -94,6 +96,7 @@ export class Holds {
         value,
         isNeverRenewed: !renews,
         notesPrior,
+        tokenOffsetMs,
       }),
       sessionNow: renews ? () => this.#session(leaseNow()) : undefined,
       closing,

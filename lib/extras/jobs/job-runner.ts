@@ -19,7 +19,7 @@ const THROTTLED_POLL_MS = 500;
 /** Each try gives up after about 7 seconds, and a crowd can throttle the key for longer. */
 const RETRIES_MS = OUTAGE_MAX_MS.wait - OUTAGE_MAX_MS.try;
 
-type JobLock = Resource & Pick<HoldSpec, 'notesPrior'>;
+type JobLock = Resource & Pick<HoldSpec, 'notesPrior' | 'tokenOffsetMs'>;
 
 /** Result of {@link JobRunner.tryRun}. */
 type RunAttempt<Value> =

@@ -36,6 +36,11 @@ const WATCH_MS = { poller: 1_000, standby: 30_000 };
 /** A standby checks this long after a due time that a poller has started the run. */
 const STANDBY_DELAY_MS = { least: 4_000, spread: 4_000 };
 const PAUSE_AFTER_ERROR_MS = 5_000;
+/**
+ * A token identifies a run of a due time. During a deploy that changes `overlap`, two processes can
+ * take different locks for it in the same millisecond, which would give them equal tokens.
+ */
+const OVERLAP_TOKEN_OFFSET_MS = 0.5;
 
 interface Parts extends RunPolicy {
   readonly runtime: Runtime;
@@ -217,7 +222,8 @@ export class Scheduler {
   /** Overlapping runs have a lock for each due time, and others one for the whole schedule. */
   #runner(dueAt: number, { overlap }: Pick<RunPolicy, 'overlap'>): JobRunner {
     const { runtime, name } = this.#parts;
-    const resource = { kind: KIND, name, part: overlap ? `run#${dueAt}` : undefined };
+    const ofRun = { part: `run#${dueAt}`, tokenOffsetMs: OVERLAP_TOKEN_OFFSET_MS };
+    const resource = { kind: KIND, name, ...(overlap && ofRun) };
     return new JobRunner(holdsOf(runtime), resource, this.#stop.signal);
   }
 
@@ -292,8 +298,8 @@ export class Scheduler {
       const run = `schedule '${escapeName(name)}', due at ${new Date(id.dueAt).toISOString()}`;
       onError(new HoldfastError('attempts-exhausted', `${run}: ${last.error}`));
     }
-    // Check the label too: under the other `overlap` setting, another process may have started this
-    // run with an equal token.
+    // Check the label too: under the other `overlap` setting, a process of 1.0.0-rc.8 or earlier may
+    // have started this run with an equal token.
     return written !== undefined && findOpen(schedule.last, id)?.by === runtime.client.label;
   }
 

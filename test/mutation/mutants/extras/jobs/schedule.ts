@@ -16,6 +16,13 @@ export const JOBS_SCHEDULE_MUTANTS = [
     replace: 'dead.token === token',
   },
   {
+    name: 'schedule-locks-share-tokens',
+    realBug: "after a lost request, a server takes a rival's run with an equal token for its own",
+    file: 'lib/extras/jobs/schedule/scheduler.ts',
+    find: 'OVERLAP_TOKEN_OFFSET_MS = 0.5',
+    replace: 'OVERLAP_TOKEN_OFFSET_MS = 0',
+  },
+  {
     name: 'schedule-takes-a-rival-for-dead',
     realBug:
       'two processes with different locks start together, and the later one restarts the run',
