@@ -298,8 +298,8 @@ export class Scheduler {
       const run = `schedule '${escapeName(name)}', due at ${new Date(id.dueAt).toISOString()}`;
       onError(new HoldfastError('attempts-exhausted', `${run}: ${last.error}`));
     }
-    // Check the label too: under the other `overlap` setting, a process of 1.0.0-rc.8 or earlier may
-    // have started this run with an equal token.
+    // Check the label too: under the other `overlap` setting, another process may have started this
+    // run with an equal token. An earlier release adds no offset, and a retried take can cancel it.
     return written !== undefined && findOpen(schedule.last, id)?.by === runtime.client.label;
   }
 
