@@ -80,7 +80,8 @@ export interface PublishOptions extends WaitOptions {
   readonly timeoutMs?: number | undefined;
   /**
    * Publishes only if this is still the newest version. 0 means that nothing was published yet.
-   * `get()` returns the number as `newestVersion`.
+   * To save an edit of a value from `get()`, pass the `version` that came with that value. With
+   * `newestVersion`, you could overwrite a version that you haven't seen.
    *
    * @default any version
    */

@@ -182,7 +182,9 @@ function objectionTo(chain: Chain, draft: Draft, head: Head): HoldfastError | un
   const { expectedVersion, supersede, rollout } = draft;
   const { version } = standing(head);
   if (expectedVersion !== undefined && expectedVersion !== version) {
-    const advice = 'use update(), or read with get({ maxAgeMs: 0 }) and expect its `newestVersion`';
+    const advice =
+      'use update(), or read with get({ maxAgeMs: 0 }) and expect its `newestVersion` ' +
+      'to overwrite any value, or its `version` to save an edit';
     return new ConfigConflictError(name, expectedVersion, version, advice);
   }
   const now = runtime.client.time.known();

@@ -71,3 +71,25 @@ test("a conflict's advice succeeds although the schema rejects the newest versio
   const repaired = await stage.run(web.publish(4, { expectedVersion: newestVersion }));
   expect(repaired).toEqual({ version: 4 });
 });
+
+describe('an edit of a value that is older than the newest version', () => {
+  async function edit(expected: 'version' | 'newestVersion') {
+    const { stage, admin, web } = await start();
+    await stage.run(admin.publish('unseen'));
+    const reading = await stage.run(web.get({ maxAgeMs: 0 }));
+    const saved = web.publish(reading.value + 10, { expectedVersion: reading[expected] });
+    const outcome = await stage.run(saved).catch((error) => error.message);
+    return { outcome, stored: (await stage.run(admin.get({ maxAgeMs: 0 }))).value };
+  }
+
+  test("loses no write by the conflict's advice", async () => {
+    expect(await edit('version')).toEqual({
+      outcome: expect.stringContaining('its `version` to save an edit'),
+      stored: 'unseen',
+    });
+  });
+
+  test('negative control: overwrites the unseen version if it expects newestVersion', async () => {
+    expect(await edit('newestVersion')).toEqual({ outcome: { version: 4 }, stored: 12 });
+  });
+});
