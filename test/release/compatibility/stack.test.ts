@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { App, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { transformSync } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { removeAssembliesAfterAll } from '../../stack/synthesis/assemblies.ts';
 import { buildRelease, LATEST_RELEASE } from '../../support/git/releases.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
 import { EARLIER, load, TODAY } from './releases.ts';
@@ -43,6 +44,8 @@ function identityOf({ Resources, Parameters = {} }: Template, id: string): unkno
   });
   return [Type, values];
 }
+
+removeAssembliesAfterAll();
 
 function synthesize(folder: string, props: object, id = 'Holdfast'): Template {
   const app = new App();

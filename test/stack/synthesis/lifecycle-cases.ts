@@ -6,6 +6,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { HANDLERS_CONTEXT } from '../../../infra/handlers.ts';
 import { COMPLETE, Holdfast, type HoldfastProps } from '../../../infra/index.ts';
 import { bundleOf } from '../../integration/functions/load-handler.ts';
+import { removeAssembliesAfterAll } from './assemblies.ts';
 import { GUARDED } from './props-cases.ts';
 
 /** Returns a function that creates apps, for tests that arrange their own stacks. */
@@ -14,6 +15,7 @@ export function useApps(): () => App {
   beforeAll(async () => {
     handlers = dirname(dirname(await bundleOf('fanout')));
   }, 120_000);
+  removeAssembliesAfterAll();
   return () => {
     // The CDK's own rules take seconds.
     process.env.CDK_VALIDATION = 'false';

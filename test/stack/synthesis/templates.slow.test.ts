@@ -20,6 +20,7 @@ import { COMPLETE, Holdfast, type PartsProps } from '../../../infra/index.ts';
 import { DEFAULT_NAMESPACE } from '../../../lib/core/runtime/options.ts';
 import { bundleOf } from '../../integration/functions/load-handler.ts';
 import { recordClaimTraffic } from '../../support/claim-traffic.ts';
+import { removeAssembliesAfterAll } from './assemblies.ts';
 import { isAllowed } from './policy.ts';
 
 interface TemplateOptions {
@@ -95,6 +96,8 @@ function resourcesOf(template: string, stage: 'preview' | 'lasting') {
   const branch = stage === 'preview' ? 1 : 2;
   return JSON.parse(template, (_, value) => value?.['Fn::If']?.[branch] ?? value).Resources;
 }
+
+removeAssembliesAfterAll();
 
 async function templateOf({ parts, description, hasPreview }: TemplateOptions): Promise<object> {
   const handlers = (await bundleOf('fanout')).replace('/fanout/handler.mjs', '');
