@@ -17,6 +17,7 @@ const COMMITS = {
   '1.0.0-rc.7': 'c78c2d65',
   '1.0.0-rc.8': 'eb3bd557',
   '1.0.0-rc.9': '586c3fc6',
+  '1.0.0-rc.10': 'a96993bf',
 } as const;
 
 /** Has row format 0, so it can't share a table with the others. Its tables are migrated. */
