@@ -144,8 +144,12 @@ export class Grant implements SessionListener {
 
   /** True from its release, or a loss that only this process has seen, until its entry is gone. */
   get isReleaseUnconfirmed(): boolean {
-    const isLapsed = ['expired', 'not-renewed', 'paused'].includes(this.loss?.reason ?? '');
-    return (this.#state.kind === 'released' || isLapsed) && !this.#isRemoved;
+    return (this.#state.kind === 'released' || this.#isLapsed) && !this.#isRemoved;
+  }
+
+  /** True if it was lost by this process's clocks, and not by a change in the table. */
+  get #isLapsed(): boolean {
+    return ['expired', 'not-renewed', 'paused'].includes(this.loss?.reason ?? '');
   }
 
   /** True while its release is unconfirmed, and the entry has not expired by itself. */
@@ -277,6 +281,7 @@ export class Grant implements SessionListener {
   async release(): Promise<ReleaseResult> {
     this.#dispatch({ kind: 'released' });
     this.#timers.watch?.cancel();
+    this.#session?.expiring.delete(this.id);
     this.#removal ??= this.#remove(true);
     const result = await this.row.runtime.awaitCleanup(this.#removal, { keepsAlive: true });
     return result ?? { outcome: 'unknown', failure: this.row.failure };
@@ -304,9 +309,14 @@ export class Grant implements SessionListener {
     const state = transition(before, event, instantOf(this.row.client.clock), outage?.message);
     this.#state = state;
     if (state === before || !('deadline' in before)) return;
+    const promisedMs = before.deadline.monotonicMs - this.row.client.clock.monotonicMs();
     if (!this.#renews) {
       this.#timers.renewal?.cancel();
       this.#session?.remove(this);
+      // A member that leaves would otherwise delete the session's row, which frees the units.
+      const isReliedOn = state.kind === 'expiring' || (this.#isLapsed && promisedMs > 0);
+      if (isReliedOn) this.#session?.expiring.add(this.id);
+      else this.#session?.expiring.delete(this.id);
     }
     this.#timers.watch?.cancel();
     if ('deadline' in state) this.#watch();
@@ -314,7 +324,6 @@ export class Grant implements SessionListener {
     // Remove the entry of a lost hold here: no caller has to release it, and its session could keep
     // it alive forever. Unless an operator has ended the hold, first wait out the time that
     // `remainingMs()` promised before a clock step, because the work may still rely on it.
-    const promisedMs = before.deadline.monotonicMs - this.row.client.clock.monotonicMs();
     const delayMs = state.loss === LOSSES.revoked ? 0 : Math.max(0, promisedMs) + GRACE_MS;
     this.#startTimer('watch', delayMs, () => this.#removeLost());
     this.onLoss();
@@ -419,6 +428,7 @@ export class Grant implements SessionListener {
   }
 
   #removeLost(): void {
+    this.#session?.expiring.delete(this.id);
     if (!this.#mayBlock() || this.loss === LOSSES.gone) return;
     this.#removal ??= this.#remove(false);
     this.#host.track(this.row.runtime.awaitCleanup(this.#removal));

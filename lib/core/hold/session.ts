@@ -56,6 +56,11 @@ type SessionState = 'open' | 'lapsed' | 'ended';
 export class Session {
   readonly id: string;
   readonly leaseMs: number;
+  /**
+   * Ids of holds that are no longer renewed, but whose work may still rely on the time that
+   * `remainingMs()` has promised. They need the session's row, but no heartbeat.
+   */
+  readonly expiring = new Set<string>();
   readonly #client: TableClient;
   readonly #begin: typeof beat;
   readonly #heartbeatMs: number | undefined;
@@ -161,9 +166,9 @@ export class Session {
     this.#listeners.delete(listener);
   }
 
-  /** Stops accepting listeners. Returns false, and changes nothing, if it has any. */
+  /** Stops accepting listeners. Returns false, and changes nothing, if anything needs its row. */
   close(): boolean {
-    if (this.#listeners.size > 0) return false;
+    if (this.#listeners.size > 0 || this.expiring.size > 0) return false;
     this.#end('lapsed');
     return true;
   }

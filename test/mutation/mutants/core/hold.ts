@@ -2,6 +2,20 @@ import type { Mutant } from '../../mutant.ts';
 
 export const HOLD_MUTANTS = [
   {
+    name: 'session-ends-under-promised-time',
+    realBug: 'a member that leaves deletes the session of a lock that is no longer renewed',
+    file: 'lib/core/hold/session.ts',
+    find: ' || this.expiring.size > 0',
+    replace: '',
+  },
+  {
+    name: 'session-ends-after-a-clock-jump',
+    realBug: 'a jump of the wall clock lets a departure free a lock during its promised time',
+    file: 'lib/core/hold/grant.ts',
+    find: '(this.#isLapsed && promisedMs > 0)',
+    replace: 'false',
+  },
+  {
     name: 'tries-repeat-together',
     realBug: "a process's readers refuse each other by their tokens, round after round",
     file: 'lib/core/hold/acquire.ts',

@@ -1,0 +1,56 @@
+/** A process that is a member and a holder at once, on one heartbeat. */
+import { expect, test } from 'vitest';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
+import { GroupStage, LEASE_MS } from '../../support/features/groups.ts';
+
+async function memberWithLock(library?: Library) {
+  const stage = new GroupStage(library);
+  const [a, b] = await stage.processes('a', 'b');
+  const membership = await stage.enters(a, { leaseMs: 5 * LEASE_MS });
+  const hold = await stage.run(a.holdfast.lock('it').acquire({ leaseMs: 5 * LEASE_MS }));
+  await stage.advance(10 * LEASE_MS);
+  await stage.next(a, 'beat');
+  return { stage, a, b, membership, hold };
+}
+
+type Scene = Awaited<ReturnType<typeof memberWithLock>>;
+
+const abandon = ({ hold }: Scene) => hold.abandon();
+
+function jump({ a, hold }: Scene) {
+  a.clock.stepWall(60_000);
+  expect(hold.ended).toBeDefined();
+}
+
+for (const [how, steps, without] of [
+  ['is left to its lease', [abandon], 'session-ends-under-promised-time'],
+  ['is lost by a clock jump', [jump], 'session-ends-after-a-clock-jump'],
+  ['is left to its lease before a clock jump', [abandon, jump], 'session-ends-after-a-clock-jump'],
+] as const) {
+  guarantee(
+    `a lock that ${how} keeps its promised time when its member leaves`,
+    { without },
+    async (library) => {
+      const scene = await memberWithLock(library);
+      const { stage, b, membership, hold } = scene;
+      const promisedUntilMs = stage.clock.monotonicMs() + hold.remainingMs();
+      for (const step of steps) step(scene);
+      await stage.run(membership.leave());
+      expect(stage.members()).toEqual([]);
+      await stage.run(b.holdfast.lock('it').acquire());
+      return stage.clock.monotonicMs() >= promisedUntilMs;
+    },
+  );
+}
+
+test.each<[string, (scene: Scene) => Promise<unknown>]>([
+  ['is released', ({ stage, hold }) => stage.run(hold.release())],
+  ['has expired', ({ stage }) => stage.advance(5 * LEASE_MS)],
+])('a member deletes its row after a lock that was left to its lease %s', async (_, end) => {
+  const scene = await memberWithLock();
+  abandon(scene);
+  await end(scene);
+  await scene.stage.run(scene.membership.leave());
+  expect(scene.stage.memberRows()).toEqual([]);
+});
