@@ -44,8 +44,8 @@ export type Details = Pick<GroupMember, 'state' | 'address' | 'zone' | 'weight' 
  * - `left`: the member was in the group until now.
  * - `already-gone`: it was removed before, because it had no heartbeat or a newer process took its
  *   id.
- * - `unknown`: the table did not respond in time. The member disappears when its lease ends. Locks
- *   of this process that share the member's heartbeat renew that lease until they are released.
+ * - `unknown`: the table did not respond in time. The member disappears when its lease ends, or
+ *   soon after the table responds again.
  */
 export type LeaveResult =
   | { readonly outcome: 'left' }
@@ -144,8 +144,10 @@ export class Incarnation implements SessionListener {
   /**
    * Marks the row, announces that, then deletes the row. If the process dies in between, a sweep
    * does the rest.
+   *
+   * @param options `isRepeat` says that an earlier call may have marked the row already
    */
-  async leave(): Promise<LeaveResult> {
+  async leave({ isRepeat = false }: { readonly isRepeat?: boolean } = {}): Promise<LeaveResult> {
     const { store } = this.#parts;
     const { client } = store.runtime;
     const { abandoned } = store.runtime.scope;
@@ -154,7 +156,7 @@ export class Incarnation implements SessionListener {
     this.session.remove(this);
     try {
       const out = await store.write(leave(row, client.time.latest()), abandoned);
-      if (out.kind !== 'applied' && !out.isInDoubt) return { outcome: 'already-gone' };
+      if (out.kind !== 'applied' && !out.isInDoubt && !isRepeat) return { outcome: 'already-gone' };
       // The refusal may also come from a process that has found this member dead. Leave such a row
       // to the next sweep, because removing the details here would lose the event of the death.
       if (out.row && hasExpired(memberRowOf(out.row))) return { outcome: 'already-gone' };
@@ -162,6 +164,8 @@ export class Incarnation implements SessionListener {
       await store.write(this.#lastWrite(), abandoned);
       return { outcome: 'left' };
     } catch (cause) {
+      // The heartbeats of a hold that shares the session would keep the member listed for good.
+      this.session.afterNextBeat(() => void this.leave({ isRepeat: true }));
       return { outcome: 'unknown', cause };
     }
   }

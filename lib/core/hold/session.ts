@@ -179,6 +179,11 @@ export class Session {
     await new Promise<void>((resolve) => this.#refreshes.push(resolve));
   }
 
+  /** Calls `listener` after the next confirmed heartbeat, if there is one. Causes none. */
+  afterNextBeat(listener: () => void): void {
+    this.#refreshes.push(() => this.#state === 'open' && listener());
+  }
+
   async #keepBeating(): Promise<void> {
     const { clock } = this.#client;
     const retry = new Pacer(this.#client, { isBackground: true });

@@ -2,6 +2,20 @@ import type { Mutant } from '../mutant.ts';
 
 export const GROUP_MUTANTS = [
   {
+    name: 'failed-leave-is-not-repeated',
+    realBug: 'the heartbeat of a lock keeps a member listed that has left in an outage',
+    file: 'lib/group/incarnation.ts',
+    find: 'this.session.afterNextBeat(() => void this.leave({ isRepeat: true }));',
+    replace: '',
+  },
+  {
+    name: 'repeated-leave-is-not-announced',
+    realBug: 'a repeated departure stops at the mark of its own first attempt',
+    file: 'lib/group/incarnation.ts',
+    find: ' && !isRepeat',
+    replace: '',
+  },
+  {
     name: 'balancer-stays-in-a-failed-zone',
     realBug: 'retries go to members that have just failed, though others are usable',
     file: 'lib/group/balancer.ts',

@@ -54,3 +54,40 @@ test.each<[string, (scene: Scene) => Promise<unknown>]>([
   await scene.stage.run(scene.membership.leave());
   expect(scene.stage.memberRows()).toEqual([]);
 });
+
+for (const [lost, without] of [
+  ['both-ways', 'failed-leave-is-not-repeated'],
+  ['answers-only', 'repeated-leave-is-not-announced'],
+] as const) {
+  guarantee(
+    `a holder that has left in an outage is unlisted, and keeps its lock: ${lost}`,
+    { without },
+    async (library) => {
+      const { stage, a, b, membership, hold } = await memberWithLock(library);
+      const revision = stage.head()?.revision;
+      a.network.isolate(lost);
+      expect(await stage.run(membership.leave())).toMatchObject({ outcome: 'unknown' });
+      a.network.heal();
+      await stage.advance(LEASE_MS);
+      const isAnnounced = stage.members().length === 0 && stage.head()?.revision !== revision;
+      await stage.advance(10 * LEASE_MS);
+      expect(hold.ended).toBeUndefined();
+      expect(await stage.run(b.holdfast.lock('it').isHeld())).toBe(true);
+      return isAnnounced;
+    },
+  );
+}
+
+test('a departure is repeated until it succeeds, and no longer', async () => {
+  const { stage, a, membership } = await memberWithLock();
+  a.isCutOff = (name) => name === 'left';
+  await stage.run(membership.leave());
+  await stage.advance(10 * LEASE_MS);
+  expect(stage.members()).toEqual(['a']);
+  a.isCutOff = () => false;
+  await stage.advance(2 * LEASE_MS);
+  expect(stage.members()).toEqual([]);
+  const attempts = a.count('left');
+  await stage.advance(10 * LEASE_MS);
+  expect(a.count('left')).toBe(attempts);
+});
