@@ -80,6 +80,8 @@ export class Incarnation implements SessionListener {
 
   /** Aborts when the incarnation is over. */
   get signal(): AbortSignal {
+    // Reading `lost` checks the clocks, and so notices a pause before any timer has fired.
+    void this.lost;
     return this.#controller.signal;
   }
 

@@ -2,6 +2,13 @@ import type { Mutant } from '../mutant.ts';
 
 export const GROUP_MUTANTS = [
   {
+    name: 'member-signal-waits-for-a-timer',
+    realBug: 'a busy member goes on after its lease',
+    file: 'lib/group/incarnation.ts',
+    find: 'void this.lost;',
+    replace: '',
+  },
+  {
     name: 'failed-leave-is-not-repeated',
     realBug: 'the heartbeat of a lock keeps a member listed that has left in an outage',
     file: 'lib/group/incarnation.ts',
