@@ -2,6 +2,20 @@ import type { Mutant } from '../mutant.ts';
 
 export const GROUP_MUTANTS = [
   {
+    name: 'queued-update-is-lost',
+    realBug: 'an update that times out behind another one is never written',
+    file: 'lib/group/membership.ts',
+    find: 'if (hasTimedOut) this.#changeLater(change);',
+    replace: '',
+  },
+  {
+    name: 'canceled-update-is-written',
+    realBug: 'an update that its caller has canceled is published',
+    file: 'lib/group/membership.ts',
+    find: "hasTimedOut ??= cause === 'timeout';",
+    replace: 'hasTimedOut = true;',
+  },
+  {
     name: 'member-signal-waits-for-a-timer',
     realBug: 'a busy member goes on after its lease',
     file: 'lib/group/incarnation.ts',
