@@ -41,7 +41,7 @@ export interface GroupMember {
    * Unique id of this incarnation of the member. It changes when the process restarts or rejoins.
    */
   readonly incarnation: string;
-  /** Number that normally grows with each incarnation of this id. */
+  /** Number that orders the incarnations of this id: see `Membership.generation`. */
   readonly generation: number;
   /** Number that grows with each change of the properties below. */
   readonly version: number;

@@ -2,6 +2,20 @@ import type { Mutant } from '../mutant.ts';
 
 export const GROUP_MUTANTS = [
   {
+    name: 'retried-join-goes-back',
+    realBug: 'the late first attempt of a join hides its own member',
+    file: 'lib/group/membership.ts',
+    find: 'generation + GENERATION_STEP, ',
+    replace: '',
+  },
+  {
+    name: 'failed-join-is-forgotten',
+    realBug: "the late write of a join that has timed out hides the caller's next join",
+    file: 'lib/group/membership.ts',
+    find: 'failed.set(parts.title, generation);',
+    replace: '',
+  },
+  {
     name: 'queued-update-is-lost',
     realBug: 'an update that times out behind another one is never written',
     file: 'lib/group/membership.ts',
