@@ -1,5 +1,6 @@
 import { isPassingFault, outlast } from '../core/request/outlast.ts';
 import type { Runtime } from '../core/runtime/runtime.ts';
+import type { Call } from '../core/scope/call.ts';
 import { failureOf } from '../core/table/failure.ts';
 import { raceAbort } from '../core/util/abort.ts';
 import type { Timer } from '../core/util/clock.ts';
@@ -62,7 +63,7 @@ export interface IdOptions<Kind extends IdKind = IdKind> extends DeprecatedIdOpt
    * one survives longer outages, but a crashed process also keeps its slot for that long, plus
    * up to 3 seconds for the uncertainty of the table's clock. In an outage, a service's `next()`
    * goes on for about two thirds of this time or more. In Lambda it is half, counted from the last
-   * `ready()` before the outage, and only if you catch the errors of later `ready()` calls.
+   * `ready()` before the outage.
    *
    * @default 60000
    */
@@ -157,8 +158,9 @@ export class Ids<Id extends bigint | string | number> {
    * `holdfast.handler`, so call this in each invocation.
    *
    * If the instance has had a response before, this waits through outages and expired credentials.
-   * With a `timeoutMs`, it also waits through an outage at the start. In Lambda, it can throw
-   * `store-unavailable` while timestamps are left: catch that error, and try {@link next}.
+   * With a `timeoutMs`, it also waits through an outage at the start. In Lambda, a call without
+   * `timeoutMs` waits for at most half of the invocation's remaining time, if the reserved
+   * timestamps outlast the invocation.
    *
    * @throws `slots-full` if too many processes make ids; `layout-mismatch` if earlier ids had other
    *   options; `clock-unknown`; `store-unavailable`; `table-missing`; `access-denied`; `closed`
@@ -166,8 +168,9 @@ export class Ids<Id extends bigint | string | number> {
   async ready(options?: WaitOptions): Promise<void> {
     warnUnknown('ids.ready()', options, WAIT_OPTIONS);
     const { client, scope } = this.#runtime;
-    await this.#runtime.call({ kind: 'attempt', name: this.#title }, options, ({ signal }) => {
-      const reserve = () => this.#ensureReserved(signal);
+    await this.#runtime.call({ kind: 'attempt', name: this.#title }, options, (call) => {
+      const { signal } = call;
+      const reserve = () => this.#ensureReserved(call, options);
       // Wait through an outage only if the table has responded before, or the caller has set a
       // timeout. Otherwise a program with a wrong setup would hang at its start without an error.
       const mayWait = client.hasResponded || options?.timeoutMs !== undefined;
@@ -204,19 +207,30 @@ export class Ids<Id extends bigint | string | number> {
     return this.close();
   }
 
-  async #ensureReserved(signal: AbortSignal): Promise<void> {
+  async #ensureReserved(call: Call, options: WaitOptions | undefined): Promise<void> {
     const { client, renews } = this.#runtime;
     this.#suspendIfRestored();
     if (this.#issuer.leftMs() >= this.#reserveMs / 2) {
       if (!renews) this.#schedule();
       return;
     }
+    // A handler's deadline can come before the renewal gives up. Leave the handler half of its time,
+    // unless the caller has chosen how long to wait.
+    const isCovered = () =>
+      options?.timeoutMs === undefined && this.#issuer.leftMs() > call.scope.remainingMs();
+    let timer: Timer | undefined;
     try {
-      await raceAbort(this.#topUp(), signal);
+      const renewed = new Promise<void>((resolve, reject) => {
+        this.#topUp().then(resolve, reject);
+        if (isCovered()) timer = client.clock.startTimer(call.leftMs / 2, resolve);
+      });
+      await raceAbort(renewed, call.signal);
     } catch (error) {
       // The caller needn't wait for the end of an outage while there are timestamps to use.
-      const canGoOn = this.#issuer.leftMs() > this.#reserveMs / 10;
+      const canGoOn = this.#issuer.leftMs() > this.#reserveMs / 10 || isCovered();
       if (!(canGoOn && isPassingFault(client, error))) throw error;
+    } finally {
+      timer?.cancel();
     }
   }
 

@@ -2,6 +2,13 @@ import type { Mutant } from '../mutant.ts';
 
 export const NAMING_MUTANTS = [
   {
+    name: 'ids-wait-until-the-deadline',
+    realBug: 'a short function gets no id in an outage, although minutes are reserved',
+    file: 'lib/naming/ids.ts',
+    find: 'if (isCovered()) timer',
+    replace: 'if (false) timer',
+  },
+  {
     name: 'ids-by-the-clock',
     realBug: "timestamps come from the machine's clock, with only a lease to prevent duplicates",
     file: 'lib/naming/id-issuer.ts',
