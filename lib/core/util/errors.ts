@@ -275,10 +275,15 @@ export class AcquireTimeoutError extends HoldfastError {
 /** Names a cause in a new error and in its message, unless it has one. Returns the error. */
 export function addCause(error: Error, cause: HoldfastError | undefined): Error {
   if (cause === undefined || error.cause !== undefined) return error;
-  const message = `${error.message}; ${cause.message}`;
+  Object.defineProperty(error, 'cause', { value: cause, writable: true, configurable: true });
+  return addDetail(error, cause.message);
+}
+
+/** Appends a detail to the message of a new error. Returns the error. */
+export function addDetail(error: Error, detail: string): Error {
+  const message = `${error.message}; ${detail}`;
   // Update the stack too: logs print the stack, which begins with a copy of the message.
   const stack = error.stack?.replace(error.message, () => message);
-  Object.defineProperty(error, 'cause', { value: cause, writable: true, configurable: true });
   return Object.assign(error, { message, stack });
 }
 

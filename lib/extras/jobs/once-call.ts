@@ -11,7 +11,12 @@ import type { ItemAddress } from '../../core/table/engine.ts';
 import { failureOf } from '../../core/table/failure.ts';
 import { onAbort } from '../../core/util/abort.ts';
 import { DAY_MS } from '../../core/util/clock.ts';
-import { AcquireTimeoutError, HoldfastError, isHoldfastError } from '../../core/util/errors.ts';
+import {
+  AcquireTimeoutError,
+  addDetail,
+  HoldfastError,
+  isHoldfastError,
+} from '../../core/util/errors.ts';
 import { escapeName } from '../../core/util/escape.ts';
 import { warn } from '../../core/util/warn.ts';
 import { isInterruption } from '../../core/work/run-with.ts';
@@ -28,6 +33,7 @@ import {
   type Success,
   storedToken,
   supersedes,
+  type Thrown,
 } from './rows.ts';
 import { restoreError } from './stored-error.ts';
 
@@ -66,15 +72,20 @@ export async function callOnce(given: Arguments): Promise<Answer> {
   const { runtime, key } = given;
   const name = `once '${escapeName(key)}'`;
   const shared = KeyState.enter(runtime, key, name);
+  let onceCall: OnceCall | undefined;
   try {
     const timedOut = (limitMs: number) => new AcquireTimeoutError(name, limitMs, shared.heldBy);
     const unanswered = (limitMs: number) =>
       shared.heldBy === undefined
         ? new HoldfastError('store-unavailable', `${name}: no response within timeoutMs`)
         : timedOut(limitMs);
-    return await runtime.call({ kind: 'wait', name, timedOut, unanswered }, given, (call) =>
-      new OnceCall(call, given, shared).finish(),
-    );
+    return await runtime.call({ kind: 'wait', name, timedOut, unanswered }, given, (call) => {
+      onceCall = new OnceCall(call, given, shared);
+      return onceCall.finish();
+    });
+  } catch (error) {
+    onceCall?.nameOwnErrorIn(error);
+    throw error;
   } finally {
     shared.leave();
   }
@@ -99,7 +110,7 @@ class OnceCall {
    * Error that the function threw after its lock was lost. Not set if the function has only passed
    * on the abort of the hold's signal.
    */
-  #ownError: { readonly error: unknown } | undefined;
+  #ownError: (Thrown & { readonly error: unknown }) | undefined;
 
   constructor(call: Call, given: Arguments, shared: KeyState) {
     const { runtime, key } = given;
@@ -124,6 +135,16 @@ class OnceCall {
     const why =
       'the key was already used with another fingerprint. Use a new key for a new payload';
     throw new HoldfastError('fingerprint-mismatch', `${this.#name}: ${why}`);
+  }
+
+  /** Keeps a timeout or an outage from hiding what the function threw after its lock was lost. */
+  nameOwnErrorIn(error: unknown): void {
+    const own = this.#ownError;
+    if (own === undefined || error === own.error || error === this.#given.signal?.reason) return;
+    if (isHoldfastError(error, 'acquire-timeout') || isHoldfastError(error, 'store-unavailable')) {
+      const thrown = escapeName(`${own.name}: ${own.message}`);
+      addDetail(error, `the function lost its lock, and threw ${thrown}`);
+    }
   }
 
   async #findResult(): Promise<Result> {

@@ -2,6 +2,13 @@ import type { Mutant } from '../../mutant.ts';
 
 export const JOBS_MUTANTS = [
   {
+    name: 'once-hides-its-own-error',
+    realBug: "a timeout after a lost lock doesn't say what the function threw",
+    file: 'lib/extras/jobs/once-call.ts',
+    find: 'onceCall?.nameOwnErrorIn(error);',
+    replace: '',
+  },
+  {
     name: 'once-trusts-any-row',
     realBug: 'a recent read passes for enough, although another run has had the lock since',
     file: 'lib/extras/jobs/absence.ts',
