@@ -161,8 +161,8 @@ export class Holdfast implements AsyncDisposable {
    * longer ends with its lease. A hold from `acquire()` is released even if its work is still
    * running. On Lambda Managed Instances, callbacks go on, and the wrapper doesn't wait for them.
    *
-   * @returns a handler with the same arguments and result. Without Lambda's `context`, as in a unit
-   *   test, it has no deadline. In Lambda mode, it then throws `invalid-argument`.
+   * @returns a handler with the same `this`, arguments and result. Without Lambda's `context`, as in
+   *   a unit test, it has no deadline. In Lambda mode, it then throws `invalid-argument`.
    * @throws `invalid-argument`
    *
    * @example

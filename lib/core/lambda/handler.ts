@@ -31,13 +31,13 @@ export function wrapHandler<Event, Result, Context, Rest extends unknown[]>(
   if (typeof handler !== 'function') {
     throw new InvalidArgumentError('handler', 'a function', handler);
   }
-  const wrapped = (event: Event, context: Context, ...rest: Rest) => {
+  const wrapped = function (this: unknown, event: Event, context: Context, ...rest: Rest) {
     const call = async (): Promise<Awaited<Result>> => {
       const invocation = invocationsOf(runtime).invocation as Invocation;
       invocation.event = event;
       let result: Awaited<Result>;
       try {
-        result = await handler(event, context, ...rest);
+        result = await handler.call(this, event, context, ...rest);
       } finally {
         // Drop the event: cached rows keep referring to this invocation.
         invocation.event = undefined;

@@ -2,6 +2,13 @@ import type { Mutant } from '../../mutant.ts';
 
 export const LAMBDA_MUTANTS = [
   {
+    name: 'handler-drops-this',
+    realBug: 'a method that a decorator has wrapped loses its object',
+    file: 'lib/core/lambda/handler.ts',
+    find: 'handler.call(this, event,',
+    replace: 'handler(event,',
+  },
+  {
     name: 'context-optional-in-lambda',
     realBug: 'a function whose middleware drops the context waits past its timeout',
     file: 'lib/core/lambda/context.ts',

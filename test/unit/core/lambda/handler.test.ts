@@ -316,3 +316,13 @@ guarantee(
     return new Set(all).size === all.length;
   },
 );
+
+guarantee('a wrapped method gets its object', { without: 'handler-drops-this' }, (library) => {
+  const table = new library.VirtualTable();
+  const orders = {
+    handle: table.process('a').holdfast.handler(function (this: unknown): boolean {
+      return this === orders;
+    }),
+  };
+  return table.clock.run(orders.handle());
+});
