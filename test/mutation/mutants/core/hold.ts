@@ -222,7 +222,7 @@ export const HOLD_MUTANTS = [
     name: 'lapsed-hold-unreported',
     realBug: 'a shutdown reports success for a hold that has run out in an outage',
     file: 'lib/core/hold/grant.ts',
-    find: "(this.#state.kind === 'released' || isLapsed)",
+    find: "(this.#state.kind === 'released' || this.#isLapsed)",
     replace: "this.#state.kind === 'released'",
   },
   {
