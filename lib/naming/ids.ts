@@ -5,7 +5,7 @@ import { failureOf } from '../core/table/failure.ts';
 import { raceAbort } from '../core/util/abort.ts';
 import type { Timer } from '../core/util/clock.ts';
 import { withoutDeprecated } from '../core/util/deprecated.ts';
-import { InvalidArgumentError } from '../core/util/errors.ts';
+import { InvalidArgumentError, isHoldfastError } from '../core/util/errors.ts';
 import { escapeName } from '../core/util/escape.ts';
 import { FailureMonitor } from '../core/util/failure-monitor.ts';
 import {
@@ -217,11 +217,12 @@ export class Ids<Id extends bigint | string | number> {
     // A handler's deadline can come before the renewal gives up. Leave the handler half of its time,
     // unless the caller has chosen how long to wait.
     const isCovered = () =>
-      options?.timeoutMs === undefined && this.#issuer.leftMs() > call.scope.remainingMs();
+      options?.timeoutMs === undefined &&
+      this.#issuer.leftMs() > Math.max(call.leftMs, call.scope.remainingMs());
     let timer: Timer | undefined;
     try {
       const renewed = new Promise<void>((resolve, reject) => {
-        this.#topUp().then(resolve, reject);
+        this.#topUpForCaller().then(resolve, reject);
         if (isCovered()) timer = client.clock.startTimer(call.leftMs / 2, resolve);
       });
       await raceAbort(renewed, call.signal);
@@ -249,6 +250,22 @@ export class Ids<Id extends bigint | string | number> {
     while (this.#reserving !== undefined) await this.#reserving.catch(() => undefined);
     this.#timer?.cancel();
     await this.#reservation.release();
+  }
+
+  /**
+   * Shares a renewal that is under way, and starts another if that was of no use. After a freeze in
+   * the middle of a renewal, its timestamps may have passed, and its response shows no current time.
+   */
+  async #topUpForCaller(): Promise<void> {
+    if (this.#reserving !== undefined) {
+      try {
+        await this.#reserving;
+        if (this.#issuer.leftMs() > this.#reserveMs / 10) return;
+      } catch (error) {
+        if (!isHoldfastError(error, 'clock-unknown')) throw error;
+      }
+    }
+    await this.#topUp();
   }
 
   #topUp(): Promise<void> {

@@ -2,6 +2,13 @@ import type { Mutant } from '../mutant.ts';
 
 export const NAMING_MUTANTS = [
   {
+    name: 'ids-trust-a-frozen-renewal',
+    realBug: 'ready() ends with a renewal from before a freeze, so the handler gets no id',
+    file: 'lib/naming/ids.ts',
+    find: 'this.#topUpForCaller().then',
+    replace: 'this.#topUp().then',
+  },
+  {
     name: 'ids-wait-until-the-deadline',
     realBug: 'a short function gets no id in an outage, although minutes are reserved',
     file: 'lib/naming/ids.ts',

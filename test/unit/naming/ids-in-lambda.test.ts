@@ -42,3 +42,28 @@ test.each([
 ])('ids: ready() throws in an outage if it %s', async (_, setup) => {
   expect(await invokeInOutage(await loadLibrary(), setup)).toBe('store-unavailable');
 });
+
+for (const frozenClock of ['runs', 'stops'] as const) {
+  guarantee(
+    `ids: a renewal that a handler has left behind fails no later one, if the clock ${frozenClock}`,
+    { without: 'ids-trust-a-frozen-renewal' },
+    async ({ VirtualTable, ids }) => {
+      const table = new VirtualTable();
+      const parcels = table.function(
+        'parcels',
+        ({ holdfast }) => {
+          const numbers = ids(holdfast, 'parcels');
+          return holdfast.handler(() => numbers.ready().then(numbers.next));
+        },
+        { timeoutMs: 1_000, frozenClock },
+      );
+      await table.clock.run(parcels.invoke({}));
+      await table.clock.advance(35_000);
+      const delay = { kind: 'delay', byMs: 550 } as const;
+      parcels.network.onNext(delay, (call) => JSON.stringify(call).includes('until'));
+      await table.clock.run(parcels.invoke({}));
+      await table.clock.advance(300_000);
+      return typeof (await table.clock.run(parcels.invoke({}).catch(String))) === 'bigint';
+    },
+  );
+}
