@@ -1,4 +1,7 @@
-/** What ends a call of one kind. The caller's `signal` ends every kind at once. */
+/**
+ * What ends a call of one kind. The caller's `signal` ends every kind at once, except a commit,
+ * which first tries to learn its outcome.
+ */
 export interface Ending {
   /**
    * `bounds the call`: `timeoutMs` is for all of it, but it gets at least the time of one request.

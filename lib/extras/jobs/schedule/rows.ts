@@ -19,7 +19,10 @@ export interface Run {
   readonly startedAt: number;
   /** End of the run. `undefined` if it is still running or its process died. */
   readonly endedAt?: number | undefined;
-  /** `failed` if the function threw, `died` if its process ended or lost the lock first. */
+  /**
+   * `failed` if the function threw, `died` if its process ended or lost the lock first. A run that
+   * has lost its lock is `succeeded` if it returns before another process takes it over.
+   */
   readonly outcome: 'running' | 'succeeded' | 'failed' | 'died';
   /** First 500 characters of the function's result, as JSON. */
   readonly result?: string | undefined;
