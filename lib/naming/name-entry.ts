@@ -15,7 +15,7 @@ export interface ClaimOptions<Meta = Value> extends WaitOptions {
   readonly meta?: Meta | undefined;
   /**
    * Time after which the claim ends unless the owner renews it, in milliseconds: 2,000 to
-   * 86,400,000. It also makes the owner's permanent claim of this name temporary.
+   * 86,400,000.
    *
    * @default no time limit
    */
@@ -26,6 +26,18 @@ export interface ClaimOptions<Meta = Value> extends WaitOptions {
    * @default none
    */
   readonly under?: Hold | undefined;
+  /**
+   * With `false`, the claim never ends the owner's present right to the name earlier: a permanent
+   * claim, a longer lease, or the `holdMs` of a release. `meta` is replaced all the same.
+   *
+   * If a hold leaves open which end comes first, the name keeps its present hold, or stays without
+   * one, and only `leaseMs` extends its lease. The name can then end before your `under` or
+   * `leaseMs`: the result's `expiresAt` and `hold` show what applies. Checking the present hold
+   * costs a read.
+   *
+   * @default true, with a warning if a permanent name becomes temporary
+   */
+  readonly shorten?: boolean | undefined;
 }
 
 /** Options of {@link Names.release}. */

@@ -1,7 +1,7 @@
 import { READS_AT_ONCE } from '../core/hold/held-row.ts';
 import type { Hold } from '../core/hold/hold.ts';
 import { holdsOf } from '../core/holdable/holds.ts';
-import type { JoiningStep } from '../core/runtime/joining.ts';
+import type { JoiningStep, RowWarning } from '../core/runtime/joining.ts';
 import { TO_LOOP, warnIfCallback } from '../core/runtime/misplaced-options.ts';
 import { checkValue, type ObserveOptions } from '../core/runtime/options.ts';
 import { retryInTurn } from '../core/runtime/retry-turns.ts';
@@ -11,6 +11,7 @@ import type { ItemAddress } from '../core/table/engine.ts';
 import type { Value, ValueInput } from '../core/table/value.ts';
 import { HoldfastError, InvalidArgumentError } from '../core/util/errors.ts';
 import {
+  checkBoolean,
   checkLength,
   checkWait,
   checkWhole,
@@ -18,6 +19,7 @@ import {
   type WaitOptions,
   warnUnknown,
 } from '../core/util/option-checks.ts';
+import { warn } from '../core/util/warn.ts';
 import { alsoIterable, type NameChange, renameClaim, watchNames } from './deprecated.ts';
 import { NameTakenError } from './errors.ts';
 import type {
@@ -29,6 +31,7 @@ import type {
 import {
   checkUnchanged,
   type HoldReference,
+  keyOfHold,
   type NameContent,
   type NameRow,
   nameResource,
@@ -36,6 +39,7 @@ import {
   PREFIX,
   writeName,
 } from './rows.ts';
+import { keepEnd, mayEndEarlier, shorteningWarning } from './shortening.ts';
 
 /** Turns a name's row into its next content. `undefined` leaves the row as it is. */
 type Change = (seen: NameRow | undefined) => Promise<NameContent> | NameContent | undefined;
@@ -76,8 +80,8 @@ export class Names {
 
   /**
    * Claims a free name. If the owner has it already, replaces that claim, and keeps only the
-   * spelling. So a repeated claim with `leaseMs` makes a permanent name temporary again. Usually
-   * costs one read unit and one write unit.
+   * spelling. Pass `shorten: false` with a reservation that may be repeated after its confirmation.
+   * Usually costs one read unit and one write unit.
    *
    * With `under`, the claim ends with the given hold. Its signal aborts before another owner can
    * claim the name, unless the process is paused, an operator frees the hold at once, or the claim
@@ -99,9 +103,11 @@ export class Names {
    */
   joining(name: string, options: ClaimOptions<Value | object>): JoiningStep<NamedEntry> {
     const form = formOf(name);
-    return this.#step(form, this.#claiming(name, options, 'first'), (content = {}) =>
-      entryOf(form, content),
-    );
+    const change = this.#claiming(name, options, 'first');
+    const warnsOfShortening = options.shorten === undefined;
+    return this.#step(form, change, (content = {}) => entryOf(form, content), {
+      warnsOfShortening,
+    });
   }
 
   /**
@@ -190,12 +196,12 @@ export class Names {
     });
     const holds = claimed.flatMap(({ hold }) => hold ?? []);
     const ended = await this.#findEnded(holds, signal);
-    return claimed.filter(({ hold }) => hold === undefined || !ended.has(keyOf(hold)));
+    return claimed.filter(({ hold }) => hold === undefined || !ended.has(keyOfHold(hold)));
   }
 
   /** Returns the keys of the holds that have ended. Reads each once, since names may share one. */
   async #findEnded(holds: readonly HoldReference[], signal: AbortSignal): Promise<Set<string>> {
-    const distinct = [...new Map(holds.map((hold) => [keyOf(hold), hold]))];
+    const distinct = [...new Map(holds.map((hold) => [keyOfHold(hold), hold]))];
     const ended = new Set<string>();
     for (let from = 0; from < distinct.length; from += READS_AT_ONCE) {
       const checks = distinct.slice(from, from + READS_AT_ONCE).map(async ([key, hold]) => {
@@ -208,7 +214,15 @@ export class Names {
 
   async #claim(name: string, options: ClaimOptions<unknown>, spelling: Spelling) {
     const form = formOf(name);
-    const row = await this.#write(form, this.#claiming(name, options, spelling), options);
+    const change = this.#claiming(name, options, spelling);
+    let replaced: NameRow | undefined;
+    const plan: Change = (seen) => {
+      replaced = seen;
+      return change(seen);
+    };
+    const row = await this.#write(form, plan, options);
+    const warning = options.shorten === undefined && shorteningWarning(this.scope, replaced, row);
+    if (warning) warn(warning.code, warning.message);
     // If the hold has ended meanwhile, others may take the name at once.
     options.under?.throwIfEnded();
     return entryOf(form, row ?? {});
@@ -216,13 +230,14 @@ export class Names {
 
   /** Checks the options, and returns a function that turns the current row into the next one. */
   #claiming(name: string, options: ClaimOptions<unknown>, spelling: Spelling) {
-    checkWait(options, 'owner', 'meta', 'leaseMs', 'under');
+    checkWait(options, 'owner', 'meta', 'leaseMs', 'under', 'shorten');
     const written = name.trim();
     checkBytes(written, name);
-    const { owner, meta, leaseMs, under } = options;
+    const { owner, meta, leaseMs, under, shorten } = options;
     checkLength('owner', owner, 256);
     if (meta !== undefined) checkValue(meta, 'meta');
     if (leaseMs !== undefined) checkWhole('leaseMs', leaseMs, 2_000, LEASE_MS_MAX);
+    checkBoolean('shorten', shorten);
     const hold = under && this.#referenceTo(under);
     return async (seen: NameRow | undefined): Promise<NameContent> => {
       const isOthers = seen?.owner !== undefined && seen.owner !== owner;
@@ -230,12 +245,14 @@ export class Names {
       const isRespelled = seen?.owner === owner && (seen.display ?? written) !== written;
       const keeps = spelling === 'first' && isRespelled && (await this.#isKept(seen));
       const until = leaseMs === undefined ? undefined : this.#afterNow(leaseMs);
+      const wanted = { until, hold };
+      const isAtRisk = shorten === false && seen?.owner === owner && mayEndEarlier(wanted, seen);
+      const end = isAtRisk && (await this.#isKept(seen)) ? keepEnd(wanted, seen) : wanted;
       return {
         owner,
         display: keeps ? seen.display : written,
         meta: meta as Value | undefined,
-        until,
-        hold,
+        ...end,
       };
     };
   }
@@ -254,19 +271,25 @@ export class Names {
     form: string,
     change: Change,
     resultOf: (content: NameContent | undefined) => Result,
+    { warnsOfShortening = false } = {},
   ): JoiningStep<Result> {
     const address = this.#addressOf(form);
     const { random, time } = this.#runtime.client;
+    const warningOf: RowWarning = (before, after) =>
+      shorteningWarning(this.scope, before && nameRowOf(before), after && nameRowOf(after));
     return {
       address,
       isRepeatable: true,
       plan: async (item, earlier) => {
         const seen = item && nameRowOf(item);
-        const content = await change(earlier?.kind === 'put' ? nameRowOf(earlier.item) : seen);
+        const present = earlier?.kind === 'put' ? nameRowOf(earlier.item) : seen;
+        const content = await change(present);
+        const mayWarn = warnsOfShortening && shorteningWarning(this.scope, present, content);
         const write = content && writeName(address, seen, content, random.id(), time.latest());
         return {
           value: resultOf(content),
           statement: write ?? earlier ?? checkUnchanged(address, seen),
+          warningOf: mayWarn ? warningOf : undefined,
         };
       },
     };
@@ -348,11 +371,6 @@ export class Names {
 
 function entryOf(form: string, { owner = '', display = form, meta, until, hold }: NameContent) {
   return { name: display, form, owner, meta, expiresAt: until, hold };
-}
-
-/** Includes the token, because an upgrade or a downgrade ends a hold, but keeps its id. */
-function keyOf({ id, token }: HoldReference): string {
-  return `${token} ${id}`;
 }
 
 function checkRelease(options: ReleaseNameOptions): void {

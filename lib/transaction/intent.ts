@@ -159,8 +159,9 @@ export class Intent<Value> {
     return this.found();
   }
 
-  /** Runs the callbacks of the run that was applied. */
+  /** Emits the warnings and runs the callbacks of the run that was applied. */
   async announce(committed: Committed<Value>): Promise<Committed<Value>> {
+    for (const { code, message } of this.applied?.warnings ?? []) warn(code, message);
     const onCommitErrors = await runCallbacks(this.applied?.afterCommit ?? []);
     return onCommitErrors.length === 0 ? committed : { ...committed, onCommitErrors };
   }

@@ -1,4 +1,5 @@
 /** What names, a sequence and slots should return on a healthy table, without any table. */
+import type { ClaimOptions } from '../../lib/naming/index.ts';
 
 /** Spellings, each with its normalized form. Written out, so that the library can't define them. */
 export const FORMS = {
@@ -46,11 +47,18 @@ export class NamingModel {
   /** Smallest number of any new block. */
   #frontier = 1;
 
-  claim(spelling: string, claim: Claim): string | undefined {
+  claim(
+    spelling: string,
+    claim: Claim,
+    { shorten = true }: Pick<ClaimOptions, 'shorten'>,
+  ): string | undefined {
     const kept = this.#kept(spelling);
     if (kept !== undefined && kept.owner !== claim.owner) return 'name-taken';
     const name = kept?.name ?? spelling.trim();
-    this.#claims.set(FORMS[spelling] as string, { ...claim, name });
+    const addsEnd =
+      (claim.isLeased && !kept?.isLeased) || (claim.under && claim.under !== kept?.under);
+    const terms = kept !== undefined && addsEnd && !shorten ? kept : claim;
+    this.#claims.set(FORMS[spelling] as string, { ...terms, name });
     return name;
   }
 
@@ -62,6 +70,12 @@ export class NamingModel {
     if (isKept) this.#claims.set(form, { owner, isLeased: true });
     else this.#claims.delete(form);
     return true;
+  }
+
+  /** What can end a name's claim. */
+  endsOf(spelling: string): { readonly lease: boolean; readonly hold: boolean } {
+    const claim = this.#kept(spelling);
+    return { lease: claim?.isLeased === true, hold: claim?.under !== undefined };
   }
 
   resolve(spelling: string): string | undefined {

@@ -6,6 +6,7 @@ import { type Library, loadLibrary } from '../mutation/load.ts';
 import { propertySeed } from '../support/runner/seed.ts';
 import type { Process } from '../support/stage/simulated-process.ts';
 import { Stage } from '../support/stage/stage.ts';
+import { captureWarnings } from '../support/stage/warnings.ts';
 import { FORMS, NamingModel, PREFIXES, SLOTS } from './naming-model.ts';
 
 /** Longer than all calls of a run together, and than the lease of a slot. */
@@ -68,20 +69,30 @@ function command<Given extends object>(
 const describeEntry = (entry?: NamedEntry) => entry && `${entry.name} of ${entry.owner}`;
 const spelling = fc.constantFrom(...Object.keys(FORMS));
 const owner = fc.constantFrom('ann', 'b'.repeat(256));
+const shorten = fc.constantFrom(undefined, true, false, false);
 const slotNumber = fc.nat(SLOTS - 1);
 
 const claim = command(
   'claim',
-  { spelling, owner, isLeased: fc.boolean(), slot: slotNumber },
-  async (model, fleet, { place, spelling, owner, isLeased, slot }) => {
+  { spelling, owner, isLeased: fc.boolean(), slot: slotNumber, shorten, isStep: fc.boolean() },
+  async (model, fleet, { place, spelling, owner, isLeased, slot, shorten, isStep }) => {
     const under = model.slots[slot]?.process === place ? model.slots[slot] : undefined;
     const terms = {
+      owner,
+      shorten,
       leaseMs: isLeased ? LEASE_MS : undefined,
       under: under && fleet.held.get(slot),
     };
-    const claiming = fleet.at(place).names.claim(spelling, { owner, ...terms });
+    const { names, transactions } = fleet.at(place);
+    const claiming = isStep
+      ? transactions.transact((tx) => tx.claim(names, spelling, terms)).then(({ value }) => value)
+      : names.claim(spelling, terms);
     const outcome = await fleet.outcomeOf(claiming.then(({ name }) => name));
-    expect(outcome).toBe(model.claim(spelling, { owner, isLeased, under }));
+    expect(outcome).toBe(model.claim(spelling, { owner, isLeased, under }, { shorten }));
+    if (outcome === 'name-taken') return;
+    const { expiresAt, hold } = await claiming;
+    const ends = { lease: expiresAt !== undefined, hold: hold !== undefined };
+    expect(ends).toEqual(model.endsOf(spelling));
   },
 );
 
@@ -152,6 +163,7 @@ const COMMANDS = [
 
 /** @returns the error of the first run that differs from the model, if there is one */
 async function findDifference(library: Library, options: fc.Parameters<unknown> = {}) {
+  captureWarnings();
   const programs = fc.commands(COMMANDS, { maxCommands: 40, size: 'max' });
   const property = fc.asyncProperty(programs, (commands) =>
     fc.asyncModelRun(() => ({ model: new NamingModel(), real: new Fleet(library) }), commands),
@@ -166,6 +178,7 @@ test('names, a sequence and slots do what their model does', async () => {
 
 test.each([
   ['slot-of-the-dead-skipped', /acquire\(\{\}\) at \d\n/],
+  ['name-shortened-anyway', /claim\([^)]*\) at \d\n/],
   ['prefix-trimmed', /list\([^)]*\) at \d\n/],
   ['sequence-blocks-in-a-row', /take\([^)]*\) at \d\n/],
 ] as const)('the model of names notices the bug %s', async (mutant, lastCall) => {

@@ -7,6 +7,12 @@ const emitted = new Set<string>();
 /** Stable, for `node --disable-warning=<code>`. Listed in `docs/errors.md`. */
 export type WarningCode = `HOLDFAST_${string}`;
 
+/** A warning about a write, to be emitted once that write has been applied. */
+export interface Warning {
+  readonly code: WarningCode;
+  readonly message: string;
+}
+
 /**
  * Tells the user about a probable mistake that is no reason to fail. Emits a process warning named
  * `HoldfastWarning`, once for each message, so that a call in a loop can't flood the log.

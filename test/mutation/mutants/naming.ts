@@ -142,4 +142,32 @@ export const NAMING_MUTANTS = [
     find: 'this.#isOrdered ? emptyBlock(this.#runtime.platform.restores) : undefined',
     replace: 'undefined',
   },
+  {
+    name: 'name-shortened-anyway',
+    realBug: 'a repeated reservation gives a confirmed name away',
+    file: 'lib/naming/names.ts',
+    find: 'shorten === false &&',
+    replace: 'false &&',
+  },
+  {
+    name: 'name-shortened-by-a-hold',
+    realBug: 'a claim without a lease counts as the longer one, although its hold may end first',
+    file: 'lib/naming/shortening.ts',
+    find: 'if (wanted.hold === undefined) return false;',
+    replace: 'return false;',
+  },
+  {
+    name: 'name-keeps-a-past-end',
+    realBug: 'a claim succeeds with an end that has passed, and others take the name at once',
+    file: 'lib/naming/names.ts',
+    find: 'isAtRisk && (await this.#isKept(seen))',
+    replace: 'isAtRisk',
+  },
+  {
+    name: 'name-shortened-silently',
+    realBug: 'nobody learns that a confirmed name will be given away',
+    file: 'lib/naming/shortening.ts',
+    find: 'hasEnd(before) || !hasEnd(after)',
+    replace: 'true',
+  },
 ] as const satisfies readonly Mutant[];
