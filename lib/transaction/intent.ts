@@ -3,7 +3,7 @@ import { raceAbort } from '../core/util/abort.ts';
 import { describeValue, HoldfastError } from '../core/util/errors.ts';
 import { escapeName } from '../core/util/escape.ts';
 import { invariant } from '../core/util/invariant.ts';
-import { warn } from '../core/util/warn.ts';
+import { type Warning, warn } from '../core/util/warn.ts';
 import type { DeprecatedTransactOptions } from './deprecated.ts';
 import type { Draft, Effects } from './draft.ts';
 import { FenceLostError } from './errors.ts';
@@ -125,6 +125,11 @@ export class Intent<Value> {
     const result = this.key === undefined ? undefined : encodeResult(value, warnOfLoss);
     const { fingerprint } = this.#spec;
     return { run: this.id, attempt, result, fingerprint, keepMs: this.#parts.keepMs };
+  }
+
+  /** Keeps a request's warnings with its run, which may be found applied only much later. */
+  warnIfApplied(attempt: number | undefined, warnings: readonly Warning[]): void {
+    if (attempt !== undefined) this.#returned.get(attempt)?.warnings.push(...warnings);
   }
 
   /** Returns the result of the run that was applied. */

@@ -100,6 +100,16 @@ export function writtenBy({ change, added }: ItemRow): Partial<Attributes> {
   return write?.kind === 'put' ? write.item : {};
 }
 
+/** Stands for the write of a row, if it has one. Changes only when a step writes the row. */
+export function writeIdentityOf(row: Row | undefined): unknown {
+  const write =
+    row?.usedBy === 'items' ? (row.change ?? row.added?.statement) : row?.joined?.statement;
+  if (write?.kind === 'check') return undefined;
+  // A read turns an added put or delete into a change, which is no new write.
+  if (write?.kind === 'delete') return write.kind;
+  return write?.kind === 'put' ? write.item : write;
+}
+
 /** The item that the steps on a primitive's row put, if they do. */
 export function plannedItemOf(row: Row | undefined): Attributes | undefined {
   const statement = row?.usedBy === 'plans' ? row.joined?.statement : undefined;

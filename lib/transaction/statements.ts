@@ -40,6 +40,9 @@ interface Commit {
 /** Values by attribute name. `undefined` stands for an attribute that is absent, or removed. */
 type Values = ReadonlyMap<string, Attribute | undefined>;
 
+/** Begins the aliases of the attributes that a commit compares. */
+const COMPARED = 'hf';
+
 /** Makes the statements of a commit: one for each row, and then the markers. */
 export function statementsOf(
   rows: readonly Row[],
@@ -57,6 +60,12 @@ export function statementsOf(
   ];
   checkBytes(bare);
   return bytes <= TOTAL_BYTES_MAX ? statements : bare;
+}
+
+/** Names the attributes that a statement of {@link statementsOf} compares with what was read. */
+export function comparedBy({ names = {} }: Statement): ReadonlySet<string> {
+  const compared = Object.entries(names).filter(([alias]) => alias.startsWith(`#${COMPARED}`));
+  return new Set(compared.map(([, name]) => name));
 }
 
 function statementOf(row: Row, commit: Commit): Statement {
@@ -147,7 +156,7 @@ function withExpected(statement: Statement, expected: Values): Statement {
   // bound for them, which saves parsing it.
   const room = COMPARISONS_MAX - (condition.match(/\w+/g)?.length ?? 0);
   for (const [index, [name, value]] of [...expected].entries()) {
-    const alias = `hf${index}`;
+    const alias = `${COMPARED}${index}`;
     const clause = value ? `#${alias} = :${alias}` : `attribute_not_exists(#${alias})`;
     const longer = condition === '' ? clause : `${condition} AND ${clause}`;
     if (index > 0 && (index >= room || longer.length > EXPRESSION_BYTES_MAX)) break;

@@ -33,9 +33,8 @@ export function removeVersion<Input extends FenceableInput>(input: Input): Input
  * bring this version back, because the commit has a marker.
  */
 export function withVersion(statement: Statement, version: string | undefined): Statement {
-  if (statement.kind !== 'update' || !versionRemovers.has(statement.table)) return statement;
+  if (statement.kind !== 'update' || !getsVersion(statement)) return statement;
   const { update, names = {}, values } = statement;
-  if (mentionsVersion(update, names)) return statement;
   const named = { ...statement, names: { ...names, [VERSION_NAME]: VERSION } };
   if (version === undefined)
     return { ...named, update: withAction(update, 'REMOVE', VERSION_NAME) };
@@ -44,6 +43,12 @@ export function withVersion(statement: Statement, version: string | undefined): 
     update: withAction(update, 'SET', `${VERSION_NAME} = ${VERSION_VALUE}`),
     values: { ...values, [VERSION_VALUE]: { S: version } },
   };
+}
+
+/** True for an update of `tx.add` that leaves its item's version to the commit. */
+export function getsVersion(statement: Statement): boolean {
+  if (statement.kind !== 'update' || !versionRemovers.has(statement.table)) return false;
+  return !mentionsVersion(statement.update, statement.names ?? {});
 }
 
 function mentionsVersion(update: string, names: Readonly<Record<string, string>>): boolean {

@@ -287,4 +287,25 @@ export const TRANSACTION_MUTANTS = [
     find: 'this.#draft.limit.checkRoomFor(keys.length, () => this.#validAddresses(keys));',
     replace: '',
   },
+  {
+    name: 'caught-guard-is-silent',
+    realBug: 'a former holder overwrites its successor, and nobody learns of it',
+    file: 'lib/transaction/caught-guards.ts',
+    find: "this.#hasEnded ||= isHoldfastError(error, 'hold-ended');",
+    replace: '',
+  },
+  {
+    name: 'uncompared-values-are-silent',
+    realBug: 'a large commit overwrites a deposit, and nobody learns of it',
+    file: 'lib/transaction/commit-warnings.ts',
+    find: '!Object.keys(row.seen.item).every(isChecked)',
+    replace: 'false',
+  },
+  {
+    name: 'own-version-lost-silently',
+    realBug: "a commit replaces the number of an item's schema, and nobody learns of it",
+    file: 'lib/transaction/commit-warnings.ts',
+    find: '!replacesVersion(row)',
+    replace: 'true',
+  },
 ] as const satisfies readonly Mutant[];
