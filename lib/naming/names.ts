@@ -85,7 +85,8 @@ export class Names {
    *
    * With `under`, the claim ends with the given hold. Its signal aborts before another owner can
    * claim the name, unless the process is paused, an operator frees the hold at once, or the claim
-   * ends first, through `leaseMs` or a release.
+   * ends first, through `leaseMs` or a release. The same owner can replace the claim, even under
+   * another hold, and the first hold's signal doesn't abort then.
    *
    * @throws NameTakenError; HoldEndedError if the hold given as `under` has ended; `clock-unknown`,
    *   with `leaseMs` only; `outcome-unknown` if another owner changed the name before the table
