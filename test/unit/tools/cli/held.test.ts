@@ -1,4 +1,5 @@
 import { PassThrough } from 'node:stream';
+import { text as readText } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { once } from '../../../../lib/api/once.ts';
 import { config } from '../../../../lib/config/index.ts';
@@ -114,7 +115,7 @@ test('a scan of several pages shows its progress on a terminal, and erases it', 
   const terminal = Object.assign(new PassThrough(), { isTTY: true });
   using _stderr = vi.spyOn(process, 'stderr', 'get').mockReturnValue(terminal as never);
   expect((await list(holdfast, 'documents')).data).toHaveLength(5);
-  expect(`${terminal.read()}`.split('\r\u001b[K')).toEqual([
+  expect((await readText(terminal.end())).split('\r\u001b[K')).toEqual([
     '',
     expect.stringContaining('1 MB read'),
     '',
@@ -126,5 +127,7 @@ test('a long scan names the look-up that needs none, once', async () => {
   const terminal = Object.assign(new PassThrough(), { isTTY: true });
   using _stderr = vi.spyOn(process, 'stderr', 'get').mockReturnValue(terminal as never);
   await list(table.holdfast, 'schedules');
-  expect(`${terminal.read()}`.match(/no scan is needed: holdfast schedule show/g)).toHaveLength(1);
+  expect(
+    (await readText(terminal.end())).match(/no scan is needed: holdfast schedule show/g),
+  ).toHaveLength(1);
 });
