@@ -306,7 +306,9 @@ export class LocalStack implements AsyncDisposable {
     }
     throw new Error(
       `events never stop coming, the last was ${bus.delivered.last}. A subscriber ` +
-        'that causes its own events runs forever on AWS too: filter them by `types`, `names` or `filters`',
+        'that causes its own events runs forever on AWS too: filter them by `types`, `names` or `filters`. ' +
+        'A likely cause is a transaction, which changes `_v` even if it writes equal values: ' +
+        'skip the write if nothing has changed',
     );
   }
 

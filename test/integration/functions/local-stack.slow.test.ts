@@ -128,7 +128,7 @@ describe('a subscriber of the local stack', () => {
   it('is reported if it causes its own events without end', async () => {
     await stack.subscribe(() => touch('again').catch(() => {}));
     await touch('again');
-    await expect(stack.stop()).rejects.toThrow(/never stop coming.*lock\.released.*again/);
+    await expect(stack.stop()).rejects.toThrow(/never stop coming.*lock\.released.*again.*`_v`/);
   });
 
   it.each([{ types: ['lock.release'] }, { names: 'a' }, { names: [] }, { type: [] }])(
