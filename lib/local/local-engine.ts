@@ -11,6 +11,7 @@ import { type Outcome, runOnItem } from './items.ts';
 import { prepareJson } from './json.ts';
 import { readPage } from './pages.ts';
 import { parseRequest } from './request.ts';
+import { SequenceNumbers } from './sequence-numbers.ts';
 import { ChangeFeed } from './stream-bridge/change-feed.ts';
 import { changeTable } from './table-changes.ts';
 import { transact } from './transaction.ts';
@@ -36,19 +37,21 @@ export class LocalEngine {
   readonly #feeds = new Map<string, Feed>();
   /** Committed transactions by their tokens, oldest first. */
   readonly #accepted = new Map<unknown, { readonly digest: string; readonly atMs: number }>();
+  readonly #sequenceNumbers: SequenceNumbers;
   readonly #usage: LocalUsage;
   readonly #requests = new Queue();
 
-  private constructor(dynalite: Dynalite, clock: Clock) {
+  private constructor(dynalite: Dynalite, clock: Clock, sequenceNumbers: SequenceNumbers) {
     this.#dynalite = dynalite;
     this.#clock = clock;
+    this.#sequenceNumbers = sequenceNumbers;
     this.#usage = new LocalUsage(clock);
   }
 
   static async open(directory?: string, clock = systemClock): Promise<LocalEngine> {
     const dynalite = await openDynalite(directory);
     await upgradeIndexes(dynalite);
-    return new LocalEngine(dynalite, clock);
+    return new LocalEngine(dynalite, clock, await SequenceNumbers.open(dynalite, clock));
   }
 
   /** @throws ServiceError */
@@ -161,6 +164,7 @@ export class LocalEngine {
   async #store(drafts: Outcome['drafts']): Promise<void> {
     const writes = drafts.flatMap((draft) => draft.writes);
     if (writes.length === 0) return;
+    if (this.#feeds.size > 0) writes.push(this.#sequenceNumbers.reserve(writes.length));
     await this.#dynalite.store.db.batch(writes);
     for (const draft of drafts) {
       for (const { key, value: after } of draft.writes) {
@@ -169,7 +173,7 @@ export class LocalEngine {
         const item = after ?? before;
         if (feed === undefined || item === undefined) continue;
         const keys = Object.fromEntries(feed.keyNames.map((name) => [name, item[name] ?? {}]));
-        feed.changes.append({ keys, before, after });
+        feed.changes.append({ keys, before, after }, this.#sequenceNumbers.next());
       }
     }
   }

@@ -28,6 +28,7 @@ export { usingDurably } from '../../lib/integrations/durable/index.ts';
 export { HoldfastProvider } from '../../lib/integrations/openfeature/index.ts';
 export { asInvocation } from '../../lib/integrations/web-adapter/index.ts';
 export { startLocalTable } from '../../lib/local/index.ts';
+export { LocalEngine } from '../../lib/local/local-engine.ts';
 export { StreamBridge } from '../../lib/local/stream-bridge/stream-bridge.ts';
 export { ReadWriteLock } from '../../lib/locks/read-write-lock.ts';
 export { Semaphore } from '../../lib/locks/semaphore.ts';

@@ -1,4 +1,5 @@
 import type { Clock } from '../../core/util/clock.ts';
+import { systemRandom } from '../../core/util/random.ts';
 import type {
   BridgeRecord,
   Position,
@@ -34,7 +35,7 @@ export class ChangeFeed implements StreamSource {
   readonly #recordsMax: number;
   readonly #shards: FeedShard[] = [];
   readonly #listeners = new Set<(record: BridgeRecord) => void>();
-  #sequence = 0;
+  #sequence = 0n;
 
   constructor(tableName: string, clock: Clock, recordsMax = DEFAULT_RECORDS_MAX) {
     this.arn = `arn:aws:dynamodb:local:000000000000:table/${tableName}/stream/local`;
@@ -43,14 +44,19 @@ export class ChangeFeed implements StreamSource {
     this.roll();
   }
 
-  /** Adds a record for a write, unless the item is still the same. DynamoDB does the same. */
-  append({ keys, before, after }: ItemChange): void {
+  /**
+   * Adds a record for a write, unless the item is still the same. DynamoDB does the same.
+   *
+   * @param sequence greater than the sequence number of every earlier record
+   */
+  append({ keys, before, after }: ItemChange, sequence: bigint = this.#sequence + 1n): void {
     if (isSame(before, after)) return;
-    this.#sequence += 1;
+    this.#sequence = sequence;
     const eventName = before === undefined ? 'INSERT' : after === undefined ? 'REMOVE' : 'MODIFY';
     const shard = this.#current;
     const record: BridgeRecord = {
-      eventID: `local-${this.#sequence}`,
+      // Handlers skip duplicates by this id, so no other table or local stack may repeat it.
+      eventID: `local-${systemRandom.id()}`,
       eventName,
       eventVersion: '1.1',
       eventSource: 'aws:dynamodb',

@@ -18,4 +18,11 @@ export const LOCAL_MUTANTS = [
       'for (const write of writes) { await this.#dynalite.store.db.batch([write]); ' +
       'await new Promise((goOn) => setTimeout(goOn, 1)); }',
   },
+  {
+    name: 'local-sequence-not-stored',
+    realBug: "an item's sequence numbers fall after a restart with an earlier time",
+    file: 'lib/local/sequence-numbers.ts',
+    find: 'stored > time ? stored : time',
+    replace: 'time',
+  },
 ] as const satisfies readonly Mutant[];

@@ -22,4 +22,11 @@ export const LOCAL_STREAM_BRIDGE_MUTANTS = [
     find: 'if (next === undefined || this.#open.has(next)) break;',
     replace: 'if (next === undefined) break;',
   },
+  {
+    name: 'local-event-ids-counted',
+    realBug: 'records of two local tables have the same id, so a handler skips one as a duplicate',
+    file: 'lib/local/stream-bridge/change-feed.ts',
+    find: 'systemRandom.id()',
+    replace: 'shard.records.length',
+  },
 ] as const satisfies readonly Mutant[];
