@@ -2,9 +2,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { config } from '../../lib/config/index.ts';
 import { startLocalStack } from '../../lib/local/index.ts';
+import { setTarget } from '../../tools/admin/shell-command.ts';
 import { runProgram } from '../../tools/cli/program.ts';
 import { applyEdit, type Edit } from './load.ts';
 
@@ -39,6 +40,7 @@ describe.each([
     const words = Array.from(applyEdit(line, edit).match(/'.*'|\S+/g) ?? [], (word) =>
       word.endsWith('.json') ? file : word,
     );
+    onTestFinished(() => setTarget({}));
     await runProgram(verb === 'rollback' ? [...words, '--yes'] : words, 'test');
     return (await document.get({ maxAgeMs: 0 })).value.from;
   }

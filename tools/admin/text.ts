@@ -69,7 +69,16 @@ export function exactDuration(ms: number): string {
 
 /** Quotes a word for a POSIX shell, unless it needs no quotes. */
 export function shellWord(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`;
+  // zsh expands a word that starts with `=`.
+  if (/^(?!=)[\w@%+=:,./-]+$/.test(word)) return word;
+  if (word.search(INVISIBLE) < 0) return `'${word.replaceAll("'", `'\\''`)}'`;
+  // Invisible characters are never printed, and in plain quotes their escapes are another name.
+  return `$'${word.replace(/['\\]/g, octalBytes).replace(INVISIBLE, octalBytes)}'`;
+}
+
+function octalBytes(text: string): string {
+  const bytes = [...new TextEncoder().encode(text)];
+  return bytes.map((byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('');
 }
 
 /** Kind of a resource as commands take it: `lock`, or `slots/slot#00003` for one of several. */

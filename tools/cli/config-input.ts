@@ -2,8 +2,11 @@ import { spawnSync } from 'node:child_process';
 import { createReadStream } from 'node:fs';
 import type { Advice } from '../admin/document/advice.ts';
 import { type Format, formatOf, readBytes, readDocument } from '../admin/document/read.ts';
-import { escaped } from '../admin/text.ts';
+import { escaped, printable } from '../admin/text.ts';
 import { INHERITED_ENVIRONMENT } from './aws-options.ts';
+
+/** A document that is given in place of a file's name can also be too long for a name. */
+const NO_SUCH_FILE = ['ENOENT', 'ENOTDIR', 'ENAMETOOLONG'];
 
 interface InputOptions {
   readonly format?: Format | undefined;
@@ -24,6 +27,17 @@ export async function readInput(
   const { value, warnings } = readDocument(bytes, source);
   for (const warning of warnings) console.error(`holdfast: warning: ${escaped(warning)}`);
   return value;
+}
+
+/** Throws an error of {@link readInput}, in other words if the argument names no file. */
+export function explainMissingFile(cause: NodeJS.ErrnoException): never {
+  const { code = '', syscall, path = '' } = cause;
+  if (!NO_SUCH_FILE.includes(code)) throw cause;
+  const message =
+    `there is no file ${printable(path)}: this command expects a file or standard input. ` +
+    'Name a file that contains the document, or pipe the document into the command';
+  // The field `syscall` gives the error the exit code of a system error.
+  throw Object.assign(new Error(message, { cause }), { code, syscall });
 }
 
 /** Opens a file in the user's editor. Returns false if the editor failed or was told to abort. */

@@ -18,8 +18,9 @@ import type { Format } from '../admin/document/read.ts';
 import { typeChangeOf } from '../admin/document/types.ts';
 import { withOperatorAdvice } from '../admin/operator-advice.ts';
 import { checkRollback, describeUndoneRollback } from '../admin/rollback.ts';
-import { columns, escaped, jsonLines, printable, shellWord } from '../admin/text.ts';
-import { readInput, runEditor } from './config-input.ts';
+import { formatCommand } from '../admin/shell-command.ts';
+import { columns, escaped, jsonLines, printable } from '../admin/text.ts';
+import { explainMissingFile, readInput, runEditor } from './config-input.ts';
 import { outputClosed } from './output.ts';
 import { describeRejections, readRejections } from './rejections.ts';
 import { type CommandResult, confirm, UNCHANGED, warnOfDroppedNote } from './result.ts';
@@ -56,7 +57,7 @@ export async function set(
   { format, ...options }: PublishOptions & { readonly format?: Format | undefined },
 ): Promise<CommandResult> {
   const document = config(holdfast, name);
-  const value = await readInput(file, { format });
+  const value = await readInput(file, { format }).catch(explainMissingFile);
   // A version whose row is lost must not keep an operator from publishing a new one.
   const base = await baseOf(holdfast, name).catch((error: unknown) => {
     if (!isHoldfastError(error, 'version-missing')) throw error;
@@ -83,9 +84,11 @@ export async function edit(
     const edited = runEditor(file) ? await readInput(file) : value;
     if (JSON.stringify(edited) !== JSON.stringify(value)) {
       const publication = document.publish(edited, { expectedVersion: version, note });
-      const overwrite = (found: number) =>
-        `To replace version ${found} with your changes, run ` +
-        `\`holdfast config set ${shellWord(name)} ${shellWord(file)} --expect ${found}\``;
+      const overwrite = (found: number) => {
+        const options = ['--expect', `${found}`];
+        const command = formatCommand('config set', [name, file], { options });
+        return `To replace version ${found} with your changes, run \`${command}\``;
+      };
       result = published(await advising(name, publication, overwrite));
       pointOutSurprises(name, base.value, edited);
     }
@@ -173,7 +176,8 @@ export async function rollback(
   const head = await chainOf(runtimeOf(holdfast), name).freshHead();
   const to = version ?? (await document.rollbackTarget(head));
   if (to === 0) {
-    const advice = 'To return its readers to their fallback, use `holdfast config delete`';
+    const command = formatCommand('config delete', [name]);
+    const advice = `To return its readers to their fallback, use \`${command}\``;
     throw new HoldfastError('version-missing', `${title(name)} has no older version. ${advice}`);
   }
   // A failed check must not prevent the rollback, which reports the table's errors itself.
@@ -269,12 +273,12 @@ function advising<Result>(
   change: Promise<Result>,
   retry?: (found: number) => string,
 ): Promise<Result> {
-  const history = `see what has changed with \`holdfast config history ${shellWord(name)}\``;
-  const rollout = `holdfast config rollout ${shellWord(name)}`;
+  const history = `see what has changed with \`${formatCommand('config history', [name])}\``;
+  const rollout = (order: RolloutOrder) => formatCommand('config rollout', [name, order]);
   return change.catch((error: unknown) => {
     throw withOperatorAdvice(error, {
       conflict: (found) => (retry === undefined ? history : `${history}. ${retry(found)}`),
-      rolloutActive: `first run \`${rollout} finish\` or \`${rollout} abort\``,
+      rolloutActive: `first run \`${rollout('finish')}\` or \`${rollout('abort')}\``,
     });
   });
 }

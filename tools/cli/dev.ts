@@ -5,6 +5,7 @@ import { checkWhole } from '../../lib/core/util/option-checks.ts';
 import { deploy, type LocalHandler, TIMEOUT_MS_MAX } from '../../lib/local/stack/invoke.ts';
 import { LocalStack } from '../../lib/local/stack/stack.ts';
 import { operatorLabel } from '../admin/operator.ts';
+import { setTarget } from '../admin/shell-command.ts';
 import { startConsole } from '../console/console.ts';
 import { type Broker, startBroker } from './broker.ts';
 import { loadHandler } from './load-handler.ts';
@@ -44,7 +45,7 @@ export async function dev(options: DevOptions): Promise<void> {
   await using _stack = { [Symbol.asyncDispose]: () => stack.close() };
   // The data of one machine does not belong into a repository.
   writeFileSync(join(data, '.gitignore'), '*\n');
-  const { endpoint } = stack.clientConfig;
+  const { endpoint, region } = stack.clientConfig;
   const hintsPort = Number(new URL(endpoint).port) + 1;
   broker = await startBroker(hintsPort);
   await using _broker = broker;
@@ -53,6 +54,8 @@ export async function dev(options: DevOptions): Promise<void> {
     Object.assign(process.env, stack.env);
     await stack.subscribe(inBackground(await loadHandler(handler)));
   }
+  // The console's commands are for this table, whatever AWS options the user has passed.
+  setTarget({ table, namespace, region, endpointUrl: endpoint });
   await using page = await startConsole(stack.holdfast, { port: hintsPort + 1, write: true });
   // Programs in a terminal are no Lambda functions, and the AWS CLI refuses an empty profile.
   const { AWS_LAMBDA_FUNCTION_NAME: _name, AWS_PROFILE: _profile, ...environment } = stack.env;

@@ -2,6 +2,7 @@ import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { describeTable, type TableFacts } from '../../lib/core/table/dynamo/create-table.ts';
 import { TTL_ATTRIBUTE } from '../../lib/core/table/schema.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { columns } from '../admin/text.ts';
 import { Fixture } from '../admin/verify/fixture.ts';
 import { checkPermissions } from '../admin/verify/permissions.ts';
@@ -22,13 +23,6 @@ const READS = 5;
 /** Ten times the usual latency within a region. */
 const FAR_MS = 50;
 const CLOCK_MS = 2_000;
-const NO_TRANSACTIONS: Finding = {
-  about: 'transactions',
-  kind: 'advice',
-  detail:
-    'missing, as in plain dynalite, so transactions() and guards fail: use `npx holdfast dev`, ' +
-    'or startLocalStack() of holdfast/local, which add them',
-};
 
 /** `doctor`: checks everything that programs need to use the table, up to the first problem. */
 export async function doctor(holdfast: Holdfast): Promise<CommandResult> {
@@ -67,16 +61,17 @@ async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undef
   await fixture.clean();
   const isLocal = (await config.region()) === 'local';
   const isAway = isLocal && permissions.detail.includes('no connection');
-  const detail = permissions.detail + (isAway ? ': is `npx holdfast dev` running?' : '');
+  const dev = `\`npx ${formatCommand('dev')}\``;
+  const detail = permissions.detail + (isAway ? `: is ${dev} running?` : '');
   yield { about: 'permissions', kind: KINDS[permissions.kind], detail };
-  if (lacksTransactions) yield NO_TRANSACTIONS;
+  if (lacksTransactions) yield adviseTransactions();
   if (replication.kind !== 'none') {
     const { kind, detail } = checkReplication(replication);
     yield { about: 'replicas', kind: KINDS[kind], detail };
   }
   const facts = await describeTable(connection, table).catch(() => undefined);
   if (isLocal || facts?.arn.includes(LOCAL_ACCOUNT)) {
-    const detail = '`npx holdfast dev` deletes old rows and calls functions on changes';
+    const detail = `${dev} deletes old rows and calls functions on changes`;
     yield { about: 'setup', kind: 'fine', detail };
   } else {
     yield* setupOf(facts, replication);
@@ -106,6 +101,13 @@ async function* examine(holdfast: Holdfast): AsyncGenerator<Finding, void, undef
   yield await checkRowFormat(runtimeOf(holdfast));
 }
 
+function adviseTransactions(): Finding {
+  const detail =
+    'missing, as in plain dynalite, so transactions() and guards fail: ' +
+    `use \`npx ${formatCommand('dev')}\`, or startLocalStack() of holdfast/local, which add them`;
+  return { about: 'transactions', kind: 'advice', detail };
+}
+
 /** False if the server doesn't know the operation. Other failures concern the permissions. */
 async function knowsTransactions(fixture: Fixture): Promise<boolean> {
   const { plainEngine, table } = fixture;
@@ -126,7 +128,7 @@ function* setupOf(
     return;
   }
   const { timeToLive, stream, arn } = facts;
-  const fix = '`npx holdfast table create` turns it on';
+  const fix = `\`npx ${formatCommand('table create')}\` turns it on`;
   const about = 'time to live';
   if (replication.kind === 'strong') {
     yield { about, kind: 'fine', detail: "none in several regions: the stack's sweep replaces it" };

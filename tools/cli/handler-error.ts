@@ -1,4 +1,6 @@
 import { spawnSync } from 'node:child_process';
+import { formatCommand } from '../admin/shell-command.ts';
+import { shellWord } from '../admin/text.ts';
 
 /** A file and a line, as in a stack trace or above Node's excerpt of a syntax error. */
 const LOCATION =
@@ -11,11 +13,11 @@ export class HandlerLoadError extends Error {
     const location = findLocation(file, cause);
     const advice =
       location === undefined && cause instanceof SyntaxError
-        ? `Run \`node ${file}\` to see the line. Then correct it`
+        ? `Run \`node ${shellWord(file)}\` to see the line. Then correct it`
         : 'Correct that';
     super(
       `the handler ${file} can't be loaded: ${reason}${location ? ` (at ${location})` : ''}. ` +
-        `${advice}, and start \`holdfast dev\` again`,
+        `${advice}, and start \`${formatCommand('dev')}\` again`,
       { cause },
     );
   }

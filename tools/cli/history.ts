@@ -2,6 +2,7 @@ import type { Holdfast } from '../../lib/api/holdfast.ts';
 import type { EvictionRecord } from '../../lib/core/hold/eviction-rows.ts';
 import { HoldfastError } from '../../lib/core/util/errors.ts';
 import { endings } from '../../lib/locks/endings.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { columns, isoTime, kindOf } from '../admin/text.ts';
 import { describeCause } from '../admin/wording.ts';
 import { parseResource } from './kinds.ts';
@@ -15,7 +16,8 @@ export async function history(
   limit: number,
 ): Promise<CommandResult> {
   if (/^claims?$/i.test(word)) {
-    const message = 'claims leave no record when they end. `show claims` lists the current ones';
+    const command = formatCommand('show claims', [name]);
+    const message = `claims leave no record when they end. \`${command}\` lists the current ones`;
     throw new HoldfastError('invalid-argument', message);
   }
   const { kind, part } = parseResource(word, name);

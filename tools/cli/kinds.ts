@@ -2,6 +2,7 @@ import { HELD_KINDS, type HeldKind } from '../../lib/core/hold/kinds.ts';
 import type { Resource } from '../../lib/core/request/client.ts';
 import { HoldfastError } from '../../lib/core/util/errors.ts';
 import { CLAIMS } from '../admin/overview.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { printable } from '../admin/text.ts';
 
 /** Kinds whose entries have a name and a key. */
@@ -45,7 +46,7 @@ export function parseKind<Kind extends string>(word: string, kinds: readonly Kin
   if (kind !== undefined) return kind;
   const [other, commands] = Object.entries(OWN_COMMANDS).find(([each]) => isNamed(each)) ?? [];
   if (commands !== undefined) {
-    const advice = commands.map((command) => `\`holdfast ${command}\``).join(' or ');
+    const advice = commands.map((command) => `\`${formatCommand(command)}\``).join(' or ');
     const message = `this command doesn't take the kind ${other}. Use ${advice}`;
     throw new HoldfastError('invalid-argument', message);
   }

@@ -9,6 +9,7 @@ import type {
   RowCount,
 } from '../admin/overview.ts';
 import { CLAIMS } from '../admin/overview.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { columns, duration, kindOf } from '../admin/text.ts';
 import { listClaims } from './claims.ts';
 import { listEndings } from './history.ts';
@@ -90,7 +91,8 @@ export async function list(holdfast: Holdfast, word: string | undefined): Promis
 /** Keys are counted, not listed: there can be millions, and they may be secret. */
 function describeOnceRecords({ onceRecords }: Overview): string {
   const keys = onceRecords === 1 ? '1 key has' : `${onceRecords} keys have`;
-  return `${keys} a stored record of a run that has ended. To see one: holdfast show once <key>`;
+  const command = formatCommand('show once <key>');
+  return `${keys} a stored record of a run that has ended. To see one: ${command}`;
 }
 
 function listDocuments({ documents, at }: Overview): CommandResult {

@@ -6,6 +6,7 @@ import {
   type TransactionKeyStatus,
 } from '../../lib/transaction/key-status.ts';
 import { inspectResource } from '../admin/inspect.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { formatFacts, isoTime, jsonLines, printable } from '../admin/text.ts';
 import { describeNextCall, describeNextTransaction, FORGET_EFFECT } from '../admin/wording.ts';
 import { type CommandResult, confirm, EXIT, UNCHANGED } from './result.ts';
@@ -84,7 +85,8 @@ export async function forgetOnce(
   const refusal = (text: string) => ({ data: false, text, exitCode: EXIT.no });
   const nothing = refusal(`Nothing is stored for ${title} ${describePlace(holdfast)}.`);
   if (state === 'running') {
-    return refusal(`${title} is running, and has no result yet. \`end once\` interrupts it.`);
+    const command = formatCommand('end once', [key]);
+    return refusal(`${title} is running, and has no result yet. \`${command}\` interrupts it.`);
   }
   if (state === undefined || state === 'forgotten') {
     const transaction = await inspectTransactionKey(runtimeOf(holdfast), key);

@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { setTarget } from '../admin/shell-command.ts';
 import { addClearingCommands } from './commands/clear.ts';
 import { addCompletionCommands } from './commands/completion.ts';
 import { addConfigCommands } from './commands/config.ts';
@@ -11,6 +12,7 @@ import { addSequenceCommands } from './commands/sequence.ts';
 import { addServerCommands } from './commands/servers.ts';
 import { addTableCommands } from './commands/table.ts';
 import { operandsOf, refuseAmbiguousFlags } from './operands.ts';
+import { readTarget } from './target.ts';
 import { parseUrl } from './values.ts';
 
 /** Parses the arguments of `holdfast`, and runs the command that they name. */
@@ -52,6 +54,7 @@ export function createProgram(): Command {
         'to access keys in the environment.',
     )
     .configureHelp({ showGlobalOptions: true })
+    .hook('preSubcommand', (root) => setTarget(readTarget(root, process.env)))
     .exitOverride();
 
   addServerCommands(program);

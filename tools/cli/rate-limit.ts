@@ -1,5 +1,6 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../admin/rate-limits.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { formatFacts, isoTime, printable } from '../admin/text.ts';
 import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../admin/wording.ts';
 import { type CommandResult, confirm, EXIT, UNCHANGED } from './result.ts';
@@ -33,7 +34,7 @@ export async function resetKey(
 function unused(holdfast: Holdfast, target: RateLimitKey): Omit<CommandResult, 'data'> {
   const text =
     `No recent use of ${buildTitle(target)} is recorded ${describePlace(holdfast)}, ` +
-    'so its bucket is full. `ls rate-limit` lists the names.';
+    `so its bucket is full. \`${formatCommand('ls rate-limit')}\` lists the names.`;
   return { text, exitCode: EXIT.no };
 }
 

@@ -1,5 +1,6 @@
 import { CommanderError } from 'commander';
 import { type HoldfastErrorCode, isHoldfastError } from '../../lib/core/util/errors.ts';
+import { formatCommand, withTarget } from '../admin/shell-command.ts';
 import { escaped } from '../admin/text.ts';
 import { HandlerLoadError } from './handler-error.ts';
 import { EXIT } from './result.ts';
@@ -20,15 +21,16 @@ const EXIT_CODES: Partial<Record<HoldfastErrorCode, number>> = {
 /** Node's own exit code for a module that throws. */
 const UNCAUGHT_EXIT_CODE = 1;
 
-/** Next steps for errors that `doctor` can explain. */
-const ADVICE: Partial<Record<HoldfastErrorCode, string>> = {
-  'access-denied': '`npx holdfast doctor` checks the credentials and their permissions.',
-  'store-unavailable': '`npx holdfast doctor` helps to find the reason.',
+/** What `doctor` does about the errors that it can explain. */
+const DOCTOR_ADVICE: Partial<Record<HoldfastErrorCode, string>> = {
+  'access-denied': 'checks the credentials and their permissions.',
+  'store-unavailable': 'helps to find the reason.',
 };
 
 /** Prints Holdfast's own warnings. Those of the SDK, as about Node versions, are for developers. */
 export function reportWarning({ name, message }: Error): void {
-  if (name === 'HoldfastWarning') console.error(`holdfast: warning: ${escaped(message)}`);
+  if (name !== 'HoldfastWarning') return;
+  console.error(`holdfast: warning: ${escaped(withTarget(message))}`);
 }
 
 /** Prints an error and returns the exit code. */
@@ -38,9 +40,10 @@ export function reportError(error: unknown): number {
   const exitCode = exitCodeOf(error);
   // Any other error is a bug, and needs its stack.
   if (exitCode === undefined) throw error;
-  console.error(`holdfast: ${escaped((error as Error).message)}`);
-  const advice = isHoldfastError(error) ? ADVICE[error.code] : undefined;
-  if (advice !== undefined) console.error(advice);
+  const message = isHoldfastError(error) ? withTarget(error.message) : (error as Error).message;
+  console.error(`holdfast: ${escaped(message)}`);
+  const advice = isHoldfastError(error) ? DOCTOR_ADVICE[error.code] : undefined;
+  if (advice !== undefined) console.error(`\`npx ${formatCommand('doctor')}\` ${advice}`);
   return exitCode;
 }
 

@@ -3,6 +3,7 @@ import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { type InspectOptions, inspect } from '../admin/inspect.ts';
 import { findNamespaces } from '../admin/namespaces.ts';
 import type { Overview, OverviewList, ScanProgress } from '../admin/overview.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { describeProgress, printable } from '../admin/text.ts';
 import { describeWhereabouts } from '../admin/wording.ts';
 
@@ -27,7 +28,7 @@ export async function scan(
   options: InspectOptions & { readonly only: OverviewList },
 ): Promise<Overview> {
   if (process.stderr.isTTY !== true) return inspect(holdfast, options);
-  let advice = `With a name, no scan is needed: holdfast ${LOOKUPS[options.only]}\n`;
+  let advice = `With a name, no scan is needed: ${formatCommand(LOOKUPS[options.only])}\n`;
   const onProgress = (progress: ScanProgress) => {
     process.stderr.write(CLEAR_LINE + (progress.isLong ? advice : '') + describeProgress(progress));
     if (progress.isLong) advice = '';

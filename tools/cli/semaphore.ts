@@ -4,7 +4,8 @@ import { unitsOf } from '../../lib/core/hold/rows.ts';
 import { HoldfastError } from '../../lib/core/util/errors.ts';
 import { parseLayout } from '../../lib/locks/shards/layout.ts';
 import { readHeldRow } from '../admin/inspect.ts';
-import { printable, shellWord } from '../admin/text.ts';
+import { formatCommand } from '../admin/shell-command.ts';
+import { printable } from '../admin/text.ts';
 import { type CommandResult, EXIT } from './result.ts';
 
 /**
@@ -31,7 +32,7 @@ export async function openSemaphore(
     console.error(`holdfast: ${mismatch}, because it was resized`);
     return asked;
   }
-  const command = `holdfast semaphore resize ${shellWord(name)} ${permits}`;
+  const command = formatCommand('semaphore resize', [name, `${permits}`]);
   const fix = `use -n ${current}, or run \`${command}\``;
   throw new HoldfastError('count-mismatch', `${mismatch}: ${fix}`);
 }

@@ -1,6 +1,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { HoldfastError } from '../../lib/core/util/errors.ts';
 import { CLAIMS } from '../admin/overview.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { showClaims } from './claims.ts';
 import { show as showHeld } from './held.ts';
 import { parseKindOfPart, SHOWN_KINDS } from './kinds.ts';
@@ -19,7 +20,9 @@ export async function show(
   if (options.content && kind !== 'once') throw misuse('--content is only for `show once`');
   if (kind === 'rate-limit') return showRateLimit(holdfast, { name, key });
   if (kind === 'name') {
-    if (key === undefined) throw misuse('give the directory and the name: show name users zoe');
+    if (key === undefined) {
+      throw misuse(`give the directory and the name: ${formatCommand('show name users zoe')}`);
+    }
     return showName(holdfast, name, key);
   }
   if (key !== undefined) throw misuse(`\`show ${kind}\` takes one name. Quote it if it has spaces`);

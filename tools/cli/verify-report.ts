@@ -2,6 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { systemClock } from '../../lib/core/util/clock.ts';
+import { setTarget, withTarget } from '../admin/shell-command.ts';
 import { lineOf, priceOf, reportOf } from '../admin/verify/report.ts';
 import { type Result, verify } from '../admin/verify/verify.ts';
 import { describeCheckout } from './checkout.ts';
@@ -33,13 +34,14 @@ if (table === undefined) {
   process.exit(2);
 }
 
+setTarget({ table, namespace, region, endpointUrl: endpoint });
 const results: Result[] = [];
 const clientConfig = { ...(region && { region }), ...(endpoint && { endpoint }) };
 const cost = await verify({ table, namespace, bus, clientConfig }, (result) => {
   results.push(result);
   console.log(lineOf(result));
 }).catch((error: Error) => {
-  console.error(error.message);
+  console.error(withTarget(error.message));
   process.exit(1);
 });
 const where = endpoint === undefined ? `DynamoDB, ${region ?? process.env.AWS_REGION}` : endpoint;

@@ -22,6 +22,7 @@ import { inspectName } from '../admin/names.ts';
 import { CLAIMS } from '../admin/overview.ts';
 import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../admin/rate-limits.ts';
 import { checkRollback } from '../admin/rollback.ts';
+import { getTarget } from '../admin/shell-command.ts';
 import { usageOf } from '../admin/usage.ts';
 import type { EndOutcome } from '../admin/wording.ts';
 import { Scanner } from './scanner.ts';
@@ -48,7 +49,7 @@ export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
     about: async () => {
       const client = await runtime.connection?.client();
       const { table, namespace } = runtime.client;
-      return { table, namespace, canWrite, region: await client?.config.region() };
+      return { ...getTarget(), table, namespace, canWrite, region: await client?.config.region() };
     },
     look: ({ isFresh = false }: { readonly isFresh?: boolean }) => scanner.latest(isFresh),
     progress: async () => scanner.progress ?? null,

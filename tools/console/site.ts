@@ -6,6 +6,7 @@ import { type Runtime, runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { isHoldfastError } from '../../lib/core/util/errors.ts';
 import { checkSize, readBytes, readDocument } from '../admin/document/read.ts';
 import { type OperatorAdvice, withOperatorAdvice } from '../admin/operator-advice.ts';
+import { withTarget } from '../admin/shell-command.ts';
 import { mutationsOf, queriesOf } from './api.ts';
 import type { PageFiles } from './page-files.ts';
 
@@ -113,7 +114,7 @@ export class Site {
     } catch (error) {
       const { message } = withOperatorAdvice(error, ADVICE) as Error;
       const code = isHoldfastError(error) ? error.code : undefined;
-      return refusal(code === 'config-too-large' ? 413 : 500, message, code);
+      return refusal(code === 'config-too-large' ? 413 : 500, withTarget(message), code);
     }
   }
 

@@ -3,6 +3,7 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
+import { shellWord } from '../admin/text.ts';
 import { broken, type Finding, holds, INTERRUPTED, skipped } from '../admin/verify/finding.ts';
 import { lineOf, reportOf, VERDICTS } from '../admin/verify/report.ts';
 import { type Result, runCheck, verify } from '../admin/verify/verify.ts';
@@ -38,7 +39,8 @@ const isEmulated = Boolean(process.env.AWS_ENDPOINT_URL || process.env.AWS_ENDPO
 const clientConfig = (await connectProxy(process.env))?.clientConfig ?? {};
 const stack = await TemporaryStack.plan(clientConfig).catch(refuseAccount);
 const bootstrap = await stack.findBootstrap(options.qualifier).catch(refuseAccount);
-const howToDelete = `Delete it with: aws cloudformation delete-stack --region ${stack.region} --stack-name ${stack.name}`;
+const profileFlag = options.profile === undefined ? '' : ` --profile ${shellWord(options.profile)}`;
+const howToDelete = `Delete it with: aws cloudformation delete-stack --region ${stack.region} --stack-name ${stack.name}${profileFlag}`;
 await askToBegin();
 
 const signal = surviveInterruptions();

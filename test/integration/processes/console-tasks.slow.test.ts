@@ -9,6 +9,7 @@ import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import { names } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
+import { setTarget } from '../../../tools/admin/shell-command.ts';
 import { startConsole } from '../../../tools/console/console.ts';
 import { abandonSchedule } from '../../support/features/abandoned-schedule.ts';
 import { startLargeTable } from '../../support/tables/large-table.ts';
@@ -322,6 +323,22 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     candidate.election(MARKUP).campaign('b').catch(String);
     await see(page, '1 candidate is waiting to lead');
     expect(await page.getByRole('heading').textContent()).toBe('No processes are blocked');
+  });
+
+  it('puts the options that it was started with into its examples and errors', async () => {
+    setTarget({ profile: 'my team', endpointUrl: local.endpoint });
+    onTestFinished(() => setTarget({}));
+    await using empty = new Holdfast({
+      ...PLACE,
+      namespace: 'empty',
+      clientConfig: local.clientConfig,
+    });
+    await using server = await startConsole(empty);
+    const reader = await openPhone('Held', server.url);
+    const options = `--profile 'my team' --region local --endpoint-url ${local.endpoint}`;
+    await see(reader, `--namespace empty ${options} -- ./deploy.sh`);
+    await reader.goto(new URL('#/schedule/absent', server.url).href);
+    await see(reader, "holdfast schedule ls --profile 'my team'");
   });
 
   // It adds a namespace, so it comes after the test that lists them.

@@ -1,3 +1,5 @@
+import { formatCommand } from '../shell-command.ts';
+
 /** What an error tells the user to do about a file. That depends on what the file is for. */
 export interface Advice {
   readonly empty: string;
@@ -11,7 +13,10 @@ export interface Advice {
 
 /** For a file that is published as a configuration. */
 export const PUBLISHING_ADVICE: Advice = {
-  empty: 'publish {} for an empty one, or remove it with `holdfast config delete`',
+  // A getter, because the command's target isn't known when this module loads.
+  get empty(): string {
+    return `publish {} for an empty one, or remove it with \`${formatCommand('config delete')}\``;
+  },
   tooLarge: 'store large values elsewhere, such as in S3, and publish their location',
   otherFormat: 'convert it to one of them, or put it in quotes to publish it as text',
   unexpectedYaml: 'YAML needs a file named *.yaml, or --format yaml',

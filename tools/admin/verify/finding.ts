@@ -1,5 +1,6 @@
 import type { Failed, Failure, Unknown } from '../../../lib/core/table/engine.ts';
 import { errorOf } from '../../../lib/core/table/failure.ts';
+import { withTarget } from '../shell-command.ts';
 
 /**
  * Result of a check.
@@ -14,7 +15,8 @@ export interface Finding {
 }
 
 export const holds = (detail: string): Finding => ({ kind: 'holds', detail });
-export const broken = (detail: string): Finding => ({ kind: 'broken', detail });
+/** `detail` may quote an error of the library, with the command that the error advises. */
+export const broken = (detail: string): Finding => ({ kind: 'broken', detail: withTarget(detail) });
 export const skipped = (detail: string): Finding => ({ kind: 'skipped', detail });
 export const INTERRUPTED: Finding = skipped('the run was interrupted');
 

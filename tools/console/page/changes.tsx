@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { formatCommand } from '../../admin/shell-command.ts';
 import type { Change } from '../changes.ts';
 import type { ChangeSet } from '../scanner.ts';
 import { linkOf } from './held.tsx';
@@ -14,7 +15,7 @@ export function ChangesView({ changeSets }: { readonly changeSets: readonly Chan
         <p>What changed from one refresh to the next. Locks held only briefly may be missing.</p>
       </header>
       {changeSets.length === 0 ? (
-        <Empty code="npx holdfast lock deploy -- sleep 10">
+        <Empty code={`npx ${formatCommand('lock', ['deploy'], { program: ['sleep', '10'] })}`}>
           No changes yet. Run a command while holding a lock to see it here:
         </Empty>
       ) : (

@@ -1,6 +1,7 @@
 import type { HistoryEntry } from '../../../lib/config/index.ts';
 import { standing } from '../../../lib/config/rollout.ts';
 import type { Head, ReaderReport } from '../../../lib/config/rows.ts';
+import { formatCommand } from '../../admin/shell-command.ts';
 import { jsonLines } from '../../admin/text.ts';
 import { type Draft, useDraft } from './drafts.ts';
 import { Editor } from './editor.tsx';
@@ -27,7 +28,7 @@ export function DocumentDetails({ name }: { readonly name: string }) {
       </header>
       <Failure failure={failure} />
       {data?.head.version === 0 && (
-        <Empty code="echo '{ &quot;uploads&quot;: 10 }' | npx holdfast config set limits">
+        <Empty code={`echo '{ "uploads": 10 }' | npx ${formatCommand('config set', [name])}`}>
           No document has this name. To publish one:
         </Empty>
       )}

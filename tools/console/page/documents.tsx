@@ -1,4 +1,5 @@
 import type { DocumentView, Overview } from '../../admin/overview.ts';
+import { formatCommand } from '../../admin/shell-command.ts';
 import { hasDraft } from './drafts.ts';
 import { Name, Since, Table } from './parts.tsx';
 import { stateOf } from './rollout.tsx';
@@ -13,7 +14,7 @@ export function DocumentsView({ overview: { documents } }: { readonly overview: 
         <h1>Documents</h1>
       </header>
       {documents.length === 0 ? (
-        <EmptyList code={'echo \'{ "uploads": 10 }\' | npx holdfast config set limits'}>
+        <EmptyList code={`echo '{ "uploads": 10 }' | npx ${formatCommand('config set limits')}`}>
           No documents yet. To publish one:
         </EmptyList>
       ) : (

@@ -1,5 +1,6 @@
 import type { Resource } from '../../../lib/core/request/client.ts';
 import { CLAIMS, type HeldResource, type HolderView, type Overview } from '../../admin/overview.ts';
+import { formatCommand } from '../../admin/shell-command.ts';
 import { printable } from '../../admin/text.ts';
 import { UNLISTED_CALLERS } from '../../admin/wording.ts';
 import { Name, Relative, Since, Table } from './parts.tsx';
@@ -54,7 +55,7 @@ export function HeldView({
         </p>
       )}
       {overview.held.length === 0 && (
-        <EmptyList code="npx holdfast lock deploy -- ./deploy.sh">
+        <EmptyList code={`npx ${formatCommand('lock', ['deploy'], { program: ['./deploy.sh'] })}`}>
           Run a command while holding a lock, and it shows up here:
         </EmptyList>
       )}

@@ -4,8 +4,6 @@ import { useContext } from 'preact/hooks';
 /** Permissions of the user, and functions to call after an action. */
 export interface Operator {
   readonly canWrite: boolean;
-  /** Options that point a command at this console's table and namespace. */
-  readonly flags: readonly string[];
   /** Takes a new scan of the whole table, to show a change immediately, unless that is long. */
   readonly rescan: () => Promise<void>;
   /** Shows the result of an action. */
@@ -14,7 +12,6 @@ export interface Operator {
 
 export const OperatorContext = createContext<Operator>({
   canWrite: false,
-  flags: [],
   rescan: async () => {},
   notify: () => {},
 });

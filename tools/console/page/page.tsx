@@ -1,6 +1,7 @@
 import { render } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { CLAIMS, type Overview } from '../../admin/overview.ts';
+import { setTarget } from '../../admin/shell-command.ts';
 import { escaped } from '../../admin/text.ts';
 import { needsAttention } from '../../admin/wording.ts';
 import type { Snapshot } from '../scanner.ts';
@@ -96,13 +97,10 @@ function Page() {
   // After the effect above, so that the search keeps the focus when the view changes too.
   useSearchKey();
   useEffect(() => (notice === '' ? undefined : startTimer(NOTICE_MS, () => notify(''))), [notice]);
-  const place = { table: about?.table, namespace: about?.namespace, region: about?.region };
-  const flags = Object.entries(place).flatMap(([name, value]) =>
-    value ? [`--${name}`, value] : [],
-  );
+  // Not in an effect, which would run after the views have formatted their commands.
+  setTarget(about ?? {});
   const operator = {
     canWrite: about?.canWrite ?? false,
-    flags,
     rescan: () => live.refresh(live.data?.isLong === false),
     notify,
   };

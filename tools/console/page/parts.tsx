@@ -1,8 +1,8 @@
 import { type ComponentChildren, toChildArray } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { duration, escaped, printable, relativeTime, shellWord } from '../../admin/text.ts';
+import { formatCommand } from '../../admin/shell-command.ts';
+import { duration, escaped, printable, relativeTime } from '../../admin/text.ts';
 import type { ApiError } from './client.ts';
-import { useOperator } from './operator.ts';
 import { useTime } from './time.ts';
 
 /** Untrusted text. Reveals invisible characters, and isolates right-to-left text. */
@@ -61,18 +61,15 @@ interface ByCommandProps {
 
 /** Shows the command for an action that a read-only console can't do. */
 export function ByCommand({ label, command, operands }: ByCommandProps) {
-  const { flags } = useOperator();
-  // Names with invisible characters can't be pasted into a terminal.
+  // Names with invisible characters can't be quoted for every shell.
   if (operands.some((word) => printable(word) !== word)) return null;
-  const separator = operands.some((word) => word.startsWith('-')) ? ['--'] : [];
-  const words = [...flags, ...separator, ...operands].map(shellWord);
   return (
     <details>
       <summary>{label}</summary>
       <p class="soft">
         Restart the console with <code>--write</code>, or run:
       </p>
-      <Command text={`npx holdfast ${command} ${words.join(' ')}`} />
+      <Command text={`npx ${formatCommand(command, operands)}`} />
     </details>
   );
 }
@@ -150,13 +147,17 @@ export function Empty({
   );
 }
 
-/** Suggested next steps by error code. */
-const STEPS: Readonly<Record<string, string>> = {
-  401: 'The address changes with each start. Open the one printed last.',
-  gone: 'If it has stopped, start it again and open the new address.',
-  'store-unavailable': 'Run `npx holdfast doctor` to find out why. The page keeps retrying.',
-  'config-conflict': 'Load the newest version and apply your changes to it.',
-};
+/** Suggests the next step after an error. */
+function suggestStep(code: string): string | undefined {
+  const doctor = formatCommand('doctor');
+  const steps: Readonly<Record<string, string>> = {
+    401: 'The address changes with each start. Open the one printed last.',
+    gone: 'If it has stopped, start it again and open the new address.',
+    'store-unavailable': `Run \`npx ${doctor}\` to find out why. The page keeps retrying.`,
+    'config-conflict': 'Load the newest version and apply your changes to it.',
+  };
+  return steps[code];
+}
 
 export function Failure({ failure }: { readonly failure: ApiError | undefined }) {
   if (failure === undefined) return null;
@@ -164,7 +165,7 @@ export function Failure({ failure }: { readonly failure: ApiError | undefined })
   const [, action] = /perform: (\w+:\w+)/.exec(message) ?? [];
   const step =
     action === undefined
-      ? STEPS[code]
+      ? suggestStep(code)
       : `Your credentials lack ${action}. The stack's grantOperator(role) grants it.`;
   return (
     <div class="failure" role="alert">

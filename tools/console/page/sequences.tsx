@@ -1,4 +1,5 @@
 import type { Overview } from '../../admin/overview.ts';
+import { formatCommand } from '../../admin/shell-command.ts';
 import { Name, Table } from './parts.tsx';
 import { EmptyList } from './whereabouts.tsx';
 
@@ -9,7 +10,7 @@ export function SequencesView({ overview: { sequences } }: { readonly overview: 
         <h1>Sequences</h1>
       </header>
       {sequences.length === 0 ? (
-        <EmptyList code="npx holdfast sequence next invoices">
+        <EmptyList code={`npx ${formatCommand('sequence next invoices')}`}>
           No sequences yet. To get a unique number from one:
         </EmptyList>
       ) : (

@@ -1,11 +1,12 @@
 import { PassThrough } from 'node:stream';
-import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { claims } from '../../../../lib/api/recipes.ts';
 import { encodeItem } from '../../../../lib/core/table/codec.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts';
 import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { OverviewBuilder } from '../../../../tools/admin/overview-builder.ts';
+import { setTarget } from '../../../../tools/admin/shell-command.ts';
 import { doctor } from '../../../../tools/cli/doctor.ts';
 import { end } from '../../../../tools/cli/held.ts';
 import { history } from '../../../../tools/cli/history.ts';
@@ -165,6 +166,7 @@ test('a command that does not fit claims says what to type', async () => {
 
 test.each(['show', 'end'])('the shell completes the kind for %s', async (command) => {
   using write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  onTestFinished(() => setTarget({}));
   await runProgram(['complete', '--', command, 'cl'], '1');
   expect(write.mock.calls).toEqual([['claims']]);
 });

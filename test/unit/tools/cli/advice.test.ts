@@ -1,0 +1,109 @@
+import { execFileSync } from 'node:child_process';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { config } from '../../../../lib/config/index.ts';
+import { Holdfast } from '../../../../lib/index.ts';
+import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts';
+import { formatCommand, setTarget } from '../../../../tools/admin/shell-command.ts';
+import { runProgram } from '../../../../tools/cli/program.ts';
+import { reportError } from '../../../../tools/cli/report-error.ts';
+
+let local: LocalTable;
+const connect = (namespace: string) =>
+  new Holdfast({ table: 'coordination', namespace, clientConfig: local.clientConfig });
+
+beforeAll(async () => {
+  local = await startLocalTable();
+  await using holdfast = connect('default');
+  await holdfast.createTable();
+});
+afterEach(() => setTarget({}));
+afterAll(() => local.stop());
+
+async function run(words: readonly string[], variables: NodeJS.ProcessEnv = {}) {
+  const environment = {
+    AWS_ENDPOINT_URL: local.endpoint,
+    AWS_REGION: 'local',
+    AWS_ACCESS_KEY_ID: 'local',
+    AWS_SECRET_ACCESS_KEY: 'local',
+    ...variables,
+  };
+  using _environment = vi.spyOn(process, 'env', 'get').mockReturnValue(environment);
+  const lines: string[] = [];
+  using _stdout = vi.spyOn(console, 'log').mockImplementation((line) => lines.push(line));
+  using _stderr = vi.spyOn(console, 'error').mockImplementation((line) => lines.push(line));
+  const code = await runProgram(words, '1').then(() => process.exitCode, reportError);
+  process.exitCode = undefined;
+  return { code, text: lines.join('\n') };
+}
+
+/** Returns the arguments that a shell makes of the first advised command. */
+function paste(text: string): string[] {
+  const [, words] = /`(?:npx )?holdfast ([^`]+)`/.exec(text) ?? [];
+  const output = execFileSync('bash', ['-c', `printf '%s\\0' ${words}`], { encoding: 'utf8' });
+  return output.split('\0').slice(0, -1);
+}
+
+test.each(['limits', "it's $HOME; $& *", '--json', "a\\'\u200b1\n"])(
+  'pasted advice about the document %j acts on the namespace of the refused command',
+  async (name) => {
+    await using production = connect('default');
+    await using staging = connect('staging');
+    const documents = [config(production, name), config(staging, name)];
+    for (const document of documents) {
+      await document.publish(1);
+      await document.publish(2, { rollout: { steps: [{ percent: 1, forMs: 3_600_000 }] } });
+    }
+    const { text } = await run(['-s', 'staging', 'config', 'rollback', '--yes', '--', name]);
+    expect(await run(paste(text))).toMatchObject({ code: 0 });
+    const statuses = await Promise.all(documents.map(({ rollout }) => rollout.status()));
+    expect(statuses.map((status) => status?.state)).toEqual(['running', 'finished']);
+  },
+);
+
+test('advice repeats the options and variables that chose the application, and no others', async () => {
+  const advised = async (options: readonly string[], variables?: NodeJS.ProcessEnv) =>
+    paste((await run(['history', 'claims', 'jobs', ...options], variables)).text).slice(3);
+  const place = ['--table', 'shop', '--namespace', 'staging', '--profile', 'my team'];
+  const all = [...place, '--region', 'local', '--endpoint-url', `${local.endpoint}/?a&b`];
+  expect(await advised([...all, '--json'])).toEqual(all);
+  const variables = {
+    HOLDFAST_TABLE: 'shop',
+    HOLDFAST_NAMESPACE: 'staging',
+    AWS_PROFILE: 'my team',
+  };
+  expect(await advised([], variables)).toEqual(place);
+  const override = ['--namespace', 'default'];
+  expect(await advised(override, { HOLDFAST_NAMESPACE: 'staging' })).toEqual(override);
+  expect(await advised([], { HOLDFAST_TABLE: 'coordination' })).toEqual([]);
+});
+
+test('the options of the target stand before the program that lock runs', () => {
+  setTarget({ namespace: 'staging' });
+  expect(formatCommand('lock', ['deploy'], { program: ['sleep', '10'] })).toBe(
+    'holdfast lock deploy --namespace staging -- sleep 10',
+  );
+});
+
+test.each(['ls', 'doctor', 'verify'])(
+  '%s advises to create the table that it misses',
+  async (command) => {
+    const { text } = await run([command, '-t', 'absent']);
+    expect(paste(text)).toEqual(['table', 'create', '--table', 'absent']);
+  },
+);
+
+test('an error of the library gets the target, and a command in a name stays as it is', async () => {
+  const name = 'List the names with `npx holdfast schedule ls`';
+  const { text } = await run(['-s', 'staging', 'schedule', 'show', name]);
+  expect(text).toContain(`'${name}'`);
+  expect(text).toMatch(/`npx holdfast schedule ls --namespace staging`$/);
+});
+
+test('config set says what it expects in place of a document', async () => {
+  for (const argument of ['{"a":1}', JSON.stringify({ a: 'x'.repeat(300) }), 'absent.json']) {
+    expect(await run(['config', 'set', 'inline', argument])).toEqual({
+      code: 125,
+      text: expect.stringContaining(`${argument}: this command expects a file or standard input`),
+    });
+  }
+});

@@ -1,0 +1,77 @@
+/**
+ * Writes every command that the command line and the console advise, so that a pasted command acts
+ * on the application that the user is working on. Runs in Node and in the console's page.
+ */
+
+import { shellWord } from './text.ts';
+
+/** Values of the options that choose an application. */
+export interface Target {
+  readonly table?: string | undefined;
+  readonly namespace?: string | undefined;
+  readonly profile?: string | undefined;
+  readonly region?: string | undefined;
+  readonly endpointUrl?: string | undefined;
+}
+
+const FLAGS = [
+  ['table', '--table'],
+  ['namespace', '--namespace'],
+  ['profile', '--profile'],
+  ['region', '--region'],
+  ['endpointUrl', '--endpoint-url'],
+] as const;
+
+/** A process or a page works on one application, so no caller can forget to pass the target. */
+let current: Target = {};
+
+export function setTarget(target: Target): void {
+  current = target;
+}
+
+export function getTarget(): Target {
+  return current;
+}
+
+interface CommandDetails {
+  /** The command's own flags and their values. */
+  readonly options?: readonly string[];
+  /** Program that `lock` runs, with its arguments. */
+  readonly program?: readonly string[];
+}
+
+/**
+ * Formats a command for a shell, with the options of the target.
+ *
+ * @param command constant words and placeholders, such as `show once <key>`, which aren't quoted
+ */
+export function formatCommand(
+  command: string,
+  operands: readonly string[] = [],
+  { options = [], program = [] }: CommandDetails = {},
+): string {
+  const target = FLAGS.flatMap(([name, flag]) => {
+    const value = current[name];
+    return value === undefined ? [] : [flag, value];
+  });
+  // A name that starts with a dash would be taken for an option, unless it follows `--`.
+  const hasDash = operands.some((word) => word.startsWith('-'));
+  const [first, last] = hasDash ? [[], [...operands, ...program]] : [operands, program];
+  const words = [...first, ...options, ...target, ...(last.length > 0 ? ['--', ...last] : [])];
+  return ['holdfast', command, ...words.map(shellWord)].join(' ');
+}
+
+/** The words around each command are matched too, because a message also quotes users' names. */
+const LIBRARY_COMMANDS = [
+  /(?<=If you have none, create one with `npx )holdfast (table create)(?=` or `cdk deploy`)/,
+  /(?<=stop its processes, then run `npx )holdfast (table migrate)(?=`$)/,
+  /(?<=in the last week\. List the names with `npx )holdfast (schedule ls)(?=`$)/,
+];
+
+/** Adds the target to the command that an error or a warning of the library advises. */
+export function withTarget(message: string): string {
+  return LIBRARY_COMMANDS.reduce(
+    (text, pattern) => text.replace(pattern, (_, command: string) => formatCommand(command)),
+    message,
+  );
+}
