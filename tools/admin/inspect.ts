@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
-import type { Row } from '../../lib/core/hold/rows.ts';
+import { type Row, rowOf } from '../../lib/core/hold/rows.ts';
 import { sessionRowOf } from '../../lib/core/hold/session-rows.ts';
 import { moreWaiting } from '../../lib/core/hold/waiting.ts';
 import {
@@ -11,6 +11,7 @@ import { type Holds, holdsOf } from '../../lib/core/holdable/holds.ts';
 import type { Resource } from '../../lib/core/request/client.ts';
 import { checkName } from '../../lib/core/runtime/options.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
+import type { Attribute } from '../../lib/core/table/attribute.ts';
 import type { Scan } from '../../lib/core/table/dynamo/scan.ts';
 import { holdSortKey } from '../../lib/core/table/schema.ts';
 import { InvalidArgumentError } from '../../lib/core/util/errors.ts';
@@ -19,7 +20,7 @@ import type { ScheduleStatus } from '../../lib/extras/jobs/schedule/status.ts';
 import { ShardSet } from '../../lib/locks/shards/shard-set.ts';
 import type { HeldResource, Overview, ScanProgress } from './overview.ts';
 import { OverviewBuilder, type OverviewOptions } from './overview-builder.ts';
-import { endOf, heldResource } from './row-views.ts';
+import { endOf, heldResource, partOf, placeOf } from './row-views.ts';
 import { ScanMeter } from './scan-meter.ts';
 import { scanTable } from './scan-table.ts';
 import { mergeShards } from './shards.ts';
@@ -86,28 +87,70 @@ export async function inspectResource(
   if (row === undefined) return undefined;
   const shards = (await ShardSet.find(holds, resource.name, row)?.loadAll()) ?? [];
   const inUse = shards.flatMap(({ held, row }) => (row ? { resource: held.resource, row } : []));
-  const views = [{ resource, row }, ...inUse].map(async ({ resource, row }) => ({
-    row,
-    view: await viewRow(holds, resource, row),
-  }));
-  return mergeShards(await Promise.all(views))[0];
+  return mergeShards(await viewRows(holds, [{ resource, row }, ...inUse]))[0];
 }
 
-async function viewRow(holds: Holds, resource: Resource, row: Row): Promise<HeldResource> {
+/** Kinds that hold a row for each slot, partition, pool of a quota, or overlapping run. */
+const KINDS_WITH_PARTS: readonly string[] = ['slots', 'partitions', 'quota', 'schedule'];
+
+/**
+ * Shows the parts of a name that have holders or waiters. Costs a query, unless the kind has no
+ * parts or the resource is a part itself.
+ *
+ * @throws `invalid-argument`, and the table's errors
+ */
+export async function inspectParts(
+  holdfast: Holdfast,
+  resource: Resource,
+): Promise<readonly HeldResource[]> {
+  const { kind, name } = resource;
+  if (resource.part !== undefined || !KINDS_WITH_PARTS.includes(kind)) return [];
+  checkName(name);
+  const runtime = runtimeOf(holdfast);
+  const { table, key } = runtime.client.addressOf(resource);
+  const values = { ':pk': key.pk as Attribute };
+  const query = { table, where: 'pk = :pk', values, consistent: true };
+  const rows: ResourceRow[] = [];
+  for await (const { items } of runtime.retrying(`${kind} '${name}'`).pages(query)) {
+    for (const item of items.filter((each) => 'free' in each)) {
+      const part = partOf(placeOf(item));
+      if (part !== undefined) rows.push({ resource: { kind, name, part }, row: rowOf(item) });
+    }
+  }
+  const views = (await viewRows(holdsOf(runtime), rows)).map(({ view }) => view);
+  return views.filter(({ holders, waiting }) => holders.length + waiting.length > 0);
+}
+
+interface ResourceRow {
+  readonly resource: Resource;
+  readonly row: Row;
+}
+
+/** Reads each session once, because one process can hold thousands of parts. */
+async function viewRows(
+  holds: Holds,
+  rows: readonly ResourceRow[],
+): Promise<readonly { readonly row: Row; readonly view: HeldResource }[]> {
   const { client } = holds;
-  const current = withoutLapsedWaiters(row, client.time.now());
-  const sessions = [...new Set(row.holders.flatMap(({ session }) => session ?? []))];
+  const holders = rows.flatMap(({ row }) => row.holders);
+  const sessions = [...new Set(holders.flatMap(({ session }) => session ?? []))];
   const results = await client.readTogether(
     sessions.map((id) => client.sessionAddressOf(id)),
     true,
   );
-  const ends = results.map((result, index): [string, number] => [
-    sessions[index] ?? '',
-    result.kind === 'found' ? endOf(sessionRowOf(result.item)) : 0,
-  ]);
-  const { kind, name, part: sortKey = holdSortKey(kind) } = resource;
-  const more = await moreWaiting(holds.row(resource), row);
-  return heldResource({ kind, name, sortKey }, current, new Map(ends), more);
+  const ends = new Map(
+    results.map((result, index): [string, number] => [
+      sessions[index] ?? '',
+      result.kind === 'found' ? endOf(sessionRowOf(result.item)) : 0,
+    ]),
+  );
+  const views = rows.map(async ({ resource, row }) => {
+    const { kind, name, part: sortKey = holdSortKey(kind) } = resource;
+    const current = withoutLapsedWaiters(row, client.time.now());
+    const more = await moreWaiting(holds.row(resource), row);
+    return { row, view: heldResource({ kind, name, sortKey }, current, ends, more) };
+  });
+  return Promise.all(views);
 }
 
 /** Reads the row of a resource consistently. @throws `invalid-argument`, and the table's errors */

@@ -1,8 +1,10 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import type { EndOptions } from '../../lib/core/holdable/holdable.ts';
+import type { Resource } from '../../lib/core/request/client.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { endHold, inspectResource } from '../admin/inspect.ts';
-import { CLAIMS } from '../admin/overview.ts';
+import { CLAIMS, type HeldResource, type HolderView } from '../admin/overview.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { columns, isoTime, kindOf, printable } from '../admin/text.ts';
 import {
   describeEndRisk,
@@ -12,31 +14,50 @@ import {
 } from '../admin/wording.ts';
 import { endClaims } from './claims.ts';
 import { ENDABLE_KINDS, parseKindOfPart, parseResource } from './kinds.ts';
+import { describeChoice, readParts, withParts } from './parts.ts';
 import { type CommandResult, confirm, EXIT, UNCHANGED } from './result.ts';
 
-/** `show`: shows all holders and waiters of one resource. */
+const HOLDER_COLUMNS = ['TOKEN', 'SINCE', 'EXPIRES', 'SESSION', 'ID'];
+
+/** `show`: shows all holders and waiters of one resource, and of its parts. */
 export async function show(holdfast: Holdfast, kind: string, name: string): Promise<CommandResult> {
   const target = parseResource(kind, name);
-  const resource = await inspectResource(holdfast, target);
-  const { holders = [], waiting = [], moreWaiting } = resource ?? {};
-  const rows = holders.map(({ token, since, endsAt, session = '-', id, isEnding }) => [
-    `${token}`,
-    isoTime(since),
-    isoTime(endsAt) + (isEnding ? ' (ending)' : ''),
-    session,
-    id,
-  ]);
+  const whole = await inspectResource(holdfast, target);
+  const parts = await readParts(holdfast, target);
+  const rows = whole?.holders.map(formatHolder) ?? [];
+  const partRows = parts.flatMap((part) =>
+    part.holders.map((holder) => [kindOf(part), ...formatHolder(holder)]),
+  );
+  const isHeld = rows.length + partRows.length > 0;
+  const paragraphs = [
+    !isHeld && describeIdle(target),
+    rows.length > 0 && columns(HOLDER_COLUMNS, rows),
+    whole && formatQueue('Waiting', whole),
+    partRows.length > 0 && columns(['KIND', ...HOLDER_COLUMNS], partRows),
+    ...parts.map((part) => formatQueue(`Waiting for ${printable(kindOf(part))}`, part)),
+  ];
+  return {
+    data: withParts(whole, parts) ?? null,
+    text: paragraphs.filter(Boolean).join('\n\n'),
+    exitCode: isHeld ? 0 : EXIT.no,
+  };
+}
+
+function formatHolder({ token, since, endsAt, session = '-', id, isEnding }: HolderView): string[] {
+  return [`${token}`, isoTime(since), isoTime(endsAt) + (isEnding ? ' (ending)' : ''), session, id];
+}
+
+function formatQueue(title: string, { waiting, moreWaiting }: HeldResource): string | undefined {
   const queue = waiting.map(printable);
   if (moreWaiting) queue.push(`and about ${moreWaiting} more`);
-  const held =
-    rows.length === 0
-      ? `Nobody holds ${kindOf(target)} ${printable(name)}.`
-      : columns(['TOKEN', 'SINCE', 'EXPIRES', 'SESSION', 'ID'], rows);
-  return {
-    data: resource ?? null,
-    text: queue.length === 0 ? held : `${held}\n\nWaiting, in order:\n  ${queue.join('\n  ')}`,
-    exitCode: rows.length === 0 ? EXIT.no : 0,
-  };
+  return queue.length === 0 ? undefined : `${title}, in order:\n  ${queue.join('\n  ')}`;
+}
+
+function describeIdle(resource: Resource): string {
+  const nobody = `Nobody holds ${kindOf(resource)} ${printable(resource.name)}.`;
+  if (resource.kind !== 'schedule') return nobody;
+  // `ls` also lists a schedule between its runs.
+  return `${nobody} \`${formatCommand('schedule show', [resource.name])}\` lists its runs.`;
 }
 
 const IMMEDIATE_ADVICE =
@@ -64,9 +85,11 @@ export async function end(
   const chosen = holders.filter((holder) => id === undefined || holder.id === id);
   const ids = chosen.map((holder) => holder.id);
   const title = `${kindOf(resource)} ${printable(name)}`;
+  const choice = describeChoice(await readParts(holdfast, resource), id);
   if (ids.length === 0) {
     const whom = id === undefined ? 'Nobody holds' : `${printable(id)} does not hold`;
-    return { data: [], text: `${whom} ${title}.`, exitCode: EXIT.no };
+    const text = choice === undefined ? `${whom} ${title}.` : `${UNCHANGED.text} ${choice}`;
+    return { data: [], text, exitCode: EXIT.no };
   }
   const owners = ids.map(printable).join(', ');
   const rerun = describeEndRisk(resource.kind);
@@ -85,5 +108,6 @@ export async function end(
   }
   if (isStillHeld) lines.push(IMMEDIATE_ADVICE);
   if (rerun !== undefined) lines.push(rerun);
+  if (choice !== undefined) lines.push(choice);
   return { data: ids, text: lines.join('\n') };
 }
