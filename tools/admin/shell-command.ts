@@ -38,6 +38,8 @@ interface CommandDetails {
   readonly options?: readonly string[];
   /** Program that `lock` runs, with its arguments. */
   readonly program?: readonly string[];
+  /** Puts the operands after the options. @default false */
+  readonly operandsLast?: boolean;
 }
 
 /**
@@ -48,7 +50,7 @@ interface CommandDetails {
 export function formatCommand(
   command: string,
   operands: readonly string[] = [],
-  { options = [], program = [] }: CommandDetails = {},
+  { options = [], program = [], operandsLast = false }: CommandDetails = {},
 ): string {
   const target = FLAGS.flatMap(([name, flag]) => {
     const value = current[name];
@@ -56,8 +58,9 @@ export function formatCommand(
   });
   // A name that starts with a dash would be taken for an option, unless it follows `--`.
   const hasDash = operands.some((word) => word.startsWith('-'));
-  const [first, last] = hasDash ? [[], [...operands, ...program]] : [operands, program];
-  const words = [...first, ...options, ...target, ...(last.length > 0 ? ['--', ...last] : [])];
+  const [first, last] = hasDash || operandsLast ? [[], operands] : [operands, []];
+  const separator = hasDash || program.length > 0 ? ['--'] : [];
+  const words = [...first, ...options, ...target, ...separator, ...last, ...program];
   return ['holdfast', command, ...words.map(shellWord)].join(' ');
 }
 

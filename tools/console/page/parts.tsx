@@ -69,7 +69,7 @@ export function ByCommand({ label, command, operands }: ByCommandProps) {
       <p class="soft">
         Restart the console with <code>--write</code>, or run:
       </p>
-      <Command text={`npx ${formatCommand(command, operands)}`} />
+      <Command text={`npx ${formatCommand(command, operands, { operandsLast: true })}`} />
     </details>
   );
 }
