@@ -25,6 +25,7 @@ import { FUNCTIONS_SENTINEL_MUTANTS } from './mutants/functions/sentinel.ts';
 import { FUNCTIONS_MUTANTS } from './mutants/functions.ts';
 import { GROUP_MUTANTS } from './mutants/group.ts';
 import { DURABLE_MUTANTS } from './mutants/integrations/durable.ts';
+import { MQTT_MUTANTS } from './mutants/integrations/mqtt.ts';
 import { LOCAL_STREAM_BRIDGE_MUTANTS } from './mutants/local/stream-bridge.ts';
 import { LOCAL_MUTANTS } from './mutants/local.ts';
 import { LOCKS_CLAIMS_MUTANTS } from './mutants/locks/claims.ts';
@@ -68,6 +69,7 @@ export const MUTANTS = [
   ...FUNCTIONS_SENTINEL_MUTANTS,
   ...GROUP_MUTANTS,
   ...DURABLE_MUTANTS,
+  ...MQTT_MUTANTS,
   ...LOCAL_MUTANTS,
   ...LOCAL_STREAM_BRIDGE_MUTANTS,
   ...LOCKS_MUTANTS,

@@ -72,7 +72,8 @@ export async function unsubscribeFrom(
   await client?.unsubscribeAsync(topic).catch(() => {});
 }
 
-async function loadMqtt(): Promise<typeof import('mqtt')> {
+/** Loads the optional peer. @throws HoldfastError `peer-missing` without `mqtt` 5 */
+export async function loadMqtt(): Promise<typeof import('mqtt')> {
   try {
     const module = await import('mqtt');
     const mqtt = module.default ?? module;

@@ -23,8 +23,8 @@ export interface MqttHintsOptions {
   readonly topicRoot?: string | undefined;
 
   /**
-   * Sends a hint for each change that this process makes while it is connected. Leave it off if the
-   * fan-out function is deployed, which sends hints for all changes.
+   * Sends a hint for each change that this process makes. Leave it off if the fan-out function is
+   * deployed, which sends hints for all changes.
    *
    * @default false
    */

@@ -19,6 +19,9 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/integration/processes/photo-site.slow.test.ts',
   'test/integration/processes/story.slow.test.ts',
 
+  // It waits in real time for brokers that don't answer.
+  'test/unit/integrations/mqtt/outbox.slow.test.ts',
+
   // They search for planted bugs. The regression seeds repeat what such searches have found.
   'test/simulation/generated/planted.slow.test.ts',
   'test/simulation/simulator/controls.slow.test.ts',
