@@ -10,6 +10,7 @@
  */
 import { runBenchmark } from './common/run-benchmark.ts';
 import { cachedReads } from './config/cached-reads.ts';
+import { convergence } from './config/convergence.ts';
 import { firstGet, secondConnection } from './config/first-get.ts';
 import { runReader } from './config/reader.ts';
 import { costs, hints, publishers, spread, versions } from './config/sections.ts';
@@ -26,6 +27,7 @@ else {
     firstGet,
     secondConnection,
     cachedReads,
+    convergence,
   ];
   await runBenchmark('config', sections);
 }

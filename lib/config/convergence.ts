@@ -42,11 +42,28 @@ interface Observed {
   readonly result: Convergence;
 }
 
+/** The two ways to judge one look at the reports. They differ only after failed requests. */
+interface Judged<Value> {
+  /** Gives readers extra time, because their requests fail like those of this call. */
+  readonly patient: Value;
+  /** Gives no extra time, so that a dead reader doesn't cause a timeout. */
+  readonly hurried: Value;
+}
+
 const POLL_EVERY_MS = 500;
 /** Throttled or lost requests seldom keep two looks further apart than this. */
 const OUTAGE_MIN_MS = 2_000;
 /** Longest time for which a reader's polls back off after an outage. */
 const BACKOFF_MAX_MS = JITTER_MAX * FAILING_MS_MAX;
+/**
+ * Extra time for each look with a failed request. So that a dead reader doesn't use up a long
+ * timeout, the sum ends at `limitMs`, or at `limitFactor` times `silentAfterMs` if that is longer.
+ */
+const EXTRA = { eachMs: 2_000, limitMs: 60_000, limitFactor: 4 };
+/** Extra time ends this long before the timeout, so that a Lambda handler can use the result. */
+const HURRY_MS = 3_000;
+/** A look this close to the timeout may be the last that succeeds, even without an outage. */
+const LAST_LOOK_MS = 10_000;
 
 /** Waits until enough processes run a version, that can't happen, or the timeout is over. */
 export async function awaitConvergence(chain: Chain, options: ConvergedOptions): Promise<Observed> {
@@ -70,8 +87,10 @@ export async function awaitConvergence(chain: Chain, options: ConvergedOptions):
     const version = options.version ?? awaitedVersion(await persist(readHead), client.label);
     const look = observer(chain, version, options, sender, startMs);
     while (true) {
-      last = { version, result: await persist(look) };
-      if (last.result.outcome !== 'timeout' || call.leftMs === 0) return last;
+      const { patient, hurried } = await persist(look);
+      const result = call.leftMs > HURRY_MS ? patient : hurried;
+      if (result.outcome !== 'timeout' || call.leftMs === 0) return { version, result };
+      last = { version, result: call.leftMs > LAST_LOOK_MS ? patient : hurried };
       await sleep(client.clock, Math.min(call.leftMs, POLL_EVERY_MS), call.signal);
     }
   };
@@ -80,6 +99,7 @@ export async function awaitConvergence(chain: Chain, options: ConvergedOptions):
   } catch (error) {
     // A timeout is an outcome, also if it cuts off the retries of a request.
     if (last === undefined || call.leftMs > 0 || !isOutage(error)) throw error;
+    if (last.result.outcome === 'converged') return last;
     return { ...last, result: { ...last.result, cause: error as HoldfastError } };
   }
 }
@@ -104,7 +124,7 @@ function observer(
     silentAfterMs === undefined
       ? undefined
       : silenceDetector(chain, lineage, silentAfterMs, startMs);
-  return async (): Promise<Convergence> => {
+  return async (): Promise<Judged<Convergence>> => {
     const reports = await readReports(chain, sender);
     // Read after the reports, so that it shows any abort that has made a process replace its own.
     const head = await chain.freshHead(sender);
@@ -114,22 +134,25 @@ function observer(
     const about = reports.filter((report) => report.version === version);
     const applied = reports.filter((report) => hasReached(report, lineage, head)).length;
     const rejected = rejections(about, version, rollout);
-    const silent = findSilent?.(reports, head, sender.failures);
-    const total = reports.length - (silent?.length ?? 0);
-    const found = {
-      applied,
-      total,
-      rejected,
-      ...(silent && { silent }),
-      ...(rollout && { rollout }),
+    const judge = (silent: readonly ReaderReport[] | undefined): Convergence => {
+      const total = reports.length - (silent?.length ?? 0);
+      const found = {
+        applied,
+        total,
+        rejected,
+        ...(silent && { silent }),
+        ...(rollout && { rollout }),
+      };
+      const isCalledOff = rollout?.state === 'aborted' || rollout?.state === 'superseded';
+      if (isCalledOff || lineage.isUndone(head) || (failOnReject && rejected.length > 0)) {
+        return { outcome: 'rejected', ...found };
+      }
+      // Divides, because rounding makes 0.56 * 25 larger than 14.
+      const isEnough = total >= readersMin && applied / total >= quorum;
+      return { outcome: isEnough ? 'converged' : 'timeout', ...found };
     };
-    const isCalledOff = rollout?.state === 'aborted' || rollout?.state === 'superseded';
-    if (isCalledOff || lineage.isUndone(head) || (failOnReject && rejected.length > 0)) {
-      return { outcome: 'rejected', ...found };
-    }
-    // Divides, because rounding makes 0.56 * 25 larger than 14.
-    const isEnough = total >= readersMin && applied / total >= quorum;
-    return { outcome: isEnough ? 'converged' : 'timeout', ...found };
+    const silent = findSilent?.(reports, head, sender.failures);
+    return { patient: judge(silent?.patient), hurried: judge(silent?.hurried) };
   };
 }
 
@@ -157,21 +180,31 @@ function rejections(
  */
 function silenceDetector(chain: Chain, lineage: Lineage, silentAfterMs: number, startMs: number) {
   const { clock, time } = chain.runtime.client;
-  const dueSinceMs = new Map<string, number>();
+  const extraMaxMs = Math.max(EXTRA.limitMs, EXTRA.limitFactor * silentAfterMs);
+  const waits = new Map<string, { sinceMs: number; extraMs: number; isOverdue: boolean }>();
   let previous = { atMs: startMs, failures: 0 };
-  return (reports: readonly ReaderReport[], head: Head, failures: number): ReaderReport[] => {
+  return (reports: readonly ReaderReport[], head: Head, failures: number) => {
     const nowMs = clock.monotonicMs();
     const excusedMs = graceMs(nowMs - previous.atMs, failures - previous.failures, silentAfterMs);
+    const addedMs = failures > previous.failures ? EXTRA.eachMs : 0;
     previous = { atMs: nowMs, failures };
     const percent = percentAt(head, time.known()?.earliest);
-    return reports.filter(({ label, reportedAt, version: reported }) => {
+    const silent: Judged<ReaderReport[]> = { patient: [], hurried: [] };
+    for (const report of reports) {
+      const { label, reportedAt, version: reported } = report;
       const due = versionFor(head, label, percent).version;
-      if (lineage.isReachedBy(reported, head) || !lineage.isReachedBy(due, head)) return false;
+      if (lineage.isReachedBy(reported, head) || !lineage.isReachedBy(due, head)) continue;
       const key = `${reportedAt} ${label}`;
-      const sinceMs = Math.min((dueSinceMs.get(key) ?? nowMs) + excusedMs, nowMs + BACKOFF_MAX_MS);
-      dueSinceMs.set(key, sinceMs);
-      return nowMs - sinceMs >= silentAfterMs;
-    });
+      const wait = waits.get(key) ?? { sinceMs: nowMs, extraMs: 0, isOverdue: false };
+      const sinceMs = Math.min(wait.sinceMs + excusedMs, nowMs + BACKOFF_MAX_MS);
+      const extraMs = Math.min(wait.extraMs + addedMs, extraMaxMs);
+      // A reader stays overdue, or a failure in its extra time could end the call with a timeout.
+      const isOverdue = wait.isOverdue || nowMs - sinceMs >= silentAfterMs;
+      waits.set(key, { sinceMs, extraMs, isOverdue });
+      if (isOverdue) silent.hurried.push(report);
+      if (nowMs - sinceMs >= silentAfterMs + extraMs) silent.patient.push(report);
+    }
+    return silent;
   };
 }
 

@@ -156,8 +156,8 @@ export interface ConvergedOptions extends WaitOptions, DeprecatedConvergedOption
    * is `pollMs`, or six times `pollMs` with `hints`. With a shorter time, the outcome can be
    * `converged` while healthy processes still run the old version. Keep `timeoutMs` above this.
    *
-   * If this call can't read the table for several seconds, that time doesn't count. After a long
-   * outage, the processes get up to 12 seconds more.
+   * An outage doesn't count toward this time. If requests of this call fail, the processes also get
+   * extra time, as far as `timeoutMs` allows.
    *
    * @default none are left out
    */
