@@ -219,8 +219,8 @@ export class Config<Output, Input = Output> {
    * object is always truthy, so test `value`, or a flag in it.
    *
    * During a rollout, all processes that have the same schema and can read the table give a unit
-   * the same version, once they have polled after the last change. During an outage, a process that
-   * has read a value waits for the table at most once in `pollMs`.
+   * the same version, once they have polled after the last change or, in Lambda, the last step.
+   * During an outage, a process that has read a value waits for the table at most once in `pollMs`.
    *
    * @param unit any string that identifies the unit, such as a user id
    * @throws the same errors as {@link get}

@@ -152,9 +152,10 @@ export interface ConvergedOptions extends WaitOptions, DeprecatedConvergedOption
    * many milliseconds of the wait, and lists them as `silent`. They have crashed, are cut off, or
    * are idle Lambda functions.
    *
-   * Choose three times the readers' longest polling interval, and at least 15 seconds. The interval
-   * is `pollMs`, or six times `pollMs` with `hints`. With a shorter time, the outcome can be
-   * `converged` while healthy processes still run the old version. Keep `timeoutMs` above this.
+   * Choose 90 seconds, or three of the readers' longest polling intervals if that is more. The
+   * interval is `pollMs`, or six times `pollMs` with `hints`. With less, the outcome can be
+   * `converged` while healthy processes run the old version, especially on a throttled table. Keep
+   * `timeoutMs` above this.
    *
    * An outage doesn't count toward this time. If requests of this call fail, the processes also get
    * extra time, as far as `timeoutMs` allows.
