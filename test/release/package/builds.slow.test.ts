@@ -41,6 +41,7 @@ case $call in
   'npm test') report=test ;;
   *test:slow) report=slow ;;
   'with-node 20'*) report=slow-node-20 ;;
+  'with-node 26'*) report=test-node-26 ;;
   *'project old-releases'*) report=old-releases ;;
   compatibility) report=compatibility ;;
 esac
@@ -164,7 +165,7 @@ describe('the release build', () => {
     expect(calls).toEqual(expect.arrayContaining([...SHORT_STEPS, ...CHECKS, bench, ...IN_FULL]));
     const steps = calls.filter((call) => !/ (--list|true)$/.test(call));
     expect(steps).toEqual([...new Set(steps)]);
-    expect(rest).toMatchObject({ status: 0, shortFlags: [''], lastLine: '4 passed, 0 failed' });
+    expect(rest).toMatchObject({ status: 0, shortFlags: [''], lastLine: '5 passed, 0 failed' });
     expect(rest.commandForFailed).toBeUndefined();
   });
 
@@ -199,6 +200,13 @@ describe('the release build', () => {
     const calls = ['holds', 'proof'];
     expect(build('.ci/release holds proof')).toMatchObject({ status: 0, calls });
     expect(build('.ci/release holds proof', { FAIL: 'holds' })).toMatchObject({ status: 1, calls });
+  });
+
+  it('runs the fast tests on Node 26, and demands their report', () => {
+    const { status, calls } = build('.ci/release test-node-26');
+    const fastTests = expect.stringMatching(/^with-node 26 .* --project alone --project sharing /);
+    expect({ status, calls }).toEqual({ status: 0, calls: [fastTests] });
+    expect(build('.ci/release test-node-26', { SILENT: calls[0] ?? '' }).status).toBe(1);
   });
 
   it('runs the tests whose reports the check of planted bugs reads', () => {
@@ -304,9 +312,10 @@ describe('the workflow', () => {
     expect(plan().filter(({ budget, timeout }) => timeout <= 2 * budget)).toEqual([]);
   });
 
-  it('publishes only after every job but that of the old releases', () => {
+  it('publishes only after every job but those of macOS and the old releases', () => {
     const needed = ['publish', ...jobs.publish.needs, jobs.release.needs];
-    expect(Object.keys(jobs).filter((name) => !needed.includes(name))).toEqual(['old-releases']);
+    const optional = Object.keys(jobs).filter((name) => !needed.includes(name));
+    expect(optional).toEqual(['macos', 'old-releases']);
   });
 
   it('compares old releases at night, and demands the report', () => {
