@@ -14,6 +14,11 @@ import { type Entry, until, Workers } from './workers.ts';
 
 const OUTAGE_MS = 4_000;
 
+if (process.platform === 'win32') {
+  console.error('The demo needs Linux, macOS, or WSL, because it pauses processes with SIGSTOP.');
+  process.exit(1);
+}
+
 // Otherwise each process would print the SDK's warning about old versions of Node.
 process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
 process.once('SIGINT', () => process.exit(process.exitCode ?? 130));

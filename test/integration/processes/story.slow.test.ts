@@ -7,7 +7,7 @@ import { describe, expect, it, type TestContext } from 'vitest';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { expectFound } from '../../mutation/control.ts';
 import { bundlePlanted } from '../../mutation/load.ts';
-import { startProcess } from '../../support/system/processes.ts';
+import { runProcess, startProcess } from '../../support/system/processes.ts';
 
 /** For busy machines. An idle one takes a fifth of this. */
 const TIMEOUT_MS = 180_000;
@@ -55,6 +55,17 @@ describe.concurrent('the story of npm start', { timeout: TIMEOUT_MS }, () => {
     }
     story.kill('SIGKILL');
     while (children.some(isAlive)) await delay(100);
+  });
+
+  it('says on Windows which systems it needs, and starts nothing', async () => {
+    const main = await bundle('examples/story/main.ts', { output: 'story/windows/main.js' });
+    const windows =
+      "data:text/javascript,Object.defineProperty(process,'platform',{value:'win32'})";
+    expect(await runProcess(process.execPath, ['--import', windows, main])).toEqual({
+      code: 1,
+      stdout: '',
+      stderr: expect.stringMatching(/^The demo needs Linux, macOS, or WSL.*\n$/),
+    });
   });
 });
 
