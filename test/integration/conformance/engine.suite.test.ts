@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { DynamoEngine } from '../../../lib/core/table/dynamo/engine.ts';
 import { MemoryEngine } from '../../../lib/testing/emulator/engine.ts';
 import { comparable, requestsTo } from '../../../tools/admin/verify/agreement.ts';
@@ -11,6 +11,9 @@ describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('$name and memory
   let dynamo: DynamoEngine;
   beforeAll(() => {
     if (engine.unavailable === undefined) dynamo = new DynamoEngine(running());
+  });
+  beforeEach((context) => {
+    if (engine.unavailable !== undefined) context.skip(engine.unavailable);
   });
 
   test.each(Object.entries(requestsTo(TABLE, 'both', { N: '0' })))(
