@@ -29,6 +29,11 @@ const COMPATIBILITY = 'test/release/compatibility/*.test.ts';
 
 /** With the default limit, which follows the machine's memory, garbage grows past 2 GB in all. */
 const heapOf = (megabytes: number) => ({ execArgv: [`--max-old-space-size=${megabytes}`] });
+/**
+ * On Node 20, each worker would print the SDK's notice that its later releases need Node 22. Slow
+ * tests keep the notice, because their commands inherit the environment and must hide it themselves.
+ */
+const quietSdk = { env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' } };
 const withReleases = { globalSetup: 'test/release/compatibility/setup.ts', ...heapOf(960) };
 
 function project(
@@ -51,9 +56,9 @@ function project(
 export default defineConfig({
   test: {
     projects: [
-      project('alone', 'test/**/*.test.ts', [SHARING, SLOW, COMPATIBILITY]),
+      project('alone', 'test/**/*.test.ts', [SHARING, SLOW, COMPATIBILITY], quietSdk),
       // Half of a small file's time goes into loading what every other one loads as well.
-      project('sharing', SHARING, [SLOW], { isolate: false, ...heapOf(768) }),
+      project('sharing', SHARING, [SLOW], { isolate: false, ...heapOf(768), ...quietSdk }),
       project('slow', SLOW, [SLOW_SHARING], { testTimeout: 120_000 }),
       project('slow-sharing', SLOW_SHARING, [], {
         testTimeout: 120_000,

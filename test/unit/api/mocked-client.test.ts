@@ -8,7 +8,7 @@ import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
 
 const CALLS: Readonly<Record<string, (holdfast: Holdfast) => Promise<unknown>>> = {
   using: (it) => it.lock('it').using(() => {}),
@@ -32,6 +32,7 @@ describe.each([undefined, {}])('with a mocked client that returns %j', (output) 
   });
 
   test('a document has its fallback', async () => {
+    allowWarning('HOLDFAST_CONFIG_FALLBACK');
     const { mock, holdfast } = open();
     if (output !== undefined) mock.resolves(output);
     expect(await config(holdfast, 'it', { fallback: 7 }).get()).toMatchObject({ value: 7 });

@@ -6,6 +6,7 @@ import { VirtualTable } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
 import { Stage } from '../../support/stage/stage.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 /** Campaigns with the label of the process as its value. */
 function campaign({ holdfast, label }: Process): Promise<Leadership> {
@@ -125,6 +126,7 @@ describe('leading', () => {
   });
 
   test('starts again after an outage, however long it was', async () => {
+    allowWarning('HOLDFAST_KEEPS_FAILING');
     const stage = new Stage();
     const a = stage.process('a');
     let begun = 0;
@@ -142,6 +144,7 @@ describe('leading', () => {
   });
 
   test('goes on waiting for its first turn through an outage, however long it is', async () => {
+    allowWarning('HOLDFAST_KEEPS_FAILING');
     const stage = new Stage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const leadership = await stage.run(campaign(a));

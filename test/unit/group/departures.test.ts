@@ -9,6 +9,7 @@ import { VirtualTable } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../support/features/groups.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 import { denyWrites } from '../../support/tables/read-only.ts';
 
 const readerOn = (stage: GroupStage, label: string) =>
@@ -195,6 +196,7 @@ guarantee(
   'a dead member that no process sweeps stays out of a view after an outage',
   { without: 'group-expiry-forgotten' },
   async (library) => {
+    allowWarning('HOLDFAST_KEEPS_FAILING');
     const stage = new GroupStage(library);
     const [dead] = await settle(stage, 'dead');
     const reader = readerOn(stage, 'reader');

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { semaphore } from '../../../lib/api/recipes.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type HoldProcess, HoldStage } from '../../support/features/holds.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
 
 function permitsOf({ holdfast }: HoldProcess, permits = 2) {
   return semaphore(holdfast, 'it', { permits });
@@ -56,6 +56,7 @@ describe('a semaphore', () => {
   });
 
   test('allows 64 holds, and lets others wait', async () => {
+    allowWarning('HOLDFAST_HOLDERS_LIMIT');
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const all = Array.from({ length: 64 }, () => permitsOf(a, 100).acquire());

@@ -5,9 +5,11 @@ import { Holdfast } from '../../../../lib/index.ts';
 import { MemoryEngine } from '../../../../lib/testing/index.ts';
 import { type Transaction, transactions } from '../../../../lib/transaction/index.ts';
 import { Stage } from '../../../support/stage/stage.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 describe('deprecated options and handlers', () => {
   it('make a transaction idempotent and fenced, and report its retries', async () => {
+    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const tables = { items: ['id'] } as const;
     await using holdfast = new Holdfast({
       engine: new MemoryEngine({ tables: { ...tables, memory: ['pk', 'sk'] } }),

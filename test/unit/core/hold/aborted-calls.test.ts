@@ -4,6 +4,7 @@ import type { Holdfast } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../mutation/load.ts';
 import { Stage } from '../../../support/stage/stage.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 type Call = (
   library: Library,
@@ -53,6 +54,7 @@ for (const [name, call, without] of [
       // Only a signal ends a call before its function.
       { without: title === 'a timer wins a race' ? 'nested-call-outlives-the-lock' : without },
       async (library) => {
+        if (title === 'close() aborts it') allowWarning('HOLDFAST_RETURNED_AFTER_ABORT');
         const stage = new Stage(library);
         const [a, b] = [stage.process('a').holdfast, stage.process('b').holdfast];
         let balance = 0;

@@ -4,6 +4,7 @@ import { sleep } from '../../../../lib/core/util/clock.ts';
 import { Lock } from '../../../../lib/locks/lock.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { HoldStage, LEASE_MS } from '../../../support/features/holds.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 describe('closing', () => {
   test('aborts bodies, renews their holds until they end, and releases them', async () => {
@@ -60,6 +61,7 @@ describe('closing', () => {
   });
 
   test('reports holds that were not released in time', async () => {
+    allowWarning('HOLDFAST_STILL_RUNNING');
     const stage = new HoldStage();
     const a = stage.process('a');
     const hold = await stage.run(a.queue().acquire());

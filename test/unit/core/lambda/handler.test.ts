@@ -6,6 +6,7 @@ import type { Hold } from '../../../../lib/index.ts';
 import { ids } from '../../../../lib/naming/index.ts';
 import { type VirtualInit, VirtualTable } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 const LONG = { timeoutMs: 900_000 };
 
@@ -58,6 +59,7 @@ describe('a wrapped handler', () => {
   });
 
   test('that runs on after its timeout is told, and frees its lock when it stops', async () => {
+    allowWarning('HOLDFAST_STILL_RUNNING');
     const table = new VirtualTable();
     const codes: string[] = [];
     const fn = table.function(
@@ -79,6 +81,7 @@ describe('a wrapped handler', () => {
   });
 
   test('that middleware gave up on is ended by the next invocation', async () => {
+    allowWarning('HOLDFAST_STILL_RUNNING');
     const table = new VirtualTable();
     const signals: Hold['signal'][] = [];
     const fn = table.function(
@@ -211,6 +214,7 @@ guarantee(
   'a handler that throws leaves no hold and no queue entry',
   { without: 'frozen-before-cleanup' },
   async (library) => {
+    allowWarning('HOLDFAST_STILL_RUNNING');
     const table = new library.VirtualTable();
     const other = table.process('other').holdfast;
     await table.clock.run(other.lock('busy').acquire());

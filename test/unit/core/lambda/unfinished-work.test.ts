@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
 
 const LONG = { timeoutMs: 120_000 };
 const NEVER = new Promise<never>(() => {});
@@ -143,6 +143,7 @@ guarantee(
   'overlapping invocations can share a queue of tasks',
   { without: 'return-ends-shared-work' },
   async (library) => {
+    allowWarning('HOLDFAST_STILL_RUNNING');
     const table = new library.VirtualTable();
     const fn = table.function(
       'fn',

@@ -6,12 +6,13 @@ import { guarantee } from '../../../mutation/control.ts';
 import { endingOf, TransactionStage } from '../../../support/features/transactions.ts';
 import type { Process } from '../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../support/stage/stage.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
 
 guarantee(
   'a function of once() that releases its hold in a transaction runs once',
   { without: 'job-released-by-a-transaction' },
   async (library) => {
+    allowWarning('HOLDFAST_RETURNED_AFTER_ABORT');
     const stage = new TransactionStage(library);
     let runs = 0;
     const order = (label: string) => {
@@ -48,6 +49,7 @@ for (const feature of ['once', 'schedule']) {
     `a run of ${feature} that releases its hold and goes on runs once`,
     { without: 'job-released-by-its-function' },
     async (library) => {
+      allowWarning('HOLDFAST_RETURNED_AFTER_ABORT');
       const stage = new Stage(library);
       let runs = 0;
       const work = async (hold: Hold) => {

@@ -4,6 +4,7 @@ import type { Failure } from '../../../../lib/core/table/engine.ts';
 import type { Hold, Holdfast } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { Stage } from '../../../support/stage/stage.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 const EXPIRED: Failure = { reason: 'access-denied', retryable: true, message: 'expired' };
 const REFUSED: Failure = { reason: 'unavailable', retryable: true, message: 'refused' };
@@ -26,6 +27,7 @@ for (const name of ['lead', 'partitions', 'observe'] as const) {
     `${name} outlasts expired credentials, also if it starts meanwhile`,
     { without: 'expired-credentials-are-final' },
     async (library) => {
+      allowWarning('HOLDFAST_KEEPS_FAILING');
       const stage = new Stage(library);
       const [a] = await stage.processes('a');
       const work = vi.fn<Work>((hold) => hold?.whenEnded());

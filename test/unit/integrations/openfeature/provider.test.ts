@@ -1,6 +1,6 @@
 import { FlagdCore } from '@openfeature/flagd-core';
-import { OpenFeature, ProviderEvents } from '@openfeature/server-sdk';
-import { afterEach, expect, test } from 'vitest';
+import { type EventHandler, OpenFeature, ProviderEvents } from '@openfeature/server-sdk';
+import { afterEach, expect, onTestFinished, test } from 'vitest';
 import { type ConfigOptions, config } from '../../../../lib/config/index.ts';
 import {
   type HoldfastFlags,
@@ -11,7 +11,7 @@ import {
 import type { VirtualContext } from '../../../../lib/testing/index.ts';
 import type { Process } from '../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../support/stage/stage.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
 
 afterEach(() => OpenFeature.clearProviders());
 
@@ -36,9 +36,12 @@ class Flags {
     const provider = new HoldfastProvider(flags, rules);
     await this.stage.run(OpenFeature.setProviderAndWait('flags', provider));
     for (const event of Object.values(ProviderEvents)) {
-      this.client.addHandler(event, (details) => {
+      const record: EventHandler = (details) => {
         this.events.push([event, ...(details?.flagsChanged ? [details.flagsChanged] : [])]);
-      });
+      };
+      this.client.addHandler(event, record);
+      // Handlers outlive their provider, and Node warns about more than ten.
+      onTestFinished(() => this.client.removeHandler(event, record));
     }
     await this.stage.advance(0);
     // A new listener gets a `ready` event at once if the provider is ready.
@@ -89,6 +92,7 @@ test('OpenFeature gets the default and a reason for a missing flag or a wrong ty
 });
 
 test('OpenFeature is told which flags have changed, and of errors', async () => {
+  allowWarning('HOLDFAST_KEEPS_FAILING');
   const flags = new Flags();
   await flags.changesTo({ one: 1, two: 2, gone: 3 });
   await flags.serve();
