@@ -1,16 +1,16 @@
 /**
  * Refuses a release while CHANGELOG.md has notes under "Unreleased", which would belong to no
- * version. To publish, package.json must also name the repository: npm accepts provenance from no
- * other. npm runs it before `npm version` and `npm publish`.
+ * version, or has none for the version. To publish, package.json must also name the repository: npm
+ * accepts provenance from no other. npm runs this script before `npm publish`, and before
+ * `npm version` changes any file.
  */
 import { readFileSync } from 'node:fs';
 
 const changelog = readFileSync(new URL('../CHANGELOG.md', import.meta.url), 'utf8');
-const manifest = readFileSync(new URL('../package.json', import.meta.url), 'utf8');
-const { version, repository } = JSON.parse(manifest);
+const manifest = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8'));
 const publishing = process.env.npm_lifecycle_event === 'prepublishOnly';
 
-if (publishing && repository === undefined) {
+if (publishing && manifest.repository === undefined) {
   refuse('package.json has no address yet: add "repository", with the URL of this repository.');
 }
 
@@ -26,7 +26,8 @@ if ((sections.get('Unreleased') ?? '') !== '') {
   );
 }
 // Before `npm version`, package.json still has the old number.
-if (publishing && (sections.get(version) ?? '') === '') {
+const version = process.env.npm_new_version ?? manifest.version;
+if ((sections.get(version) ?? '') === '') {
   refuse(`CHANGELOG.md says nothing about ${version}: add a section "## ${version} (date)".`);
 }
 

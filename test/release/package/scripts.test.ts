@@ -13,10 +13,10 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Runs one of our scripts in a repository of its own. */
-function runScript(script: string, files: Record<string, string>, event = '', argument = '') {
+function runScript(script: string, files: Record<string, string>, variables = {}, argument = '') {
   cpSync(script, join(folder, script));
   for (const [path, text] of Object.entries(files)) writeFileSync(join(folder, path), text);
-  const env = { ...process.env, npm_lifecycle_event: event };
+  const env = { ...process.env, ...variables };
   const { status, stdout, stderr } = spawnSync(process.execPath, [script, argument], {
     cwd: folder,
     env,
@@ -30,9 +30,12 @@ describe('the release guard', () => {
   const DESCRIBED = '# Changelog\n\n## Unreleased\n\n## 1.2.0 (2026-01-01)\n\n- a\n';
 
   function releasing(changelog: string, event: string, address: object = ADDRESS) {
-    const manifest = { version: '1.2.0', ...address };
+    // Before `npm version`, only the environment has the new number.
+    const [version, newVersion] = event === 'preversion' ? ['1.2.0-rc.1', '1.2.0'] : ['1.2.0'];
+    const manifest = { version, ...address };
     const files = { 'CHANGELOG.md': changelog, 'package.json': JSON.stringify(manifest) };
-    return runScript('scripts/check-release.mjs', files, event);
+    const variables = { npm_lifecycle_event: event, npm_new_version: newVersion };
+    return runScript('scripts/check-release.mjs', files, variables);
   }
 
   it.each(['preversion', 'prepublishOnly'])('refuses pending notes before %s', (event) => {
@@ -44,11 +47,15 @@ describe('the release guard', () => {
     });
   });
 
-  it('refuses to publish a version without notes', () => {
-    const changelog = '# Changelog\n\n## Unreleased\n\n## 1.1.0 (2026-01-01)\n\n- a\n';
-    expect(releasing(changelog, 'prepublishOnly')).toEqual({
+  it.each([
+    ['preversion', 'Unreleased'],
+    ['preversion', '1.2.0 (2026-01-02)'],
+    ['prepublishOnly', 'Unreleased'],
+  ])('refuses a version without notes before %s, with an empty section %s', (event, heading) => {
+    const changelog = `# Changelog\n\n## ${heading}\n\n## 1.2.0-rc.1 (2026-01-01)\n\n- a\n`;
+    expect(releasing(changelog, event)).toEqual({
       status: 1,
-      output: expect.stringContaining('says nothing about 1.2.0'),
+      output: expect.stringContaining('says nothing about 1.2.0:'),
     });
   });
 
@@ -71,7 +78,7 @@ describe('the release guard', () => {
 describe('the counts of a build', () => {
   function counting(report: object) {
     const files = { 'report.json': JSON.stringify({ testResults: [], ...report }) };
-    return runScript('.ci/report-counts.mjs', files, '', 'report.json');
+    return runScript('.ci/report-counts.mjs', files, {}, 'report.json');
   }
 
   it('end with passed and failed tests', () => {
@@ -88,7 +95,7 @@ describe('the counts of a build', () => {
   });
 
   it('fail the build when there is no report', () => {
-    expect(runScript('.ci/report-counts.mjs', {}, '', 'report.json')).toEqual({
+    expect(runScript('.ci/report-counts.mjs', {}, {}, 'report.json')).toEqual({
       status: 1,
       output: expect.stringMatching(/no tests ran\.\n0 passed, 0 failed\n$/),
     });
