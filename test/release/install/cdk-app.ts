@@ -10,21 +10,23 @@ import { Match, Template } from 'aws-cdk-lib/assertions';
 import { startLocalStack } from '../../../lib/local/index.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
 import { codeBlocks } from '../package/markdown.ts';
+import { withCandidate } from './candidate.ts';
 import { copyRepository, OFFLINE } from './readme.ts';
 
 const blocks = codeBlocks(readFileSync('docs/cdk-app.md', 'utf8'));
 const commands = {
   init: findCommands('cdk init'),
-  pack: findCommands('npm pack'),
   install: findCommands('npm install'),
   test: findCommands('vitest run'),
   synthesize: findCommands('cdk synth'),
   publish: findCommands('config set'),
 };
+/** Undefined once the page installs Holdfast from npm. */
+const printedPack = blocks.find(({ code }) => code.includes('npm pack'))?.code;
 const needingAccount = [findCommands('cdk deploy'), findCommands('aws lambda invoke')];
 assert.deepEqual(
   new Set(blocks.filter(({ language }) => language !== 'typescript').map(({ code }) => code)),
-  new Set([...Object.values(commands), ...needingAccount]),
+  new Set([...Object.values(commands), ...needingAccount, printedPack].filter(Boolean)),
 );
 
 const root = mkdtempSync(join(tmpdir(), 'holdfast-cdk-app-'));
@@ -50,11 +52,11 @@ async function install(): Promise<void> {
   if (tarball === undefined) {
     await copyRepository(join(root, 'holdfast'));
     // The copy shares this repository's node_modules, which `npm ci` would empty.
-    await shell(commands.pack.replaceAll('npm ci', 'true'));
+    await shell(printedPack?.replaceAll('npm ci', 'true') ?? 'npm pack ../holdfast');
   } else {
     cpSync(tarball, join(project, 'holdfast-packed.tgz'));
   }
-  await shell(commands.install);
+  await shell(withCandidate(commands.install));
 }
 
 function saveFiles(): void {

@@ -123,7 +123,7 @@ async function withGit(): Promise<void> {
 async function withReadme(): Promise<void> {
   const tools = await installByNpm('pnpm@10.34.10');
   const PATH = `${join(tools, 'node_modules/.bin')}${delimiter}${process.env.PATH}`;
-  await followReadme(mkdtempSync(join(root, 'readme-')), { ...process.env, PATH });
+  await followReadme(mkdtempSync(join(root, 'readme-')), tarball, { ...process.env, PATH });
 }
 
 /** With Yarn, packages can only import their declared dependencies. */

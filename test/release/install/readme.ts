@@ -1,50 +1,66 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { runOrThrow } from '../../support/system/processes.ts';
 import { codeBlocks, programs } from '../package/markdown.ts';
+import { withCandidate } from './candidate.ts';
 
 /** `.ci/run` begins with the first, and the others need an AWS account. */
 const LEFT_OUT = /^(npm ci && |npx cdk (bootstrap|deploy) )/;
+/** A line that only creates or enters the project's folder, which this check does by itself. */
+const NEW_FOLDER = /^(mkdir|cd) [^&]+(&& cd \S+)?$/;
 
 const readme = readFileSync('README.md', 'utf8');
 
 /**
  * Runs the README's commands and programs as they are printed: with npm, and then with the commands
- * for pnpm from the manual's page on installing.
+ * for pnpm from the manual's page on installing. If the README packs no tarball, `tarball` stands in
+ * for the package on npm.
  */
-export async function followReadme(root: string, variables: NodeJS.ProcessEnv): Promise<void> {
-  const [, pack, byNpm, ...steps] = scriptsOf(readme);
-  const [manualsPack, manualsNpm, byPnpm] = scriptsOf(readFileSync('docs/install.md', 'utf8'));
-  if (!pack?.includes('npm pack') || !byPnpm?.startsWith('pnpm')) {
+export async function followReadme(
+  root: string,
+  tarball: string,
+  variables: NodeJS.ProcessEnv,
+): Promise<void> {
+  const { pack, steps } = scriptsOf(readme);
+  const [byNpm, ...laterSteps] = steps;
+  const manual = scriptsOf(readFileSync('docs/install.md', 'utf8'));
+  const [manualsNpm, byPnpm] = manual.steps;
+  if (!byPnpm?.startsWith('pnpm')) {
     throw new Error('The commands are not in the order that this check expects.');
   }
-  if (manualsPack !== pack || manualsNpm !== byNpm) {
+  if (manual.pack !== pack || manualsNpm !== byNpm) {
     throw new Error('docs/install.md and the README install with different commands.');
   }
   const env = { ...variables, ...OFFLINE };
   const shell = (cwd: string, script: string) => runOrThrow('sh', ['-ec', script], { cwd, env });
 
-  await shell(await copyRepository(join(root, 'clone')), pack);
   const [npmProject, pnpmProject] = [join(root, 'photos'), join(root, 'photos-by-pnpm')];
+  if (pack === undefined) cpSync(tarball, join(npmProject, basename(tarball)));
+  else await shell(await copyRepository(join(root, 'clone')), pack);
   writePrograms(npmProject);
   cpSync(npmProject, pnpmProject, { recursive: true });
 
-  const rest = steps.join('\n');
+  const rest = laterSteps.join('\n');
   for (const [folder, script] of [
     [npmProject, `${byNpm}\n${rest}`],
     [pnpmProject, `${byPnpm}\n${rest.replaceAll('npx ', 'pnpm exec ')}`],
   ] as const) {
-    const { stdout } = await shell(folder, script);
+    const { stdout } = await shell(folder, withCandidate(script));
     const missing = EXPECTED.filter((pattern) => !pattern.test(stdout));
     if (missing.length > 0) throw new Error(`${missing.join(', ')} is not in:\n${stdout}`);
   }
 }
 
-function scriptsOf(page: string): string[] {
-  return codeBlocks(page)
+/** Returns a page's script that packs the tarball, if any, and those that run in the project. */
+function scriptsOf(page: string): { pack: string | undefined; steps: string[] } {
+  const scripts = codeBlocks(page)
     .filter(({ language }) => language === 'sh')
-    .map(({ code }) => code.split('\n').filter((line) => !LEFT_OUT.test(line)))
+    .map(({ code }) =>
+      code.split('\n').filter((line) => !LEFT_OUT.test(line) && !NEW_FOLDER.test(line)),
+    )
     .map((lines) => lines.join('\n'));
+  const pack = scripts.find((script) => script.includes('npm pack'));
+  return { pack, steps: scripts.filter((script) => script !== pack && script.trim() !== '') };
 }
 
 /** The test's count, and the synthesized table. */

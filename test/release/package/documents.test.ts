@@ -142,7 +142,7 @@ describe('the manual', () => {
     expect(shown?.language).toBe('js');
     // A reader has no table yet, so the program brings its own.
     expect(shown?.text).toMatch(/from 'holdfast\/(local|testing)'/);
-    expect(page).toContain('npm install ./holdfast-*.tgz');
+    expect(page).toMatch(/npm install (\.\/holdfast-\*\.tgz|holdfast)[ `]/);
     expect(page).toMatch(/`node [\w-]+\.mjs` prints/);
   });
 
