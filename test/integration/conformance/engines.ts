@@ -102,7 +102,6 @@ export function useEngine(engine: Engine): () => RunningEngine {
   let running: RunningEngine | undefined;
   beforeAll(async () => {
     if (engine.unavailable === undefined) running = await engine.start();
-    else console.warn(`Not run: ${engine.name}: ${engine.unavailable}`);
   });
   afterAll(async () => {
     await running?.stop();
