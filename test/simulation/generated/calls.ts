@@ -11,6 +11,8 @@ export interface Call {
   /** Codes of the errors that it may have even in a healthy process. */
   readonly expects?: readonly string[];
   readonly timeoutMs?: number | undefined;
+  /** The `timeoutMs` of a call that waits only for the table, and so blames the table. */
+  readonly writeTimeoutMs?: number | undefined;
   /** True if the wrapper may end it like the hold from `acquire()` that it asks for or uses. */
   readonly isForgettable?: boolean;
 }
@@ -63,7 +65,8 @@ export class Calls {
     }
   }
 
-  #isExplained({ name, span, expects, timeoutMs, isForgettable }: Call, error: unknown): boolean {
+  #isExplained(call: Call, error: unknown): boolean {
+    const { name, span, expects, timeoutMs, writeTimeoutMs, isForgettable } = call;
     if (error instanceof ProgramError || this.#thrown.has(error)) return true;
     // Callers that waited for a run get a copy of its error.
     const isCopy = (each: unknown) => (each as Error).message === (error as Error).message;
@@ -83,6 +86,7 @@ export class Calls {
           isTroubled
         );
       case 'store-unavailable':
+        return isTroubled || nowMs >= span.beganAtMs + (writeTimeoutMs ?? NEVER) - 1;
       case 'transaction-timeout':
         return isTroubled;
       case 'outcome-unknown':

@@ -25,15 +25,36 @@ interface Place {
   readonly held?: Resource | undefined;
   readonly isQueued?: boolean;
   readonly isJob?: boolean;
+  readonly isMember?: boolean;
 }
 
 const DEPTH_MAX = 3;
 const LEAVES = { work: 12, throw: 2, return: 1 };
 const COMBINATORS = { all: 3, race: 2, allSettled: 1, detach: 2, batch: 1, catch: 1, enqueue: 1 };
-const FLAT: readonly Kind[] = ['work', 'throw', 'return', 'close', 'stop', 'export', 'fault'];
+const FLAT: readonly Kind[] = [
+  'work',
+  'throw',
+  'return',
+  'close',
+  'stop',
+  'export',
+  'fault',
+  'update',
+  'leave',
+  'keep',
+];
 
 /** Calls that leave work in the background when they fail. */
-const TARGETS: readonly Kind[] = ['upgrade', 'downgrade', 'export', 'adopt', 'close'];
+const TARGETS: readonly Kind[] = [
+  'upgrade',
+  'downgrade',
+  'export',
+  'adopt',
+  'close',
+  'join',
+  'update',
+  'leave',
+];
 
 const of = fc.constantFrom;
 const rarely = of(false, false, false, true);
@@ -76,6 +97,46 @@ const moment: Arbitrary<Step> = record({
   ms: of(300, 700),
   onAbort: of('ignores'),
 });
+
+/** Begins between the requests of a join, and may also outlast the leave that undoes the join. */
+const outageInJoin: Arbitrary<Step> = record({
+  kind: kind('fault'),
+  fault: of('outage', 'lost-responses'),
+  afterMs: fc.integer({ min: 5, max: 50 }),
+  ms: of(2_000, 8_000, 9_000, 16_000, 18_000),
+});
+
+const clockJump: Arbitrary<Step> = record({
+  kind: kind('fault'),
+  fault: of('clock-jump'),
+  afterMs: of(0),
+  ms: of(2_000, 12_000, 60_000, 60_000),
+});
+
+const keep: Arbitrary<Step> = fc.constant({ kind: 'keep' });
+
+/** Lasts until holds are bound to the session, and mostly until their own leases are over. */
+const untilBound: Arbitrary<Step> = record({
+  kind: kind('work'),
+  ms: of(6_000, 22_000, 26_000),
+  onAbort: of('ignores'),
+});
+
+/** A reentrant call outlasts `closeTimeoutMs`, so its bound hold is left to its lease. */
+const abandonedHold: Arbitrary<Step> = fc
+  .tuple(of('a', 'read', 'write', 'permit'), untilBound)
+  .map(([resource, work]): Step => {
+    const limit = { by: 'timeoutMs', ms: 20_000 } as const;
+    const using = { kind: 'using', resource, isReentrant: true, limit } as const;
+    const inner: Step = { ...using, body: [{ kind: 'work', ms: 22_000, onAbort: 'ignores' }] };
+    return { ...using, body: [work, { kind: 'detach', body: [inner] }] };
+  });
+
+/** Ends a call between two of its requests, or in an outage. */
+const writeLimit: Arbitrary<Limit | undefined> = fc.oneof(
+  fc.constant(undefined),
+  record({ by: of('timeoutMs', 'signal'), ms: of(10, 25, 200, 2_000, 20_000) }),
+);
 
 const transact: Arbitrary<Step> = record({
   kind: kind('transact'),
@@ -128,8 +189,8 @@ class Grammar {
 
   /** Built on first use, because most places never come up in a short run. */
   #body(place: Place): Arbitrary<Body> {
-    const { depth, isService, isBlocking, held, isQueued, isJob } = place;
-    const key = [depth, isService, isBlocking, held, isQueued, isJob].join();
+    const { depth, isService, isBlocking, held, isQueued, isJob, isMember } = place;
+    const key = [depth, isService, isBlocking, held, isQueued, isJob, isMember].join();
     return fc.constant(key).chain(() => {
       const body =
         this.#bodies.get(key) ??
@@ -139,7 +200,7 @@ class Grammar {
     });
   }
 
-  /** Draws a step, and perhaps an outage that is aimed at it. */
+  /** Draws a step, and perhaps others that prepare it. */
   #steps(place: Place): Arbitrary<Body> {
     const fault = this.#hasFaults ? 3 : 0;
     const weights = Object.entries({ ...LEAVES, ...COMBINATORS, fault, ...this.#theme.steps });
@@ -147,15 +208,30 @@ class Grammar {
       .filter(([name, weight]) => weight > 0 && fits(name, place, this.#theme))
       .map(([name, weight]) => {
         const step = this.#stepOfKind(name, place);
-        const isTarget = this.#hasFaults && TARGETS.includes(name);
-        const alone = fc.tuple(step);
         return {
           // The deeper, the more leaves, so that programs stay small.
           weight: FLAT.includes(name) ? weight * (1 + place.depth) : weight * 2,
-          arbitrary: isTarget ? fc.oneof(alone, fc.tuple(outage, step, moment)) : alone,
+          arbitrary: this.#surround(name, step, place),
         };
       });
     return fc.oneof(...choices);
+  }
+
+  /** Chance alone would rarely aim a fault at a call, or let a member leave a session in use. */
+  #surround(name: Kind, step: Arbitrary<Step>, place: Place): Arbitrary<Body> {
+    const alone = fc.tuple(step);
+    const others: Arbitrary<Body>[] = [];
+    if (this.#hasFaults && TARGETS.includes(name)) others.push(fc.tuple(outage, step, moment));
+    if (this.#hasFaults && place.isService && name === 'join') {
+      others.push(fc.tuple(keep, outageInJoin, step));
+    }
+    if (place.isMember && (name === 'leave' || name === 'close')) {
+      const sharing = place.isService && !place.held ? [keep, untilBound] : [untilBound];
+      const faults = this.#hasFaults ? [[outage], [clockJump]] : [[]];
+      others.push(...faults.map((aimed) => fc.tuple(...sharing, ...aimed, step, moment)));
+      if (!place.held) others.push(fc.tuple(abandonedHold, step));
+    }
+    return others.length === 0 ? alone : fc.oneof(alone, ...others);
   }
 
   #stepOfKind(name: Kind, place: Place): Arbitrary<Step> {
@@ -173,9 +249,11 @@ class Grammar {
       case 'return':
       case 'export':
       case 'releaseExport':
+      case 'keep':
         return fc.constant({ kind: name });
       case 'close':
       case 'stop':
+      case 'leave':
         return record({ kind: kind(name), isAwaited: fc.boolean() });
       case 'catch':
       case 'detach':
@@ -208,6 +286,10 @@ class Grammar {
         const body = inner({ isJob: true, isBlocking: true });
         return record({ kind: kind(name), overlap: fc.boolean(), ms: of(7_000, 14_000), body });
       }
+      case 'join':
+        return join(inner({ isMember: true }));
+      case 'update':
+        return record({ kind: kind(name), limit: writeLimit });
       case 'transact':
         return transact;
       case 'fault':
@@ -217,7 +299,7 @@ class Grammar {
 }
 
 function fits(name: Kind, place: Place, { depthMax = DEPTH_MAX }: Theme): boolean {
-  const { depth, held, isService, isBlocking, isQueued, isJob } = place;
+  const { depth, held, isService, isBlocking, isQueued, isJob, isMember } = place;
   if (depth >= depthMax && !FLAT.includes(name) && name !== 'transact') return false;
   const needs: Partial<Record<Kind, boolean | undefined>> = {
     upgrade: held === 'read',
@@ -226,6 +308,9 @@ function fits(name: Kind, place: Place, { depthMax = DEPTH_MAX }: Theme): boolea
     enqueue: !isQueued,
     schedule: isService && !isBlocking,
     stop: isJob,
+    update: isMember,
+    leave: isMember,
+    keep: isService,
   };
   return !(name in needs) || needs[name] === true;
 }
@@ -233,6 +318,10 @@ function fits(name: Kind, place: Place, { depthMax = DEPTH_MAX }: Theme): boolea
 function limit({ isBlocking }: Place): Arbitrary<Limit | undefined> {
   const some = record({ by: of('timeoutMs', 'signal'), ms: of(10, 200, 2_000, 2_000, 20_000) });
   return isBlocking ? some : fc.oneof(fc.constant(undefined), fc.constant(undefined), some);
+}
+
+function join(body: Arbitrary<Body>): Arbitrary<Step> {
+  return record({ kind: kind('join'), hasFixedId: rarely, stays: rarely, limit: writeLimit, body });
 }
 
 function holdStep(

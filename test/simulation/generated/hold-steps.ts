@@ -35,6 +35,8 @@ export async function runHoldStep(step: HoldStep, scope: Scope): Promise<void> {
       return using(step, scope);
     case 'acquire':
       return acquire(step, scope);
+    case 'keep':
+      return keep(scope);
     case 'upgrade':
       return upgrade(step.body, scope);
     case 'downgrade':
@@ -154,6 +156,17 @@ async function acquire(step: Acquire, scope: Scope): Promise<void> {
   } finally {
     forget(scope, held);
   }
+}
+
+async function keep(scope: Scope): Promise<void> {
+  const { world, instance } = scope;
+  const span = world.beginSpan(scope);
+  const name = `kept-${world.spans.length}`;
+  const hold = await world.calls.make({ name: 'keep', span }, () =>
+    instance.holdfast.lock(name).acquire({ leaseMs: instance.host.actor.leaseMs }),
+  );
+  // Hide the span from the world: work that never ends would excuse its process's leftovers.
+  world.tenures.begin(hold, { row: `lock '${name}'`, units: 1, limit: 1 }, span.copy());
 }
 
 function forget(scope: Scope, held: Held): void {

@@ -4,6 +4,7 @@ import { ProgramError } from './calls.ts';
 import { runHoldStep } from './hold-steps.ts';
 import { runOnce, runSchedule } from './job-steps.ts';
 import { NEVER } from './lifetimes.ts';
+import { runJoin, runLeave, runUpdate } from './member-steps.ts';
 import { runPoll } from './poll-step.ts';
 import type { Body, Fault, Step } from './program.ts';
 import { runRead } from './read-step.ts';
@@ -67,6 +68,12 @@ function runStep(step: Exclude<Step, { kind: 'return' | 'catch' }>, scope: Scope
       const stopping = step.kind === 'close' ? close(scope) : scope.stopSchedule?.();
       return step.isAwaited ? stopping : void stopping?.catch(ignore);
     }
+    case 'join':
+      return runJoin(step, scope);
+    case 'update':
+      return runUpdate(step.limit, scope);
+    case 'leave':
+      return step.isAwaited ? runLeave(scope) : void runLeave(scope).catch(ignore);
     case 'once':
       return runOnce(step, scope);
     case 'schedule':
@@ -118,6 +125,7 @@ async function close(scope: Scope): Promise<void> {
   const call = { name: 'close', span: world.beginSpan(scope) };
   const report = await world.calls.make(call, () => instance.holdfast.close());
   if (!isFirst) return;
+  world.tenures.sample(instance);
   world.tenures.audit();
   await world.tenures.checkReport(instance, report);
 }
@@ -131,6 +139,7 @@ function strike(step: Fault, { world, instance }: Scope): void {
     if (step.fault === 'kill') return instance.kill();
     host.troubledAtMs = Math.min(host.troubledAtMs, world.verdict.nowMs);
     if (step.fault === 'pause') return instance.pause?.(step.ms);
+    if (step.fault === 'clock-jump') return instance.jump?.(step.ms);
     if (step.fault === 'late-copies') {
       const copies = host.network.onEvery({ kind: 'duplicate', afterMs: LATE_COPY_MS });
       return world.after(step.ms, () => copies.end());

@@ -1,14 +1,12 @@
 import { labelOf, rowOf } from '../../../lib/core/hold/rows.ts';
 import { stringOf } from '../../../lib/core/table/attribute.ts';
-import { NEVER } from './lifetimes.ts';
+import { DEFAULT_LEASE_MS_MAX, NEVER } from './lifetimes.ts';
 import { PERMITS, type Resource, SLOTS } from './program.ts';
 import { open, rowsBehind } from './resources.ts';
 import type { World } from './world.ts';
 
 /** The manual allows a lock to lie unused for the longest lease and this. */
 const SLACK_MS = 15_000;
-/** Without the wrapper, a hold lasts until the deadline. */
-const DEFAULT_LEASE_MS_MAX = 32_000;
 
 /** Checks that processes which nothing disturbed have left no entry in the table. */
 export async function checkEntries(world: World): Promise<void> {

@@ -11,6 +11,8 @@ export const NEVER = Number.POSITIVE_INFINITY;
 
 /** The default of `closeTimeoutMs`. */
 export const CLOSE_TIMEOUT_MS = 10_000;
+/** Without the wrapper, a hold lasts until the deadline. */
+export const DEFAULT_LEASE_MS_MAX = 32_000;
 /** Time that work under a hold from `acquire()` gets after its handler has thrown. */
 const GRACE_MS = 1_000;
 /** Waits and retries end this long before a deadline. */
@@ -35,6 +37,8 @@ export interface Instance {
   readonly kill: () => void;
   /** Only a service can be paused. */
   readonly pause?: (ms: number) => void;
+  /** Only a service's wall clock can jump. */
+  readonly jump?: (ms: number) => void;
   closedAtMs: number;
   killedAtMs: number;
   isFrozen: boolean;

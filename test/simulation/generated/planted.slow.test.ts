@@ -29,6 +29,8 @@ const BUGS: readonly (readonly [MutantName, ThemeName, Check])[] = [
   ['schedule-stop-waits-for-itself', 'schedules', 'settling'],
   ['lost-release-unreported', 'shutdowns', 'truth'],
   ['frozen-before-cleanup', 'scopes', 'leftovers'],
+  ['session-ends-under-promised-time', 'members', 'promise'],
+  ['failed-leave-is-not-repeated', 'members', 'membership'],
 ];
 
 /** One bug can break several of these checks, so each search heeds only its own. */

@@ -39,7 +39,7 @@ function addHost(world: World, actor: Actor, label: string, network: FaultEngine
 /** Returns the scope of the code outside all tasks. */
 function startInstance(
   world: World,
-  parts: Pick<Instance, 'host' | 'holdfast' | 'clock' | 'kill' | 'pause'>,
+  parts: Pick<Instance, 'host' | 'holdfast' | 'clock' | 'kill' | 'pause' | 'jump'>,
 ): Scope {
   const kill = () => {
     instance.killedAtMs = Math.min(instance.killedAtMs, world.verdict.nowMs);
@@ -67,7 +67,13 @@ function deployService(world: World, actor: Actor, label: string) {
     clock.pause();
     world.after(ms, () => clock.resume());
   };
-  const scope = startInstance(world, { host, holdfast, clock, kill: () => clock.stop(), pause });
+  const jump = (ms: number) =>
+    clock.deliver(() => {
+      world.tenures.sample(scope.instance);
+      clock.stepWall(ms);
+    });
+  const kill = () => clock.stop();
+  const scope = startInstance(world, { host, holdfast, clock, kill, pause, jump });
   world.verdict.count('service');
   return (body: Body) =>
     new Promise((resolve) => {

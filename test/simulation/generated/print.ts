@@ -4,10 +4,13 @@ import {
   type Body,
   CRON,
   EXPORT_LEASE_MS,
+  type Fault,
+  GROUP,
   type Habit,
   KEEP_MS,
   type Limit,
   labelAt,
+  type MemberStep,
   type Operation,
   PERMITS,
   type Poll,
@@ -124,6 +127,12 @@ function printStep(step: Step): Lines {
       return printUsing(step);
     case 'acquire':
       return printAcquire(step);
+    case 'keep':
+      return ['await holdfast.lock(newName()).acquire(); // never releases it'];
+    case 'join':
+    case 'update':
+    case 'leave':
+      return printMemberStep(step);
     case 'upgrade':
       return printHeld('await hold.tryUpgrade().catch(log)', step.body);
     case 'downgrade':
@@ -155,11 +164,26 @@ function printStep(step: Step): Lines {
     }
     case 'transact':
       return printTransact(step);
-    case 'fault': {
-      const duration = step.fault === 'kill' ? '' : `, forMs: ${step.ms}`;
-      return [`strikeOnce('${step.fault}', { afterMs: ${step.afterMs}${duration} });`];
-    }
+    case 'fault':
+      return printFault(step);
   }
+}
+
+function printFault({ fault, afterMs, ms }: Fault): Lines {
+  const size = fault !== 'kill' && `${fault === 'clock-jump' ? 'byMs' : 'forMs'}: ${ms}`;
+  return [`strikeOnce('${fault}'${printOptions(`afterMs: ${afterMs}`, size)});`];
+}
+
+/** `withMember` stands for `try { ... } finally { ... }`. */
+function printMemberStep(step: MemberStep): Lines {
+  if (step.kind === 'leave') return [`${step.isAwaited ? 'await' : 'void'} member?.leave();`];
+  if (step.kind === 'update') {
+    return [`await member?.update({ weight: 2 }${printOptions(printLimit(step.limit))});`];
+  }
+  const options = printOptions(step.hasFixedId && "id: 'server'", printLimit(step.limit));
+  const made = `await group(holdfast, '${GROUP}').join(${options.slice(2)})`;
+  const closing = step.stays ? '}); // stays in the group' : '}, (member) => member.leave());';
+  return block(`await withMember(${made}, async (member) => {`, step.body, closing);
 }
 
 function printHabit(step: Exclude<Habit, ReadStep>): Lines {

@@ -10,7 +10,7 @@ export interface Program {
 /** A service, or a function with all its environments. */
 export interface Actor {
   readonly platform: Platform;
-  /** Of all its holds. */
+  /** Of all its holds and members, which therefore share a heartbeat. */
   readonly leaseMs: number | undefined;
   /** Every fault of the network strikes some of its requests. */
   readonly isFlaky: boolean;
@@ -57,8 +57,8 @@ export interface Limit {
 
 export type Body = readonly Step[];
 
-/** Steps that need a hold or a schedule use the innermost one, and do nothing if there is none. */
-export type Step = Control | Habit | HoldStep | JobStep | Transact | Fault;
+/** Steps that need a hold, a member or a schedule use the innermost one, or else do nothing. */
+export type Step = Control | Habit | HoldStep | JobStep | MemberStep | Transact | Fault;
 
 export type Control =
   | {
@@ -110,6 +110,8 @@ export type HoldStep =
   | { readonly kind: 'upgrade' | 'downgrade'; readonly body: Body }
   | { readonly kind: 'export' | 'releaseExport' }
   | { readonly kind: 'adopt'; readonly isRepeatable: boolean; readonly body: Body }
+  /** Acquires a lock that nobody else wants, and still has it during the last checks. */
+  | { readonly kind: 'keep' }
   /** An operator ends the first holder. */
   | { readonly kind: 'end'; readonly resource: Resource; readonly isImmediate: boolean };
 
@@ -152,6 +154,23 @@ export interface Schedule {
 
 export const CRON = '*/5 * * * * *';
 
+export type MemberStep =
+  | Join
+  | { readonly kind: 'update'; readonly limit: Limit | undefined }
+  | { readonly kind: 'leave'; readonly isAwaited: boolean };
+
+/** Joins the group, runs the body, and leaves unless the member `stays`. */
+export interface Join {
+  readonly kind: 'join';
+  /** All such members have one id, so they replace each other. */
+  readonly hasFixedId: boolean;
+  readonly stays: boolean;
+  readonly limit: Limit | undefined;
+  readonly body: Body;
+}
+
+export const GROUP = 'servers';
+
 export interface Transact {
   readonly kind: 'transact';
   /** Passes the signal of the innermost hold. */
@@ -183,8 +202,9 @@ export interface Operation {
 /** Strikes the actor `afterMs` after it first gets here. A kill has no duration. */
 export interface Fault {
   readonly kind: 'fault';
-  readonly fault: 'outage' | 'lost-responses' | 'late-copies' | 'pause' | 'kill';
+  readonly fault: 'outage' | 'lost-responses' | 'late-copies' | 'pause' | 'kill' | 'clock-jump';
   readonly afterMs: number;
+  /** Its duration, or how far the wall clock jumps ahead. */
   readonly ms: number;
 }
 

@@ -7,6 +7,7 @@ const CALLS = [
   ...['using', 'acquire', 'tryAcquire', 'release', 'lead', 'end', 'close'],
   ...['tryUpgrade', 'downgrade', 'exportHold', 'adopt', 'releaseExport'],
   ...['once', 'schedule', 'stop', 'transact'],
+  ...['join', 'update', 'leave', 'keep'],
 ];
 const COMBINATORS = ['all', 'race', 'allSettled', 'batch', 'detach', 'enqueue', 'catch'];
 const HABITS = ['emit', 'timebox', 'poll'];
@@ -22,6 +23,7 @@ const FAULTS = [
   'late-copies',
   'pause',
   'kill',
+  'clock-jump',
   'timeout',
   'flaky network',
 ];
@@ -35,6 +37,10 @@ const EVENTS = [
   'nested call outlives a throw',
   'nested call outlives a return',
   'memory measured',
+  'join fails',
+  "leave says 'unknown'",
+  'member is listed',
+  'member is unlisted',
 ];
 
 it('generated programs reach every call, combinator, platform and fault', async () => {

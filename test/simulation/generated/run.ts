@@ -1,9 +1,11 @@
 import type { Library } from '../../mutation/load.ts';
 import { checkCommits } from './commits.ts';
 import { checkEntries, checkProgress } from './leftovers.ts';
+import { checkMembers } from './members.ts';
 import { checkMemory } from './memory.ts';
 import { deploy } from './platforms.ts';
-import { labelAt, type Program } from './program.ts';
+import { GROUP, labelAt, type Program } from './program.ts';
+import { checkPromisedTime } from './promised-time.ts';
 import { storeAnswers } from './read-step.ts';
 import { readStored } from './transact-step.ts';
 import type { Check, Verdict } from './verdict.ts';
@@ -56,6 +58,8 @@ async function play(world: World): Promise<void> {
   while (world.isBusy && verdict.violation === undefined && verdict.nowMs < LIMIT_MS) {
     const beforeMs = verdict.nowMs;
     if (!(await table.clock.step())) break;
+    // Only a member ends its session early, so other programs are spared the cost.
+    if (world.members.length > 0) checkPromisedTime(world);
     spins = verdict.nowMs === beforeMs ? spins + 1 : 0;
     if (spins > SPIN_MAX) verdict.fail('settling', 'something retries without a pause');
   }
@@ -64,13 +68,16 @@ async function play(world: World): Promise<void> {
 }
 
 async function checkAftermath(world: World): Promise<void> {
-  const { table, hosts, commits, verdict } = world;
+  const { library, auditor, table, hosts, commits, members, verdict } = world;
   for (const { network } of hosts) network.setRates({});
   const hasLateRequests = hosts.some(({ network }) => Object.values(network.counts).some(Boolean));
   await table.clock.advance(hasLateRequests ? LATENESS_MS : CLEANUP_MS);
   await checkEntries(world);
   if (commits.length > 0) checkCommits(verdict, commits, await table.clock.run(readStored(world)));
   await checkProgress(world);
+  if (members.length > 0) {
+    await checkMembers(verdict, members, library.group(auditor, GROUP), table.clock);
+  }
   world.tenures.forget();
   world.calls.forget();
   await checkMemory(verdict, world.pollers);

@@ -66,6 +66,8 @@ const USUAL_OPTIONS = {
   isImmediate: false,
   isAwaited: true,
   hasSignal: false,
+  hasFixedId: false,
+  stays: false,
   overlap: false,
   throws: false,
   afterMs: 0,

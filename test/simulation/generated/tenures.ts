@@ -169,6 +169,14 @@ export class Tenures {
     );
   }
 
+  /** Returns the tenures whose work still relies on time that was promised. */
+  findPromised(): Tenure[] {
+    const { nowMs } = this.#verdict;
+    return [...this.#open].filter(
+      (each) => nowMs < each.promisedUntilMs && this.#isProtected(each),
+    );
+  }
+
   /** Drops the holds that have ended, so that only the library can keep them in memory. */
   forget(): void {
     this.#all.length = 0;

@@ -11,7 +11,7 @@ export interface Theme {
   /** How many of four actors are functions. */
   readonly functions: number;
   /** @default mostly the library's default, and else the shortest */
-  readonly leasesMs?: readonly number[];
+  readonly leasesMs?: readonly (number | undefined)[];
   /** @default 3 */
   readonly actorsMax?: number;
   /** Of steps inside steps. @default 3 */
@@ -22,6 +22,18 @@ const HOLDS = { using: 12, acquire: 5 };
 const EXPORTS = { export: 14, adopt: 8, releaseExport: 2 };
 const NO_COMBINATORS = { all: 0, race: 0, allSettled: 0, detach: 0, catch: 0, enqueue: 0 };
 const CONVERSIONS = { upgrade: 24, downgrade: 12 };
+const MEMBERS = { join: 14, update: 5, leave: 10, keep: 3 };
+const ALL_RESOURCES = [
+  'a',
+  'b',
+  'a+b',
+  'read',
+  'write',
+  'permit',
+  'permits',
+  'slot',
+  'leader',
+] as const;
 
 export const THEMES = {
   scopes: { steps: { ...HOLDS, close: 1 }, resources: ['a'], functions: 3 },
@@ -67,11 +79,32 @@ export const THEMES = {
     functions: 0,
   },
   transactions: { steps: { transact: 14, using: 4, acquire: 3 }, resources: ['a'], functions: 2 },
+  /** Holds are bound to the session of a member, whose row must then outlast the member. */
+  members: {
+    steps: {
+      ...HOLDS,
+      ...CONVERSIONS,
+      ...MEMBERS,
+      export: 4,
+      adopt: 1,
+      once: 2,
+      schedule: 1,
+      close: 2,
+      end: 1,
+    },
+    resources: ALL_RESOURCES,
+    functions: 1,
+    leasesMs: [undefined, undefined, 3_000, 30_000],
+    actorsMax: 2,
+  },
   everything: {
     steps: {
       ...HOLDS,
       ...EXPORTS,
       ...CONVERSIONS,
+      ...MEMBERS,
+      join: 3,
+      keep: 1,
       adopt: 2,
       once: 3,
       schedule: 1,
@@ -80,7 +113,7 @@ export const THEMES = {
       close: 1,
       end: 1,
     },
-    resources: ['a', 'b', 'a+b', 'read', 'write', 'permit', 'permits', 'slot', 'leader'],
+    resources: ALL_RESOURCES,
     functions: 2,
   },
 } as const satisfies Record<string, Theme>;

@@ -3,6 +3,10 @@ import type { Clock } from '../../../lib/core/util/clock.ts';
 export type Check =
   /** A hold was freed, or given to another, while its work ran and its lease lasted. */
   | 'exclusion'
+  /** Others could get a hold during the time that `remainingMs()` had promised. */
+  | 'promise'
+  /** After the faults, a member was listed although it had gone, or missing although it had not. */
+  | 'membership'
   /** A signal aborted, or a call failed, without a reason. */
   | 'interruption'
   /** A healthy run started again, or a recorded success did. */

@@ -1,4 +1,5 @@
 import type { Exported } from '../../../lib/api/recipes.ts';
+import type { Membership } from '../../../lib/group/membership.ts';
 import type { Holdfast } from '../../../lib/index.ts';
 import type { VirtualTable } from '../../../lib/testing/index.ts';
 import type { Library } from '../../mutation/load.ts';
@@ -6,6 +7,7 @@ import { Calls } from './calls.ts';
 import type { Commit } from './commits.ts';
 import { JobRuns } from './job-runs.ts';
 import { canRun, type Host, type Instance, type Invocation, Span } from './lifetimes.ts';
+import type { Member } from './members.ts';
 import type { Poller } from './memory.ts';
 import type { NestedCall } from './nested-calls.ts';
 import type { Program, Resource, Step } from './program.ts';
@@ -28,6 +30,7 @@ export class World {
   readonly promptness: Promptness | undefined;
   readonly pollers: Poller[] = [];
   readonly commits: Commit[] = [];
+  readonly members: Member[] = [];
   readonly hosts: Host[] = [];
   readonly instances: Instance[] = [];
   readonly spans: Span[] = [];
@@ -116,6 +119,7 @@ export interface Scope {
   /** The calls in whose asynchronous context it runs. */
   readonly calls: readonly NestedCall[];
   readonly held?: Held | undefined;
+  readonly joined?: { readonly member: Member; readonly membership: Membership };
   readonly stopSchedule?: () => Promise<void>;
   /** Runs the steps of a function. */
   readonly run: (body: readonly Step[], scope: Scope) => Promise<unknown>;
