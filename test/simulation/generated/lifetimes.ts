@@ -97,6 +97,12 @@ export class Span {
     return this.#isWrapped && atMs <= (this.#owner?.endedAtMs ?? -1);
   }
 
+  /** True if it began after the end of its wrapped handler, in a process that is never frozen. */
+  get isInBackground(): boolean {
+    const endedAtMs = this.#invocation?.endedAtMs ?? NEVER;
+    return this.#overlaps && this.#isWrapped && this.beganAtMs >= endedAtMs;
+  }
+
   /** Until then, its process must keep its holds alive. */
   get renewedUntilMs(): number {
     const { host, killedAtMs, closedAtMs } = this.instance;

@@ -3,8 +3,10 @@ import type { VirtualClock } from '../../../lib/testing/index.ts';
 import { DEFAULT_LEASE_MS_MAX, type Span } from './lifetimes.ts';
 import type { Verdict } from './verdict.ts';
 
-/** Readers go on listing members whose leases end together, for two sweeps at most. */
+/** Three sweep intervals, because members whose leases end together stay listed for longer. */
 const SWEEPS_MS = 15_000;
+/** Where invocations overlap, what begins after its handler has ended may last this long. */
+const BACKGROUND_MS = 900_000;
 
 /** One call of `join`, whatever has come of it. */
 export interface Member {
@@ -26,6 +28,9 @@ export async function checkMembers(
   const leasesMs = members.map(
     ({ span }) => span.instance.host.actor.leaseMs ?? DEFAULT_LEASE_MS_MAX,
   );
+  if (members.some((each) => each.departure === undefined && each.span.isInBackground)) {
+    await clock.advance(BACKGROUND_MS);
+  }
   await clock.advance(Math.max(...leasesMs) + SWEEPS_MS);
   const view = await clock.run(group.view());
   for (const member of members) {
