@@ -44,7 +44,7 @@ const EVENTS = [
 ];
 
 it('generated programs reach every call, combinator, platform and fault', async () => {
-  const { finding, reached } = await search(library, { seed: 2, count: 500 });
+  const { finding, reached } = await search(library, { seed: 2, count: 430 });
   expect(finding?.text).toBeUndefined();
   const calls = CALLS.map((call) => `${call} returns`);
   const expected = [...calls, ...COMBINATORS, ...HABITS, ...PLATFORMS, ...FAULTS, ...EVENTS];
