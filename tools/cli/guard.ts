@@ -1,36 +1,63 @@
 import { spawn } from 'node:child_process';
-import { systemClock, type Timer } from '../../lib/core/util/clock.ts';
-import { endGroup, exitCodeOf, OTHER_SIGNALS, signalGroup } from './process-group.ts';
+import { sleep, systemClock, type Timer } from '../../lib/core/util/clock.ts';
+import { CommandProcesses, type Exit, type StopRecord } from './command-processes.ts';
 import { EXIT } from './result.ts';
-import { STOP_SIGNALS } from './signals.ts';
+import { exitCodeOf, OTHER_SIGNALS, STOP_SIGNALS } from './signals.ts';
+
+const PARENT_POLL_MS = 5;
+/** Longer, because each poll lists the machine's processes. */
+const MEMBERS_POLL_MS = 100;
 
 /**
  * Runs a command on behalf of its parent, which holds the lock, and leads the command's process
- * group. The parent keeps sending the time that is left, in milliseconds. If the parent is killed
- * or paused, the guard ends the group in time.
+ * group. The parent keeps sending the time that is left, in milliseconds, and its record of the
+ * signals that it has sent. If the parent is killed or paused, the guard ends the command in time.
  */
 export function guard([file = '', ...parameters]: readonly string[]): void {
-  let deadlineMs: number | undefined;
+  const processes = new CommandProcesses(process.pid);
+  let hasRecord = false;
   let timer: Timer | undefined;
   // Signals go to the whole group, so the command gets them too. The guard has to outlive them.
   for (const signal of [...STOP_SIGNALS, ...OTHER_SIGNALS]) process.on(signal, () => undefined);
 
-  process.on('message', (leftMs: number) => {
-    if (deadlineMs === undefined) run(file, parameters);
-    deadlineMs = systemClock.monotonicMs() + leftMs;
+  const finish = async ([code, signal]: Exit): Promise<void> => {
+    // A parent that has waited since before an upgrade sends no record, and awaits this exit.
+    if (hasRecord) await outlastLeftovers(processes, [code, signal]);
+    process.exit(code ?? exitCodeOf(signal));
+  };
+  process.on('message', (message: number | StopRecord) => {
+    if (typeof message !== 'number') {
+      processes.record = message;
+      hasRecord = true;
+      return;
+    }
+    if (timer === undefined) void run(file, parameters).then(finish);
     timer?.cancel();
-    timer = systemClock.startTimer(leftMs, () => signalGroup(process.pid, 'SIGKILL'));
+    timer = systemClock.startTimer(message, () => processes.kill());
   });
   process.once('disconnect', () => {
-    void endGroup(process.pid, (deadlineMs ?? 0) - systemClock.monotonicMs());
+    // A supervisor's SIGKILL after its SIGTERM is no second request to the command.
+    const { isEnding, signals } = processes.record;
+    if (!isEnding && !signals.includes('SIGTERM')) processes.stop();
   });
 }
 
-function run(file: string, parameters: readonly string[]): void {
+function run(file: string, parameters: readonly string[]): Promise<Exit> {
   const command = spawn(file, parameters, { stdio: 'inherit' });
-  command.once('exit', (code, signal) => process.exit(code ?? exitCodeOf(signal)));
-  command.once('error', ({ code, message }: NodeJS.ErrnoException) => {
-    console.error(`holdfast: ${file}: ${message}`);
-    process.exit(code === 'ENOENT' ? EXIT.notFound : EXIT.notExecutable);
+  return new Promise((resolve) => {
+    command.once('exit', (...exit) => resolve(exit));
+    command.once('error', ({ code, message }: NodeJS.ErrnoException) => {
+      console.error(`holdfast: ${file}: ${message}`);
+      resolve([code === 'ENOENT' ? EXIT.notFound : EXIT.notExecutable, null]);
+    });
   });
+}
+
+/** Reports the command's end, and stays while its steps run, because the parent may be killed. */
+async function outlastLeftovers(processes: CommandProcesses, exit: Exit): Promise<void> {
+  // Ignore the error if the parent is gone.
+  process.send?.(exit, undefined, undefined, () => undefined);
+  while (process.connected && !processes.record.isEnding) await sleep(systemClock, PARENT_POLL_MS);
+  if (!processes.record.isEnding) processes.stopLeftovers(exit);
+  while (processes.hasMembers()) await sleep(systemClock, MEMBERS_POLL_MS);
 }

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import type { SharedHold } from '../../lib/core/hold/hold.ts';
 import { sleep, systemClock } from '../../lib/core/util/clock.ts';
 import { INHERITED_ENVIRONMENT } from './aws-options.ts';
-import { endGroup, exitCodeOf, OTHER_SIGNALS, signalGroup } from './process-group.ts';
-import { onStop } from './signals.ts';
+import { CommandProcesses, type Exit } from './command-processes.ts';
+import { exitCodeOf, OTHER_SIGNALS, onStop } from './signals.ts';
 
 const POLL_MS = 500;
 /** Safety margin between the end of the last process and the earliest grant to somebody else. */
@@ -16,8 +16,8 @@ const LEFT_BEHIND_MS = 5_000;
 export class SignalRelay implements Disposable {
   readonly #waiting = new AbortController();
   readonly #stops = onStop((signal) => this.#receive(signal));
-  /** Process group of the command, while it runs. */
-  group: number | undefined;
+  /** Processes of the command, while it runs. */
+  processes: CommandProcesses | undefined;
 
   constructor() {
     for (const signal of OTHER_SIGNALS) process.on(signal, this.#receive);
@@ -42,8 +42,8 @@ export class SignalRelay implements Disposable {
   }
 
   readonly #receive = (signal: NodeJS.Signals) => {
-    if (this.group === undefined) this.#waiting.abort(signal);
-    else signalGroup(this.group, signal);
+    if (this.processes === undefined) this.#waiting.abort(signal);
+    else this.processes.signal(signal);
   };
 }
 
@@ -69,13 +69,17 @@ export async function runUnder(
     detached: true,
     env: { ...INHERITED_ENVIRONMENT, HOLDFAST_TOKEN: `${hold.token}` },
   });
+  const guardExit = once(guard, 'exit');
+  // The guard could not be started. Awaiting its exit throws the reason.
+  if (guard.pid === undefined) return { kind: 'exited', code: (await guardExit)[0] };
   const over = new AbortController();
-  const exit = once(guard, 'exit').finally(() => over.abort());
-  const { pid: group } = guard;
-  // The guard could not be started. Awaiting `exit` throws the reason.
-  if (group === undefined) return { kind: 'exited', code: (await exit)[0] };
+  // The guard reports the command's end, unless the guard is killed first.
+  const report = once(guard, 'message').then(([message]) => message);
+  const exit: Promise<Exit> = Promise.race([report, guardExit]).finally(() => over.abort());
 
-  signals.group = group;
+  const processes = new CommandProcesses(guard.pid, (record) => guard.send(record, ignore));
+  guard.send(processes.record, ignore);
+  signals.processes = processes;
   const stopped = AbortSignal.any([over.signal, hold.signal]);
   const leftMs = () => hold.remainingMs() - RESERVE_MS;
   while (!stopped.aborted && leftMs() > leaseMs / 3) {
@@ -87,9 +91,12 @@ export async function runUnder(
   // Asked now, because a renewal may succeed while the command ends.
   const why = isLost ? explainLoss(hold) : undefined;
   // The command is already ending, so later signals are meant for this process.
-  signals.group = undefined;
+  signals.processes = undefined;
   // Background processes of the command must not run without the lock either.
-  await endGroup(group, isLost ? leftMs() : Math.min(leftMs(), LEFT_BEHIND_MS));
+  if (over.signal.aborted) processes.stopLeftovers(await exit);
+  else processes.stop();
+  await processes.killAfter(isLost ? leftMs() : Math.min(leftMs(), LEFT_BEHIND_MS));
+  await guardExit;
   const [code, signal] = await exit;
   if (why !== undefined) return { kind: 'stopped', why };
   return { kind: 'exited', code: code ?? exitCodeOf(signal) };

@@ -1,6 +1,6 @@
-import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { constants } from 'node:os';
 import { systemClock } from '../../lib/core/util/clock.ts';
+import { listProcesses } from './process-list.ts';
 
 /**
  * Turns one request to stop into one signal. A terminal or a service manager signals the whole
@@ -12,13 +12,15 @@ type Listener = (signal: NodeJS.Signals) => void;
 
 /** The signals that npm passes on. */
 export const STOP_SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+/** Signals that users and service managers send to a command, besides the two that stop it. */
+export const OTHER_SIGNALS = ['SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2'] as const;
 
 /** Faster than any finger. `timeout`, for one, signals its child and then the group. */
 const SAME_MOMENT_MS = 50;
 /** Time for a package manager on a busy machine to pass a signal on. */
 const FORWARDING_MS = 400;
 const PARENT_POLL_MS = 500;
-const SHELL = /(^|\/)-?(a|ba|da|k|z)?sh$/;
+const SHELL = /^-?(a|ba|da|k|z)?sh$/;
 
 /** Recognizes the copies of one kind of signal. Node does not tell who has sent a signal. */
 export class CopyFilter {
@@ -75,6 +77,11 @@ export function endWithNpm(): void {
   poll();
 }
 
+/** Exit code that shells report for a process that was killed by a signal. */
+export function exitCodeOf(signal: NodeJS.Signals | null): number {
+  return 128 + (signal === null ? 0 : constants.signals[signal]);
+}
+
 /** Never stops listening, because a late copy would then end the process while it cleans up. */
 function listen(): void {
   isListening = true;
@@ -96,27 +103,14 @@ function listen(): void {
  * replaces itself with a lone command, whereas dash stays between npm and this process.
  */
 function countForwarders(): number {
-  const own = describeProcess(process.pid);
+  const processes = listProcesses();
+  const own = processes.get(process.pid);
   if (own === undefined) return 1;
   let count = 0;
-  let ancestor = describeProcess(own.parent);
+  let ancestor = processes.get(own.parent);
   while (ancestor !== undefined && ancestor.group === own.group && !SHELL.test(ancestor.name)) {
     count += 1;
-    ancestor = describeProcess(ancestor.parent);
+    ancestor = processes.get(ancestor.parent);
   }
   return count;
-}
-
-/** Reads `/proc`, because small containers have no `ps`, and asks `ps` on macOS. */
-function describeProcess(pid: number) {
-  let fields: Partial<Record<string, string>> | undefined;
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    fields = /\((?<name>.*)\) \S (?<parent>\d+) (?<group>\d+)/s.exec(stat)?.groups;
-  } catch {
-    if (pid === 0) return undefined;
-    const { stdout } = spawnSync('ps', ['-o', 'ppid=', '-o', 'pgid=', '-o', 'comm=', `${pid}`]);
-    fields = /(?<parent>\d+) +(?<group>\d+) +(?<name>.*)/.exec(`${stdout}`)?.groups;
-  }
-  return fields && { name: `${fields.name}`, parent: Number(fields.parent), group: fields.group };
 }

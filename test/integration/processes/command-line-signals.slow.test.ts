@@ -7,6 +7,7 @@ import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { resultOf, startProcess } from '../../support/system/processes.ts';
 import { passOn, serviceError, startWireServer } from '../../support/system/wire-server.ts';
+import { environmentFor } from './support/command-environment.ts';
 
 /** Prints each request to stop, and goes on. */
 const COMMAND = `for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => console.log(name));
@@ -25,17 +26,6 @@ beforeAll(async () => {
   await holdfast.createTable();
 });
 afterAll(() => local.stop());
-
-function environmentFor(endpoint: unknown): NodeJS.ProcessEnv {
-  return {
-    PATH: process.env.PATH,
-    AWS_ENDPOINT_URL: `${endpoint}`,
-    AWS_REGION: 'local',
-    AWS_ACCESS_KEY_ID: 'local',
-    AWS_SECRET_ACCESS_KEY: 'local',
-    AWS_EC2_METADATA_DISABLED: 'true',
-  };
-}
 
 it.for([
   { command: 'lock', signal: 'SIGINT', shell: 'replaced' },

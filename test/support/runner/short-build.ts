@@ -16,6 +16,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/integration/processes/chaos.slow.test.ts',
   'test/integration/processes/command-line-shell.slow.test.ts',
   'test/integration/processes/command-line-signals.slow.test.ts',
+  'test/integration/processes/command-line-wrappers.slow.test.ts',
   'test/integration/processes/photo-site.slow.test.ts',
   'test/integration/processes/story.slow.test.ts',
 
