@@ -1,6 +1,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import type { SharedHold } from '../../lib/core/hold/hold.ts';
 import { AcquireTimeoutError, HoldfastError, isHoldfastError } from '../../lib/core/util/errors.ts';
+import { withTarget } from '../admin/shell-command.ts';
 import { escaped, printable } from '../admin/text.ts';
 import { EXIT } from './result.ts';
 import { runUnder, SignalRelay } from './run-under.ts';
@@ -85,7 +86,7 @@ async function hold(
     signals.signal.throwIfAborted();
     const result = await runUnder(held, leaseMs, command, signals);
     if (result.kind === 'exited') return result.code;
-    console.error(`holdfast: stopped the command: ${escaped(result.why)}`);
+    console.error(`holdfast: stopped the command: ${escaped(withTarget(result.why))}`);
     return undefined;
   } catch (error) {
     if (signals.signal.aborted) return signals.exitCode;
