@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { Configs, type Limits } from '../../support/features/configs.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 const HOUR_MS = 3_600_000;
 const HOLDING = { steps: [{ percent: 10, forMs: HOUR_MS }] };
@@ -39,6 +40,7 @@ guarantee(
   'converged() names the rejection that aborted a rollout, also after the next version',
   { without: 'rollout-rejection-only-in-reports' },
   async (library) => {
+    allowWarning('HOLDFAST_CONFIG_REJECTED');
     const { configs, stage, pipeline, rollOut } = await strictFleet(library);
     await rollOut(100);
     await stage.advance(60_000);
@@ -56,6 +58,7 @@ guarantee(
   'a rejection for users aborts the rollout, with one write',
   { without: 'rollout-rejection-for-units-ignored' },
   async (library) => {
+    allowWarning('HOLDFAST_CONFIG_REJECTED');
     const { stage, pipeline, server, rollOut } = await strictFleet(library);
     await rollOut(0.001);
     await stage.advance(6_000);

@@ -12,6 +12,7 @@ import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { Configs, type Limits, Listener } from '../../support/features/configs.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 function every(configs: Configs, process: Process, cursor?: string): Listener<Limits> {
   const limits = configs.of(process, { pollMs: 1_000 });
@@ -172,6 +173,7 @@ describe('a watch', () => {
   });
 
   test('keeps the last valid value, and reports the issues of an invalid one', async () => {
+    allowWarning('HOLDFAST_CONFIG_REJECTED');
     const configs = new Configs();
     const [a, b] = await configs.stage.processes('a', 'b');
     const schema = z.object({ uploads: z.number().max(100) });
@@ -191,6 +193,7 @@ describe('a watch', () => {
   });
 
   test('survives an outage, and ends with a permanent error', async () => {
+    allowWarning('HOLDFAST_KEEPS_FAILING');
     const configs = new Configs();
     const [a, b] = await configs.stage.processes('a', 'b');
     await configs.publishes(configs.of(a), 1);

@@ -7,6 +7,7 @@ import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { endingOf } from '../../support/features/transactions.ts';
 import { Stage } from '../../support/stage/stage.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 const AWAY = { reason: 'unavailable', retryable: true, message: 'away' } as const;
 const EXPIRED = { reason: 'access-denied', retryable: true, message: 'expired' } as const;
@@ -80,6 +81,7 @@ guarantee(
   'ids work again within two seconds after an outage or expired credentials',
   { without: 'ids-wait-for-next-renewal' },
   async (library) => {
+    allowWarning('HOLDFAST_KEEPS_FAILING');
     const works: boolean[] = [];
     for (const [fault, forMs] of [
       [AWAY, 62_000],

@@ -4,6 +4,7 @@ import * as naming from '../../../lib/naming/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
 import { Stage } from '../../support/stage/stage.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 type Naming = Pick<typeof naming, 'ids'>;
 const AWAY = { reason: 'unavailable', retryable: true, message: 'away' } as const;
@@ -144,6 +145,7 @@ describe('ids', () => {
   });
 
   test('are issued during an outage until the reservation is used up', async () => {
+    allowWarning('HOLDFAST_KEEPS_FAILING');
     const stage = new Stage();
     const [a] = await stage.processes('a');
     const ids = idsOf(a, naming, 60_000);

@@ -11,6 +11,7 @@ import {
   TransactionStage,
   unsupported,
 } from '../../support/features/transactions.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 const key = { id: 'a' };
 const put = (tx: Transaction) => tx.put('items', { id: 'a', value: 1 });
@@ -58,6 +59,7 @@ describe('the function of a transaction', () => {
   });
 
   test('cannot use the transaction after it has returned', async () => {
+    allowWarning('HOLDFAST_LATE_CALL');
     let late: Transaction | undefined;
     await new TransactionStage().client().transact((tx) => {
       late = tx;

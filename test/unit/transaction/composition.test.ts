@@ -5,6 +5,7 @@ import { config } from '../../../lib/config/index.ts';
 import { names, sequence } from '../../../lib/naming/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { endingOf, lost, TransactionStage } from '../../support/features/transactions.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 const place = { id: 'order', value: 1 };
 
@@ -143,6 +144,7 @@ describe('numbers of a sequence in transactions', () => {
     'are never given out twice',
     { without: 'sequence-number-taken-meanwhile' },
     async (library) => {
+      allowWarning('HOLDFAST_NESTED_TRANSACTION');
       const stage = new TransactionStage(library);
       const take = async (meanwhile = async () => {}) => {
         const holdfast = stage.holdfast();
@@ -178,6 +180,7 @@ describe('a name that a transaction claims', () => {
     'has one owner, and is written together with everything else',
     { without: 'names-written-unseen' },
     async (library) => {
+      allowWarning('HOLDFAST_NESTED_TRANSACTION');
       const stage = new TransactionStage(library);
       const signUp = async (id: string, meanwhile = async () => {}) => {
         const holdfast = stage.holdfast();

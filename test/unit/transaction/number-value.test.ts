@@ -5,7 +5,7 @@ import { ExactNumber, type Transaction } from '../../../lib/transaction/index.ts
 import { encodeResult } from '../../../lib/transaction/result.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { TransactionStage } from '../../support/features/transactions.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
 
 const LONG = '1234567890123456789.0123456789012345678';
 const KEY = { id: 'a' };
@@ -93,10 +93,14 @@ async function replayOf<Value>(result: Value, stage = new TransactionStage()): P
 guarantee(
   'a repeated call returns a NumberValue as a number',
   { without: 'number-value-replayed-as-map' },
-  async (lib) => `${(await replayOf({ long }, new TransactionStage(lib))).long}` === LONG,
+  async (lib) => {
+    allowWarning('HOLDFAST_INSTANCE_AS_DATA');
+    return `${(await replayOf({ long }, new TransactionStage(lib))).long}` === LONG;
+  },
 );
 
 test('a replayed NumberValue has the same JSON and methods, and can be stored', async () => {
+  allowWarning('HOLDFAST_INSTANCE_AS_DATA');
   const result = { long, list: [NumberValue.from('12')] };
   const replay = await replayOf(result);
   expect(JSON.stringify(replay)).toBe(JSON.stringify(result));
@@ -122,6 +126,7 @@ guarantee(
 );
 
 test('a replayed NumberValue causes no warning as the result of another transaction', async () => {
+  allowWarning('HOLDFAST_INSTANCE_AS_DATA');
   const replay = await replayOf(long);
   const warnings = captureWarnings();
   expect(await replayOf(replay)).toStrictEqual(replay);

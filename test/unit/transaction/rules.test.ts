@@ -11,6 +11,7 @@ import {
   TransactionStage,
   unsupported,
 } from '../../support/features/transactions.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 /** Delays the first commits of a client, which sees conflicts instead. */
 function delayed(commits: number): { network: Interceptor; arrive: () => Promise<unknown> } {
@@ -45,6 +46,7 @@ guarantee(
   'an item that was deleted and created again does not count as unchanged',
   { without: 'transaction-counts-versions' },
   async (library) => {
+    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage(library);
     await given(stage, 'a');
     const recreate = async () => {
@@ -182,6 +184,7 @@ guarantee(
   'results and errors are based on a consistent snapshot of the items',
   { without: 'transaction-reads-not-validated' },
   async (library) => {
+    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage(library);
     await given(stage, 'a', 'b');
     const transfer = () =>
@@ -209,6 +212,7 @@ guarantee(
   'results are based on the latest transaction, even for a single item',
   { without: 'transaction-single-read-believed' },
   async (library) => {
+    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage(library);
     await given(stage, 'a');
     let isApplying = true;

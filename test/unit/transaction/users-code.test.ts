@@ -12,7 +12,7 @@ import {
   TransactionStage,
 } from '../../support/features/transactions.ts';
 import { propertySeed } from '../../support/runner/seed.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
 
 const key = { id: 'a' };
 
@@ -145,6 +145,7 @@ describe('an added element of TransactItems', () => {
   });
 
   test('fails the transaction if its condition is false, unless a read was outdated', async () => {
+    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage();
     const shop = stage.client();
     await shop.transact((tx) => tx.put('items', { ...key, value: 1 }));

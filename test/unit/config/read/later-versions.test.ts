@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { type Config, config } from '../../../../lib/config/index.ts';
 import { Stage } from '../../../support/stage/stage.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 const schema = z.number();
 const staged = (percent: number) => ({ rollout: { steps: [{ percent, forMs: 600_000 }] } });
@@ -34,6 +35,7 @@ describe('converged() for version 2', () => {
     ['rejected', 'a version on top of a rollback', [undo, publish]],
     ['rejected', 'a deletion', [(admin) => admin.delete()]],
   ])('is %s after %s', async (outcome, _what, changes) => {
+    allowWarning('HOLDFAST_CONFIG_REJECTED');
     const { stage, admin } = await start();
     for (const change of changes) await stage.run(change(admin));
     await stage.advance(6_000);
@@ -62,6 +64,7 @@ test('converged() leaves out a dead process although the fleet has gone on', asy
 });
 
 test("a conflict's advice succeeds although the schema rejects the newest version", async () => {
+  allowWarning('HOLDFAST_CONFIG_REJECTED');
   const { stage, admin, web } = await start();
   await stage.run(admin.publish('three'));
   const { version, newestVersion } = await stage.run(web.get({ maxAgeMs: 0 }));
@@ -83,6 +86,7 @@ describe('an edit of a value that is older than the newest version', () => {
   }
 
   test("loses no write by the conflict's advice", async () => {
+    allowWarning('HOLDFAST_CONFIG_REJECTED');
     expect(await edit('version')).toEqual({
       outcome: expect.stringContaining('its `version` to save an edit'),
       stored: 'unseen',
@@ -90,6 +94,7 @@ describe('an edit of a value that is older than the newest version', () => {
   });
 
   test('negative control: overwrites the unseen version if it expects newestVersion', async () => {
+    allowWarning('HOLDFAST_CONFIG_REJECTED');
     expect(await edit('newestVersion')).toEqual({ outcome: { version: 4 }, stored: 12 });
   });
 });

@@ -5,7 +5,7 @@ import { type Config, config } from '../../../../lib/config/index.ts';
 import { failureOfRead } from '../../../../lib/core/table/dynamo/errors.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { Configs, type Limits } from '../../../support/features/configs.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
 
 const AWAY = { reason: 'unavailable', retryable: true, message: 'away' } as const;
 
@@ -13,6 +13,7 @@ guarantee(
   'a reader: a version that its schema rejects never becomes current',
   { without: 'read-without-schema' },
   async (library) => {
+    allowWarning('HOLDFAST_CONFIG_REJECTED');
     const configs = new Configs(library);
     const [a, b] = await configs.stage.processes('a', 'b');
     const schema = z.object({ uploads: z.number().max(100) });
@@ -75,6 +76,7 @@ describe('a configuration', () => {
   });
 
   test('reports the age of a value, and if it may be stale', async () => {
+    allowWarning('HOLDFAST_CONFIG_FALLBACK');
     const configs = new Configs();
     const [a, b] = await configs.stage.processes('a', 'b');
     const limits = configs.of(a, { fallback: { uploads: 0 } });

@@ -7,9 +7,11 @@ import { list } from '../../../../tools/cli/list.ts';
 import { check, control, show } from '../../../../tools/cli/schedule.ts';
 import { abandonSchedule } from '../../../support/features/abandoned-schedule.ts';
 import { Stage } from '../../../support/stage/stage.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 import { Fleet, HOUR_MS, pass } from '../../extras/jobs/fleet.ts';
 
 test('an operator finds a failing job, pauses it, runs it once and resumes it', async () => {
+  allowWarning(/disk. full/);
   const fleet = new Fleet('0 * * * *');
   const { stage } = fleet;
   fleet.start('web', () => {

@@ -1,6 +1,6 @@
 /** Synthesis tells some teams to put an ARN into `HOLDFAST_TABLE`. */
 import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { config } from '../../../../lib/config/index.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { type LocalStack, startLocalStack } from '../../../../lib/local/index.ts';
@@ -47,6 +47,7 @@ test('cost does not pass off the usage of the wrong account', async () => {
 });
 
 test('the other commands do by an ARN what they do by the name', async () => {
+  using stderr = vi.spyOn(console, 'error').mockReturnValue();
   await using byArn = open(ARN);
   await using _hold = await stack.holdfast.lock('door').acquire({ leaseMs: 600_000 });
   for (const command of [
@@ -62,4 +63,5 @@ test('the other commands do by an ARN what they do by the name', async () => {
   expect(await doctor(byArn)).toMatchObject({ exitCode: 0 });
   await end(byArn, { kind: 'lock', name: 'door', id: undefined, immediate: true }, true);
   expect((await history(byArn, 'lock', 'door', 20)).data).toHaveLength(1);
+  expect(stderr.mock.calls.filter(([line]) => !line.startsWith('So far: '))).toEqual([]);
 });

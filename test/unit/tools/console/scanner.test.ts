@@ -5,10 +5,12 @@ import { systemClock } from '../../../../lib/core/util/clock.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
 import { intervalFor, Scanner } from '../../../../tools/console/scanner.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 import { serviceError } from '../../../support/system/wire-server.ts';
 import { startLargeTable } from '../../../support/tables/large-table.ts';
 
 it('shares one scan between all pages until its interval is over', async () => {
+  allowWarning('HOLDFAST_STILL_RUNNING');
   await using local = await startLocalTable();
   let nowMs = 0;
   const clock = { ...systemClock, monotonicMs: () => nowMs };
