@@ -8,6 +8,9 @@ const PARENT_POLL_MS = 5;
 /** Longer, because each poll lists the machine's processes. */
 const MEMBERS_POLL_MS = 100;
 
+/** What the guard tells its parent about the command. */
+export type GuardReport = 'started' | Exit;
+
 /**
  * Runs a command on behalf of its parent, which holds the lock, and leads the command's process
  * group. The parent keeps sending the time that is left, in milliseconds, and its record of the
@@ -42,8 +45,9 @@ export function guard([file = '', ...parameters]: readonly string[]): void {
   });
 }
 
-function run(file: string, parameters: readonly string[]): Promise<Exit> {
+async function run(file: string, parameters: readonly string[]): Promise<Exit> {
   const command = spawn(file, parameters, { stdio: 'inherit' });
+  report('started');
   return new Promise((resolve) => {
     command.once('exit', (...exit) => resolve(exit));
     command.once('error', ({ code, message }: NodeJS.ErrnoException) => {
@@ -55,9 +59,13 @@ function run(file: string, parameters: readonly string[]): Promise<Exit> {
 
 /** Reports the command's end, and stays while its steps run, because the parent may be killed. */
 async function outlastLeftovers(processes: CommandProcesses, exit: Exit): Promise<void> {
-  // Ignore the error if the parent is gone.
-  process.send?.(exit, undefined, undefined, () => undefined);
+  report(exit);
   while (process.connected && !processes.record.isEnding) await sleep(systemClock, PARENT_POLL_MS);
   if (!processes.record.isEnding) processes.stopLeftovers(exit);
   while (processes.hasMembers()) await sleep(systemClock, MEMBERS_POLL_MS);
+}
+
+function report(message: GuardReport): void {
+  // Ignore the error if the parent is gone.
+  process.send?.(message, undefined, undefined, () => undefined);
 }

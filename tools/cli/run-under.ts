@@ -1,9 +1,10 @@
-import { spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { SharedHold } from '../../lib/core/hold/hold.ts';
 import { sleep, systemClock } from '../../lib/core/util/clock.ts';
 import { INHERITED_ENVIRONMENT } from './aws-options.ts';
 import { CommandProcesses, type Exit } from './command-processes.ts';
+import type { GuardReport } from './guard.ts';
 import { exitCodeOf, OTHER_SIGNALS, onStop } from './signals.ts';
 
 const POLL_MS = 500;
@@ -16,8 +17,8 @@ const LEFT_BEHIND_MS = 5_000;
 export class SignalRelay implements Disposable {
   readonly #waiting = new AbortController();
   readonly #stops = onStop((signal) => this.#receive(signal));
-  /** Processes of the command, while it runs. */
-  processes: CommandProcesses | undefined;
+  /** Sends a signal to the command, while it runs. */
+  forward: ((signal: NodeJS.Signals) => void) | undefined;
 
   constructor() {
     for (const signal of OTHER_SIGNALS) process.on(signal, this.#receive);
@@ -42,8 +43,8 @@ export class SignalRelay implements Disposable {
   }
 
   readonly #receive = (signal: NodeJS.Signals) => {
-    if (this.processes === undefined) this.#waiting.abort(signal);
-    else this.processes.signal(signal);
+    if (this.forward === undefined) this.#waiting.abort(signal);
+    else this.forward(signal);
   };
 }
 
@@ -73,13 +74,11 @@ export async function runUnder(
   // The guard could not be started. Awaiting its exit throws the reason.
   if (guard.pid === undefined) return { kind: 'exited', code: (await guardExit)[0] };
   const over = new AbortController();
-  // The guard reports the command's end, unless the guard is killed first.
-  const report = once(guard, 'message').then(([message]) => message);
-  const exit: Promise<Exit> = Promise.race([report, guardExit]).finally(() => over.abort());
+  const exit = exitOfCommand(guard).finally(() => over.abort());
 
   const processes = new CommandProcesses(guard.pid, (record) => guard.send(record, ignore));
   guard.send(processes.record, ignore);
-  signals.processes = processes;
+  signals.forward = createForwarder(guard, processes);
   const stopped = AbortSignal.any([over.signal, hold.signal]);
   const leftMs = () => hold.remainingMs() - RESERVE_MS;
   while (!stopped.aborted && leftMs() > leaseMs / 3) {
@@ -91,7 +90,7 @@ export async function runUnder(
   // Asked now, because a renewal may succeed while the command ends.
   const why = isLost ? explainLoss(hold) : undefined;
   // The command is already ending, so later signals are meant for this process.
-  signals.processes = undefined;
+  signals.forward = undefined;
   // Background processes of the command must not run without the lock either.
   if (over.signal.aborted) processes.stopLeftovers(await exit);
   else processes.stop();
@@ -100,6 +99,35 @@ export async function runUnder(
   const [code, signal] = await exit;
   if (why !== undefined) return { kind: 'stopped', why };
   return { kind: 'exited', code: code ?? exitCodeOf(signal) };
+}
+
+/** The guard reports the command's end, unless the guard is killed first. */
+function exitOfCommand(guard: ChildProcess): Promise<Exit> {
+  return new Promise((resolve) => {
+    guard.once('exit', (...exit) => resolve(exit));
+    guard.on('message', (report: GuardReport) => {
+      if (report !== 'started') resolve(report);
+    });
+  });
+}
+
+/**
+ * Before the command has started, a signal ends the guard. If the guard already ignores signals,
+ * the command gets the signal as soon as it exists.
+ */
+function createForwarder(
+  guard: ChildProcess,
+  processes: CommandProcesses,
+): (signal: NodeJS.Signals) => void {
+  let hasStarted = false;
+  guard.once('message', () => {
+    hasStarted = true;
+  });
+  return (signal) => {
+    if (hasStarted) return processes.signal(signal);
+    guard.once('message', () => processes.signal(signal));
+    guard.kill(signal);
+  };
 }
 
 /** A command is stopped before its hold ends, so there may be no error yet that names the cause. */

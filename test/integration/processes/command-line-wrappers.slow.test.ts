@@ -79,6 +79,13 @@ const COMMON_ENDS: End[] = ['SIGTERM', 'SIGKILL', 'SIGTERM and SIGKILL', 'an out
 const VARIANTS = {
   'no proc': ['process-list', '/proc', '/no-such-folder'],
   'no ps': ['process-list', "'ps'", "'no-such-program'"],
+  'a slow start': [
+    'guard',
+    'const command = spawn(',
+    `(await import('node:fs')).writeFileSync('notes', process.pid + ' ');
+    await sleep(systemClock, 2_000);
+    const command = spawn(`,
+  ],
   'timeout is unknown': ['command-processes', 'TIMEOUT.test(name)', 'false'],
   'requests are forgotten': ['command-processes', 'asked.includes(each)', 'false'],
   'the guard leaves early': ['guard', 'processes.hasMembers()', 'false'],
@@ -226,6 +233,11 @@ describe.concurrent('a step of holdfast lock', () => {
     const line = `trap 'sleep 1; kill $!' TERM
 timeout 1h sh -c 'trap : TERM; node step.cjs; true' & wait`;
     expect(await observe(line, 'SIGTERM')).toEqual(STOPPED);
+  });
+
+  it('gets a signal that has arrived while the guard was starting it', async ({ expect }) => {
+    const line = 'sleep 20; printf "finished " >>notes';
+    expect(await observe(line, 'SIGTERM', 'a slow start')).toEqual({ ...STOPPED, signals: [] });
   });
 
   it.for<[string, string, End]>([
