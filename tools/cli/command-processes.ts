@@ -131,10 +131,10 @@ export class CommandProcesses {
       return leader === undefined ? send(-group, 0) : isTimeout(leader);
     };
     const groups = new Set([this.#guard, ...this.record.timeouts.filter(isAlive)]);
+    const steps = timeouts.filter((timeout) => !isUnderJobControl(timeout, all));
     // The loop also visits the groups that it adds, and so finds nested timeouts.
     for (const group of groups) {
-      for (const { pid, parent } of timeouts)
-        if (byId.get(parent)?.group === group) groups.add(pid);
+      for (const { pid, parent } of steps) if (byId.get(parent)?.group === group) groups.add(pid);
     }
     this.#update({
       timeouts: [...groups].filter((group) => group !== this.#guard),
@@ -182,6 +182,15 @@ function isStop(signal: NodeJS.Signals): boolean {
 /** True for a `timeout` that leads a process group, unless `setsid` has made it a daemon. */
 function isTimeout({ name, pid, group, session }: ListedProcess): boolean {
   return TIMEOUT.test(name) && group === pid && session !== pid;
+}
+
+/** True if the script has since started another program in a group of its own, as under `set -m`. */
+function isUnderJobControl(timeout: ListedProcess, all: readonly ListedProcess[]): boolean {
+  return all
+    .filter(({ pid, parent }) => parent === timeout.parent && pid > timeout.pid)
+    .some(
+      ({ name, pid, group, session }) => group === pid && session !== pid && !TIMEOUT.test(name),
+    );
 }
 
 /**

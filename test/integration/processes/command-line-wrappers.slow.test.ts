@@ -250,6 +250,7 @@ timeout 1h sh -c 'trap : TERM; node step.cjs; true' & wait`;
 
   it.for<[string, End]>([
     ['setsid timeout 1h node step.cjs & wait', 'SIGTERM'],
+    ['set -m; timeout 1h node step.cjs & sleep 20; true', 'SIGTERM'],
     ['set -m; node step.cjs & wait', 'SIGKILL'],
     [`set -m; (${UNDER_TIMEOUT}) & wait`, 'SIGTERM'],
     ['(set -m; timeout 1h node step.cjs &); sleep 100', 'SIGTERM'],
