@@ -158,9 +158,9 @@ export class Ids<Id extends bigint | string | number> {
    * `holdfast.handler`, so call this in each invocation.
    *
    * If the instance has had a response before, this waits through outages and expired credentials.
-   * With a `timeoutMs`, it also waits through an outage at the start. In Lambda, a call without
-   * `timeoutMs` waits for at most half of the invocation's remaining time, if the reserved
-   * timestamps outlast the invocation.
+   * With a `timeoutMs`, it also waits through an outage at the start. In Lambda, if the reserved
+   * timestamps outlast the invocation, a call without `timeoutMs` succeeds within half of the
+   * remaining time, even in an outage.
    *
    * @throws `slots-full` if too many processes make ids; `layout-mismatch` if earlier ids had other
    *   options; `clock-unknown`; `store-unavailable`; `table-missing`; `access-denied`; `closed`

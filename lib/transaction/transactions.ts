@@ -91,7 +91,7 @@ export interface TransactAllOptions<Input> {
   readonly fingerprint?: ((input: Input, index: number) => unknown) | undefined;
   /** Shortest time for which each key is remembered, as for `transact`. @default one day */
   readonly keepMs?: number | undefined;
-  /** Most times that each commit is tried because of conflicts: 1 to 10,000. @default 500 */
+  /** Maximum number of attempts for each commit that meets conflicts: 1 to 10,000. @default 500 */
   readonly maxAttempts?: number | undefined;
   /**
    * Longest time for the attempts of all inputs, in milliseconds, as for `transact`.

@@ -52,8 +52,8 @@ const RANDOM_NAME = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
 /**
  * Turns every active NestJS job with `@Cron` into a {@link schedule}, so that one process starts
  * each run. Call it after the application has started. NestJS catches the errors of a job, so they
- * reach neither `onError` nor the schedule's status, and a run that a deployment makes throw counts
- * as done. Use {@link schedule} for work that must be restarted.
+ * reach neither `onError` nor the schedule's status, and a run counts as done even if a deployment
+ * makes it throw. Use {@link schedule} for work that must be restarted.
  *
  * @param registry the `SchedulerRegistry` of `@nestjs/schedule`
  * @param options apply to all jobs. Set the time zone in each `@Cron`
