@@ -159,7 +159,7 @@ export class Ids<Id extends bigint | string | number> {
    *
    * If the instance has had a response before, this waits through outages and expired credentials.
    * With a `timeoutMs`, it also waits through an outage at the start. In Lambda, if the reserved
-   * timestamps outlast the invocation, a call without `timeoutMs` succeeds within half of the
+   * timestamps outlast the invocation, a call without `timeoutMs` succeeds within a tenth of the
    * remaining time, even in an outage.
    *
    * @throws `slots-full` if too many processes make ids; `layout-mismatch` if earlier ids had other
@@ -214,7 +214,7 @@ export class Ids<Id extends bigint | string | number> {
       if (!renews) this.#schedule();
       return;
     }
-    // A handler's deadline can come before the renewal gives up. Leave the handler half of its time,
+    // A handler's deadline can come before the renewal gives up. Leave the handler most of its time,
     // unless the caller has chosen how long to wait.
     const isCovered = () =>
       options?.timeoutMs === undefined &&
@@ -223,7 +223,7 @@ export class Ids<Id extends bigint | string | number> {
     try {
       const renewed = new Promise<void>((resolve, reject) => {
         this.#topUpForCaller().then(resolve, reject);
-        if (isCovered()) timer = client.clock.startTimer(call.leftMs / 2, resolve);
+        if (isCovered()) timer = client.clock.startTimer(call.leftMs / 10, resolve);
       });
       await raceAbort(renewed, call.signal);
     } catch (error) {

@@ -14,7 +14,7 @@ async function invokeInOutage(
       holdfast.handler(async () => {
         const numbers = ids(holdfast, 'parcels', { as: 'number', reserveMs: 600_000 });
         await numbers.ready(wait);
-        await sleep(functionMs / 3);
+        await sleep(0.8 * functionMs);
         return numbers.next();
       }),
     { timeoutMs: functionMs },
