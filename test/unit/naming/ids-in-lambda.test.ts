@@ -29,7 +29,7 @@ guarantee(
   'ids: a function goes on in an outage while its timestamps outlast the invocation',
   { without: 'ids-wait-until-the-deadline' },
   async (library) => {
-    for (const setup of [{}, { afterMs: 580_000 }, { afterMs: 550_000, functionMs: 30_000 }]) {
+    for (const setup of [{}, { afterMs: 580_000 }, { afterMs: 525_000, functionMs: 30_000 }]) {
       if (typeof (await invokeInOutage(library, setup)) !== 'number') return false;
     }
     return true;
@@ -38,7 +38,7 @@ guarantee(
 
 test.each([
   ['has a timeoutMs', { wait: { timeoutMs: 2_000 } }],
-  ['has too few timestamps for the invocation', { afterMs: 580_000, functionMs: 30_000 }],
+  ['has too few timestamps for the invocation', { afterMs: 555_000, functionMs: 30_000 }],
 ])('ids: ready() throws in an outage if it %s', async (_, setup) => {
   expect(await invokeInOutage(await loadLibrary(), setup)).toBe('store-unavailable');
 });
