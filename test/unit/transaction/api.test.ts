@@ -231,6 +231,7 @@ describe('a transaction that DynamoDB would refuse', () => {
   });
 
   test('may have any number of attributes if it has read the item', async () => {
+    allowWarning('HOLDFAST_VALUES_NOT_COMPARED');
     const shop = new TransactionStage().client();
     await shop.transact(put);
     await shop.transact(async (tx) => {

@@ -12,7 +12,7 @@ import {
   statementsOf,
   TransactionStage,
 } from '../../support/features/transactions.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
 
 const key = { id: 'a' };
 const storedIn = ({ engine }: TransactionStage) =>
@@ -78,12 +78,14 @@ describe.each<[string, PlainItem]>([
   ['of a large item', { text: 'x'.repeat(390_000), value: 0 }],
 ])('a foreign update of an attribute %s', (_, item) => {
   guarantee('is not lost', { without: 'transaction-values-not-compared' }, async (library) => {
+    if ('n499' in item) allowWarning('HOLDFAST_VALUES_NOT_COMPARED');
     const stage = await given(new TransactionStage(library), item);
     return (await change(stage, () => addTen(stage, 'value'), increment)).value === 11;
   });
 });
 
 test.each(['added', 'n499'])('a put leaves a foreign update of %s alone', async (name) => {
+  allowWarning('HOLDFAST_VALUES_NOT_COMPARED');
   const stage = await given(new TransactionStage(), WIDE);
   expect(await change(stage, () => addTen(stage, name), increment)).toMatchObject({
     value: 1,
@@ -92,6 +94,7 @@ test.each(['added', 'n499'])('a put leaves a foreign update of %s alone', async 
 });
 
 test('the values that were read never make a transaction too large', async () => {
+  allowWarning('HOLDFAST_VALUES_NOT_COMPARED');
   const stage = new TransactionStage();
   const ids = [...'abcdefgh'];
   for (const id of ids) stage.write(encodeItem({ id, text: 'x'.repeat(390_000) }));

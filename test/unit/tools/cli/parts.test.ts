@@ -70,12 +70,13 @@ test('show and end find the overlapping runs of a schedule', async () => {
   expect((await show(holdfast, 'schedule', 'x')).text).toContain('`holdfast schedule show x`');
   const stop = new AbortController();
   const work = () => untilAborted(stop);
-  schedule(holdfast, 'x', '* * * * * *', work, { overlap: true });
+  const running = schedule(holdfast, 'x', '* * * * * *', work, { overlap: true });
   await expect
     .poll(async () => (await show(holdfast, 'schedule', 'x')).text, { timeout: 10_000 })
     .toContain('\nschedule/run#');
   expect((await endWhole(holdfast, 'schedule')).text).toContain("end 'schedule/run#");
   stop.abort();
+  await running.stop();
 });
 
 test('a role that may not query still sees a schedule, and is not told that slots are free', async () => {
