@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 
-/** Returns the messages of the rejections that nobody has handled during `work`. */
-export async function unhandledDuring(work: () => Promise<void>): Promise<string[]> {
+/** Returns the reasons of the rejections that nobody has handled during `work`. */
+export async function unhandledDuring(work: () => Promise<void>): Promise<unknown[]> {
   const others = process.listeners('unhandledRejection');
-  const found: string[] = [];
+  const found: unknown[] = [];
   process.removeAllListeners('unhandledRejection');
-  process.on('unhandledRejection', (error) => found.push(`${error}`));
+  process.on('unhandledRejection', (error) => found.push(error));
   try {
     await work();
     await setImmediate();

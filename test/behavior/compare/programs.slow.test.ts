@@ -49,6 +49,7 @@ test.each<[ProgramName, RegExp[]]>([
   ['rollback', [/compacts [1-9]/, /compares \[\{/, /returns \{"version"/]],
   ['transferTo', [/transfers .*"released"/, /transfers .*"not-a-candidate"/, /resigns /]],
   ['resize', [/is refused/, /keeps the size/, /sees /]],
+  ['signUp', [/confirms /, /name-taken/, /warning "HOLDFAST_NAME_SHORTENED"/]],
   ['onReplay', [/ replays /, /throws .*the callback has failed/]],
 ])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {
   let missing = outcomes;

@@ -203,14 +203,14 @@ export async function observe(
   const { trace, tally } = run.world;
   const { result: rejections, codes } = await withWarnings(
     () => unhandledDuring(() => run.play()),
-    (text) => trace.note('warning', text),
+    (warning) => trace.note('warning', warning),
   );
   if (codes.length > 0) await forgetWarnings(lib);
   trace.note('end', { tally, rejections });
   return {
     tally: { ...tally, unhandled: rejections.length, warnings: codes.length },
     outcomes: run.outcomes,
-    codes: [...run.codes, ...codes, ...rejections],
+    codes: [...run.codes, ...codes, ...rejections.map(String)],
     events: trace.events,
   };
 }

@@ -139,5 +139,5 @@ export async function run(
     observed = { ...result, warnings: codes };
   });
   if (observed.warnings.length > 0) await forgetWarnings(lib);
-  return { ...observed, rejections };
+  return { ...observed, rejections: rejections.map(String) };
 }

@@ -44,4 +44,11 @@ export const FREEZE_MUTANTS = [
     find: 'token === undefined ? await this.read(signal) : undefined;',
     replace: 'await this.read(signal);',
   },
+  {
+    name: 'reservation-always-shortens',
+    realBug: 'A claim ignores `shorten: false`, and a repeated sign-up makes its name temporary',
+    file: 'lib/naming/names.ts',
+    find: 'shorten === false && seen?.owner',
+    replace: 'false && seen?.owner',
+  },
 ] as const satisfies readonly Mutant[];

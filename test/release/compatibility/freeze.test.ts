@@ -31,43 +31,60 @@ test('each scenario of the sample runs exactly as on the baseline', LONG, async 
   expect(events).toBeGreaterThan(100 * SAMPLE.length);
 });
 
-// The controls run on top of an intended change: a reworded timeout, which many programs reach.
 const ERRORS = 'lib/core/util/errors.ts';
-const reword = (source: string) => source.replace(/super\(\s*'acquire-timeout',/, "$& 'Sorry. ' +");
+const WARN = 'lib/core/util/warn.ts';
 
-/** Made from the baseline's file, so that it applies after any real patch of that message. */
-function rewording(): Patch {
+test.each([
+  ['the wording of errors', ERRORS, 'super(message', "super('Sorry. ' + message", false],
+  ['the wording of warnings', WARN, 'emitWarning(text', "emitWarning('Sorry. ' + text", false],
+  ['the code of errors', ERRORS, 'this.code = code', "this.code = code + '!'", true],
+  ['the code of warnings', WARN, "Warning', code", "Warning', code + '!'", true],
+])('a change of %s counts only if it is a code', LONG, async (_, path, find, replace, counts) => {
+  const source = readFileSync(path, 'utf8');
+  expect(source).toContain(find);
+  forgetOtherCopies();
+  const changed = await loadChanged(path, source.replace(find, replace));
+  const ids = SAMPLE.filter((id) => programOf(id) === 'signUp');
+  const { differences } = await compareLibraries(ids, await loadLibrary(), changed);
+  expect(differences.length > 0).toBe(counts);
+});
+
+// The controls run on top of an intended change: a new field of every error.
+const addField = (source: string) => source.replace('this.code = code;', '$& this.sorry = true;');
+
+/** Made from the baseline's file, so that it applies after any real patch of that file. */
+function newField(): Patch {
   const source = readFileSync(join(buildBaseline(), ERRORS), 'utf8').trimEnd();
-  const hunk = [source.replace(/^/gm, '-'), reword(source).replace(/^/gm, '+')].join('\n');
+  const hunk = [source.replace(/^/gm, '-'), addField(source).replace(/^/gm, '+')].join('\n');
   const text = `Apologize.\n\n--- a/${ERRORS}\n+++ b/${ERRORS}\n@@ -1 +1 @@\n${hunk}\n`;
-  return { name: 'rewording.patch', text };
+  return { name: 'new-field.patch', text };
 }
 
-function rewordedBaseline() {
+function patchedBaseline() {
   forgetOtherCopies();
-  return loadWithIntegrations(buildBaseline([...readIntended(), rewording()]));
+  return loadWithIntegrations(buildBaseline([...readIntended(), newField()]));
 }
 
-function rewordedToday(bug?: MutantName) {
+function patchedToday(bug?: MutantName) {
   forgetOtherCopies();
-  return loadChanged(ERRORS, reword(readFileSync(ERRORS, 'utf8')), bug);
+  return loadChanged(ERRORS, addField(readFileSync(ERRORS, 'utf8')), bug);
 }
 
 test.each([48_611, 902_113])(
   'a change passes with its patch, and neither alone: seed %i',
   LONG,
   async (seed) => {
-    const [released, patched] = [await libraryOf('baseline'), rewordedBaseline()];
-    const changed = await rewordedToday();
+    const [released, patched] = [await libraryOf('baseline'), patchedBaseline()];
+    const changed = await patchedToday();
     for (const id of scenarioIds(seed, 40, ['lock', 'semaphore'])) {
       expect((await compareLibraries([id], patched, changed)).differences).toEqual([]);
       const [unintended] = (await compareLibraries([id], released, changed)).differences;
       if (unintended === undefined) continue;
-      expect(unintended.after).toContain('Sorry. ');
+      expect(unintended.after).toContain('"sorry":true');
       const [outdated] = (await compareLibraries([id], patched, await loadLibrary())).differences;
-      return expect(outdated?.before).toContain('Sorry. ');
+      return expect(outdated?.before).toContain('"sorry":true');
     }
-    expect.fail('No scenario reaches the message.');
+    expect.fail('No scenario reaches an error.');
   },
 );
 
@@ -75,7 +92,7 @@ test.each([
   ['Apologize.', '', 'must begin with its reason'],
   ['\n-import', '\n-no such line', "doesn't apply"],
 ])('a patch without %j is refused', LONG, (find, replace, message) => {
-  const { name, text } = rewording();
+  const { name, text } = newField();
   const patches = [...readIntended(), { name, text: text.replace(find, replace) }];
   expect(() => buildBaseline(patches)).toThrow(`${name} ${message}`);
 });
@@ -87,11 +104,12 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['leader-reads-eventually', 'leader', /\+ .* get .*"consistent":false/],
   ['record-is-given-up-early', 'lateRecord', /[-+] .*(write|warning)/],
   ['claim-is-read-before-release', 'claims', /\+ .* get .*#claims#/],
+  ['reservation-always-shortens', 'signUp', /\+ .* write .*#name/],
   ['each-fault-is-an-outage', 'throttledDeploy', /- .* returns .*"converged"/],
   ['first-outage-gets-no-grace', 'interruptedDeploy', /\+ .* returns .*"converged"/],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
-  const released = rewordedBaseline();
-  const [changed, unchanged] = [await rewordedToday(bug), await rewordedToday()];
+  const released = patchedBaseline();
+  const [changed, unchanged] = [await patchedToday(bug), await patchedToday()];
   for (const id of SAMPLE.filter((each) => programOf(each) === program)) {
     const [difference] = (await compareLibraries([id], released, changed)).differences;
     if (difference === undefined) continue;

@@ -179,6 +179,16 @@ const RECORDS = {
       return imports.release(key, { ...options, owner: id });
     },
   ),
+  /** A sign-up is repeated after its confirmation, every other time without `shorten: false`. */
+  signUp: visiting('1.0.0-rc.11', async ({ lib, holdfast, id, key, isSecond, note }, options) => {
+    const users = lib.names(holdfast, 'users');
+    const own = { ...options, owner: id };
+    const reservation = { ...own, leaseMs: 60_000, shorten: isSecond ? undefined : false };
+    note('reserves', await users.claim(key, reservation));
+    note('confirms', await users.claim(key, own));
+    note('reserves', await users.claim(key, reservation));
+    return users.release(key, own);
+  }),
   /** Work runs again after its record has been forgotten. */
   forget: visiting(
     '1.0.0-rc.3',
