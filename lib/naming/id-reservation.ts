@@ -47,8 +47,8 @@ export class IdReservation {
   /** This process's slot, as last written. */
   #slot: IdSlot | undefined;
   /**
-   * A write that had no response, to be sent again first. If it was applied, this process would
-   * otherwise mistake its own slot for another process's.
+   * A write without a usable response, to be sent again first. If it was applied, this process
+   * would otherwise mistake its own slot for another process's.
    */
   #inDoubt: Bid | undefined;
   /** The slot as the response to the last bid showed it. */
@@ -163,7 +163,10 @@ export class IdReservation {
     // Don't use the reservation if the process was restored from a snapshot since the bid. Every
     // copy of that snapshot would find its id in the row, and issue the same ids.
     if (row?.id !== slot.id || restores !== this.#runtime.platform.restores) return false;
-    this.#slot = slot;
+    // A response that arrives after a freeze shows no current time, so `sure` throws. The bid stays
+    // in doubt then. Otherwise the next bid would skip its timestamps, and date ids `reserveMs` ahead.
+    if (client.time.isKnown) this.#slot = slot;
+    else this.#inDoubt = bid;
     this.#issuer.add(slot, from, client.time.sure(this.#spec.title).earliest);
     return true;
   }

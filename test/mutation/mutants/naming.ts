@@ -9,6 +9,13 @@ export const NAMING_MUTANTS = [
     replace: 'this.#topUp().then',
   },
   {
+    name: 'ids-skip-a-frozen-renewal',
+    realBug: 'a response arrives after a freeze, and the next ids are dated a minute ahead',
+    file: 'lib/naming/id-reservation.ts',
+    find: 'if (client.time.isKnown) this.#slot = slot;',
+    replace: 'if (true) this.#slot = slot;',
+  },
+  {
     name: 'ids-wait-until-the-deadline',
     realBug: 'a short function gets no id in an outage, although minutes are reserved',
     file: 'lib/naming/ids.ts',

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { VirtualFunctionOptions } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 
@@ -66,4 +67,64 @@ for (const frozenClock of ['runs', 'stops'] as const) {
       return typeof (await table.clock.run(parcels.invoke({}).catch(String))) === 'bigint';
     },
   );
+}
+
+/** Lets a renewal's response arrive in a later invocation. True if all ids grow, and are on time. */
+async function crossFreezes(
+  { VirtualTable, ids }: Library,
+  { workMs, ...options }: VirtualFunctionOptions & { workMs: number },
+) {
+  const table = new VirtualTable();
+  const { clock } = table;
+  const parcels = table.function(
+    'parcels',
+    ({ holdfast, sleep }) => {
+      const numbers = ids(holdfast, 'parcels');
+      return holdfast.handler(async ({ beforeMs = 0, afterMs = 0 }) => {
+        await sleep(beforeMs);
+        await numbers.ready();
+        const id = numbers.next();
+        const offMs = numbers.decode(id).timeMs - clock.wallMs();
+        await sleep(afterMs);
+        return { id, offMs };
+      });
+    },
+    options,
+  );
+  const invoke = (event = {}) => clock.run(parcels.invoke(event).catch(() => undefined));
+  const made = [await invoke()];
+  await clock.advance(workMs === 0 ? 35_000 : 0);
+  // A copy of a snapshot also renews at the start of each invocation.
+  let writes = options.snapshot ? -1 : 0;
+  parcels.network.onNextWrite(
+    { kind: 'delay-answer', byMs: 400 },
+    ({ key }) => key.sk?.S?.startsWith('slot#') === true && writes++ === 0,
+  );
+  made.push(await invoke({ afterMs: workMs }));
+  // The first freeze is shorter than the request's timeout, whose retry would show the time.
+  for (const frozenMs of [500, 500, 6_000, 6_000, 500]) {
+    await clock.advance(frozenMs);
+    made.push(await invoke({ beforeMs: 100 }));
+  }
+  return made.every(
+    (each, at) => each && Math.abs(each.offMs) < 5_000 && each.id > (made[at - 1]?.id ?? 0n),
+  );
+}
+
+for (const frozenClock of ['runs', 'stops'] as const) {
+  for (const [renewal, setup] of Object.entries({
+    'that ready() has not waited for': { workMs: 0 },
+    'in the background': { workMs: 20_100, timeoutMs: 30_000 },
+  })) {
+    guarantee(
+      `ids: a renewal ${renewal} loses no timestamps in a freeze, if the clock ${frozenClock}`,
+      { without: 'ids-skip-a-frozen-renewal' },
+      (library) => crossFreezes(library, { ...setup, frozenClock }),
+    );
+  }
+
+  test(`ids: a copy of a snapshot dates none ahead, if the clock ${frozenClock}`, async () => {
+    const setup = { workMs: 20_100, timeoutMs: 30_000, snapshot: true, frozenClock };
+    expect(await crossFreezes(await loadLibrary(), setup)).toBe(true);
+  });
 }

@@ -6,6 +6,7 @@ import { group } from '../../../../lib/group/index.ts';
 import { type Holdfast, isHoldfastError } from '../../../../lib/index.ts';
 import { type VirtualHandler, VirtualTable } from '../../../../lib/testing/index.ts';
 import { CALLS, flags, limiter, permits, type Use } from '../../../support/calls/every-call.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 async function drain(changes: AsyncIterable<unknown>): Promise<void> {
   for await (const _ of changes);
@@ -85,6 +86,24 @@ describe.each(['handler', 'beginInvocation'])('with %s', (style) => {
       expect(await clock.run(outcome())).toBe('returned');
     }
   });
+
+  test.each(Object.entries(CALLS))(
+    '%s works after a response has crossed a freeze',
+    async (_, use) => {
+      allowWarning('HOLDFAST_ENDED_BY_OUTAGE');
+      allowWarning('HOLDFAST_CONFIG_FALLBACK');
+      for (let slow = 0; slow < 4; slow += 1) {
+        const { clock, fn, outcome } = deploy(use);
+        await clock.run(outcome());
+        await clock.advance(35_000);
+        let requests = 0;
+        fn.network.onNext({ kind: 'delay-answer', byMs: 5_000 }, () => requests++ === slow);
+        await clock.run(outcome());
+        await clock.advance(60_000);
+        expect(await clock.run(outcome(100))).toBe('returned');
+      }
+    },
+  );
 
   test.each(limited)('%s ends in time if others have everything', async (_, use) => {
     const { table, clock, outcome } = deploy(use);
