@@ -32,7 +32,7 @@ import type { Engine } from '../core/table/engine.ts';
 import { systemClock } from '../core/util/clock.ts';
 import { InvalidArgumentError } from '../core/util/errors.ts';
 import { host } from '../core/util/host.ts';
-import { systemRandom } from '../core/util/random.ts';
+import { platformRandom } from '../core/util/random.ts';
 import { Election } from '../election/election.ts';
 import { Lock } from '../locks/lock.ts';
 import { Closing } from './closing.ts';
@@ -78,7 +78,7 @@ export class Holdfast implements AsyncDisposable {
     const invocations = new Invocations(clock, isLambda, host.platform());
     this.namespace = options.namespace ?? DEFAULT_NAMESPACE;
     this.#options = options;
-    const random = options.random ?? systemRandom;
+    const random = options.random ?? platformRandom();
     const client = new TableClient({
       engine,
       table,

@@ -1,6 +1,9 @@
 import type { Random } from '../core/util/random.ts';
 import type { GroupMember } from './rows.ts';
 
+/** Lambda may copy an environment after its initialization, with all that it has drawn until then. */
+type Phase = 'snapshot' | 'own';
+
 /** A member with this process's experience of it. Forgotten when the member restarts. */
 export interface Candidate {
   member: GroupMember;
@@ -8,6 +11,8 @@ export interface Candidate {
   inFlight: number;
   /** Picks that round-robin owes it. Not in units of weight, because weights may change. */
   credit: number;
+  /** Phase in which round-robin has last given it a random place. */
+  placedIn?: Phase;
   /** Number of failures in a row. */
   failures: number;
   /** Number of rests so far. */
@@ -24,6 +29,9 @@ interface PlannedPick {
   readonly overdue: number;
 }
 
+/** A random start skips up to about this many turns, so that small weights get their share too. */
+const START_TURNS = 1_000;
+
 /** The strategies of a balancer, for one set of candidates with positive weights. */
 export class Selection {
   readonly #candidates: readonly Candidate[];
@@ -32,6 +40,7 @@ export class Selection {
   readonly #total: number = 0;
   /** Rest of the current round, with the next turn last. */
   readonly #turns: PlannedPick[] = [];
+  #startedIn: Phase | undefined;
 
   constructor(candidates: readonly Candidate[]) {
     this.#candidates = candidates;
@@ -39,6 +48,21 @@ export class Selection {
       this.#total += member.weight;
       this.#ends.push(this.#total);
     }
+  }
+
+  /**
+   * Skips a random number of turns if at least half of the candidates have no place yet. After a
+   * deployment or a scale-out, warm environments would otherwise pick the new members in lockstep.
+   */
+  startAtRandom(random: Random, phase: Phase): void {
+    if (this.#startedIn === phase) return;
+    this.#startedIn = phase;
+    const count = this.#candidates.length;
+    const unplaced = this.#candidates.filter(({ placedIn }) => placedIn !== phase);
+    if (count < 2 || unplaced.length < count / 2) return;
+    for (const candidate of unplaced) candidate.placedIn = phase;
+    const turns = Math.floor(random.fraction() * count * Math.ceil(START_TURNS / count));
+    for (let turn = 0; turn < turns; turn += 1) this.nextInTurn();
   }
 
   /** Weighted round-robin. One sort plans a round of about as many picks as there are members. */

@@ -1,4 +1,5 @@
 import { randomFillSync } from 'node:crypto';
+import { host } from './host.ts';
 
 /** Source of randomness. Injected like the clock, so that a seed reproduces a whole run. */
 export interface Random {
@@ -31,3 +32,10 @@ export const systemRandom: Random = {
     return id;
   },
 };
+
+/** Returns the default for an instance. All copies of a snapshot share the state of `Math.random`. */
+export function platformRandom(): Random {
+  if (!host.platform().snapshots) return systemRandom;
+  const fraction = () => new DataView(randomFillSync(bytes).buffer).getUint32(0) / 2 ** 32;
+  return { ...systemRandom, fraction };
+}

@@ -453,4 +453,25 @@ export const GROUP_MUTANTS = [
     find: 'after : between',
     replace: 'after : cursorOf(group, seen.members)',
   },
+  {
+    name: 'round-robin-starts-alike',
+    realBug: 'Every new environment of a function sends its first request to the same server',
+    file: 'lib/group/balancer.ts',
+    find: 'if (!this.#runtime.renews) {\n      const { hasSnapshots',
+    replace: 'if (false) {\n      const { hasSnapshots',
+  },
+  {
+    name: 'copies-keep-their-place',
+    realBug: 'After a pick during initialization, all copies of a snapshot pick in lockstep',
+    file: 'lib/group/balancer.ts',
+    find: "thaws === 0 ? 'snapshot' : 'own'",
+    replace: "thaws === 0 ? 'own' : 'own'",
+  },
+  {
+    name: 'copies-share-their-numbers',
+    realBug: 'All copies of a snapshot pick the same server, and compete for the same slot',
+    file: 'lib/core/util/random.ts',
+    find: 'if (!host.platform().snapshots) return systemRandom;',
+    replace: 'if (true) return systemRandom;',
+  },
 ] as const satisfies readonly Mutant[];
