@@ -15,6 +15,7 @@ import { Construct } from 'constructs';
 import type { PatternOptions } from '../functions/index.ts';
 import { DEFAULT_SENTINEL_SECONDS, VARIABLE } from '../functions/settings.ts';
 import { DEFAULT_NAMESPACE } from '../lib/core/runtime/options.ts';
+import { warnIfOpposite } from '../lib/core/util/misread.ts';
 import { checkKnown } from '../lib/core/util/option-checks.ts';
 import { DEFAULT_TOPIC_ROOT } from '../lib/integrations/mqtt/topic.ts';
 import { Alarms } from './alarms.ts';
@@ -206,6 +207,7 @@ export class Holdfast extends Construct {
     const setVariable = variableSetterOf(handler);
     checkKind('connect', handler, 'program');
     const { namespace = DEFAULT_NAMESPACE, readOnly = false } = options;
+    warnIfOpposite('readOnly', readOnly);
     const connection = `namespace '${namespace}' of ${this.node.path}`;
     const earlier = CONNECTIONS.get(handler) ?? connection;
     if (earlier !== connection) {

@@ -8,6 +8,7 @@ import type { RetentionDays } from 'aws-cdk-lib/aws-logs';
 import type { ITopic } from 'aws-cdk-lib/aws-sns';
 import { SENTINEL_SECONDS_MAX, SENTINEL_SECONDS_MIN } from '../functions/settings.ts';
 import { checkName } from '../lib/core/runtime/options.ts';
+import { warnIfOpposite } from '../lib/core/util/misread.ts';
 import { checkKnown } from '../lib/core/util/option-checks.ts';
 import { checkKind } from './resource-kinds.ts';
 
@@ -347,6 +348,10 @@ export function checkTableProps(props: HoldfastProps, exists: boolean): void {
 /** @throws Error if a property of another part is invalid */
 export function checkPartsProps(props: PartsProps): void {
   const { fanOut = false, sentinel = false, alarms, guardedRollouts = [] } = props;
+  // Values from `cdk --context` are strings.
+  for (const name of ['fanOut', 'sentinel', 'alarms', 'dashboard', 'tracing'] as const) {
+    warnIfOpposite(name, props[name]);
+  }
   if (sentinel !== false && fanOut === false) {
     throw new Error('sentinel needs fanOut, which reports new members to it');
   }
@@ -366,6 +371,7 @@ export function checkPartsProps(props: PartsProps): void {
   }
   if (typeof fanOut !== 'object') return;
   checkKnown(fanOut, ['eventBus', 'eventBusName', 'push', 'memberMetadata']);
+  warnIfOpposite('memberMetadata', fanOut.memberMetadata);
   const { eventBus, eventBusName, push } = fanOut;
   if (eventBus !== undefined && eventBusName !== undefined) {
     throw new Error('eventBusName names a new bus: leave it out if eventBus is set');

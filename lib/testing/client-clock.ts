@@ -1,5 +1,6 @@
 import type { Clock, Timer, TimerOptions } from '../core/util/clock.ts';
 import { warnUnknown } from '../core/util/option-checks.ts';
+import { numberOf } from './clock-arguments.ts';
 
 /** Errors of a client's clock. */
 export interface ClientClockOptions {
@@ -59,10 +60,11 @@ export class ClientClock implements Clock {
   constructor(trueClock: Clock, options: ClientClockOptions = {}) {
     warnUnknown('ClientClock', options, ['wallOffsetMs', 'driftPpm']);
     this.#trueClock = trueClock;
-    this.#rate = 1 + (options.driftPpm ?? 0) / 1_000_000;
+    this.#rate = 1 + numberOf('driftPpm', options.driftPpm ?? 0) / 1_000_000;
     this.#anchorTrueMs = trueClock.monotonicMs();
     this.#anchorLocalMs = this.#anchorTrueMs;
-    this.#wallOffsetMs = trueClock.wallMs() - this.#anchorTrueMs + (options.wallOffsetMs ?? 0);
+    const offsetMs = numberOf('wallOffsetMs', options.wallOffsetMs ?? 0);
+    this.#wallOffsetMs = trueClock.wallMs() - this.#anchorTrueMs + offsetMs;
   }
 
   /** Current state. */
@@ -81,7 +83,7 @@ export class ClientClock implements Clock {
   }
 
   startTimer(delayMs: number, callback: () => void, options: TimerOptions = {}): Timer {
-    const dueLocalMs = this.monotonicMs() + Math.max(0, delayMs);
+    const dueLocalMs = this.monotonicMs() + Math.max(0, numberOf('delayMs', delayMs));
     const waiting: Waiting = { dueLocalMs, options, callback, timer: undefined };
     this.#arm(waiting, 0);
     return {
@@ -94,7 +96,7 @@ export class ClientClock implements Clock {
 
   /** Sets the wall clock forward, or back if negative. */
   stepWall(byMs: number): void {
-    this.#wallOffsetMs += byMs;
+    this.#wallOffsetMs += numberOf('byMs', byMs);
   }
 
   /** Runs `callback` as soon as the client can run: now, when it resumes, or never. */

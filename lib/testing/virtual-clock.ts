@@ -1,7 +1,9 @@
 import type { Clock, Timer, TimerOptions } from '../core/util/clock.ts';
+import { InvalidArgumentError } from '../core/util/errors.ts';
 import { nextTick, yieldToEventLoop } from '../core/util/event-loop.ts';
-import { warnUnknown } from '../core/util/option-checks.ts';
+import { checkFunction, warnUnknown } from '../core/util/option-checks.ts';
 import { ClientClock, type ClientClockOptions } from './client-clock.ts';
+import { numberOf } from './clock-arguments.ts';
 import { TimerQueue } from './timer-queue.ts';
 
 /** Options of a {@link VirtualClock}. */
@@ -61,7 +63,7 @@ export class VirtualClock implements Clock {
 
   constructor(options: VirtualClockOptions = {}) {
     warnUnknown('VirtualClock', options, ['startWallMs', 'settles']);
-    this.#startWallMs = options.startWallMs ?? DEFAULT_START_WALL_MS;
+    this.#startWallMs = numberOf('startWallMs', options.startWallMs ?? DEFAULT_START_WALL_MS);
     this.#next = options.settles === 'microtasks' ? nextTick : yieldToEventLoop;
   }
 
@@ -75,7 +77,8 @@ export class VirtualClock implements Clock {
   }
 
   startTimer(delayMs: number, callback: () => void, options: TimerOptions = {}): Timer {
-    const dueMs = Math.ceil((this.#nowMs + Math.max(0, delayMs)) * GRID_PER_MS) / GRID_PER_MS;
+    const waitMs = Math.max(0, numberOf('delayMs', delayMs));
+    const dueMs = Math.ceil((this.#nowMs + waitMs) * GRID_PER_MS) / GRID_PER_MS;
     const timer = this.#timers.add(dueMs, options.keepsProcessAlive === true, callback);
     return { cancel: () => this.#timers.cancel(timer) };
   }
@@ -117,7 +120,7 @@ export class VirtualClock implements Clock {
 
   /** Lets `durationMs` pass, and fires all timers that become due in that time. */
   async advance(durationMs: number): Promise<void> {
-    const untilMs = this.#nowMs + Math.max(0, durationMs);
+    const untilMs = this.#nowMs + Math.max(0, numberOf('durationMs', durationMs));
     await this.settle();
     for (;;) {
       const dueMs = this.#timers.nextDueMs();
@@ -134,6 +137,7 @@ export class VirtualClock implements Clock {
    * @throws Error if no timer is left that could settle it, or if it takes longer than `limitMs`
    */
   async run<T>(work: Promise<T>, limitMs: number = DEFAULT_RUN_LIMIT_MS): Promise<T> {
+    if (typeof work?.then !== 'function') throw new InvalidArgumentError('work', 'a promise', work);
     const deadlineMs = this.#nowMs + limitMs;
     let settled = false;
     const note = () => {
@@ -174,6 +178,7 @@ export class VirtualClock implements Clock {
 
   /** Runs real I/O while virtual time is paused: no timer fires until it has finished. */
   async standStill<T>(work: () => Promise<T>): Promise<T> {
+    checkFunction('work', work);
     const running = work();
     this.#realWork.add(running);
     try {

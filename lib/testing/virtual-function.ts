@@ -7,6 +7,7 @@ import { runtimeOf } from '../core/runtime/runtime.ts';
 import type { Engine } from '../core/table/engine.ts';
 import { type Clock, sleep } from '../core/util/clock.ts';
 import { InvalidArgumentError } from '../core/util/errors.ts';
+import { warnIfGenerator, warnIfOpposite } from '../core/util/misread.ts';
 import { checkKnown, checkNumber, checkWhole } from '../core/util/option-checks.ts';
 import type { Random } from '../core/util/random.ts';
 import type { FaultEngine } from './fault-engine.ts';
@@ -152,6 +153,7 @@ export class VirtualFunction<Event = unknown, Result = unknown> {
       'namespace',
     ]);
     const { timeoutMs = 3_000, concurrency = 1, frozenClock = 'runs', snapshot } = options;
+    warnIfOpposite('snapshot', snapshot);
     checkWhole('concurrency', concurrency, 1, 10_000);
     const longestMs = longestTimeoutMs({ overlaps: concurrency > 1 });
     checkFunctionTimeout(timeoutMs, longestMs);
@@ -311,6 +313,7 @@ export class VirtualFunction<Event = unknown, Result = unknown> {
     if (typeof handler !== 'function') {
       throw new InvalidArgumentError('result of init', 'the handler', handler);
     }
+    warnIfGenerator('a virtual function', handler);
     sandbox.initialized();
     return handler;
   }

@@ -102,3 +102,10 @@ function usesPrivateFields(item: object): boolean {
   const prototype: object = Object.getPrototypeOf(item);
   return /this\.#\w+\b(?!\()/.test(`${prototype.constructor}`) || usesPrivateFields(prototype);
 }
+
+/** Checks the list of a call that reads several items. Each table and key is checked later. */
+export function checkKeys(keys: readonly unknown[]): void {
+  const isPair = (each: unknown) => Symbol.iterator in Object(each);
+  if (Array.isArray(keys) ? keys.every(isPair) : typeof Object(keys).map === 'function') return;
+  throw new InvalidArgumentError('keys', 'an array of [table, key] pairs', keys);
+}

@@ -3,7 +3,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { Callback } from '../scope/callback.ts';
 import { raceAbort } from '../util/abort.ts';
 import { AcquireTimeoutError } from '../util/errors.ts';
-import type { WaitOptions } from '../util/option-checks.ts';
+import { checkFunction, type WaitOptions } from '../util/option-checks.ts';
 import { throwIfLost } from './run-with.ts';
 
 /**
@@ -18,6 +18,8 @@ export async function runAgainWith<Made extends Hold, Result>(
   body: (hold: Made) => Promise<Result> | Result,
   options: WaitOptions,
 ): Promise<Result> {
+  // A generator is fine here, because the outer callback can iterate while it has the hold.
+  checkFunction('body', body);
   options.signal?.throwIfAborted();
   const outer = Callback.around<Hold>().find(({ holds }) => holds.includes(hold));
   const { inner, earlier } = (outer as Callback<Hold>).reenter(hold);

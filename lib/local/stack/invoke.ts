@@ -1,6 +1,7 @@
 import { checkFunctionTimeout, LONGEST_TIMEOUT_MS } from '../../core/lambda/longest-timeout.ts';
 import { systemClock } from '../../core/util/clock.ts';
 import { InvalidArgumentError } from '../../core/util/errors.ts';
+import { checkCallback } from '../../core/util/option-checks.ts';
 import { systemRandom } from '../../core/util/random.ts';
 import { createContext, type LocalContext } from '../../testing/lambda-context.ts';
 
@@ -39,9 +40,7 @@ export function deploy<Event, Result>(
   handler: LocalHandler<Event, Result>,
   { timeoutMs = 30_000 }: InvokeOptions,
 ): (event: unknown) => Promise<Awaited<Result>> {
-  if (typeof handler !== 'function') {
-    throw new InvalidArgumentError('handler', 'a function', handler);
-  }
+  checkCallback('handler', handler, 'a local function');
   checkFunctionTimeout(timeoutMs, TIMEOUT_MS_MAX);
   return async (event = {}): Promise<Awaited<Result>> => {
     const payload = JSON.parse(stringify('event', event) ?? '{}');

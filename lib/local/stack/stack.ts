@@ -6,6 +6,7 @@ import { DEFAULT_NAMESPACE } from '../../core/runtime/options.ts';
 import { noteReset, runtimeOf } from '../../core/runtime/runtime.ts';
 import { resolveTableName } from '../../core/table/table-name.ts';
 import { ClosedError, InvalidArgumentError } from '../../core/util/errors.ts';
+import { warnIfOpposite } from '../../core/util/misread.ts';
 import { checkKnown } from '../../core/util/option-checks.ts';
 import { isRecord } from '../../core/util/record.ts';
 import type { LocalEngine } from '../local-engine.ts';
@@ -80,6 +81,7 @@ const ROUNDS_MAX = 50;
  */
 export async function startLocalStack(options: LocalStackOptions = {}): Promise<LocalStack> {
   checkKnown(options, ['tables', 'table', 'namespace', 'memberMetadata', 'port', 'directory']);
+  warnIfOpposite('memberMetadata', options.memberMetadata);
   return LocalStack.start(options);
 }
 

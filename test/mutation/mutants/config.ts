@@ -309,4 +309,11 @@ export const CONFIG_MUTANTS = [
     find: '!isPassingFault(runtime.client, error)',
     replace: "error.code !== 'store-unavailable'",
   },
+  {
+    name: 'any-value-is-a-version',
+    realBug: 'a version from a command line is reported as missing',
+    file: 'lib/config/options.ts',
+    find: 'if (Number.isInteger(version)) return;',
+    replace: 'if (true) return;',
+  },
 ] as const satisfies readonly Mutant[];

@@ -177,4 +177,11 @@ export const NAMING_MUTANTS = [
     find: 'hasEnd(before) || !hasEnd(after)',
     replace: 'true',
   },
+  {
+    name: 'any-name-is-normalized',
+    realBug: 'a long name of accents blocks the event loop, and with it all renewals',
+    file: 'lib/naming/names.ts',
+    find: '.length > SPELLING_LENGTH_MAX',
+    replace: '.length > Infinity',
+  },
 ] as const satisfies readonly Mutant[];

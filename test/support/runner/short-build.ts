@@ -40,6 +40,9 @@ export const RELEASE_ONLY: readonly string[] = [
   // It runs the sample of the comparison a second time, to measure its coverage.
   'test/behavior/compare/coverage.slow.test.ts',
 
+  // It makes each call of the contract dozens of times.
+  'test/contract/accidents.slow.test.ts',
+
   // It starts the commands of the release's checks.
   'test/simulation/long-runs/commands.slow.test.ts',
 

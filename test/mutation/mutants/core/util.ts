@@ -72,4 +72,25 @@ export const UTIL_MUTANTS = [
     find: 'if (this.#pending === work) this.#pending = undefined;',
     replace: '',
   },
+  {
+    name: 'generator-passes-in-silence',
+    realBug: 'a generator runs after its lock is released, and nothing says so',
+    file: 'lib/core/util/misread.ts',
+    find: 'if (!isGenerator(callback)) return;',
+    replace: 'if (true) return;',
+  },
+  {
+    name: 'signal-passes-for-options',
+    realBug: 'acquire(signal) waits on after the signal aborts, and nothing says so',
+    file: 'lib/core/util/misread.ts',
+    find: 'if (!(options instanceof AbortSignal)) return;',
+    replace: 'if (true) return;',
+  },
+  {
+    name: 'false-is-on-in-silence',
+    realBug: "runs overlap with overlap: 'false', and nothing says so",
+    file: 'lib/core/util/misread.ts',
+    find: '/^(false|0|no|off|)$/i',
+    replace: '/^$/',
+  },
 ] as const satisfies readonly Mutant[];

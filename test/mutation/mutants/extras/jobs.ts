@@ -218,4 +218,11 @@ export const JOBS_MUTANTS = [
     find: 'if (fields === undefined) {',
     replace: 'if (code === undefined) {',
   },
+  {
+    name: 'once-takes-a-generator',
+    realBug: 'a key counts as done, although the body of its generator has never run',
+    file: 'lib/extras/jobs/once.ts',
+    find: 'if (isGenerator(fn)) {',
+    replace: 'if (false) {',
+  },
 ] as const satisfies readonly Mutant[];
