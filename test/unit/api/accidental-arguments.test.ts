@@ -11,9 +11,11 @@ function open(lib: Library) {
   return { lib, stage, holdfast: stage.process('one').holdfast };
 }
 
-/** Opens a library that has emitted no warning yet. */
-async function openUnused() {
-  return { ...open(await loadUnusedLibrary()), warnings: captureWarnings() };
+/** A library emits each message once, so a case that expects none precedes one that causes it. */
+const unused = await loadUnusedLibrary();
+
+function openUnused() {
+  return { ...open(unused), warnings: captureWarnings() };
 }
 
 async function* rows() {
@@ -22,7 +24,7 @@ async function* rows() {
 
 describe('drain()', () => {
   async function drain(...given: unknown[]) {
-    const { lib, stage, holdfast, warnings } = await openUnused();
+    const { lib, stage, holdfast, warnings } = openUnused();
     const member = await stage.run(lib.group(holdfast, 'web').join());
     const startMs = stage.clock.monotonicMs();
     await stage.run(Reflect.apply(member.drain, member, given));
@@ -61,7 +63,7 @@ describe('a generator function', () => {
   });
 
   test('gets a warning as a callback that the sweep has no call for', async () => {
-    const { lib, stage, holdfast, warnings } = await openUnused();
+    const { lib, stage, holdfast, warnings } = openUnused();
     lib.onChanges({ 'config.changed': rows });
     const context = { getRemainingTimeInMillis: () => 60_000 };
     const scheduled = lib.onSchedule(holdfast, rows.bind(null));
@@ -71,7 +73,7 @@ describe('a generator function', () => {
   });
 
   test('gets no warning as a result, or while it is still protected', async () => {
-    const { lib, stage, holdfast, warnings } = await openUnused();
+    const { lib, stage, holdfast, warnings } = openUnused();
     const lock = holdfast.lock('it');
     await stage.run(lock.using(async () => rows()));
     await stage.run(lock.using(async () => (await lock.using(rows, { reentrant: true })).next()));
@@ -95,7 +97,7 @@ describe('a long name', () => {
   );
 
   test('is found if its form is short enough', async () => {
-    const { lib, stage, holdfast } = await openUnused();
+    const { lib, stage, holdfast } = openUnused();
     const users = lib.names(holdfast, 'users');
     await stage.run(users.claim(`${'a'.repeat(510)} b`, { owner: 'ada' }));
     const spelling = `${'\u{1d41a}'.repeat(510)}${' \u200d'.repeat(9_000)}b`;
@@ -104,7 +106,7 @@ describe('a long name', () => {
 });
 
 test('a boolean option gets a warning only if its value says the opposite', async () => {
-  const { stage, holdfast, warnings } = await openUnused();
+  const { stage, holdfast, warnings } = openUnused();
   const lock = holdfast.lock('it');
   for (const value of ['true', '1', 1, 0, '', null, 'false'] as never[]) {
     await stage.run(lock.using(() => {}, { reentrant: value }));
@@ -119,22 +121,22 @@ test('a boolean option gets a warning only if its value says the opposite', asyn
 });
 
 test.each([
-  ['Europe/London', '0 3 * * *', 1],
   ['Europe/London', '@every 1h', 0],
   ['UTC', '0 3 * * *', 0],
+  ['Europe/London', '0 3 * * *', 1],
 ])(
   "an empty time zone on a machine in %s, with '%s', has %d warnings",
   async (zone, cron, count) => {
     vi.stubEnv('TZ', zone);
     onTestFinished(() => void vi.unstubAllEnvs());
-    const { lib, stage, holdfast, warnings } = await openUnused();
+    const { lib, stage, holdfast, warnings } = openUnused();
     await stage.run(lib.schedule(holdfast, 'it', cron, () => {}, { timeZone: '' }).stop());
     expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^timeZone: .* machine's/)));
   },
 );
 
 test('a value that can match nothing gets a warning', async () => {
-  const { lib, stage, holdfast, warnings } = await openUnused();
+  const { lib, stage, holdfast, warnings } = openUnused();
   lib.group(holdfast, 'web').balancer({ zone: 1 as never });
   await stage.run(lib.endings(holdfast, 'it', { kind: 'slots', part: 3 as never }));
   eventPattern({ names: 'limits' as never });
@@ -142,7 +144,7 @@ test('a value that can match nothing gets a warning', async () => {
 });
 
 test('end() refuses an id that is no string only if there is a holder', async () => {
-  const { stage, holdfast } = await openUnused();
+  const { stage, holdfast } = openUnused();
   const end = () => stage.run(holdfast.lock('it').end(undefined as never));
   await end();
   await stage.run(holdfast.lock('it').acquire());
@@ -150,8 +152,16 @@ test('end() refuses an id that is no string only if there is a holder', async ()
 });
 
 test('fence() refuses an empty attribute, which later transactions would use', async () => {
-  const { stage, holdfast } = await openUnused();
+  const { stage, holdfast } = openUnused();
   const hold = await stage.run(holdfast.lock('it').acquire());
   const put = { TableName: 'items', Item: { id: 'a' } };
   expect(() => hold.fence(put, { attribute: '' })).toThrow(/^attribute: /);
+});
+
+test('acknowledge() refuses a reason that is no string, which later reads would fail on', async () => {
+  const { lib, stage, holdfast } = openUnused();
+  const limits = lib.config(holdfast, 'limits');
+  await stage.run(limits.publish(1));
+  const acknowledging = stage.run(limits.acknowledge({ reject: new Error('bad') as never }));
+  await expect(acknowledging).rejects.toMatchObject({ argument: 'reject' });
 });
