@@ -112,7 +112,10 @@ export class CommandProcesses {
 
   /** Kills all processes. The guard is last, because it may be the caller. */
   kill(): void {
-    for (const { pid } of this.#findMembers()) send(pid, 'SIGKILL');
+    // A `timeout` ends with its group, after its step. The death of uutils' `timeout` sends the
+    // step another SIGTERM, also with `--foreground`.
+    const members = this.#findMembers().filter(({ name }) => !TIMEOUT.test(name));
+    for (const { pid } of members) send(pid, 'SIGKILL');
     this.#adoptOrphans();
     for (const group of [...this.record.timeouts, this.#guard]) send(-group, 'SIGKILL');
   }

@@ -86,6 +86,14 @@ const VARIANTS = {
     await sleep(systemClock, 2_000);
     const command = spawn(`,
   ],
+  'slow kills': [
+    'command-processes',
+    "send(pid, 'SIGKILL');",
+    `{
+      send(pid, 'SIGKILL');
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+    }`,
+  ],
   'timeout is unknown': ['command-processes', 'TIMEOUT.test(name)', 'false'],
   'requests are forgotten': ['command-processes', 'asked.includes(each)', 'false'],
   'the guard leaves early': ['guard', 'processes.hasMembers()', 'false'],
@@ -234,6 +242,19 @@ describe.concurrent('a step of holdfast lock', () => {
 timeout 1h sh -c 'trap : TERM; node step.cjs; true' & wait`;
     expect(await observe(line, 'SIGTERM')).toEqual(STOPPED);
   });
+
+  // uutils' `timeout` has the kernel signal its step when it dies. `setpriv` does so for any
+  // `timeout`, here with SIGINT, which nothing else sends.
+  it.for(['timeout', 'timeout --foreground'])(
+    'is killed before its %s, whose death would signal it again',
+    async (timeout, context) => {
+      const tie = 'setpriv --pdeathsig INT';
+      if (spawnSync('sh', ['-c', `${tie} true`]).status !== 0) context.skip('there is no setpriv');
+      const line = `${timeout} 1h ${tie} node step.cjs; true`;
+      const { signals, outlivesLock } = await observe(line, 'SIGTERM', 'slow kills');
+      context.expect({ signals: [...new Set(signals)], outlivesLock }).toEqual(STOPPED);
+    },
+  );
 
   it('gets a signal that has arrived while the guard was starting it', async ({ expect }) => {
     const line = 'sleep 20; printf "finished " >>notes';
