@@ -1,4 +1,6 @@
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { getSystemErrorMap } from 'node:util';
 import { sleep, systemClock, type Timer } from '../../lib/core/util/clock.ts';
 import { CommandProcesses, type Exit, type StopRecord } from './command-processes.ts';
 import { EXIT } from './result.ts';
@@ -46,15 +48,22 @@ export function guard([file = '', ...parameters]: readonly string[]): void {
 }
 
 async function run(file: string, parameters: readonly string[]): Promise<Exit> {
-  const command = spawn(file, parameters, { stdio: 'inherit' });
-  report('started');
-  return new Promise((resolve) => {
-    command.once('exit', (...exit) => resolve(exit));
-    command.once('error', ({ code, message }: NodeJS.ErrnoException) => {
-      console.error(`holdfast: ${file}: ${message}`);
-      resolve([code === 'ENOENT' ? EXIT.notFound : EXIT.notExecutable, null]);
-    });
-  });
+  if (file === '') {
+    console.error("holdfast: the command's name is empty: check the first word after --");
+    return [EXIT.notFound, null];
+  }
+  try {
+    // Node throws some failures at once, such as ENOTDIR, and emits the others.
+    const command = spawn(file, parameters, { stdio: 'inherit' });
+    report('started');
+    const [code, signal] = await once(command, 'exit');
+    return [code, signal];
+  } catch (error) {
+    const { code, errno = 0, message } = error as NodeJS.ErrnoException;
+    const [, meaning] = getSystemErrorMap().get(errno) ?? [];
+    console.error(`holdfast: ${file}: ${message}${meaning === undefined ? '' : ` (${meaning})`}`);
+    return [code === 'ENOENT' ? EXIT.notFound : EXIT.notExecutable, null];
+  }
 }
 
 /** Reports the command's end, and stays while its steps run, because the parent may be killed. */

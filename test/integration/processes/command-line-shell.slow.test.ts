@@ -52,6 +52,20 @@ describe('holdfast in a shell', { timeout: 60_000 }, () => {
     });
   });
 
+  it.each([
+    ["lock unfit -- ''", 127, "the command's name is empty"],
+    ["elect unfit -- ''", 127, "the command's name is empty"],
+    ['lock unfit -- /dev/null/job', 126, 'not a directory'],
+    [`lock unfit -- ./$(printf 'x%.0s' {1..300})`, 126, 'name too long'],
+    ['lock unfit -- ./absent', 127, 'no such file'],
+    ['lock unfit -- /dev/null', 126, 'permission denied'],
+  ])('`%s` says in one line why nothing can run, and holds nothing', async (words, code, why) => {
+    const stderr = expect.stringMatching(new RegExp(`^holdfast: .*${why}.*\n$`));
+    expect(await shell(`holdfast ${words}`)).toEqual({ code, stdout: '', stderr });
+    expect((await holdfast.lock('unfit').explain()).holders).toEqual([]);
+    expect((await holdfast.election('unfit').explain()).holders).toEqual([]);
+  });
+
   it('waits for a slow pipe, and records the user', async () => {
     const first = '{ sleep 1; holdfast config get limits --version 1; }';
     expect(await shell(`${first} | HOLDFAST_USER=ada holdfast config set copy -`)).toMatchObject({
