@@ -3,6 +3,7 @@
  * on the application that the user is working on. Runs in Node and in the console's page.
  */
 
+import { withoutPassword } from './passwords.ts';
 import { shellWord } from './text.ts';
 
 /** Values of the options that choose an application. */
@@ -26,7 +27,8 @@ const FLAGS = [
 let current: Target = {};
 
 export function setTarget(target: Target): void {
-  current = target;
+  const { endpointUrl } = target;
+  current = endpointUrl ? { ...target, endpointUrl: withoutPassword(endpointUrl) } : target;
 }
 
 export function getTarget(): Target {

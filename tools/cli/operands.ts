@@ -1,5 +1,6 @@
 import type { Option } from 'commander';
 import { HoldfastError } from '../../lib/core/util/errors.ts';
+import { maskPasswords, withoutPassword } from '../admin/passwords.ts';
 import { shellWord } from '../admin/text.ts';
 
 /** A word that is neither an option nor the value of one. */
@@ -34,16 +35,27 @@ export function operandsOf(
 export function refuseAmbiguousFlags(words: readonly string[], options: readonly Option[]): void {
   const [_subcommand, _name, command] = operandsOf(words, options);
   if (command === undefined) return;
-  const rest = words.slice(command.index + 1);
+  const rest = words.slice(command.index + 1).map(maskUrl);
   const flag = rest.find(isFlag);
   // `./run.sh -- -s prod` passes everything on, as with `npm run`.
   if (flag === undefined || rest[0] === '--') return;
-  const line = [...words.slice(0, command.index), '--', command.word, ...rest];
+  const own = words.slice(0, command.index).map(cleanEndpoint);
+  const line = [...own, '--', command.word, ...rest];
   const message =
     `${shellWord(flag)} could be meant for holdfast or for ${shellWord(command.word)}. ` +
     "Put holdfast's options first, then --, then the command: " +
     `holdfast ${line.map(shellWord).join(' ')}`;
   throw new HoldfastError('invalid-argument', message);
+}
+
+/** The command may need the password of its URL, so the line shows where it belongs. */
+function maskUrl(word: string): string {
+  return word.includes('://') && withoutPassword(word) !== word ? maskPasswords(word) : word;
+}
+
+function cleanEndpoint(word: string, index: number, words: readonly string[]): string {
+  if (words[index - 1] === '--endpoint-url') return withoutPassword(word);
+  return word.replace(/(?<=^--endpoint-url=).*/s, withoutPassword);
 }
 
 /** `-` and negative numbers are operands. */

@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { maskPasswords } from '../admin/passwords.ts';
 import { setTarget } from '../admin/shell-command.ts';
 import { addClearingCommands } from './commands/clear.ts';
 import { addCompletionCommands } from './commands/completion.ts';
@@ -54,6 +55,7 @@ export function createProgram(): Command {
         'to access keys in the environment.',
     )
     .configureHelp({ showGlobalOptions: true })
+    .configureOutput({ outputError: (message, write) => write(maskPasswords(message)) })
     .hook('preSubcommand', (root) => setTarget(readTarget(root, process.env)))
     .exitOverride();
 

@@ -2,10 +2,12 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { systemClock } from '../../lib/core/util/clock.ts';
+import { withoutPassword } from '../admin/passwords.ts';
 import { setTarget, withTarget } from '../admin/shell-command.ts';
 import { lineOf, priceOf, reportOf } from '../admin/verify/report.ts';
 import { type Result, verify } from '../admin/verify/verify.ts';
 import { describeCheckout } from './checkout.ts';
+import { readAwsTarget } from './target.ts';
 
 const USAGE = `Checks that a DynamoDB table does what Holdfast relies on.
 
@@ -34,7 +36,9 @@ if (table === undefined) {
   process.exit(2);
 }
 
-setTarget({ table, namespace, region, endpointUrl: endpoint });
+// This program leaves the region to the SDK, which ignores `AWS_DEFAULT_REGION`.
+const variables = { ...process.env, AWS_DEFAULT_REGION: undefined };
+setTarget({ table, namespace, ...readAwsTarget({ region, endpointUrl: endpoint }, variables) });
 const results: Result[] = [];
 const clientConfig = { ...(region && { region }), ...(endpoint && { endpoint }) };
 const cost = await verify({ table, namespace, bus, clientConfig }, (result) => {
@@ -44,7 +48,10 @@ const cost = await verify({ table, namespace, bus, clientConfig }, (result) => {
   console.error(withTarget(error.message));
   process.exit(1);
 });
-const where = endpoint === undefined ? `DynamoDB, ${region ?? process.env.AWS_REGION}` : endpoint;
+const where =
+  endpoint === undefined
+    ? `DynamoDB, ${region ?? process.env.AWS_REGION}`
+    : withoutPassword(endpoint);
 const about = `${describeCheckout()}, ${new Date(systemClock.wallMs()).toISOString()}, ${where}, Node ${process.version}`;
 await mkdir(dirname(report), { recursive: true });
 await writeFile(report, reportOf('npm run verify', `${about}: ${priceOf(cost)}`, results));

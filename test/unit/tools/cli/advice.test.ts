@@ -31,6 +31,9 @@ async function run(words: readonly string[], variables: NodeJS.ProcessEnv = {}) 
   const lines: string[] = [];
   using _stdout = vi.spyOn(console, 'log').mockImplementation((line) => lines.push(line));
   using _stderr = vi.spyOn(console, 'error').mockImplementation((line) => lines.push(line));
+  using _usage = vi
+    .spyOn(process.stderr, 'write')
+    .mockImplementation((line) => !!lines.push(`${line}`));
   const code = await runProgram(words, '1').then(() => process.exitCode, reportError);
   process.exitCode = undefined;
   return { code, text: lines.join('\n') };
@@ -41,6 +44,13 @@ function paste(text: string): string[] {
   const [, words] = /`(?:npx )?holdfast ([^`]+)`/.exec(text) ?? [];
   const output = execFileSync('bash', ['-c', `printf '%s\\0' ${words}`], { encoding: 'utf8' });
   return output.split('\0').slice(0, -1);
+}
+
+/** Returns the options of the command that a refusal advises. The refusal sends no request. */
+async function advised(options: readonly string[], variables?: NodeJS.ProcessEnv) {
+  const unset = { AWS_ENDPOINT_URL: '', AWS_REGION: '' };
+  const { text } = await run(['history', 'claims', 'jobs', ...options], { ...unset, ...variables });
+  return paste(text).slice(3);
 }
 
 test.each(['limits', "it's $HOME; $& *", '--json', "a\\'\u200b1\n"])(
@@ -61,8 +71,6 @@ test.each(['limits', "it's $HOME; $& *", '--json', "a\\'\u200b1\n"])(
 );
 
 test('advice repeats the options and variables that chose the application, and no others', async () => {
-  const advised = async (options: readonly string[], variables?: NodeJS.ProcessEnv) =>
-    paste((await run(['history', 'claims', 'jobs', ...options], variables)).text).slice(3);
   const place = ['--table', 'shop', '--namespace', 'staging', '--profile', 'my team'];
   const all = [...place, '--region', 'local', '--endpoint-url', `${local.endpoint}/?a&b`];
   expect(await advised([...all, '--json'])).toEqual(all);
@@ -77,6 +85,41 @@ test('advice repeats the options and variables that chose the application, and n
   expect(await advised([], { HOLDFAST_TABLE: 'coordination' })).toEqual([]);
 });
 
+test('advice repeats the region and the endpoint that the variables choose', async () => {
+  const [first, second] = [`${local.endpoint}/first`, `${local.endpoint}/second`];
+  const general = { AWS_DEFAULT_REGION: 'second', AWS_ENDPOINT_URL: second };
+  const all = { ...general, AWS_REGION: 'first', AWS_ENDPOINT_URL_DYNAMODB: first };
+  const flags = ['--region', 'second', '--endpoint-url', second];
+  expect(await advised([], general)).toEqual(flags);
+  expect(await advised([], all)).toEqual(['--region', 'first', '--endpoint-url', first]);
+  expect(await advised(flags, all)).toEqual(flags);
+  const ignoring = { ...all, AWS_IGNORE_CONFIGURED_ENDPOINT_URLS: 'true' };
+  expect(await advised([], ignoring)).toEqual(['--region', 'first']);
+});
+
+test('advice leaves out the password of an endpoint, and keeps the rest', async () => {
+  const plain = `${local.endpoint}/a@b`;
+  const url = plain.replace('//', '//ada:se@cret@');
+  const flags = ['--endpoint-url', plain];
+  expect(await advised(['--endpoint-url', url])).toEqual(flags);
+  expect(await advised([], { AWS_ENDPOINT_URL: url })).toEqual(flags);
+  expect(await advised(flags)).toEqual(flags);
+});
+
+test.each([
+  'ls --endpoint-url http://ada:secret/1@127.0.0.1:1',
+  'ls --endpoint-url ada:secret@127.0.0.1:1',
+  'ls --endpoint=http://ada:secret@127.0.0.1:1',
+  'lock --endpoint-url http://ada:secret@127.0.0.1:1 deploy echo -s',
+  'lock --endpoint-url=http://ada:secret@127.0.0.1:1 deploy echo -s',
+  'lock deploy echo --url=postgres://ada:secret@127.0.0.1:1',
+])('the refusal of `%s` shows no password', async (line) => {
+  const { code, text } = await run(line.split(' '));
+  expect(code).toBe(2);
+  expect(text).toContain('127.0.0.1:1');
+  expect(text).not.toContain('secret');
+});
+
 test('the options of the target stand before the program that lock runs', () => {
   setTarget({ namespace: 'staging' });
   expect(formatCommand('lock', ['deploy'], { program: ['sleep', '10'] })).toBe(
@@ -88,7 +131,8 @@ test.each(['ls', 'doctor', 'verify'])(
   '%s advises to create the table that it misses',
   async (command) => {
     const { text } = await run([command, '-t', 'absent']);
-    expect(paste(text)).toEqual(['table', 'create', '--table', 'absent']);
+    const place = ['--region', 'local', '--endpoint-url', local.endpoint];
+    expect(paste(text)).toEqual(['table', 'create', '--table', 'absent', ...place]);
   },
 );
 
@@ -96,7 +140,7 @@ test('an error of the library gets the target, and a command in a name stays as 
   const name = 'List the names with `npx holdfast schedule ls`';
   const { text } = await run(['-s', 'staging', 'schedule', 'show', name]);
   expect(text).toContain(`'${name}'`);
-  expect(text).toMatch(/`npx holdfast schedule ls --namespace staging`$/);
+  expect(text).toMatch(/`npx holdfast schedule ls --namespace staging --region local \S+ \S+`$/);
 });
 
 test('config set says what it expects in place of a document', async () => {
