@@ -6,6 +6,7 @@ import { type Clock, sleep, systemClock } from '../../lib/core/util/clock.ts';
 import { Holdfast, type HoldfastOptions } from '../../lib/index.ts';
 import { FIRST_EVENT_MS_MAX } from '../admin/verify/bus.ts';
 import { SpoiledError } from '../admin/verify/faults.ts';
+import { withRequestTimeout } from '../admin/verify/request-timeout.ts';
 import { NAMESPACE, type Outputs, receivedKey, WATCHED } from './app/names.ts';
 import type { ClientConfig } from './temporary-stack.ts';
 
@@ -29,15 +30,18 @@ export class Deployment {
   readonly clock: Clock;
   readonly #deployedMs: number;
   readonly #dynamo: DynamoDB;
+  /** Without a request timeout, because the library times its own requests. */
+  readonly #libraryConfig: ClientConfig;
 
   constructor({ outputs, clientConfig, signal, isEmulated, clock = systemClock }: DeploymentParts) {
     this.outputs = outputs;
-    this.clientConfig = clientConfig;
+    this.clientConfig = withRequestTimeout(clientConfig);
     this.signal = signal;
     this.isEmulated = isEmulated;
     this.clock = clock;
     this.#deployedMs = clock.monotonicMs();
-    this.#dynamo = new DynamoDB(clientConfig);
+    this.#dynamo = new DynamoDB(this.clientConfig);
+    this.#libraryConfig = clientConfig;
   }
 
   /** Time since the stack was deployed. */
@@ -47,8 +51,8 @@ export class Deployment {
 
   /** Creates an instance in this process, in the namespace of the stack's functions. */
   open(options: Pick<HoldfastOptions, 'clock'> = {}): Holdfast {
-    const { outputs, clientConfig } = this;
-    return new Holdfast({ table: outputs.Table, namespace: NAMESPACE, clientConfig, ...options });
+    const place = { table: this.outputs.Table, namespace: NAMESPACE };
+    return new Holdfast({ ...place, clientConfig: this.#libraryConfig, ...options });
   }
 
   /**
@@ -62,9 +66,10 @@ export class Deployment {
     event: object,
     { once = false }: { readonly once?: boolean } = {},
   ): Promise<Result> {
-    const lambda = new Lambda({ ...this.clientConfig, ...(once && { maxAttempts: 1 }) });
+    const config = withRequestTimeout(this.clientConfig, INVOKE_MS_MAX);
+    const lambda = new Lambda({ ...config, ...(once && { maxAttempts: 1 }) });
     const input = { FunctionName: this.outputs[name], Payload: JSON.stringify(event) };
-    const options = { abortSignal: this.signal, requestTimeout: INVOKE_MS_MAX };
+    const options = { abortSignal: this.signal };
     let response: InvokeCommandOutput | undefined;
     const attempt = async () => {
       response = await lambda.invoke(input, options).catch((error: Error) => {

@@ -2,6 +2,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import { CloudWatchLogs, paginateFilterLogEvents } from '@aws-sdk/client-cloudwatch-logs';
 import { type Finding, holds, skipped } from '../admin/verify/finding.ts';
+import { withRequestTimeout } from '../admin/verify/request-timeout.ts';
 import type { ClientConfig } from './temporary-stack.ts';
 
 /** Time for the functions' last lines to reach CloudWatch. */
@@ -14,7 +15,7 @@ export async function saveLogs(
   clientConfig: ClientConfig,
 ): Promise<Finding> {
   await delay(DELIVERY_MS);
-  const client = new CloudWatchLogs(clientConfig);
+  const client = new CloudWatchLogs(withRequestTimeout(clientConfig));
   let count = 0;
   writeFileSync(path, '');
   for (const logGroupName of groups) {

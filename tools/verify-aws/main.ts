@@ -3,15 +3,18 @@ import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { parseArgs } from 'node:util';
+import { withoutPassword } from '../admin/passwords.ts';
 import { shellWord } from '../admin/text.ts';
 import { broken, type Finding, holds, INTERRUPTED, skipped } from '../admin/verify/finding.ts';
 import { lineOf, reportOf, VERDICTS } from '../admin/verify/report.ts';
 import { type Result, runCheck, verify } from '../admin/verify/verify.ts';
 import { applyAwsOptions, connectProxy } from '../cli/aws-options.ts';
 import { describeCheckout } from '../cli/checkout.ts';
+import { readAwsTarget } from '../cli/target.ts';
 import { BOOTSTRAP_STACK } from './bootstrap.ts';
 import { AFTERWARDS, IN_FUNCTIONS, WAITING } from './checks.ts';
 import { Deployment } from './deployment.ts';
+import { RUN_MINUTES_MAX, warnOfExpiry } from './expiry.ts';
 import { saveLogs } from './logs.ts';
 import { listUnshown, summarize, titlesOf } from './summary.ts';
 import { TemporaryStack } from './temporary-stack.ts';
@@ -39,8 +42,7 @@ const isEmulated = Boolean(process.env.AWS_ENDPOINT_URL || process.env.AWS_ENDPO
 const clientConfig = (await connectProxy(process.env))?.clientConfig ?? {};
 const stack = await TemporaryStack.plan(clientConfig).catch(refuseAccount);
 const bootstrap = await stack.findBootstrap(options.qualifier).catch(refuseAccount);
-const profileFlag = options.profile === undefined ? '' : ` --profile ${shellWord(options.profile)}`;
-const howToDelete = `Delete it with: aws cloudformation delete-stack --region ${stack.region} --stack-name ${stack.name}${profileFlag}`;
+const howToDelete = `Delete it with: ${formatDeletion()}`;
 await askToBegin();
 
 const signal = surviveInterruptions();
@@ -96,15 +98,25 @@ function refuseAccount({ message }: Error): never {
   return exit(2, `${message}\n${advice} docs/verify/README.md lists the permissions.`);
 }
 
+function formatDeletion(): string {
+  const { profile, endpointUrl } = readAwsTarget(options, process.env, 'CLOUDFORMATION');
+  const words = ['--region', stack.region, '--stack-name', stack.name];
+  if (profile !== undefined) words.push('--profile', profile);
+  if (endpointUrl !== undefined) words.push('--endpoint-url', withoutPassword(endpointUrl));
+  return `aws cloudformation delete-stack ${words.map(shellWord).join(' ')}`;
+}
+
 async function askToBegin(): Promise<void> {
   console.log(`Account  ${stack.account}
 Region   ${stack.region}
 Stack    ${stack.name}, which ${options.keep ? 'stays, for about $7 a month' : 'is deleted at the end'}
-Cost     an estimated 15 cents or less, and 25 to 50 minutes`);
+Cost     an estimated 15 cents or less, and 25 to ${RUN_MINUTES_MAX} minutes`);
   if (bootstrap === undefined) {
     console.log(`The CDK is not set up in this region, so "cdk bootstrap" runs first. Its stack
 ${BOOTSTRAP_STACK} stays, with a bucket, and roles that can deploy as an administrator.`);
   }
+  const warning = warnOfExpiry(process.env, Date.now());
+  if (warning !== undefined) console.log(warning);
   if (options.yes) return;
   process.stdout.write('Begin? [y/N] ');
   const lines = createInterface({ input: process.stdin });

@@ -8,6 +8,7 @@ import {
   type StackResourceSummary,
 } from '@aws-sdk/client-cloudformation';
 import { STS } from '@aws-sdk/client-sts';
+import { withRequestTimeout } from '../admin/verify/request-timeout.ts';
 import type { Outputs } from './app/names.ts';
 import { BOOTSTRAP_STACK, type Bootstrap, bootstrapOf, DEFAULT_QUALIFIER } from './bootstrap.ts';
 import { runCdk } from './cdk.ts';
@@ -30,10 +31,11 @@ export class TemporaryStack {
 
   /** Creates nothing yet. @throws without credentials or a region */
   static async plan(clientConfig: ClientConfig): Promise<TemporaryStack> {
-    const sts = new STS(clientConfig);
+    const sts = new STS(withRequestTimeout(clientConfig));
     const region = await sts.config.region();
     const { Account = '' } = await sts.getCallerIdentity({});
-    return new TemporaryStack(Account, region, new CloudFormation(clientConfig));
+    const cloudFormation = new CloudFormation(withRequestTimeout(clientConfig));
+    return new TemporaryStack(Account, region, cloudFormation);
   }
 
   private constructor(account: string, region: string, cloudFormation: CloudFormation) {

@@ -1,6 +1,7 @@
 import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { broken, type Finding, holds, INTERRUPTED, skipped } from './finding.ts';
 import type { Fixture } from './fixture.ts';
+import { withRequestTimeout } from './request-timeout.ts';
 
 /** Lambda can take several minutes before it reads the stream of a new stack. */
 export const FIRST_EVENT_MS_MAX = 600_000;
@@ -59,8 +60,8 @@ async function subscribeTo(
 ): Promise<Subscription | undefined> {
   const sdk = await loadSdk();
   if (sdk === undefined) return undefined;
-  const events = new sdk.EventBridgeClient(config);
-  const queues = new sdk.SQSClient(config);
+  const events = new sdk.EventBridgeClient(withRequestTimeout(config));
+  const queues = new sdk.SQSClient(withRequestTimeout(config));
   const own = `holdfast-verify-${id}`;
   const targets = { Rule: own, EventBusName: bus };
   const rule = { Name: own, EventBusName: bus };

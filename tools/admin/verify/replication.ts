@@ -1,5 +1,7 @@
 import type { DynamoConnection } from '../../../lib/core/table/dynamo/connection.ts';
+import { systemClock } from '../../../lib/core/util/clock.ts';
 import { broken, type Finding, holds, skipped } from './finding.ts';
+import { REQUEST_MS_MAX } from './request-timeout.ts';
 
 /** Copies of a table in other regions, and their consistency. */
 export type Replication =
@@ -13,10 +15,14 @@ export async function describeReplication(
   connection: DynamoConnection,
   table: string,
 ): Promise<Replication> {
+  // The table's client has no timeout, because the library times its own requests.
+  const timeout = new AbortController();
+  const timer = systemClock.startTimer(REQUEST_MS_MAX, () => timeout.abort());
   try {
     const { DescribeTableCommand } = await import('@aws-sdk/client-dynamodb');
     const client = await connection.client();
-    const { Table = {} } = await client.send(new DescribeTableCommand({ TableName: table }));
+    const command = new DescribeTableCommand({ TableName: table });
+    const { Table = {} } = await client.send(command, { abortSignal: timeout.signal });
     // The construct's table is a global table even in one region, and may list itself.
     const ownRegion = await client.config.region();
     const regions = (Table.Replicas ?? [])
@@ -26,6 +32,8 @@ export async function describeReplication(
     return regions.length === 0 ? { kind: 'none' } : { kind: 'eventual', regions };
   } catch (error) {
     return { kind: 'unknown', reason: (error as Error).name };
+  } finally {
+    timer.cancel();
   }
 }
 

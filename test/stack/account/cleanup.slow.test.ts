@@ -1,0 +1,171 @@
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import type { Plugin } from 'esbuild';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { Holdfast } from '../../../lib/index.ts';
+import { startLocalTable } from '../../../lib/local/index.ts';
+import { bundle } from '../../../scripts/bundle.mjs';
+import { environmentFor } from '../../integration/processes/support/command-environment.ts';
+import { killProcess, resultOf, startProcess } from '../../support/system/processes.ts';
+
+/** Shortens the waits, and leaves out the long checks of the table. */
+const HURRIED: Plugin = {
+  name: 'hurried',
+  setup: (build) =>
+    build.onLoad({ filter: /tools\/(verify-aws|admin\/verify)\/.*\.ts$/ }, ({ path }) => ({
+      loader: 'ts',
+      contents: readFileSync(path, 'utf8')
+        .replace(/(?<=(REQUEST_MS_MAX|DELIVERY_MS) = )[\d_]+/, '1_000')
+        .replace(/(?<=INVOKE_MS_MAX = )[\d_]+/, '1_500')
+        .replace('...TABLE_CHECKS,', ''),
+    })),
+};
+const OUTPUTS = { Table: 'table', Bus: 'bus', Probe: 'probe', Alarms: 'a', FailureQueues: 'q' };
+
+interface Run {
+  readonly args?: readonly string[];
+  readonly env?: NodeJS.ProcessEnv;
+  /** Answers each request that is not for STS or CloudFormation. Ctrl+C follows the first. */
+  readonly respond?: (response: ServerResponse) => void;
+  /** Leaves out the Ctrl+C. */
+  readonly isUndisturbed?: boolean;
+  /** The first request with this action of STS or CloudFormation gets no response. */
+  readonly loses?: string;
+}
+
+let program: string;
+let cwd: string;
+
+beforeAll(async () => {
+  const output = 'tools/verify-aws/hurried.mjs';
+  program = await bundle('tools/verify-aws/main.ts', { output, plugins: [HURRIED] });
+  cwd = mkdtempSync(join(tmpdir(), 'holdfast-cleanup-'));
+  mkdirSync(join(cwd, 'node_modules/.bin'), { recursive: true });
+  // The mock has every stack already, so the CDK has nothing to do.
+  writeFileSync(join(cwd, 'node_modules/.bin/cdk'), '#!/bin/sh\n', { mode: 0o755 });
+  return () => rmSync(cwd, { recursive: true });
+});
+
+function resultFor(action: string, isDeleted: boolean): string {
+  if (action === 'GetCallerIdentity') return '<Account>123456789012</Account>';
+  if (action !== 'DescribeStacks') return '';
+  const outputs = Object.entries({ ...OUTPUTS, BootstrapVersion: '30' }).map(
+    ([key, value]) =>
+      `<member><OutputKey>${key}</OutputKey><OutputValue>${value}</OutputValue></member>`,
+  );
+  return `<Stacks><member><StackId>id</StackId><Outputs>${outputs.join('')}</Outputs>
+    <StackStatus>${isDeleted ? 'DELETE' : 'CREATE'}_COMPLETE</StackStatus></member></Stacks>`;
+}
+
+/** Runs the program against a mock of an account. Its question gets no answer. */
+async function run({ args = [], env, respond, loses, isUndisturbed }: Run) {
+  const actions: string[] = [];
+  let otherRequests = 0;
+  const server = createServer(async (request, response) => {
+    const action = new URLSearchParams(await text(request)).get('Action');
+    if (action === null) {
+      otherRequests += 1;
+      if (otherRequests === 1 && !isUndisturbed) child.kill('SIGINT');
+      return respond?.(response);
+    }
+    const isLost = action === loses && !actions.includes(action);
+    actions.push(action);
+    if (isLost) return;
+    const result = resultFor(action, actions.includes('DeleteStack'));
+    response.end(
+      `<${action}Response><${action}Result>${result}</${action}Result></${action}Response>`,
+    );
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://ada:secret@127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const child = startProcess(process.execPath, [program, ...args], {
+    cwd,
+    env: { ...environmentFor(url), HOME: cwd, ...env },
+  });
+  onTestFinished(async () => {
+    await killProcess(child);
+    server.close().closeAllConnections();
+  });
+  const { code, stdout } = await resultOf(child);
+  return { code, stdout, isDeleted: actions.includes('DeleteStack'), otherRequests };
+}
+
+const inMinutes = (minutes: number) => new Date(Date.now() + minutes * 60_000).toISOString();
+
+/** Writes a profile whose provider gives out keys that last ten minutes. */
+function renewingProfile(): NodeJS.ProcessEnv {
+  const keys = { Version: 1, AccessKeyId: 'a', SecretAccessKey: 'b', Expiration: inMinutes(10) };
+  writeFileSync(join(cwd, 'keys'), JSON.stringify(keys));
+  writeFileSync(join(cwd, 'config'), '[profile ops]\ncredential_process = cat keys\n');
+  return { AWS_CONFIG_FILE: 'config', AWS_PROFILE: 'ops' };
+}
+
+describe('verify:aws', { timeout: 60_000 }, () => {
+  it('says before its question that the keys expire too soon', async () => {
+    const { code, stdout } = await run({ env: { AWS_CREDENTIAL_EXPIRATION: inMinutes(10) } });
+    expect(stdout).toMatch(/expire in \d+ min.*--profile.*Begin\?/s);
+    expect(code).toBe(2);
+  });
+
+  it('warns of the expiry and goes on with --yes', async () => {
+    const env = { AWS_CREDENTIAL_EXPIRATION: inMinutes(10) };
+    const { stdout, isDeleted } = await run({ args: ['--yes', '--only', 'Alarms'], env });
+    expect(stdout).toMatch(/expire in.*Deploying/s);
+    expect(isDeleted).toBe(true);
+  });
+
+  it.each<[string, () => NodeJS.ProcessEnv]>([
+    ['keys without a known expiry', () => ({})],
+    ['keys that last an hour', () => ({ AWS_CREDENTIAL_EXPIRATION: inMinutes(60) })],
+    ['a profile', () => ({ ...renewingProfile(), AWS_CREDENTIAL_EXPIRATION: inMinutes(10) })],
+  ])('has no warning for %s', async (_, variables) => {
+    const { stdout } = await run({ env: variables() });
+    expect(stdout).toMatch(/minutes\nBegin\?/);
+  });
+
+  it.each<[string, Run]>([
+    ['a silent CloudWatch', { args: ['--only', 'Alarms'], loses: 'GetCallerIdentity' }],
+    ['a silent SQS', { args: ['--only', 'Failure queues'], loses: 'DeleteStack' }],
+    ['a stalled body', { args: ['--only', 'Alarms'], respond: (response) => response.write('{') }],
+  ])('deletes its stack after Ctrl+C and %s', async (_, { args = [], ...faults }) => {
+    const ending = await run({ args: ['--yes', ...args], ...faults });
+    expect(ending).toMatchObject({ code: 130, isDeleted: true });
+    expect(ending.stdout).toMatch(/^passed .* Destroy/m);
+  });
+
+  it('deletes its stack after Ctrl+C and silence in the check of the bus', async () => {
+    const local = await startLocalTable();
+    onTestFinished(() => local.stop());
+    await using holdfast = new Holdfast({ table: 'table', clientConfig: local.clientConfig });
+    await holdfast.createTable();
+    const env = { AWS_ENDPOINT_URL_DYNAMODB: local.endpoint };
+    const ending = await run({ args: ['--yes', '--only', 'Table'], env });
+    expect(ending).toMatchObject({ code: 130, isDeleted: true });
+    expect(ending.stdout).toMatch(/Announcements: TimeoutError/);
+  });
+
+  it('deletes its stack after Ctrl+C and silence about the replicas', async () => {
+    let count = 0;
+    const respond = (response: ServerResponse) => (++count === 1 ? response.end('{}') : undefined);
+    const ending = await run({ args: ['--yes', '--only', 'Table'], respond });
+    expect(ending).toMatchObject({ code: 130, isDeleted: true, otherRequests: 2 });
+  });
+
+  it('gives an invocation longer than other requests, and then ends it', async () => {
+    const args = ['--yes', '--only', 'Locks in Lambda'];
+    const { code, stdout, isDeleted } = await run({ args, isUndisturbed: true });
+    expect(stdout).toMatch(/Locks in Lambda: TimeoutError.* 1500 ms/);
+    expect({ code, isDeleted }).toEqual({ code: 1, isDeleted: true });
+  });
+
+  it('repeats the profile and the endpoint, without a password, for a kept stack', async () => {
+    const args = ['--yes', '--keep', '--only', 'Alarms'];
+    const { stdout } = await run({ args, env: renewingProfile() });
+    expect(stdout).toMatch(/delete-stack .* --profile ops --endpoint-url '?http:\/\/127\./);
+  });
+});
