@@ -43,6 +43,7 @@ export type { KeyNames } from './tables.ts';
 export type { TransactInput, TransactItem } from './transact-item.ts';
 export type { ClaimSteps, ItemKey, Transaction } from './transaction.ts';
 export type { TransactAllOptions, Transactions, TransactOptions } from './transactions.ts';
+export { type TypedChanges, type TypedKey, type TypedTable, typedTable } from './typed-table.ts';
 
 /** Options of {@link transactions}. */
 export interface TransactionsOptions {

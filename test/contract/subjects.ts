@@ -429,6 +429,12 @@ export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   'waits in suspensions of a durable function, as test/integration/durable shows': ['usingDurably'],
   'only wraps a handler': ['asInvocation'],
   'needs DynamoDB itself': ['Holdfast.createTable'],
+  'only passes on a step of a transaction': [
+    'TypedTable.get',
+    'TypedTable.getAll',
+    'TypedTable.insert',
+    'TypedTable.check',
+  ],
   'only passes on the calls of a document': [
     'HoldfastProvider.initialize',
     'HoldfastProvider.onClose',

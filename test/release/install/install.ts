@@ -15,7 +15,7 @@ import { startLocalTable } from '../../../lib/local/index.ts';
 import manifest from '../../../package.json' with { type: 'json' };
 import { runOrThrow } from '../../support/system/processes.ts';
 import { readEntryPoints } from '../package/declarations.ts';
-import { buildHelpers, TRANSACTION_HELPERS } from '../package/typed-helpers.ts';
+import { buildHelpers, TRANSACTION_HELPERS, TYPED_TABLES } from '../package/typed-helpers.ts';
 import { newestFor, type Published } from './newest-sdk.ts';
 import { followReadme } from './readme.ts';
 
@@ -205,12 +205,17 @@ async function withDeclarations(folder: string): Promise<void> {
   const tsc = 'node_modules/typescript/bin/tsc';
   const strictly = ['--strict', '--module', 'nodenext', '--types', 'node'];
   const options = ['--declaration', '--noEmit', '--skipLibCheck', '--lib', 'esnext'];
-  for (const program of [TRANSACTION_HELPERS, ...entries.map(buildHelpers)]) {
+  async function compile(program: string, ...more: readonly string[]): Promise<void> {
     writeFileSync(join(folder, 'helpers.mts'), program);
+    const args = [...strictly, ...options, ...more, 'helpers.mts'];
     for (const compiler of [join(folder, tsc), resolve(tsc)]) {
-      await execute(folder, process.execPath, compiler, ...strictly, ...options, 'helpers.mts');
+      await execute(folder, process.execPath, compiler, ...args);
     }
   }
+  for (const program of [TRANSACTION_HELPERS, TYPED_TABLES, ...entries.map(buildHelpers)]) {
+    await compile(program);
+  }
+  await compile(TYPED_TABLES, '--exactOptionalPropertyTypes');
 }
 
 async function lint(spec: string, path: string, ...args: readonly string[]): Promise<void> {

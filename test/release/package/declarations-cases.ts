@@ -6,7 +6,7 @@ import {
   listMembers,
   readEntryPoints,
 } from './declarations.ts';
-import { buildHelpers, TRANSACTION_HELPERS } from './typed-helpers.ts';
+import { buildHelpers, TRANSACTION_HELPERS, TYPED_TABLES } from './typed-helpers.ts';
 
 /**
  * Classes that another entry point names than the one that exports them. A second export would
@@ -85,13 +85,33 @@ export function describeDeclarations(consumer: () => Consumer): void {
     });
 
     it('let helpers and fakes compile in a project that emits declarations', async () => {
-      const programs = [TRANSACTION_HELPERS, FAKE_ERRORS, ...entries.map(buildHelpers)];
+      const programs = [
+        TRANSACTION_HELPERS,
+        TYPED_TABLES,
+        FAKE_ERRORS,
+        ...entries.map(buildHelpers),
+      ];
       const files = Object.fromEntries(programs.map((text, index) => [`typed-${index}.mts`, text]));
       // The control: the type of an internal member is not exported.
       files['internal.mts'] =
         "export const grantOf = (hold: import('holdfast').Hold) => hold.grant;";
       const errors = await consumer().compile(files, ['--declaration', '--skipLibCheck']);
       expect(errors).toEqual([expect.stringMatching(/^internal\.mts.*cannot be named/)]);
+    });
+
+    it('name the mistake in a call of a typed table, in a short error', async () => {
+      const files = { 'mistakes.mts': TYPED_TABLES.replaceAll('@ts-expect-error', '') };
+      const errors = await consumer().compile(files, ['--skipLibCheck']);
+      const typos = TYPED_TABLES.split('\n').flatMap((line, index) => {
+        const [, name] = /@ts-expect-error '(.+)'$/.exec(line) ?? [];
+        const error = errors.find((each) => each.startsWith(`mistakes.mts(${index + 2},`));
+        return name === undefined ? [] : { name, error: error ?? '' };
+      });
+      expect(typos.map(({ name }) => name)).toContain('cnets');
+      const unclear = typos.filter(
+        ({ name, error }) => !error.includes(name) || error.length > 250,
+      );
+      expect(unclear).toEqual([]);
     });
   });
 }

@@ -166,6 +166,17 @@ describe('the package', () => {
     expect(outputFiles[0]?.text).not.toContain('attribute_not_exists');
   });
 
+  it('adds typed tables only to a program that imports them', async () => {
+    const bundleOf = async (name: string) => {
+      const contents = `export { ${name} } from 'holdfast/transaction';`;
+      const stdin = { contents, resolveDir: consumer.folder };
+      const { outputFiles } = await build({ stdin, bundle: true, platform: 'node', write: false });
+      return outputFiles[0]?.text;
+    };
+    expect(await bundleOf('typedTable')).toContain('keyedBy');
+    expect(await bundleOf('transactions')).not.toContain('keyedBy');
+  });
+
   describeDeclarations(() => consumer);
   describeExamples(() => consumer);
   describeSellASeat(() => consumer);

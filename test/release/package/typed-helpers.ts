@@ -1,6 +1,10 @@
 /** Programs whose exports have inferred types, which `declaration: true` has to write out. */
+import { readFileSync } from 'node:fs';
 import { ts } from 'ts-morph';
 import { type EntryPoint, hasTag } from './declarations.ts';
+
+/** Right and wrong uses of `typedTable`. The program compiles only if each wrong use is refused. */
+export const TYPED_TABLES = readFileSync('test/release/package/typed-tables-program.ts', 'utf8');
 
 /** Helpers and fakes around a transaction, as users write them. */
 export const TRANSACTION_HELPERS = `
