@@ -54,7 +54,7 @@ function withoutLock(page: string): string {
 }
 
 describe('during the switch to the printed state machine, a running Map of rc.8', () => {
-  const UPGRADE = readFileSync('docs/upgrade.md', 'utf8').replace(/\s+/g, ' ');
+  const UPGRADE = readFileSync('UPGRADING.md', 'utf8').replace(/\s+/g, ' ');
   const STEPS = /\*\*The state machine\.\*\*.*? - /.exec(UPGRADE)?.[0] ?? '';
   /** Its iterations share an owner, and a scan that fails ends the execution. */
   const RC_8 = withoutLock(edited('"$.claim.owner"', '"$$.Execution.Id"')).replace(

@@ -20,6 +20,13 @@ const PRINTED_ADDRESSES = [
   ...['schedules', 'share-work', 'transactions', 'verify/README'],
 ].map((page) => `docs/${page}.md`);
 
+/** Sections that have moved from the upgrade page to `UPGRADING.md`. Add, never remove. */
+const UPGRADE_ANCHORS = [
+  ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((candidate) => `from-100-rc${candidate}`),
+  ...['if-you-copied-an-example', 'switch-while-work-is-in-flight', 'if-you-see-a-new-message'],
+  ...['from-010', 'removed', 'deprecated'],
+];
+
 /** The guides of the features. Each shows a program at work. */
 const GUIDES = [
   'claims',
@@ -78,6 +85,14 @@ describe('addresses that a release has printed', () => {
 
   it('include the section that the alarms name', () => {
     expect(readText('docs/operations.md')).toMatch(/^#+ Throttled$/m);
+  });
+
+  it('include the sections on upgrades, at their old and their new place', () => {
+    const links = [
+      ...UPGRADE_ANCHORS.flatMap((id) => [`docs/upgrade.md#${id}`, `UPGRADING.md#${id}`]),
+      ...['CHANGELOG.md#added', 'CHANGELOG.md#five-limits', 'UPGRADING.md#format-0'],
+    ].map((address) => `[a](${address})`);
+    expect(brokenLinks('README.md', links.join('\n'), readIfAny)).toEqual([]);
   });
 
   it("include all that today's code names", () => {
