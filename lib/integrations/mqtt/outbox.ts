@@ -17,6 +17,11 @@ export class Outbox {
     return this.#unsent.size === 0 && this.#unacknowledged.size === 0;
   }
 
+  /** True while the broker owes the acknowledgment of a hint. */
+  get awaitsBroker(): boolean {
+    return this.#unacknowledged.size > 0;
+  }
+
   add(topic: string, hint: Hint): void {
     const waiting = this.#unsent.get(topic);
     // The responses to concurrent writes arrive in any order.

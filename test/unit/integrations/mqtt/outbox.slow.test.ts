@@ -82,6 +82,18 @@ guarantee(
   },
 );
 
+test('lastError names the permission to publish only if a hint was not acknowledged', async () => {
+  const { hints, publish, accept, clock } = await setUp(await loadLibrary());
+  publish('forbidden');
+  const refusal = await until(() => hints.lastError).then(() => hints.lastError);
+  expect(`${refusal}`).toContain('needs iot:Publish, which grantPush does not grant');
+  await clock.advance(1_000);
+  await until(() => hints.connected);
+  accept.mock.lastCall?.[0].destroy();
+  await until(() => hints.lastError !== refusal);
+  expect(hints.lastError).toEqual(new Error('the MQTT broker closed the connection'));
+});
+
 test.each([
   ['hangs up', (socket: Socket) => socket.destroy()],
   ['is silent', (socket: Socket) => socket.on('error', () => {}).resume()],
