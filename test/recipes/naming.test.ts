@@ -106,7 +106,8 @@ test.each([
   { id: 'the name and the token', hasToken: true, report: 'expired' },
   { id: 'only the name', hasToken: false, report: 'left' },
 ])('with $id as id, subscribers see a crash as $report', async ({ hasToken, report }) => {
-  const [, advised = ''] = /`` (join\(.+\)) ``/.exec(readFileSync('docs/naming.md', 'utf8')) ?? [];
+  const page = readFileSync('docs/reference/naming.md', 'utf8');
+  const [, advised = ''] = /`` (join\(.+\)) ``/.exec(page) ?? [];
   const edit = { find: 'join({ id, address, signal: slot.signal })', replace: advised };
   const serveImages = findRecipe<(holdfast: Holdfast, address: string) => Promise<void>>(
     ['serveImages'],
