@@ -50,7 +50,8 @@ export interface MemberDetail extends ChangeDetail {
   readonly incarnation: string;
   /**
    * Number that normally grows with each incarnation of the same id, but not if a replaced process
-   * rejoins after its successor has gone. To order events, use `sequence`.
+   * rejoins after its successor has gone. It can also fail to grow if the id leaves and joins again
+   * within about a second of its last join. To order events, use `sequence`.
    */
   readonly generation: number;
   /** Number that grows with each change of the member's details. */
