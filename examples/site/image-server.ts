@@ -74,10 +74,10 @@ async function serveAs(slot: Slot, joined: () => void): Promise<void> {
 
 /** Photo numbers have no gaps, so a new leader continues after the last number. */
 async function makeThumbnails(leadership: Leadership): Promise<void> {
-  const { term, signal } = leadership;
+  const { term } = leadership;
   log('leading', 'leads, and makes the thumbnails', { term });
   const [before] = await site.read([['site', { id: 'thumbnails' }]]);
-  for (let next = Number(before?.upTo ?? 0) + 1; !signal.aborted; ) {
+  for (let next = Number(before?.upTo ?? 0) + 1; !leadership.signal.aborted; ) {
     const [photo] = await site.read([['site', { id: `photo/${next}` }]]);
     const picture = photo && (await loadPicture(servers, `${photo.picture}`));
     // There is no new photo, or this process does not know the servers that have its picture yet.
