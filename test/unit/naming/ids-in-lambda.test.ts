@@ -98,7 +98,7 @@ async function crossFreezes(
   let writes = options.snapshot ? -1 : 0;
   parcels.network.onNextWrite(
     { kind: 'delay-answer', byMs: 400 },
-    ({ key }) => key.sk?.S?.startsWith('slot#') === true && writes++ === 0,
+    (write) => JSON.stringify(write).includes('slot#') && writes++ === 0,
   );
   made.push(await invoke({ afterMs: workMs }));
   // The first freeze is shorter than the request's timeout, whose retry would show the time.
