@@ -165,3 +165,14 @@ test('acknowledge() refuses a reason that is no string, which later reads would 
   const acknowledging = stage.run(limits.acknowledge({ reject: new Error('bad') as never }));
   await expect(acknowledging).rejects.toMatchObject({ argument: 'reject' });
 });
+
+test("a schedule whose onError is no function warns of that, and of the job's error", async () => {
+  const { lib, stage, holdfast, warnings } = openUnused();
+  const fail = () => Promise.reject(new Error('the printer is on fire'));
+  const running = lib.schedule(holdfast, 'report', '@every 10s', fail, { onError: 'log' as never });
+  expect(warnings).toEqual([]);
+  await stage.advance(15_000);
+  await stage.run(running.stop());
+  expect(warnings[0]).toMatch(/^onError: expected a function/);
+  expect(warnings[1]).toContain('the printer is on fire');
+});
