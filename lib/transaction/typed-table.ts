@@ -39,8 +39,16 @@ type SomeOf<Item> = { readonly [Name in keyof Item]?: Item[Name] | undefined };
 
 type Amounts<Names extends PropertyKey> = { readonly [Name in Names]?: Amount | undefined };
 
-// An object type without members would accept any name.
-type AmountsIfAny<Names extends PropertyKey> = [Names] extends [never] ? never : Amounts<Names>;
+// Without a name, an object type would accept any attribute, and an error against `never` wouldn't
+// show the typo. So the reason takes the place of the names.
+type NamesOr<Names, Reason extends string> = [Names] extends [never] ? Reason : Names;
+
+type AddableNames<Item, Key> = NamesOr<Exclude<NumericNames<Item>, Key>, 'no attribute is numeric'>;
+
+type RemovedName<Item, Key> = NamesOr<
+  Exclude<RemovableNames<Item>, Key> & string,
+  'no attribute is optional'
+>;
 
 /** The key attributes of an item. For a union, all of them must fit the same member. */
 export type TypedKey<Item, Key extends keyof Item> = {
@@ -52,9 +60,9 @@ export interface TypedChanges<Item, Key extends keyof Item = never> {
   /** Attributes to set. May repeat the item's key. Those that are `undefined` are left alone. */
   readonly set?: SomeOf<Item> | undefined;
   /** Names of attributes to remove. They must be optional, or absent from a member of a union. */
-  readonly remove?: readonly (Exclude<RemovableNames<Item>, Key> & string)[] | undefined;
+  readonly remove?: readonly RemovedName<Item, Key>[] | undefined;
   /** Numbers to add to numeric attributes other than the key. */
-  readonly add?: AmountsIfAny<Exclude<NumericNames<Item>, Key>> | undefined;
+  readonly add?: Amounts<AddableNames<Item, Key>> | undefined;
 }
 
 /**

@@ -110,7 +110,7 @@ export function sortKeysAndBrands(customer: CustomerId) {
   orders.delete(tx, { customer: sku, number: 1 });
   // @ts-expect-error A key can't be incremented.
   orders.update(tx, { customer, number: 1 }, { add: { number: 1 } });
-  // @ts-expect-error No attribute is optional.
+  // @ts-expect-error 'total'
   orders.update(tx, { customer, number: 1 }, { remove: ['total'] });
 }
 
@@ -137,7 +137,7 @@ export async function singleTable(id: string, number: number) {
   shows.put(tx, seat);
   // @ts-expect-error The key has parts of two kinds.
   await rows.get(tx, { pk: show.pk, sk: seat.sk });
-  // @ts-expect-error No attribute is numeric.
+  // @ts-expect-error 'left'
   seats.update(tx, seat, { add: { left: 1 } });
 }
 
