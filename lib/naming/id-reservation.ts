@@ -47,10 +47,15 @@ export class IdReservation {
   /** This process's slot, as last written. */
   #slot: IdSlot | undefined;
   /**
-   * A write without a usable response, to be sent again first. If it was applied, this process
-   * would otherwise mistake its own slot for another process's.
+   * A write that had no response, to be sent again first. If it was applied, this process would
+   * otherwise mistake its own slot for another process's.
    */
   #inDoubt: Bid | undefined;
+  /**
+   * An applied write whose response showed no current time, as after a freeze. Skipping its
+   * timestamps would date the next ids `reserveMs` ahead, so the next renewal issues them first.
+   */
+  #unissued: Bid | undefined;
   /** The slot as the response to the last bid showed it. */
   #shown: IdSlot | undefined;
   #hasLayout = false;
@@ -70,6 +75,7 @@ export class IdReservation {
     // Check the layout on first use, and again if the table's time is unknown. A reservation needs
     // that time, and the check's response brings it.
     if (!this.#hasLayout || !client.time.isKnown) await this.#checkLayout(retry);
+    if (this.#unissued !== undefined) this.#issue(this.#unissued);
     if (this.#inDoubt !== undefined) await this.#send(this.#inDoubt, retry);
     if (this.#slot !== undefined && (await this.#take(this.#slot, retry))) return;
     if (this.#issuer.isSuspended) this.#issuer.stop();
@@ -100,6 +106,7 @@ export class IdReservation {
     const { usedUntil } = this.#issuer;
     this.#issuer.stop();
     this.#inDoubt = undefined;
+    this.#unissued = undefined;
     if (this.#slot === undefined) return;
     // If this fails, the slot is free once its timestamps have passed.
     const request = releaseSlot(this.#addressOf(this.#slot), this.#slot, usedUntil);
@@ -154,20 +161,25 @@ export class IdReservation {
 
   async #send(bid: Bid, retry: RetryLoop): Promise<boolean> {
     const { client } = this.#runtime;
-    const { seen, slot, from, restores } = bid;
+    const { seen, slot } = bid;
     const request = reserve(this.#addressOf(seen), seen, slot);
     this.#inDoubt = bid;
     const { row } = await retry.send(() => client.write(request, idSlotOf));
     this.#inDoubt = undefined;
     this.#shown = row;
+    return row?.id === slot.id && this.#issue(bid);
+  }
+
+  /** Passes the timestamps of an applied write to the issuer. Returns false if it must not. */
+  #issue(bid: Bid): boolean {
+    const { client, platform } = this.#runtime;
     // Don't use the reservation if the process was restored from a snapshot since the bid. Every
     // copy of that snapshot would find its id in the row, and issue the same ids.
-    if (row?.id !== slot.id || restores !== this.#runtime.platform.restores) return false;
-    // A response that arrives after a freeze shows no current time, so `sure` throws. The bid stays
-    // in doubt then. Otherwise the next bid would skip its timestamps, and date ids `reserveMs` ahead.
-    if (client.time.isKnown) this.#slot = slot;
-    else this.#inDoubt = bid;
-    this.#issuer.add(slot, from, client.time.sure(this.#spec.title).earliest);
+    this.#unissued = bid.restores === platform.restores ? bid : undefined;
+    if (this.#unissued === undefined) return false;
+    this.#issuer.add(bid.slot, bid.from, client.time.sure(this.#spec.title).earliest);
+    this.#slot = bid.slot;
+    this.#unissued = undefined;
     return true;
   }
 

@@ -12,8 +12,8 @@ export const NAMING_MUTANTS = [
     name: 'ids-skip-a-frozen-renewal',
     realBug: 'a response arrives after a freeze, and the next ids are dated a minute ahead',
     file: 'lib/naming/id-reservation.ts',
-    find: 'if (client.time.isKnown) this.#slot = slot;',
-    replace: 'if (true) this.#slot = slot;',
+    find: 'if (this.#unissued !== undefined) this.#issue(this.#unissued);',
+    replace: 'this.#slot = this.#unissued?.slot ?? this.#slot;\nthis.#unissued = undefined;',
   },
   {
     name: 'ids-wait-until-the-deadline',
