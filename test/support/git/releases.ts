@@ -19,6 +19,7 @@ const COMMITS = {
   '1.0.0-rc.9': '586c3fc6',
   '1.0.0-rc.10': 'a96993bf',
   '1.0.0-rc.11': 'b2dc2e27',
+  '1.0.0-rc.12': 'a4ac0703',
 } as const;
 
 /** Has row format 0, so it can't share a table with the others. Its tables are migrated. */
