@@ -14,9 +14,8 @@ import { type Holder, holderOf, type TryLockResult } from './deprecated.ts';
  * - Waiting processes are served in order of arrival; beyond ten of them, nearly so. A paused
  *   one can be skipped.
  * - A holder that died is replaced once its lease has expired.
- * - The hold's signal aborts before another process can get the lock, as long as the machine's
- *   monotonic clock is off by less than 500 parts per million, and no operator ends the hold
- *   immediately or deletes its row.
+ * - The hold's signal aborts before another process can get the lock, under the assumptions in
+ *   `docs/guarantees.md`, unless an operator ends the hold immediately.
  *
  * No lock can stop a process that was paused between checking the signal and writing.
  * {@link Hold.fence} and {@link Hold.guard} make DynamoDB refuse such a write.
