@@ -35,4 +35,4 @@ export { ReadWriteLock } from '../../lib/locks/read-write-lock.ts';
 export { Semaphore } from '../../lib/locks/semaphore.ts';
 export * from '../../lib/naming/index.ts';
 export * from '../../lib/testing/index.ts';
-export { transactions } from '../../lib/transaction/index.ts';
+export { transactions, typedTable } from '../../lib/transaction/index.ts';

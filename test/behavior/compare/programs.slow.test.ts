@@ -50,6 +50,16 @@ test.each<[ProgramName, RegExp[]]>([
   ['transferTo', [/transfers .*"released"/, /transfers .*"not-a-candidate"/, /resigns /]],
   ['resize', [/is refused/, /keeps the size/, /sees /]],
   ['signUp', [/confirms /, /name-taken/, /warning "HOLDFAST_NAME_SHORTENED"/]],
+  [
+    'typedTable',
+    [
+      /finds undefined/,
+      /finds .*"isNew":true/,
+      /finds .*"sold":2/,
+      /lists .*"sku"/,
+      /check-failed/,
+    ],
+  ],
   ['onReplay', [/ replays /, /throws .*the callback has failed/]],
 ])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {
   let missing = outcomes;

@@ -14,17 +14,6 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'needs a broker': ['MqttHints.publish', 'MqttHints.subscribe', 'MqttHints.close'],
   'needs an HTTP server, and begins invocations as asInvocation does': ['webAdapter'],
   "needs the durable SDK's runner, which works in real time": ['usingDurably'],
-  'is missing from the latest release, and only passes on a step of a transaction': [
-    'typedTable',
-    'typedTable.keyedBy',
-    'TypedTable.get',
-    'TypedTable.getAll',
-    'TypedTable.put',
-    'TypedTable.insert',
-    'TypedTable.update',
-    'TypedTable.delete',
-    'TypedTable.check',
-  ],
   'sends no request': [
     'ExactNumber.toString',
     'Hold.fence',

@@ -51,4 +51,11 @@ export const FREEZE_MUTANTS = [
     find: 'shorten === false && seen?.owner',
     replace: 'false && seen?.owner',
   },
+  {
+    name: 'typed-insert-only-puts',
+    realBug: "A typed table's `insert` loses its condition, and replaces an item that exists",
+    file: 'lib/transaction/typed-table.ts',
+    find: "insert: step('insert'),",
+    replace: "insert: step('put'),",
+  },
 ] as const satisfies readonly Mutant[];

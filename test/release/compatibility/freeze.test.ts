@@ -105,6 +105,7 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['record-is-given-up-early', 'lateRecord', /[-+] .*(write|warning)/],
   ['claim-is-read-before-release', 'claims', /\+ .* get .*#claims#/],
   ['reservation-always-shortens', 'signUp', /\+ .* write .*#name/],
+  ['typed-insert-only-puts', 'typedTable', /\+ .* transactWrite .*order-/],
   ['each-fault-is-an-outage', 'throttledDeploy', /- .* returns .*"converged"/],
   ['first-outage-gets-no-grace', 'interruptedDeploy', /\+ .* returns .*"converged"/],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {

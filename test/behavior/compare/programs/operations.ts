@@ -136,6 +136,17 @@ const HOLDERS = {
   }),
 };
 
+interface Stock {
+  readonly id: string;
+  readonly sold: number;
+  readonly isNew?: boolean;
+}
+
+interface Order {
+  readonly id: string;
+  readonly sku: string;
+}
+
 const RECORDS = {
   /** An order uses each step of a transaction, and then reads what has been committed. */
   outcome: visiting('1.0.0-rc.5', async (visit, options) => {
@@ -164,6 +175,25 @@ const RECORDS = {
     note('places', await placing.finally(() => hold.release()));
     const keys = [order, stock].map((each) => ['items', each] as const);
     return [await shop.outcome(id, options), await shop.read(keys, options)];
+  }),
+  /** An order uses each step of a typed table. Every other order is then placed again, in vain. */
+  typedTable: visiting('1.0.0-rc.12', async (visit, options) => {
+    const { lib, holdfast, id, key, isSecond, note } = visit;
+    const stock = lib.typedTable<Stock>('items').keyedBy('id');
+    const orders = lib.typedTable<Order>(stock.name).keyedBy('id');
+    const shop = lib.transactions(holdfast, { tables: stock.definition });
+    const [order, draft] = [{ id: `order-${id}` }, { id: `draft-${id}` }];
+    const place = async (tx: Transaction) => {
+      const found = note('finds', await stock.get(tx, { id: key }));
+      await orders.check(tx, { id: 'closed' }, (item) => item === undefined);
+      await orders.insert(tx, { ...order, sku: key });
+      if (found === undefined) stock.put(tx, { id: key, sold: 1, isNew: true });
+      else stock.update(tx, { id: key }, { add: { sold: 1 }, remove: ['isNew'] });
+      orders.delete(tx, draft);
+    };
+    note('places', await shop.transact(place, options));
+    note('lists', await shop.transact((tx) => orders.getAll(tx, [order, draft]), options));
+    return isSecond ? shop.transact(place, options) : undefined;
   }),
   /** An import takes its numbers at once, and keeps a name while it runs. */
   importing: visiting(
