@@ -18,6 +18,7 @@ export { TableClock } from '../../lib/core/request/table-clock.ts';
 export { createRuntime, runtimeOf } from '../../lib/core/runtime/runtime.ts';
 export { systemClock } from '../../lib/core/util/clock.ts';
 export { IdleCache } from '../../lib/core/util/idle-cache.ts';
+export { systemRandom } from '../../lib/core/util/random.ts';
 export { SlidingMaximum } from '../../lib/core/util/sliding-maximum.ts';
 export { headPoller } from '../../lib/core/watch/head-poller.ts';
 export { group } from '../../lib/group/index.ts';

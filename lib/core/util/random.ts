@@ -1,5 +1,6 @@
 import { randomFillSync } from 'node:crypto';
 import { host } from './host.ts';
+import { fillFromKernel } from './kernel-random.ts';
 
 /** Source of randomness. Injected like the clock, so that a seed reproduces a whole run. */
 export interface Random {
@@ -18,14 +19,29 @@ export const ID_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz
 
 // Filled by `node:crypto`, which signing has loaded anyway. WebCrypto would slow a cold start.
 const bytes = new Uint8Array(ID_LENGTH);
+// If the kernel is out of reach for a while, its last bytes still keep copies apart.
+const kernelBytes = new Uint8Array(ID_LENGTH);
+
+/**
+ * Returns random bytes, which the next draw overwrites. Copies of a snapshot share the state of
+ * `node:crypto`, and may not know that they are copies. A restore reseeds only the kernel, so each
+ * draw mixes in its bytes. Never draw ahead: all copies would have the same supply.
+ */
+function draw(): Uint8Array {
+  randomFillSync(bytes);
+  fillFromKernel(kernelBytes);
+  for (let index = 0; index < ID_LENGTH; index += 1) {
+    bytes[index] = (bytes[index] as number) ^ (kernelBytes[index] as number);
+  }
+  return bytes;
+}
 
 /** The platform's source of randomness, with a cryptographic generator for ids. */
 export const systemRandom: Random = {
   fraction: () => Math.random(),
   id() {
     let id = '';
-    // Never draw ahead: every copy of a snapshot would produce the same ids.
-    for (const byte of randomFillSync(bytes)) {
+    for (const byte of draw()) {
       // With 64 characters in the alphabet, the low six bits pick one without bias.
       id += ID_ALPHABET.charAt(byte & 63);
     }
@@ -36,6 +52,6 @@ export const systemRandom: Random = {
 /** Returns the default for an instance. All copies of a snapshot share the state of `Math.random`. */
 export function platformRandom(): Random {
   if (!host.platform().snapshots) return systemRandom;
-  const fraction = () => new DataView(randomFillSync(bytes).buffer).getUint32(0) / 2 ** 32;
+  const fraction = () => new DataView(draw().buffer).getUint32(0) / 2 ** 32;
   return { ...systemRandom, fraction };
 }

@@ -2,7 +2,7 @@ import { type Finding, finding, isProduct, type SourceFile } from './source.ts';
 import { isNode, isType, type Node, nameOf, type Place, walk } from './walk.ts';
 
 /** The only files that may use the platform's clocks, timers, random numbers and globals. */
-const ALLOWED = /^lib\/core\/util\/(clock|random|event-loop|real-timers|copies)\.ts$/;
+const ALLOWED = /^lib\/core\/util\/(clock|random|kernel-random|event-loop|real-timers|copies)\.ts$/;
 
 /** Globals with clocks, timers or random numbers, and their harmless members. */
 const GLOBALS: Readonly<Record<string, { readonly pure?: RegExp; readonly instead: string }>> = {

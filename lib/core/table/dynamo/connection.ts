@@ -4,6 +4,7 @@ import type { ConsumedCapacity, DynamoDBClientConfig } from '@aws-sdk/client-dyn
 import { type Clock, systemClock } from '../../util/clock.ts';
 import { yieldToEventLoop } from '../../util/event-loop.ts';
 import { host } from '../../util/host.ts';
+import { systemRandom } from '../../util/random.ts';
 import { errorOf } from '../failure.ts';
 import type { RequestObserver } from '../request-observer.ts';
 import { Attempt, type Exchange, type HeadersListener } from './attempt.ts';
@@ -155,7 +156,7 @@ export class DynamoConnection {
 
   #loadSdk(): Promise<SdkSender> {
     this.#sdk ??= import('./sdk.ts').then(({ SdkSender }) =>
-      SdkSender.load(this.#client, this.#sdkOnly),
+      SdkSender.load(systemRandom, this.#client, this.#sdkOnly),
     );
     return this.#sdk;
   }

@@ -3,7 +3,9 @@ import type {
   DynamoDBClient,
   DynamoDBClientConfig,
   GetItemCommand,
+  TransactWriteItemsInput,
 } from '@aws-sdk/client-dynamodb';
+import type { Random } from '../../util/random.ts';
 import { MOCKED } from '../failure.ts';
 import { Attempt, type HttpRequest } from './attempt.ts';
 import { type DynamoClient, isClient } from './client.ts';
@@ -41,6 +43,7 @@ export class SdkSender implements Sender {
   readonly #sdk: Sdk;
   readonly #isOurs: boolean;
   readonly #sdkOnly: boolean;
+  readonly #random: Random;
   readonly #direct = new DirectRequests();
   readonly #routes = new Map<string, LearnedRoute>();
   /** The client's `send` when we learned the address. Mocks and some tracing tools replace it. */
@@ -53,18 +56,26 @@ export class SdkSender implements Sender {
    * Loads the SDK, which takes longer than everything else in a first lock. No static import in the
    * library may name it, because bundlers would move that import to the top of the bundle.
    *
+   * @param random draws tokens. Importing it here would make bundlers wrap the core in functions
    * @param client a client, which is neither changed nor closed, or the configuration for a new one
    * @param sdkOnly true to send every request through the client
    */
   static async load(
+    random: Random,
     client: DynamoClient | DynamoDBClientConfig = {},
     sdkOnly = false,
   ): Promise<SdkSender> {
-    return new SdkSender(await import('@aws-sdk/client-dynamodb'), client, sdkOnly);
+    return new SdkSender(await import('@aws-sdk/client-dynamodb'), random, client, sdkOnly);
   }
 
-  private constructor(sdk: Sdk, client: DynamoClient | DynamoDBClientConfig, sdkOnly: boolean) {
+  private constructor(
+    sdk: Sdk,
+    random: Random,
+    client: DynamoClient | DynamoDBClientConfig,
+    sdkOnly: boolean,
+  ) {
     this.#sdk = sdk;
+    this.#random = random;
     this.#sdkOnly = sdkOnly;
     this.#isOurs = !isClient(client);
     this.client = isClient(client) ? (client as DynamoDBClient) : connect(sdk, client);
@@ -133,10 +144,10 @@ export class SdkSender implements Sender {
 
   /** Sends a request through all of the client's middleware, and learns the address from it. */
   async #sendThroughClient(request: Request, attempt: Attempt): Promise<unknown> {
-    const { operation, input, table } = request;
+    const { operation, table } = request;
     const Command = this.#sdk[`${WIRE_NAMES[operation]}Command`] as new (input: never) => unknown;
     // All commands are sent in the same way.
-    const command = new Command(input as never) as GetItemCommand;
+    const command = new Command(withToken(request, this.#random) as never) as GetItemCommand;
     // Replaces the SDK's last step before parsing, which also shows error responses.
     command.middlewareStack.add(
       () => async (args) => {
@@ -168,6 +179,17 @@ export class SdkSender implements Sender {
     this.#send = this.client.send;
     this.#routes.set(table, route);
   }
+}
+
+/**
+ * Returns the input of a request, with a token for a transaction that has none. The SDK would draw
+ * that token from `node:crypto`, so DynamoDB would take the transactions of two copies of a snapshot
+ * for repetitions of each other.
+ */
+function withToken({ operation, input }: Request, random: Random): object {
+  if (operation !== 'transact-write') return input;
+  const { ClientRequestToken = random.id() } = input as TransactWriteItemsInput;
+  return { ...input, ClientRequestToken };
 }
 
 /** The way that a request took through the client; `undefined` if it was not signed. */

@@ -80,6 +80,13 @@ export const UTIL_MUTANTS = [
     replace: 'if (true) return;',
   },
   {
+    name: 'ids-ignore-the-kernel',
+    realBug: 'copies of a snapshot draw the same ids, and all hold one lock',
+    file: 'lib/core/util/random.ts',
+    find: 'fillFromKernel(kernelBytes);',
+    replace: '',
+  },
+  {
     name: 'signal-passes-for-options',
     realBug: 'acquire(signal) waits on after the signal aborts, and nothing says so',
     file: 'lib/core/util/misread.ts',

@@ -15,4 +15,11 @@ export const TABLE_DYNAMO_MUTANTS = [
     find: "reason: 'conflict',\n    retryable: true,",
     replace: "reason: 'conflict',\n    retryable: false,",
   },
+  {
+    name: 'sdk-draws-the-token',
+    realBug: 'DynamoDB takes the transactions of two copies of a snapshot for one',
+    file: 'lib/core/table/dynamo/sdk.ts',
+    find: 'withToken(request, this.#random)',
+    replace: 'request.input',
+  },
 ] as const satisfies readonly Mutant[];
