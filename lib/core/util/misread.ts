@@ -39,7 +39,8 @@ export function warnIfBareSignal(options: unknown): void {
  * an ordinary function may return a generator over data that it has already loaded.
  */
 export function isGenerator(callback: unknown): boolean {
-  return /GeneratorFunction/.test(Object(callback)[Symbol.toStringTag]);
+  // A deep mock answers `Symbol.toStringTag` with another mock, which `toString` ignores.
+  return /GeneratorFunction/.test(Object.prototype.toString.call(callback));
 }
 
 /** @param owner the call or the option that takes the callback */

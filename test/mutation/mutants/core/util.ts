@@ -87,6 +87,13 @@ export const UTIL_MUTANTS = [
     replace: '',
   },
   {
+    name: 'any-tag-names-a-generator',
+    realBug: "a deep mock's tag is read as a text, so the mock is refused instead of called",
+    file: 'lib/core/util/misread.ts',
+    find: 'Object.prototype.toString.call(callback)',
+    replace: 'Object(callback)[Symbol.toStringTag]',
+  },
+  {
     name: 'signal-passes-for-options',
     realBug: 'acquire(signal) waits on after the signal aborts, and nothing says so',
     file: 'lib/core/util/misread.ts',
