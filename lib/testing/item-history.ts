@@ -1,4 +1,4 @@
-import type { Attributes } from '../core/table/attribute.ts';
+import { type Attributes, hexOf } from '../core/table/attribute.ts';
 import type { Get, GetResult, ItemAddress, Query, QueryResult } from '../core/table/engine.ts';
 import { TTL_ATTRIBUTE } from '../core/table/schema.ts';
 import type { Clock } from '../core/util/clock.ts';
@@ -83,6 +83,11 @@ export class ItemHistory {
   }
 
   #nameOf({ table, key }: ItemAddress): string {
-    return JSON.stringify([table, ...(this.#tables[table] ?? []).map((name) => name && key[name])]);
+    const values = (this.#tables[table] ?? []).map((name) => {
+      const value = name && key[name];
+      // A `Buffer` and a `Uint8Array` with the same bytes are one key, but their JSON differs.
+      return value && 'B' in value ? hexOf(value.B) : value;
+    });
+    return JSON.stringify([table, ...values]);
   }
 }

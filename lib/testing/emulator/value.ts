@@ -74,10 +74,19 @@ export function storedAttribute(attribute: Attribute, depth: number): Attribute 
     checkSet('number', members, members);
     return { NS: members };
   }
+  if ('B' in attribute) return { B: plainBytes(attribute.B) };
+  if ('BS' in attribute) {
+    checkSet('binary', attribute.BS, attribute.BS.map(hexOf));
+    return { BS: attribute.BS.map(plainBytes) };
+  }
   if ('SS' in attribute) checkSet('string', attribute.SS, attribute.SS);
-  else if ('BS' in attribute) checkSet('binary', attribute.BS, attribute.BS.map(hexOf));
   else typeOf(attribute);
   return attribute;
+}
+
+/** DynamoDB stores no class, so its clients return a `Buffer` as a plain `Uint8Array`. */
+function plainBytes(bytes: Uint8Array): Uint8Array {
+  return new Uint8Array(bytes);
 }
 
 export function tooDeep(): InvalidRequest {
