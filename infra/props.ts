@@ -356,13 +356,13 @@ export function checkPartsProps(props: PartsProps): void {
     throw new Error('sentinel needs fanOut, which reports new members to it');
   }
   if (typeof sentinel === 'object') {
-    checkKnown(sentinel, ['intervalSeconds']);
+    checkKnown(sentinel, ['intervalSeconds'], 'sentinel');
     const range = [SENTINEL_SECONDS_MIN, SENTINEL_SECONDS_MAX] as const;
     const message = `sentinel.intervalSeconds: whole seconds, ${range.join(' to ')}`;
     requireIf(sentinel.intervalSeconds, (value) => isWhole(value, ...range), message);
   }
   if (typeof alarms === 'object') {
-    checkKnown(alarms, ['topic']);
+    checkKnown(alarms, ['topic'], 'alarms');
     if (alarms.topic) checkKind('alarms.topic', alarms.topic, 'topic');
   }
   for (const guarded of guardedRollouts) checkGuarded(guarded, 'guardedRollouts');
@@ -370,7 +370,7 @@ export function checkPartsProps(props: PartsProps): void {
     throw new Error('vpcSubnets and securityGroups need vpc');
   }
   if (typeof fanOut !== 'object') return;
-  checkKnown(fanOut, ['eventBus', 'eventBusName', 'push', 'memberMetadata']);
+  checkKnown(fanOut, ['eventBus', 'eventBusName', 'push', 'memberMetadata'], 'fanOut');
   warnIfOpposite('memberMetadata', fanOut.memberMetadata);
   const { eventBus, eventBusName, push } = fanOut;
   if (eventBus !== undefined && eventBusName !== undefined) {
@@ -383,7 +383,7 @@ export function checkPartsProps(props: PartsProps): void {
     'eventBusName: 1 to 256 letters, digits, "_", "." and "-", and not "default"',
   );
   if (push === undefined) return;
-  checkKnown(push, ['endpoint', 'topicRoot']);
+  checkKnown(push, ['endpoint', 'topicRoot'], 'push');
   requireIf(
     push.endpoint,
     isText(BROKER),
@@ -395,7 +395,7 @@ export function checkPartsProps(props: PartsProps): void {
 /** @throws Error if the alarm or the name of the document is invalid */
 export function checkGuarded(guarded: GuardedRollout, argument: string): void {
   checkKind(argument, guarded, 'rollout');
-  checkKnown(guarded, ['alarm', 'namespace', 'name']);
+  checkKnown(guarded, ['alarm', 'namespace', 'name'], argument);
   const { alarm, namespace, name } = guarded;
   if (!name) throw new Error(`${argument}: each needs the name of a document`);
   if (!namespace) throw new Error(`${argument}: each needs the namespace of its document`);

@@ -12,7 +12,7 @@ const OTHERS = 2;
  * @throws Error if the regions are invalid
  */
 export function checkRegions(multiRegion: OtherRegions, region: string): void {
-  checkKnown(multiRegion, ['replicas', 'witness', 'replicaKeyArns']);
+  checkKnown(multiRegion, ['replicas', 'witness', 'replicaKeyArns'], 'multiRegion');
   if (Token.isUnresolved(region)) {
     throw new Error(
       "multiRegion: set the region of the stack, for example env: { region: 'us-east-1' }",

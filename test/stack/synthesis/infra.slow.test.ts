@@ -27,7 +27,7 @@ import {
   describeSubscribers,
 } from './notice-cases.ts';
 import { isAllowed, statementsOf, textOf } from './policy.ts';
-import { describeProps, GUARDED, PUSH } from './props-cases.ts';
+import { describeNestedProps, describeProps, GUARDED, PUSH } from './props-cases.ts';
 import { describeAdditions, describeGeneratedName } from './replacement-cases.ts';
 import { describeGivenResources } from './resource-cases.ts';
 import { describeSentinel } from './sentinel-cases.ts';
@@ -401,6 +401,7 @@ describe('a grant', SLOW, () => {
 });
 
 describeProps();
+describeNestedProps();
 describeGivenResources();
 describeConnections();
 describeMemory();

@@ -95,3 +95,18 @@ export function describeProps(): void {
     });
   });
 }
+
+/** Checks that an error says which of the nested properties is invalid. */
+export function describeNestedProps(): void {
+  test.each<readonly [object, RegExp]>([
+    [{ fanOut: { push: true } }, /^push: expected an object, got true/],
+    [{ push: true }, /^push: expected an object, got true/],
+    [{ multiRegion: true }, /^multiRegion: expected an object, got true/],
+    [{ fanOut: null }, /^fanOut: expected an object, got null/],
+    [{ fanOut: true, sentinel: { every: 5 } }, /^sentinel: expected one of intervalSeconds/],
+    [{ alarms: { email: 'a' } }, /^alarms: expected one of topic/],
+    [{ guardedRollouts: [{ ...GUARDED, stage: 1 }] }, /^guardedRollouts: expected one of alarm/],
+  ])('the error for %j names the nested property', async (props, message) => {
+    await expect(synthesize({ props })).rejects.toThrow(message);
+  });
+}
