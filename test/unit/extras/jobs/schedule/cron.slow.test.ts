@@ -135,6 +135,28 @@ describe('a cron expression', () => {
     expect(() => parse(cron, dialect as CronDialect)).toThrow(message);
   });
 
+  test.each([
+    ['0 23 * * MON-FRI America/New_York', 'America/New_York'],
+    ['0 0 23 * * MON-FRI America/New_York', 'America/New_York'],
+    ['0 0 23 * * * 2030 Etc/GMT+5', 'Etc/GMT+5'],
+    ['0 23 * * * UTC', 'UTC'],
+    ['0 0 23 * * * UTC', 'UTC'],
+    ['0 23 ? * MON-FRI UTC', 'UTC'],
+    ['0 23 * * * (Asia/Tokyo)', 'Asia/Tokyo'],
+    ['0 23 * * * TZ=Asia/Tokyo', 'Asia/Tokyo'],
+    ['cron_tz=Asia/Tokyo 0 23 * * *', 'Asia/Tokyo'],
+    ['Asia/Tokyo 0 23 * * *', 'Asia/Tokyo'],
+    ['cron(0 23 ? * MON-FRI *) Asia/Tokyo', 'Asia/Tokyo'],
+    ['@daily Asia/Tokyo', 'Asia/Tokyo'],
+  ])('such as %s is refused with a pointer to the option timeZone', (cron, zone) => {
+    expect(() => parse(cron)).toThrow(`pass '${zone}' as the option timeZone`);
+  });
+
+  test.each(['61 23 * MAY MON-FRI', '61 23 1 * +01', 'TZ=Asia/Tokyo 61 23 * * *'])(
+    'such as %s is refused for its field, and not for a time zone',
+    (cron) => expect(() => parse(cron)).toThrow(/minute/),
+  );
+
   test("can't have two time zones", () => {
     expect(() => timingOf('TZ=Asia/Tokyo @daily', 'UTC')).toThrow(/expected 'Asia\/Tokyo'/);
   });
