@@ -103,9 +103,16 @@ export class IdReservation {
 
   /** Stops the issuer, and releases the timestamps that it has not used. */
   async release(): Promise<void> {
-    const { usedUntil } = this.#issuer;
+    let { usedUntil } = this.#issuer;
     this.#issuer.stop();
     this.#inDoubt = undefined;
+    const bid = this.#unissued;
+    if (bid?.restores === this.#runtime.platform.restores) {
+      // The row has the id of this bid, so no earlier id can release it. If the bid took a new
+      // slot, the issuer doesn't know which timestamps the slot's earlier owners have used.
+      if (bid.seen !== this.#slot) usedUntil = bid.from;
+      this.#slot = bid.slot;
+    }
     this.#unissued = undefined;
     if (this.#slot === undefined) return;
     // If this fails, the slot is free once its timestamps have passed.

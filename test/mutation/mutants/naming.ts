@@ -16,6 +16,20 @@ export const NAMING_MUTANTS = [
     replace: 'this.#slot = this.#unissued?.slot ?? this.#slot;\nthis.#unissued = undefined;',
   },
   {
+    name: 'ids-keep-the-slot-of-a-frozen-renewal',
+    realBug: 'a response arrives after a freeze, and close() leaves the slot taken for a minute',
+    file: 'lib/naming/id-reservation.ts',
+    find: 'if (bid?.restores === this.#runtime.platform.restores) {',
+    replace: 'if (false) {',
+  },
+  {
+    name: 'ids-release-the-timestamps-of-an-earlier-owner',
+    realBug: 'a process closes before it has used its new slot, and the next one repeats old ids',
+    file: 'lib/naming/id-reservation.ts',
+    find: 'if (bid.seen !== this.#slot) usedUntil = bid.from;',
+    replace: '',
+  },
+  {
     name: 'ids-wait-until-the-deadline',
     realBug: 'a short function gets no id in an outage, although minutes are reserved',
     file: 'lib/naming/ids.ts',

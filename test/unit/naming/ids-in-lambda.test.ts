@@ -128,3 +128,53 @@ for (const frozenClock of ['runs', 'stops'] as const) {
     expect(await crossFreezes(await loadLibrary(), setup)).toBe(true);
   });
 }
+
+/**
+ * Closes a function after the response to a reservation has arrived in a later invocation. Returns
+ * the time from which its slot is free, the latest time that may be in an id, and the end time.
+ */
+async function closeAfterFreeze({ VirtualTable, ids }: Library, { hasSlot }: { hasSlot: boolean }) {
+  const table = new VirtualTable();
+  const { clock } = table;
+  const parcels = table.function('parcels', ({ holdfast, sleep }) => {
+    const numbers = ids(holdfast, 'parcels');
+    const handler = holdfast.handler(async (step: string) => {
+      if (step === 'idle') return sleep(500).then(() => undefined);
+      if (step === 'warm up') {
+        numbers.ready().catch(() => undefined);
+        return sleep(200).then(() => undefined);
+      }
+      await numbers.ready();
+      return numbers.decode(numbers.next()).timeMs;
+    });
+    return (step: string, context) =>
+      step === 'close' ? holdfast.close().then(() => undefined) : handler(step, context);
+  });
+  const invoke = (step: string) => clock.run(parcels.invoke(step));
+  const startMs = clock.wallMs();
+  if (hasSlot) await invoke('make an id');
+  await clock.advance(35_000);
+  parcels.network.onNextWrite({ kind: 'delay-answer', byMs: 400 }, (write) =>
+    JSON.stringify(write).includes('slot#'),
+  );
+  const lastIdMs = await invoke(hasSlot ? 'make an id' : 'warm up');
+  await invoke('idle');
+  await invoke('close');
+  const [slot] = table.engine.tables.itemsOf('memory').filter((item) => 'until' in item);
+  const freeFromMs = Number(slot?.until && 'N' in slot.until && slot.until.N);
+  return { freeFromMs, usedMs: lastIdMs ?? startMs, endMs: clock.wallMs() };
+}
+
+for (const [reservation, hasSlot, bugs] of [
+  ['renewal', true, []],
+  ['first reservation', false, ['ids-release-the-timestamps-of-an-earlier-owner']],
+] as const) {
+  guarantee(
+    `ids: close() after a frozen ${reservation} frees the slot, but no timestamp of the past`,
+    { without: ['ids-keep-the-slot-of-a-frozen-renewal', ...bugs] },
+    async (library) => {
+      const { freeFromMs, usedMs, endMs } = await closeAfterFreeze(library, { hasSlot });
+      return usedMs < freeFromMs && freeFromMs < endMs + 1_000;
+    },
+  );
+}
