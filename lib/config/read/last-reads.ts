@@ -1,16 +1,7 @@
 import type { Instant } from '../../core/util/clock.ts';
 import { FailureMonitor } from '../../core/util/failure-monitor.ts';
 import type { Chain } from '../chain.ts';
-import type { Head } from '../rows.ts';
-
-/** A head, and how far its rollout had come. */
-export interface Due {
-  readonly head: Head;
-  /** Moment at which the table last confirmed the head. */
-  readonly asOf: Instant | undefined;
-  /** Share of the units that get the newest version. */
-  readonly percent: number;
-}
+import type { Due } from './view-loader.ts';
 
 /** A read of the table that has failed. */
 export interface FailedRead {
