@@ -1,7 +1,9 @@
+import { expect, test } from 'vitest';
 import { config } from '../../lib/config/index.ts';
 import { decodeItem } from '../../lib/core/table/codec.ts';
+import { VirtualTable } from '../../lib/testing/index.ts';
 import { transactions } from '../../lib/transaction/index.ts';
-import { findRecipe, type Recipe } from './load.ts';
+import { type Edit, findRecipe, type Recipe } from './load.ts';
 import { promise } from './promise.ts';
 import type { World } from './world.ts';
 
@@ -152,6 +154,43 @@ promise<(tenant: string, seats: number) => Promise<void>>(
     }
   },
 );
+
+/** Adds tenants at the same moment, each in a new Lambda environment. */
+async function addTenants(count: number, edit?: Edit) {
+  const recipe = findRecipe<(tenant: string, seats: number) => Promise<void>>(['addTenant'], edit);
+  let requests = 0;
+  const onRequest = () => {
+    requests += 1;
+  };
+  const table = new VirtualTable({ seed: 1, reservationMs: 12, onRequest });
+  const names = Array.from({ length: count }, (_, index) => `tenant-${index}`);
+  const signUps = names.map((name) =>
+    table.function(name, ({ holdfast }) => holdfast.handler(() => recipe({ holdfast })(name, 5)), {
+      timeoutMs: 30_000,
+    }),
+  );
+  const startMs = table.clock.monotonicMs();
+  await table.clock.run(Promise.all(signUps.map((signUp) => signUp.invoke({}))));
+  const perSecond = (1_000 * count) / (table.clock.monotonicMs() - startMs);
+  const requestsPerCall = requests / count;
+  const list = config<string[]>(table.process('observer').holdfast, 'tenants');
+  expect([...(await table.clock.run(list.get())).value].sort()).toEqual(names.sort());
+  return { perSecond, requestsPerCall };
+}
+
+test.each([15, 60])('a burst of %i tenants has the stated rate and cost', async (count) => {
+  const { perSecond, requestsPerCall } = await addTenants(count);
+  expect(perSecond).toBeGreaterThan(8);
+  expect(perSecond).toBeLessThan(12);
+  expect(requestsPerCall).toBeGreaterThan(20);
+  expect(requestsPerCall).toBeLessThan(30);
+});
+
+test('without the lock, each tenant of a burst costs more as the burst grows', async () => {
+  const edit = { find: "holdfast.lock('tenants').using", replace: '((work) => work())' };
+  const [few, many] = [await addTenants(10, edit), await addTenants(40, edit)];
+  expect(many.requestsPerCall).toBeGreaterThan(2 * few.requestsPerCall);
+});
 
 promise<Promise<{ results: PromiseSettledResult<unknown>[] }>>(
   'a group commit sells each order once, whatever the ids of its messages are',
