@@ -1,6 +1,9 @@
+import { expect, test } from 'vitest';
 import { type RateLimit, rateLimit } from '../../lib/api/rate-limit.ts';
-import type { Clock } from '../../lib/core/util/clock.ts';
+import { type Clock, sleep } from '../../lib/core/util/clock.ts';
 import type { Holdfast } from '../../lib/index.ts';
+import { VirtualTable } from '../../lib/testing/index.ts';
+import { findRecipe } from './load.ts';
 import { promise, QUIET } from './promise.ts';
 
 const DAY_MS = 86_400_000;
@@ -102,6 +105,29 @@ promise<(userId: string, password: string) => Promise<string>>(
     await Promise.all([guess(0), guess(40_000), logIn('right').catch(String)]);
   },
 );
+
+test.each([
+  { burst: 5, lockedOut: 1, who: 'the sixth' },
+  { burst: 6, lockedOut: 0, who: 'none' },
+])('burst: $burst locks out $who of six simultaneous correct logins', async (row) => {
+  type LogIn = (userId: string, password: string) => Promise<string>;
+  const recipe = findRecipe<LogIn>(['logIn'], {
+    find: 'burst: 5',
+    replace: `burst: ${row.burst}`,
+  });
+  const table = new VirtualTable({ seed: 1 });
+  const isCorrect = () => sleep(table.clock, 300).then(() => true);
+  const servers = Array.from({ length: 6 }, (_, index) =>
+    recipe({ holdfast: table.process(`server-${index}`).holdfast, isCorrect }),
+  );
+  const logInAt = (some: LogIn[]) =>
+    table.clock.run(Promise.all(some.map((logIn) => logIn('ada', 'secret'))));
+  const answers = await logInAt(servers);
+  const refusing = servers.filter((_, index) => answers[index] === 'locked out');
+  expect(refusing).toHaveLength(row.lockedOut);
+  await table.clock.advance(5_000);
+  expect(await logInAt(refusing)).toEqual(refusing.map(() => 'welcome'));
+});
 
 promise<(userId: string) => Promise<unknown>>(
   'with refunds, a user never spends more than the limit allows',
