@@ -1,5 +1,8 @@
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { DynamoDBClient, ScanCommand } from '@aws-sdk/client-dynamodb';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Engine, FailureReason } from '../../../lib/core/table/engine.ts';
 import { systemClock } from '../../../lib/core/util/clock.ts';
 import { systemRandom } from '../../../lib/core/util/random.ts';
@@ -16,6 +19,9 @@ import { checkOneItem } from '../../../tools/admin/verify/one-item.ts';
 import { checkPermissions } from '../../../tools/admin/verify/permissions.ts';
 import { lineOf, reportOf } from '../../../tools/admin/verify/report.ts';
 import { type Result, runCheck, verify } from '../../../tools/admin/verify/verify.ts';
+import { resultOf, startProcess } from '../../support/system/processes.ts';
+import { serviceError, startWireServer } from '../../support/system/wire-server.ts';
+import { environmentFor } from '../processes/support/command-environment.ts';
 
 const { checkExclusion, checkFences, checkLateCopies, checkTransactions } = guarantees;
 const SLOW = { timeout: 60_000 };
@@ -53,6 +59,23 @@ test('a run that is aborted skips the remaining checks, and deletes its rows', a
   });
   expect(passed).toEqual(['Permissions', 'Cleaning up']);
   await stop();
+});
+
+test('npm run verify shows and reports its endpoint without the password', SLOW, async () => {
+  // Each check ends at its first request, and the report is still written.
+  const server = await startWireServer(() => serviceError('AccessDeniedException'));
+  onTestFinished(server.close);
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-report-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [plain, path] = [`${server.client.endpoint}`, join(folder, 'report.md')];
+  const url = plain.replace('//', '//ada:secret@');
+  const program = ['scripts/run.mjs', 'tools/cli/verify-report.ts'];
+  const words = [...program, '--table', 'denied', '--endpoint', url, '--report', path];
+  const child = startProcess(process.execPath, words, { env: environmentFor(plain) });
+  const { stdout, stderr } = await resultOf(child);
+  const report = readFileSync(path, 'utf8');
+  expect(report).toContain(`, ${plain}, Node`);
+  expect(stdout + stderr + report).not.toContain('secret');
 });
 
 test('a report names neither the account nor the caller, even in an error', () => {

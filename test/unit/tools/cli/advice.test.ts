@@ -3,9 +3,11 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { config } from '../../../../lib/config/index.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts';
+import { maskPasswords, maskUrls, withoutPassword } from '../../../../tools/admin/passwords.ts';
 import { formatCommand, setTarget } from '../../../../tools/admin/shell-command.ts';
 import { runProgram } from '../../../../tools/cli/program.ts';
 import { reportError } from '../../../../tools/cli/report-error.ts';
+import { queriesOf } from '../../../../tools/console/api.ts';
 
 let local: LocalTable;
 const connect = (namespace: string) =>
@@ -106,6 +108,15 @@ test('advice leaves out the password of an endpoint, and keeps the rest', async 
   expect(await advised(flags)).toEqual(flags);
 });
 
+test('the console tells its page the endpoint without the password', async () => {
+  // Any command sets the target, from which the console answers.
+  await run(['ls', '--endpoint-url', local.endpoint.replace('//', '//ada:secret@')]);
+  await using holdfast = connect('default');
+  const about = await queriesOf(holdfast, false).about();
+  expect(about.endpointUrl).toBe(local.endpoint);
+  expect(JSON.stringify(about)).not.toContain('secret');
+});
+
 test.each([
   'ls --endpoint-url http://ada:secret/1@127.0.0.1:1',
   'ls --endpoint-url ada:secret@127.0.0.1:1',
@@ -119,6 +130,40 @@ test.each([
   expect(text).toContain('127.0.0.1:1');
   expect(text).not.toContain('secret');
 });
+
+test.each([
+  'curl -f http://localhost:8080/health && npx @acme/deploy',
+  'curl http://localhost:8080; npx @acme/deploy',
+  'curl http://localhost:$PORT/@acme/deploy',
+  'curl http://[::1]:8080/@acme/deploy',
+  '{"url":"https://example.com/a","by":"ada@example.com"}',
+  '{"url":"https://example.com:8443","by":"ada@example.com"}',
+])('the line that a refusal suggests has `%s` as it was typed', async (word) => {
+  const { text } = await run(['lock', 'deploy', 'sh', '-c', word]);
+  expect(text).toContain(`-- sh -c '${word}'`);
+});
+
+test.each(['secret', 'se@cret', 'se/cret', 'se cret', '1234', '12secret'])(
+  'the line that a refusal suggests lacks only the user and the password %j',
+  async (password) => {
+    const word = `psql postgres://ada:${password}@db/app && npx @acme/deploy`;
+    const { text } = await run(['lock', 'deploy', 'sh', '-c', word]);
+    expect(text).toContain("'psql postgres://***@db/app && npx @acme/deploy'");
+  },
+);
+
+// In quadratic time, each of these would take minutes.
+test.each(['a', 'a:', '://a:', '://a:1', '://a:1/', '1', '@'])(
+  'masking copes with a very long word of %j',
+  (part) => {
+    const word = part.repeat(1_000_000 / part.length);
+    for (const mask of [maskPasswords, maskUrls, withoutPassword]) {
+      for (const text of [word, `${word} @`, `x://a:${word}`, `x://a:${word}@`]) {
+        expect(mask(text).length).toBeLessThanOrEqual(text.length);
+      }
+    }
+  },
+);
 
 test('the options of the target stand before the program that lock runs', () => {
   setTarget({ namespace: 'staging' });
