@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
@@ -12,6 +13,7 @@ import { startLocalTable } from '../../../lib/local/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { environmentFor } from '../../integration/processes/support/command-environment.ts';
 import { killProcess, resultOf, startProcess } from '../../support/system/processes.ts';
+import { passOn, type WireRequest } from '../../support/system/wire-server.ts';
 
 /** Shortens the waits, and leaves out the long checks of the table. */
 const HURRIED: Plugin = {
@@ -22,7 +24,9 @@ const HURRIED: Plugin = {
       contents: readFileSync(path, 'utf8')
         .replace(/(?<=(REQUEST_MS_MAX|DELIVERY_MS) = )[\d_]+/, '1_000')
         .replace(/(?<=INVOKE_MS_MAX = )[\d_]+/, '1_500')
-        .replace('...TABLE_CHECKS,', ''),
+        .replace(/(?<=INVOCATION_PAUSES_MS = )\[.*\]/, '[400, 400]')
+        .replace(/(?<=OUTAGE_MS_MAX = ).*;/, '6_000;')
+        .replace('...TABLE_CHECKS,', '...(process.env.FENCES && { Fences: checkFences }),'),
     })),
 };
 const OUTPUTS = { Table: 'table', Bus: 'bus', Probe: 'probe', Alarms: 'a', FailureQueues: 'q' };
@@ -31,11 +35,13 @@ interface Run {
   readonly args?: readonly string[];
   readonly env?: NodeJS.ProcessEnv;
   /** Answers each request that is not for STS or CloudFormation. Ctrl+C follows the first. */
-  readonly respond?: (response: ServerResponse) => void;
+  readonly respond?: (response: ServerResponse, request: WireRequest) => void;
   /** Leaves out the Ctrl+C. */
   readonly isUndisturbed?: boolean;
   /** The first request with this action of STS or CloudFormation gets no response. */
   readonly loses?: string;
+  /** From the first request with this action, all connections are reset for two seconds. */
+  readonly awayAt?: string;
 }
 
 let program: string;
@@ -47,12 +53,17 @@ beforeAll(async () => {
   cwd = mkdtempSync(join(tmpdir(), 'holdfast-cleanup-'));
   mkdirSync(join(cwd, 'node_modules/.bin'), { recursive: true });
   // The mock has every stack already, so the CDK has nothing to do.
-  writeFileSync(join(cwd, 'node_modules/.bin/cdk'), '#!/bin/sh\n', { mode: 0o755 });
+  writeFileSync(join(cwd, 'node_modules/.bin/cdk'), '#!/bin/sh\nexit $CDK_CODE\n', { mode: 0o755 });
   return () => rmSync(cwd, { recursive: true });
 });
 
 function resultFor(action: string, isDeleted: boolean): string {
   if (action === 'GetCallerIdentity') return '<Account>123456789012</Account>';
+  if (action === 'DescribeEvents') {
+    return `<OperationEvents><member><EventType>VALIDATION_ERROR</EventType>
+      <ValidationPath>/Resources/Alarm/Properties/New</ValidationPath>
+      <ValidationStatusReason>Unsupported</ValidationStatusReason></member></OperationEvents>`;
+  }
   if (action !== 'DescribeStacks') return '';
   const outputs = Object.entries({ ...OUTPUTS, BootstrapVersion: '30' }).map(
     ([key, value]) =>
@@ -63,15 +74,20 @@ function resultFor(action: string, isDeleted: boolean): string {
 }
 
 /** Runs the program against a mock of an account. Its question gets no answer. */
-async function run({ args = [], env, respond, loses, isUndisturbed }: Run) {
+async function run({ args = [], env, respond, loses, isUndisturbed, awayAt }: Run) {
   const actions: string[] = [];
   let otherRequests = 0;
+  let backAtMs: number | undefined;
   const server = createServer(async (request, response) => {
-    const action = new URLSearchParams(await text(request)).get('Action');
+    const body = await text(request);
+    const action = new URLSearchParams(body).get('Action');
+    const operation = `${request.headers['x-amz-target']}`.split('.')[1] ?? action ?? 'Invoke';
+    if (operation === awayAt) backAtMs ??= performance.now() + 2_000;
+    if (performance.now() < (backAtMs ?? 0)) return request.socket.destroy();
     if (action === null) {
       otherRequests += 1;
       if (otherRequests === 1 && !isUndisturbed) child.kill('SIGINT');
-      return respond?.(response);
+      return respond?.(response, { operation, body, number: 0, accessKeyId: undefined });
     }
     const isLost = action === loses && !actions.includes(action);
     actions.push(action);
@@ -146,7 +162,7 @@ describe('verify:aws', { timeout: 60_000 }, () => {
     const env = { AWS_ENDPOINT_URL_DYNAMODB: local.endpoint };
     const ending = await run({ args: ['--yes', '--only', 'Table'], env });
     expect(ending).toMatchObject({ code: 130, isDeleted: true });
-    expect(ending.stdout).toMatch(/Announcements: TimeoutError/);
+    expect(ending.stdout).toMatch(/Announcements: .*TimeoutError/);
   });
 
   it('deletes its stack after Ctrl+C and silence about the replicas', async () => {
@@ -160,6 +176,58 @@ describe('verify:aws', { timeout: 60_000 }, () => {
     const args = ['--yes', '--only', 'Locks in Lambda'];
     const { code, stdout, isDeleted } = await run({ args, isUndisturbed: true });
     expect(stdout).toMatch(/Locks in Lambda: TimeoutError.* 1500 ms/);
+    expect({ code, isDeleted }).toEqual({ code: 1, isDeleted: true });
+  });
+
+  it.each(['DescribeAlarms', 'DeleteStack', 'ListStackResources'])(
+    'fails nothing if the network is away at %s',
+    async (awayAt) => {
+      const respond = (response: ServerResponse) =>
+        response.end('{"MetricAlarms":[{"StateValue":"OK"}]}');
+      const args = ['--yes', '--only', 'Alarms'];
+      const { code, stdout } = await run({ args, awayAt, respond, isUndisturbed: true });
+      expect(stdout).toMatch(/^passed .* Alarms: .*^passed .* Destroy/ms);
+      expect(code).toBe(0);
+    },
+  );
+
+  it.each(['GetItem', 'UpdateItem', 'DeleteItem', 'PutRule'])(
+    'fails no check of the table if the network is away at %s',
+    async (awayAt) => {
+      const local = await startLocalTable();
+      onTestFinished(() => local.stop());
+      await using holdfast = new Holdfast({ table: 'table', clientConfig: local.clientConfig });
+      await holdfast.createTable();
+      const Messages = [{ Body: 'x', MD5OfBody: createHash('md5').update('x').digest('hex') }];
+      const respond: Run['respond'] = async (response, request) => {
+        const seen = /Item|Query|Table/.test(request.operation)
+          ? await passOn({ client: local.clientConfig }, request)
+          : { status: 200, body: JSON.stringify({ Messages }) };
+        if (typeof seen === 'object') response.writeHead(seen.status).end(seen.body);
+      };
+      const [args, env] = [['--yes', '--only', 'Table'], { FENCES: 'true' }];
+      const { code, stdout } = await run({ args, env, awayAt, respond, isUndisturbed: true });
+      expect(stdout).toMatch(/^passed .* Table: none of the 3 checks/m);
+      expect(code).toBe(0);
+    },
+  );
+
+  it('invokes a probe three times in an outage, and then shows nothing', async () => {
+    const respond = (response: ServerResponse) => response.destroy();
+    const args = ['--yes', '--only', 'Locks in Lambda'];
+    const ending = await run({ args, respond, isUndisturbed: true });
+    expect(ending.stdout).toMatch(/^not shown .* Locks in Lambda: the network was away/m);
+    expect(ending).toMatchObject({ code: 0, isDeleted: true, otherRequests: 3 });
+  });
+
+  it('does not wait for the network before it has begun', async () => {
+    const { code } = await run({ args: ['--yes'], awayAt: 'GetCallerIdentity' });
+    expect(code).toBe(2);
+  });
+
+  it('names the property for which CloudFormation refuses the template', async () => {
+    const { code, stdout, isDeleted } = await run({ args: ['--yes'], env: { CDK_CODE: '1' } });
+    expect(stdout).toContain('/Resources/Alarm/Properties/New: Unsupported');
     expect({ code, isDeleted }).toEqual({ code: 1, isDeleted: true });
   });
 

@@ -3,7 +3,12 @@ import type { Finding } from '../../../tools/admin/verify/finding.ts';
 import { runCheck } from '../../../tools/admin/verify/verify.ts';
 import { type ClaimStep, runClaimStep } from '../../../tools/verify-aws/app/claim-steps.ts';
 import type { Outputs } from '../../../tools/verify-aws/app/names.ts';
-import { AFTERWARDS, IN_FUNCTIONS, WAITING } from '../../../tools/verify-aws/checks.ts';
+import {
+  AFTERWARDS,
+  IN_FUNCTIONS,
+  runDeployed,
+  WAITING,
+} from '../../../tools/verify-aws/checks.ts';
 import { Deployment, type DeploymentParts } from '../../../tools/verify-aws/deployment.ts';
 import { clientFor } from '../../support/system/wire-server.ts';
 import type { CheckedTable } from './checked-table.ts';
@@ -24,7 +29,7 @@ export function deploymentOf(parts: Partial<DeploymentParts>): Deployment {
 export async function findingOf(title: string, deployment: Deployment): Promise<Finding> {
   const check = { ...IN_FUNCTIONS, ...WAITING, ...AFTERWARDS }[title];
   if (check === undefined) throw new Error(`there is no check '${title}'`);
-  return (await runCheck(title, () => check(deployment))).finding;
+  return (await runCheck(title, () => runDeployed(check, deployment))).finding;
 }
 
 /** Runs the check of claims, with a new instance for each invocation. */

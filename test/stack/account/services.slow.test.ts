@@ -9,6 +9,8 @@ import { SpoiledError } from '../../../tools/admin/verify/faults.ts';
 import { Fixture } from '../../../tools/admin/verify/fixture.ts';
 import { type Result, verify } from '../../../tools/admin/verify/verify.ts';
 import type { Outputs } from '../../../tools/verify-aws/app/names.ts';
+import { Outages } from '../../../tools/verify-aws/outages.ts';
+import { withPatience } from '../../../tools/verify-aws/patience.ts';
 import { titlesOf } from '../../../tools/verify-aws/summary.ts';
 import {
   passOn,
@@ -63,14 +65,12 @@ test('Failure queues finds a message whose first delivery is lost', async () => 
   expect(finding).toEqual({ kind: 'broken', detail: 'queue has lost' });
 });
 
-test.each([
-  [[MESSAGE], 'holds'],
-  [[], 'broken'],
-])('Announcements, if the queue has %j: %s', async (Messages, kind) => {
+/** Runs the check of the bus. `reply` may replace the response to an operation. */
+async function announce(reply: (operation: string) => WireResponse | undefined) {
   const clock = new VirtualClock();
   const client = await serve(async ({ operation }): Promise<WireResponse> => {
     if (operation === 'ReceiveMessage') await clock.advance(100_000);
-    return ok({ QueueUrl: `${client.endpoint}/queue`, Messages });
+    return reply(operation) ?? ok({ QueueUrl: `${client.endpoint}/queue`, Messages: [MESSAGE] });
   });
   // The check drops `endpoint`, which is the table's.
   vi.stubEnv('AWS_ENDPOINT_URL_SQS', `${client.endpoint}`);
@@ -84,7 +84,52 @@ test.each([
     namespace: 'default',
     replication: { kind: 'none' },
   });
-  expect(await checkBus(fixture, 'bus', client)).toMatchObject({ kind });
+  return checkBus(fixture, 'bus', client);
+}
+
+test.each([
+  [[MESSAGE], 'holds'],
+  [[], 'broken'],
+])('Announcements, if the queue has %j: %s', async (Messages, kind) => {
+  const finding = await announce((operation) =>
+    operation === 'ReceiveMessage' ? ok({ Messages }) : undefined,
+  );
+  expect(finding).toMatchObject({ kind });
+});
+
+test('Announcements gets over a queue that is unknown just after its creation', async () => {
+  let createdMs = 0;
+  const finding = await announce((operation) => {
+    if (operation === 'CreateQueue') createdMs = performance.now();
+    else if (performance.now() - createdMs < 900) return serviceError('QueueDoesNotExist');
+    return undefined;
+  });
+  expect(finding).toMatchObject({ kind: 'holds' });
+});
+
+test('Announcements names a target that was not put, and repeats a failed removal', async () => {
+  const FailedEntries = [{ ErrorCode: 'ConcurrentModificationException', ErrorMessage: 'busy' }];
+  const operations: string[] = [];
+  const checking = announce((operation) => {
+    const fails = operation.endsWith('Targets') && !operations.includes(operation);
+    operations.push(operation);
+    return fails ? ok({ FailedEntryCount: 1, FailedEntries }) : undefined;
+  });
+  await expect(checking).rejects.toThrow(
+    'PutTargets failed: ConcurrentModificationException: busy',
+  );
+  expect(operations.join(' ')).toMatch(/RemoveTargets RemoveTargets DeleteRule DeleteQueue$/);
+});
+
+test('an endpoint that refuses connections, and has never responded, is not waited for', async () => {
+  const server = await startWireServer(() => 'cut');
+  await server.close();
+  const outages = Outages.watch();
+  const clientConfig = withPatience(server.client, outages, () => true);
+  const deployment = deploymentOf({ clientConfig, outages });
+  const refused = (attempts: number) => ({ code: 'ECONNREFUSED', $metadata: { attempts } });
+  await expect(deployment.setOffAlarm()).rejects.toMatchObject(refused(3));
+  await expect(deployment.invoke('Holder', {})).rejects.toMatchObject(refused(1));
 });
 
 describe.each<[string, WireResponse]>([

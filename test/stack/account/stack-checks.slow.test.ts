@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { DETAIL_TYPES } from '../../../functions/events.ts';
 import { config } from '../../../lib/config/index.ts';
 import { sleep } from '../../../lib/core/util/clock.ts';
+import { HoldfastError } from '../../../lib/core/util/errors.ts';
 import { type Interceptor, VirtualTable } from '../../../lib/testing/index.ts';
 import { SpoiledError } from '../../../tools/admin/verify/faults.ts';
 import { timeCalls } from '../../../tools/verify-aws/app/latency.ts';
@@ -29,7 +30,12 @@ function setUp(defect?: Interceptor) {
   const onInvoke = <Event>(handler: (event: Event) => Promise<unknown>) => {
     deployment.invoke = (_, event) => handler(event as Event) as Promise<never>;
   };
-  return { table, clock, deployment, run, onInvoke, nowMs: () => clock.monotonicMs() };
+  const cutOff = (fromMs: number, toMs: number) => {
+    const { outages } = deployment;
+    for (const atMs of [fromMs, toMs]) clock.startTimer(atMs, () => outages.noteFailure('table'));
+    clock.startTimer(toMs + 1, () => outages.noteResponse('table'));
+  };
+  return { table, clock, deployment, run, onInvoke, cutOff, nowMs: () => clock.monotonicMs() };
 }
 
 test.each([
@@ -94,6 +100,64 @@ test.each<[string, number, Error[], RegExp]>([
     throw endings.shift();
   });
   expect(await run('Timeout')).toMatch(expected);
+});
+
+describe('in an outage', () => {
+  test.each([
+    [14_000, 15_000, /^skipped: the network was away for about 14 s.* while it was alive/],
+    [14_000, 21_000, /^skipped: .* a dead member .* was announced/],
+    [2_000, 40_000, /^holds/],
+    [100, 15_000, /^broken/],
+  ])('of %d ms, Sentinel with a removal after %d ms: %s', async (outageMs, atMs, expected) => {
+    const { deployment, run, cutOff, nowMs } = setUp();
+    deployment.hasReceived = async (type) => type !== 'group.member-left' || nowMs() > atMs;
+    cutOff(500, 500 + outageMs);
+    expect(await run('Sentinel')).toMatch(expected);
+  });
+
+  test('a late event shows nothing', async () => {
+    const { deployment, run, cutOff, nowMs } = setUp();
+    deployment.hasReceived = async (_, name) => name === WATCHED.first || nowMs() > 200_000;
+    cutOff(140_000, 200_000);
+    expect(await run('Events')).toMatch(/^skipped: .* above 180.0 s/);
+  });
+
+  test.each([
+    [[3_000, 22_000], /^holds/],
+    [[22_000, 3_000], /^broken: .* while the function still ran/],
+  ])('Timeout is repeated, with locks that last %j ms: %s', async (heldMs, expected) => {
+    const { table, clock, run, onInvoke, cutOff } = setUp();
+    onInvoke(async ({ abandons }: { abandons: string }) => {
+      const lock = table.open().lock(abandons);
+      void lock.using(() => sleep(clock, heldMs.shift() ?? 0));
+      await sleep(clock, 10_000);
+      throw TIMED_OUT;
+    });
+    cutOff(1_000, 9_000);
+    expect(await run('Timeout')).toMatch(expected);
+  });
+
+  test.each([
+    [new HoldfastError('store-unavailable', 'no connection'), /^skipped/],
+    [new Error('the function has found a fault'), /^broken/],
+  ])('a check that throws %s: %s', async (error, expected) => {
+    const { clock, run, onInvoke, cutOff } = setUp();
+    onInvoke(() => sleep(clock, 60_000).then(() => Promise.reject(error)));
+    cutOff(1_000, 59_000);
+    expect(await run('Locks in Lambda')).toMatch(expected);
+  });
+
+  test('that does not end, a check fails', async () => {
+    const { clock, deployment, run, onInvoke } = setUp();
+    onInvoke(async () => {
+      for (let attempt = 0; attempt < 100; attempt += 1) {
+        await sleep(clock, 1_000);
+        deployment.outages.noteFailure('lambda');
+      }
+      throw new SpoiledError('reset');
+    });
+    expect(await run('Locks in Lambda')).toMatch(/^broken/);
+  });
 });
 
 test.each([

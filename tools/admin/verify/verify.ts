@@ -2,6 +2,7 @@ import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { DEFAULT_NAMESPACE } from '../../../lib/core/runtime/options.ts';
 import { DynamoConnection } from '../../../lib/core/table/dynamo/connection.ts';
 import { DynamoEngine } from '../../../lib/core/table/dynamo/engine.ts';
+import type { Engine } from '../../../lib/core/table/engine.ts';
 import { systemClock as clock } from '../../../lib/core/util/clock.ts';
 import { HoldfastError } from '../../../lib/core/util/errors.ts';
 import { systemRandom as random } from '../../../lib/core/util/random.ts';
@@ -39,6 +40,8 @@ export interface VerifyOptions {
   readonly bus?: string | undefined;
   /** Skips the remaining checks. What the run has created is still deleted. */
   readonly signal?: AbortSignal | undefined;
+  /** Wraps the engine through which the checks reach the table. */
+  readonly wrapEngine?: (engine: Engine) => Engine;
 }
 
 export interface Result {
@@ -76,7 +79,7 @@ export const TABLE_CHECKS: Readonly<Record<string, (fixture: Fixture) => Promise
  * @throws HoldfastError if the table does not exist or does not respond
  */
 export async function verify(
-  { table, namespace = DEFAULT_NAMESPACE, clientConfig, bus, signal }: VerifyOptions,
+  { table, namespace = DEFAULT_NAMESPACE, clientConfig, bus, signal, wrapEngine }: VerifyOptions,
   onResult: (result: Result) => void = () => {},
 ): Promise<Cost> {
   let [requests, units] = [0, 0];
@@ -87,7 +90,8 @@ export async function verify(
       units += capacityUnits;
     },
   });
-  const engine = withTimeouts(new DynamoEngine({ connection }), clock);
+  const timed = withTimeouts(new DynamoEngine({ connection }), clock);
+  const engine = wrapEngine?.(timed) ?? timed;
   const key = { pk: { S: `${namespace}#verify#probe` }, sk: { S: 'row' } };
   const seen = await resending(clock, () => engine.get({ table, key, consistent: true }));
   if (seen.kind === 'failed' && seen.failure.reason !== 'access-denied') {

@@ -1,0 +1,124 @@
+/**
+ * Carries requests over a loss of the network. The SDK would spend its attempts within 0.1 s, and a
+ * larger `maxAttempts` would also multiply the wait on a silent connection.
+ */
+import { isUnconnected } from '../../lib/core/table/dynamo/errors.ts';
+import type { Engine } from '../../lib/core/table/engine.ts';
+import { sleep, systemClock } from '../../lib/core/util/clock.ts';
+import { intercept } from '../../lib/testing/intercept.ts';
+import { OUTAGE_MS_MAX, type Outages } from './outages.ts';
+
+/** The SDK's default. */
+const ATTEMPTS = 3;
+const PAUSE_MS = 500;
+/** An invocation gets no further attempts in an outage, so its attempts are far apart. */
+const INVOCATION_PAUSES_MS = [1_000, 8_000] as const;
+
+export type SdkError = Error & { readonly $metadata?: { readonly httpStatusCode?: number } };
+
+/** A failed attempt, as the SDK describes it. */
+interface Failure {
+  readonly error: SdkError;
+  readonly errorType: string;
+}
+
+/** The failed attempts of one request. */
+interface History {
+  readonly failures: readonly Failure[];
+  readonly last: Failure;
+  /** False once the request has waited as long as an outage may last. */
+  readonly hasTime: boolean;
+}
+
+/**
+ * Lets any client of the AWS SDK repeat a request while it gets no response.
+ *
+ * @param mayWait asked before each attempt beyond the SDK's three
+ */
+export function withPatience(config: object, outages: Outages, mayWait: () => boolean): object {
+  const retryStrategy = strategyOf(({ failures, last, hasTime }) => {
+    const isAway = isUnanswered(last);
+    if (isAway && hasTime && !outages.isHopeless && mayWait()) return PAUSE_MS;
+    const counted = isAway ? failures : failures.filter((each) => !isUnanswered(each));
+    if (counted.length >= ATTEMPTS || !isRetryable(last)) return undefined;
+    return isAway ? 0 : counted.length * PAUSE_MS;
+  });
+  // The SDK gives the inner `clientConfig` to the clients that fetch credentials.
+  const { clientConfig } = config as { readonly clientConfig?: object };
+  return { ...config, retryStrategy, clientConfig: { ...clientConfig, retryStrategy } };
+}
+
+/**
+ * Returns the `retryStrategy` of an invocation. Any attempt that gets a connection may start the
+ * function, so only the others are repeated throughout an outage.
+ */
+export function invocationStrategy(outages: Outages, { once }: { readonly once: boolean }): object {
+  return strategyOf(({ failures, last, hasTime }) => {
+    if (isUnconnected(last.error)) return hasTime && !outages.isHopeless ? PAUSE_MS : undefined;
+    if (once || !isRetryable(last)) return undefined;
+    const sent = failures.filter(({ error }) => !isUnconnected(error));
+    const pauseMs = INVOCATION_PAUSES_MS[sent.length - 1];
+    return pauseMs === undefined || isUnanswered(last) ? pauseMs : PAUSE_MS;
+  });
+}
+
+/**
+ * Holds back the failure of a request until the table responds again. To a check of the table, an
+ * outage is then one fault. The library's own requests bring a signal, and keep their timeouts.
+ */
+export function withPatientRequests(
+  engine: Engine,
+  { table, outages, signal }: { table: string; outages: Outages; signal: AbortSignal },
+): Engine {
+  const key = { pk: { S: 'default#verify#probe' }, sk: { S: 'row' } };
+  let waiting: Promise<void> | undefined;
+  const untilBack = async () => {
+    const endMs = performance.now() + OUTAGE_MS_MAX;
+    while (outages.isOngoing && !signal.aborted && performance.now() < endMs) {
+      await sleep(systemClock, PAUSE_MS, signal);
+      const options = { signal: AbortSignal.timeout(4 * PAUSE_MS) };
+      const seen = await engine.get({ table, key, consistent: false }, options);
+      if (seen.kind !== 'failed') break;
+    }
+  };
+  return intercept(engine, async (call, next) => {
+    const response = await next();
+    if (call.options?.signal !== undefined || !('failure' in response)) return response;
+    waiting ??= untilBack().finally(() => {
+      waiting = undefined;
+    });
+    await waiting;
+    return response;
+  });
+}
+
+function isUnanswered({ error, errorType }: Failure): boolean {
+  // The SDK does not know all errors of a lost network, such as ENETDOWN and EADDRNOTAVAIL.
+  const isOfNetwork = errorType === 'TRANSIENT' || 'syscall' in error || isUnconnected(error);
+  return isOfNetwork && error.$metadata?.httpStatusCode === undefined;
+}
+
+function isRetryable(failure: Failure): boolean {
+  return ['TRANSIENT', 'THROTTLING'].includes(failure.errorType) || isUnanswered(failure);
+}
+
+/** @param pauseAfter returns the pause before the next attempt, or `undefined` to give up */
+function strategyOf(pauseAfter: (history: History) => number | undefined): object {
+  const tokenOf = (failures: readonly Failure[], pauseMs: number, endMs: number) => ({
+    failures,
+    endMs,
+    getRetryCount: () => failures.length,
+    getRetryDelay: () => pauseMs,
+  });
+  return {
+    acquireInitialRetryToken: async () => tokenOf([], 0, performance.now() + OUTAGE_MS_MAX),
+    async refreshRetryTokenForRetry(token: ReturnType<typeof tokenOf>, last: Failure) {
+      const failures = [...token.failures, last];
+      const { endMs } = token;
+      const pauseMs = pauseAfter({ failures, last, hasTime: performance.now() < endMs });
+      if (pauseMs === undefined) throw last.error;
+      return tokenOf(failures, pauseMs, endMs);
+    },
+    recordSuccess() {},
+  };
+}
