@@ -26,19 +26,20 @@ interface Failure {
 interface History {
   readonly failures: readonly Failure[];
   readonly last: Failure;
-  /** False once the request has waited as long as an outage may last. */
-  readonly hasTime: boolean;
+  /** Time since the first attempt began. */
+  readonly waitedMs: number;
 }
 
 /**
  * Lets any client of the AWS SDK repeat a request while it gets no response.
  *
- * @param mayWait asked before each attempt beyond the SDK's three
+ * @param limitMs how long a request may wait, asked after each attempt. The SDK's three attempts
+ *   are always made
  */
-export function withPatience(config: object, outages: Outages, mayWait: () => boolean): object {
-  const retryStrategy = strategyOf(({ failures, last, hasTime }) => {
+export function withPatience(config: object, outages: Outages, limitMs: () => number): object {
+  const retryStrategy = strategyOf(({ failures, last, waitedMs }) => {
     const isAway = isUnanswered(last);
-    if (isAway && hasTime && !outages.isHopeless && mayWait()) return PAUSE_MS;
+    if (isAway && waitedMs < limitMs() && !outages.isHopeless) return PAUSE_MS;
     const counted = isAway ? failures : failures.filter((each) => !isUnanswered(each));
     if (counted.length >= ATTEMPTS || !isRetryable(last)) return undefined;
     return isAway ? 0 : counted.length * PAUSE_MS;
@@ -53,8 +54,9 @@ export function withPatience(config: object, outages: Outages, mayWait: () => bo
  * function, so only the others are repeated throughout an outage.
  */
 export function invocationStrategy(outages: Outages, { once }: { readonly once: boolean }): object {
-  return strategyOf(({ failures, last, hasTime }) => {
-    if (isUnconnected(last.error)) return hasTime && !outages.isHopeless ? PAUSE_MS : undefined;
+  return strategyOf(({ failures, last, waitedMs }) => {
+    const mayWait = waitedMs < OUTAGE_MS_MAX && !outages.isHopeless;
+    if (isUnconnected(last.error)) return mayWait ? PAUSE_MS : undefined;
     if (once || !isRetryable(last)) return undefined;
     const sent = failures.filter(({ error }) => !isUnconnected(error));
     const pauseMs = INVOCATION_PAUSES_MS[sent.length - 1];
@@ -104,20 +106,20 @@ function isRetryable(failure: Failure): boolean {
 
 /** @param pauseAfter returns the pause before the next attempt, or `undefined` to give up */
 function strategyOf(pauseAfter: (history: History) => number | undefined): object {
-  const tokenOf = (failures: readonly Failure[], pauseMs: number, endMs: number) => ({
+  const tokenOf = (failures: readonly Failure[], pauseMs: number, beganMs: number) => ({
     failures,
-    endMs,
+    beganMs,
     getRetryCount: () => failures.length,
     getRetryDelay: () => pauseMs,
   });
   return {
-    acquireInitialRetryToken: async () => tokenOf([], 0, performance.now() + OUTAGE_MS_MAX),
+    acquireInitialRetryToken: async () => tokenOf([], 0, performance.now()),
     async refreshRetryTokenForRetry(token: ReturnType<typeof tokenOf>, last: Failure) {
       const failures = [...token.failures, last];
-      const { endMs } = token;
-      const pauseMs = pauseAfter({ failures, last, hasTime: performance.now() < endMs });
+      const { beganMs } = token;
+      const pauseMs = pauseAfter({ failures, last, waitedMs: performance.now() - beganMs });
       if (pauseMs === undefined) throw last.error;
-      return tokenOf(failures, pauseMs, endMs);
+      return tokenOf(failures, pauseMs, beganMs);
     },
     recordSuccess() {},
   };

@@ -25,6 +25,7 @@ const HURRIED: Plugin = {
         .replace(/(?<=(REQUEST_MS_MAX|DELIVERY_MS) = )[\d_]+/, '1_000')
         .replace(/(?<=INVOKE_MS_MAX = )[\d_]+/, '1_500')
         .replace(/(?<=INVOCATION_PAUSES_MS = )\[.*\]/, '[400, 400]')
+        .replace(/(?<=INTERRUPTED_WAIT_MS = )[\d_]+/, '3_000')
         .replace(/(?<=OUTAGE_MS_MAX = ).*;/, '6_000;')
         .replace('...TABLE_CHECKS,', '...(process.env.FENCES && { Fences: checkFences }),'),
     })),
@@ -40,8 +41,9 @@ interface Run {
   readonly isUndisturbed?: boolean;
   /** The first request with this action of STS or CloudFormation gets no response. */
   readonly loses?: string;
-  /** From the first request with this action, all connections are reset for two seconds. */
+  /** From the first request with this action, all connections are reset for `awayMs`. */
   readonly awayAt?: string;
+  readonly awayMs?: number;
 }
 
 let program: string;
@@ -74,16 +76,20 @@ function resultFor(action: string, isDeleted: boolean): string {
 }
 
 /** Runs the program against a mock of an account. Its question gets no answer. */
-async function run({ args = [], env, respond, loses, isUndisturbed, awayAt }: Run) {
+async function run({ args = [], env, respond, loses, isUndisturbed, awayAt, awayMs = 2_000 }: Run) {
   const actions: string[] = [];
   let otherRequests = 0;
+  let resets = 0;
   let backAtMs: number | undefined;
   const server = createServer(async (request, response) => {
     const body = await text(request);
     const action = new URLSearchParams(body).get('Action');
     const operation = `${request.headers['x-amz-target']}`.split('.')[1] ?? action ?? 'Invoke';
-    if (operation === awayAt) backAtMs ??= performance.now() + 2_000;
-    if (performance.now() < (backAtMs ?? 0)) return request.socket.destroy();
+    if (operation === awayAt) backAtMs ??= performance.now() + awayMs;
+    if (performance.now() < (backAtMs ?? 0)) {
+      resets += 1;
+      return request.socket.destroy();
+    }
     if (action === null) {
       otherRequests += 1;
       if (otherRequests === 1 && !isUndisturbed) child.kill('SIGINT');
@@ -108,7 +114,7 @@ async function run({ args = [], env, respond, loses, isUndisturbed, awayAt }: Ru
     server.close().closeAllConnections();
   });
   const { code, stdout } = await resultOf(child);
-  return { code, stdout, isDeleted: actions.includes('DeleteStack'), otherRequests };
+  return { code, stdout, isDeleted: actions.includes('DeleteStack'), otherRequests, resets };
 }
 
 const inMinutes = (minutes: number) => new Date(Date.now() + minutes * 60_000).toISOString();
@@ -211,6 +217,20 @@ describe('verify:aws', { timeout: 60_000 }, () => {
       expect(code).toBe(0);
     },
   );
+
+  it('deletes its stack after Ctrl+C and a short outage', async () => {
+    const ending = await run({ args: ['--yes', '--only', 'Alarms'], awayAt: 'DeleteStack' });
+    expect(ending).toMatchObject({ code: 130, isDeleted: true });
+  });
+
+  it('does not wait out a long outage after Ctrl+C, and says how to delete the stack', async () => {
+    const args = ['--yes', '--only', 'Alarms'];
+    const { code, stdout, resets } = await run({ args, awayAt: 'DeleteStack', awayMs: Infinity });
+    expect(stdout).toMatch(/the stack may be left.*delete-stack/);
+    expect(code).toBe(130);
+    // Two attempts a second. The wait without Ctrl+C would take 13.
+    expect(resets).toBeLessThanOrEqual(7);
+  });
 
   it('invokes a probe three times in an outage, and then shows nothing', async () => {
     const respond = (response: ServerResponse) => response.destroy();

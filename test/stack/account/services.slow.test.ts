@@ -9,7 +9,7 @@ import { SpoiledError } from '../../../tools/admin/verify/faults.ts';
 import { Fixture } from '../../../tools/admin/verify/fixture.ts';
 import { type Result, verify } from '../../../tools/admin/verify/verify.ts';
 import type { Outputs } from '../../../tools/verify-aws/app/names.ts';
-import { Outages } from '../../../tools/verify-aws/outages.ts';
+import { OUTAGE_MS_MAX, Outages } from '../../../tools/verify-aws/outages.ts';
 import { withPatience } from '../../../tools/verify-aws/patience.ts';
 import { titlesOf } from '../../../tools/verify-aws/summary.ts';
 import {
@@ -125,7 +125,7 @@ test('an endpoint that refuses connections, and has never responded, is not wait
   const server = await startWireServer(() => 'cut');
   await server.close();
   const outages = Outages.watch();
-  const clientConfig = withPatience(server.client, outages, () => true);
+  const clientConfig = withPatience(server.client, outages, () => OUTAGE_MS_MAX);
   const deployment = deploymentOf({ clientConfig, outages });
   const refused = (attempts: number) => ({ code: 'ECONNREFUSED', $metadata: { attempts } });
   await expect(deployment.setOffAlarm()).rejects.toMatchObject(refused(3));
