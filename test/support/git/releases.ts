@@ -20,6 +20,7 @@ const COMMITS = {
   '1.0.0-rc.10': 'a96993bf',
   '1.0.0-rc.11': 'b2dc2e27',
   '1.0.0-rc.12': 'a4ac0703',
+  '1.0.0-rc.13': 'e8721acf',
 } as const;
 
 /** Has row format 0, so it can't share a table with the others. Its tables are migrated. */
