@@ -10,7 +10,7 @@ export type HeadersListener = (response: HttpResponse) => void;
 
 /** Result of a single attempt. */
 export type Exchange<Output> = {
-  /** `Date` header of the response, in epoch milliseconds. */
+  /** `Date` header of the response, in epoch milliseconds, unless a proxy has made the response. */
   readonly dateMs: number | undefined;
 } & (
   | { readonly kind: 'answered'; readonly output: Output }
@@ -24,12 +24,33 @@ export type Exchange<Output> = {
     }
 );
 
+/**
+ * Errors that identify the table if an emulator sends no request id, or a relay drops it. The next
+ * request may need their time, for a lease or for its signature.
+ */
+const TABLE_ERRORS = [
+  'ConditionalCheckFailedException',
+  'TransactionCanceledException',
+  'TransactionConflictException',
+  'ProvisionedThroughputExceededException',
+  'ThrottlingException',
+  'ValidationException',
+  'ResourceNotFoundException',
+  'InvalidSignatureException',
+  'RequestTimeTooSkewed',
+  'RequestExpired',
+  'RequestInTheFuture',
+];
+
 /** A single attempt to send a request, and what is known about it besides the response. */
 export class Attempt {
   readonly #signal: AbortSignal | undefined;
   readonly #onHeaders: HeadersListener | undefined;
   /** The request, once it was passed to the connection. */
   request: HttpRequest | undefined;
+  /** `Date` of the response, whoever has made that. */
+  headerMs: number | undefined;
+  /** The table's time. A proxy's own page has the proxy's time, which must not decide a lease. */
   dateMs: number | undefined;
 
   constructor(signal: AbortSignal | undefined, onHeaders?: HeadersListener) {
@@ -46,9 +67,25 @@ export class Attempt {
     const options = signal === undefined ? {} : { abortSignal: signal };
     const { response } = await connection.handle(request, options);
     const dateMs = Date.parse(response.headers.date ?? '');
-    if (!Number.isNaN(dateMs)) this.dateMs = dateMs;
+    if (!Number.isNaN(dateMs)) this.headerMs = dateMs;
+    if (response.headers['x-amzn-requestid'] !== undefined) this.dateMs = this.headerMs;
     this.#onHeaders?.(response);
     return response;
+  }
+
+  /**
+   * Passes on the parsed response, and notes if the table has made it. Status and content type can't
+   * tell: a proxy's page can have any, and relays change the type of the table's responses.
+   */
+  async identify<Output>(parsing: Promise<Output>): Promise<Output> {
+    try {
+      const output = await parsing;
+      this.dateMs = this.headerMs;
+      return output;
+    } catch (error) {
+      if (TABLE_ERRORS.includes((error as Error)?.name)) this.dateMs = this.headerMs;
+      throw error;
+    }
   }
 
   /** Waits for the response. Never rejects, and returns as soon as the signal aborts. */

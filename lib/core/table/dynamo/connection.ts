@@ -126,7 +126,7 @@ export class DynamoConnection {
     const responsesBefore = this.#responses;
     const result = await attempt.outcome(this.#send(request, attempt) as Promise<Output>);
     if (result.kind === 'answered' && attempt.request === undefined) this.#mockedResponses += 1;
-    if (result.kind === 'answered' || result.dateMs !== undefined) {
+    if (result.kind === 'answered' || attempt.headerMs !== undefined) {
       this.#responses += 1;
     } else if (result.sent && (!signal?.aborted || this.#responses === responsesBefore)) {
       // After a reset, or silence on all sockets, the pooled ones are probably dead too. Trying

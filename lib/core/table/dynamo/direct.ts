@@ -21,8 +21,8 @@ export class DirectRequests {
   /** Time by which the service's clock is ahead. It refuses signatures that are minutes off. */
   #aheadMs = 0;
 
-  learnTime({ dateMs }: Attempt): void {
-    if (dateMs !== undefined) this.#aheadMs = dateMs - systemClock.wallMs();
+  learnTime({ dateMs }: Attempt, receivedMs = systemClock.wallMs()): void {
+    if (dateMs !== undefined) this.#aheadMs = dateMs - receivedMs;
   }
 
   /** @throws errors with the names and members of the SDK's errors */
@@ -53,11 +53,16 @@ export class DirectRequests {
     const request: HttpRequest = Object.create(Object.getPrototypeOf(route.request));
     Object.assign(request, route.request, { headers, body });
     const response = await attempt.send(request, connection);
-    this.learnTime(attempt);
-    const text = await textOf(response.body);
-    if (response.statusCode >= 300) throw errorOf(response, text);
-    return parsed(text);
+    // Don't count the time until the body has arrived as a difference between the clocks.
+    const receivedMs = systemClock.wallMs();
+    return attempt.identify(outputOf(response)).finally(() => this.learnTime(attempt, receivedMs));
   }
+}
+
+async function outputOf(response: HttpResponse): Promise<unknown> {
+  const text = await textOf(response.body);
+  if (response.statusCode >= 300) throw errorOf(response, text);
+  return parsed(text);
 }
 
 function signedHeaders(

@@ -161,7 +161,7 @@ export class SdkSender implements Sender {
     // Created with the first request, so that it includes middleware added before.
     this.#withoutRetries ??= withoutRetries(this.client);
     try {
-      const output: unknown = await this.#withoutRetries.send(command);
+      const output: unknown = await attempt.identify(this.#withoutRetries.send(command));
       if (output !== undefined) return output;
       throw new Error(MOCKED.message);
     } finally {

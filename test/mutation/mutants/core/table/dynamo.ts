@@ -22,4 +22,11 @@ export const TABLE_DYNAMO_MUTANTS = [
     find: 'withToken(request, this.#random)',
     replace: 'request.input',
   },
+  {
+    name: 'proxy-page-tells-the-time',
+    realBug: 'the error pages of a proxy with a wrong clock give a lock two holders',
+    file: 'lib/core/table/dynamo/attempt.ts',
+    find: "response.headers['x-amzn-requestid'] !== undefined",
+    replace: 'true',
+  },
 ] as const satisfies readonly Mutant[];
