@@ -194,9 +194,10 @@ export async function restartOverdue(
   let restarted = 0;
   for (let partition = 0; partition < CHAIN_PARTITIONS; partition += 1) {
     const pk = `${CHAIN_PARTITION_PREFIX}${partition}`;
-    const items = await runtime.retrying(pk).list({ table, key: encodeItem({ pk }) }, CHAIN);
+    const list = () => client.list({ table, key: encodeItem({ pk }) }, CHAIN);
+    const { items, readAt } = await runtime.retrying(pk).send(list);
     // While the table's time is unknown, restart every chain: an extra message does no harm.
-    const earliest = client.time.isKnown ? client.time.now().earliest : Number.POSITIVE_INFINITY;
+    const earliest = client.time.isKnown ? client.time.asOf(readAt).earliest : Infinity;
     const rows = items.map(chainOf);
     running += rows.filter(({ runs }) => runs).length;
     for (const row of rows.filter((each) => isOverdue(each, earliest))) {

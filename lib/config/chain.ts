@@ -1,6 +1,8 @@
 import type { Reply, TableClient } from '../core/request/client.ts';
+import type { ReadStamp } from '../core/request/read-time.ts';
 import { OUTAGE_MAX_MS } from '../core/request/retry-loop.ts';
 import type { RetryingClient } from '../core/request/retrying-client.ts';
+import type { TableTime } from '../core/request/table-clock.ts';
 import type { Runtime } from '../core/runtime/runtime.ts';
 import { SharedCalls } from '../core/runtime/shared-calls.ts';
 import type { Attributes } from '../core/table/attribute.ts';
@@ -98,6 +100,7 @@ export class Chain {
   readonly extraReads = new WeakMap<object, Promise<boolean>>();
   readonly #client: TableClient;
   readonly #versions = new Recent<CachedVersion>();
+  readonly #headsReadAt = new WeakMap<Head, ReadStamp | undefined>();
 
   constructor(runtime: Runtime, name: string, address: ItemAddress, poller: HeadPoller<Head>) {
     this.name = name;
@@ -143,8 +146,21 @@ export class Chain {
 
   /** Reads the head, consistently. */
   async freshHead(sender: Sender = this.table): Promise<Head> {
-    const { state } = await sender.send(() => this.poller.fresh());
+    let readAt: ReadStamp | undefined;
+    const { state } = await sender.send(() => {
+      readAt = this.#client.time.stamp();
+      return this.poller.fresh();
+    });
+    this.#headsReadAt.set(state.head, readAt);
     return state.head;
+  }
+
+  /**
+   * Returns the table's time as of a head from {@link freshHead} or {@link moveHead}. By the present
+   * time, a rollout that was paused or aborted since would seem to have finished.
+   */
+  timeOf(head: Head): TableTime {
+    return this.#client.time.asOf(this.#headsReadAt.get(head));
   }
 
   /**
@@ -202,7 +218,7 @@ export class Chain {
 
   /** State of a version's rollout. `undefined` if it had none, or that is not known any more. */
   async rolloutOf(number: number, head: Head, sender?: Sender): Promise<RolloutState | undefined> {
-    if (number === head.version) return rolloutState(head, this.#client.time.known()?.earliest);
+    if (number === head.version) return rolloutState(head, this.timeOf(head).earliest);
     return outcomeBefore(await this.find(number + 1, head, sender));
   }
 
@@ -238,9 +254,12 @@ export class Chain {
   ): Promise<Head> {
     const statement = moveHead(this.address, seen, next);
     const sentMs = this.runtime.client.clock.monotonicMs();
-    const reply = await sender.send(() => this.#client.write(statement, (item) => item));
-    this.learn(reply.row, sentMs);
-    return headOf(reply.row);
+    const write = () => this.#client.write(statement, (item, readAt) => ({ item, readAt }));
+    const { row } = await sender.send(write);
+    this.learn(row?.item, sentMs);
+    const head = headOf(row?.item);
+    this.#headsReadAt.set(head, row?.readAt);
+    return head;
   }
 
   /** Passes on a head that a write has returned: to readers in this process, and as a hint. */

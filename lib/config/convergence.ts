@@ -1,4 +1,5 @@
 import { outlast } from '../core/request/outlast.ts';
+import { type ReadStamp, unseenMs } from '../core/request/read-time.ts';
 import { isOutage } from '../core/table/failure.ts';
 import { deriveAbort } from '../core/util/abort.ts';
 import { sleep } from '../core/util/clock.ts';
@@ -125,7 +126,7 @@ function observer(
       ? undefined
       : silenceDetector(chain, lineage, silentAfterMs, startMs);
   return async (): Promise<Judged<Convergence>> => {
-    const reports = await readReports(chain, sender);
+    const { reports, readAt } = await readReports(chain, sender);
     // Read after the reports, so that it shows any abort that has made a process replace its own.
     const head = await chain.freshHead(sender);
     await lineage.follow(head, sender);
@@ -151,7 +152,7 @@ function observer(
       const isEnough = total >= readersMin && applied / total >= quorum;
       return { outcome: isEnough ? 'converged' : 'timeout', ...found };
     };
-    const silent = findSilent?.(reports, head, sender.failures);
+    const silent = findSilent?.(reports, readAt, head, sender.failures);
     return { patient: judge(silent?.patient), hurried: judge(silent?.hurried) };
   };
 }
@@ -179,16 +180,18 @@ function rejections(
  * nothing: a healthy process is quiet for minutes, and a rollout may not have reached it yet.
  */
 function silenceDetector(chain: Chain, lineage: Lineage, silentAfterMs: number, startMs: number) {
-  const { clock, time } = chain.runtime.client;
+  const { clock } = chain.runtime.client;
   const extraMaxMs = Math.max(EXTRA.limitMs, EXTRA.limitFactor * silentAfterMs);
   const waits = new Map<string, { sinceMs: number; extraMs: number; isOverdue: boolean }>();
   let previous = { atMs: startMs, failures: 0 };
-  return (reports: readonly ReaderReport[], head: Head, failures: number) => {
+  return (reports: readonly ReaderReport[], readAt: ReadStamp, head: Head, failures: number) => {
     const nowMs = clock.monotonicMs();
+    // A reader may have reported since the query, so its silence counts only until then.
+    const seenMs = nowMs - unseenMs(clock, readAt);
     const excusedMs = graceMs(nowMs - previous.atMs, failures - previous.failures, silentAfterMs);
     const addedMs = failures > previous.failures ? EXTRA.eachMs : 0;
     previous = { atMs: nowMs, failures };
-    const percent = percentAt(head, time.known()?.earliest);
+    const percent = percentAt(head, chain.timeOf(head).earliest);
     const silent: Judged<ReaderReport[]> = { patient: [], hurried: [] };
     for (const report of reports) {
       const { label, reportedAt, version: reported } = report;
@@ -198,11 +201,12 @@ function silenceDetector(chain: Chain, lineage: Lineage, silentAfterMs: number, 
       const wait = waits.get(key) ?? { sinceMs: nowMs, extraMs: 0, isOverdue: false };
       const sinceMs = Math.min(wait.sinceMs + excusedMs, nowMs + BACKOFF_MAX_MS);
       const extraMs = Math.min(wait.extraMs + addedMs, extraMaxMs);
+      const silentMs = Math.max(seenMs, Math.min(sinceMs, nowMs)) - sinceMs;
       // A reader stays overdue, or a failure in its extra time could end the call with a timeout.
-      const isOverdue = wait.isOverdue || nowMs - sinceMs >= silentAfterMs;
+      const isOverdue = wait.isOverdue || silentMs >= silentAfterMs;
       waits.set(key, { sinceMs, extraMs, isOverdue });
       if (isOverdue) silent.hurried.push(report);
-      if (nowMs - sinceMs >= silentAfterMs + extraMs) silent.patient.push(report);
+      if (silentMs >= silentAfterMs + extraMs) silent.patient.push(report);
     }
     return silent;
   };

@@ -1,3 +1,4 @@
+import type { ReadStamp } from '../core/request/read-time.ts';
 import { describeIssues, type SchemaIssue } from '../core/util/standard-schema.ts';
 import type { Chain, Sender } from './chain.ts';
 import { READER, type ReaderReport, reportOf } from './rows.ts';
@@ -20,11 +21,11 @@ export function summarizeIssues(issues: readonly SchemaIssue[]): readonly string
 export async function readReports(
   chain: Chain,
   sender: Sender = chain.table,
-): Promise<readonly ReaderReport[]> {
+): Promise<{ readonly reports: readonly ReaderReport[]; readonly readAt: ReadStamp }> {
   const { client } = chain.runtime;
-  const { items } = await sender.send(() => client.list(chain.address, READER));
-  const earliest = client.time.known()?.earliest ?? 0;
-  return items.map(reportOf).filter((report) => isLive(report, earliest));
+  const { items, readAt } = await sender.send(() => client.list(chain.address, READER));
+  const { earliest } = client.time.asOf(readAt);
+  return { reports: items.map(reportOf).filter((report) => isLive(report, earliest)), readAt };
 }
 
 /** True if the process of a report seems to be alive at this time on the table's clock. */

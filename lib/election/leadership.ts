@@ -73,7 +73,7 @@ export class Leadership extends Hold {
     const row = await this.grant.row.runtime.call(spec, options, ({ signal }) =>
       this.grant.row.load({ signal }),
     );
-    const waiters = row && liveWaiters(row, undefined, this.grant.row.known.time);
+    const waiters = row && liveWaiters(row, undefined, this.grant.row.knownAsOf(row).time);
     // A process that was restarted is queued behind its dead predecessor with the same label.
     const successor = waiters?.findLast(({ id }) => labelOf(id) === candidate);
     if (successor === undefined) return { outcome: 'not-a-candidate' };

@@ -1,4 +1,5 @@
 import type { Reply } from '../core/request/client.ts';
+import type { ReadStamp } from '../core/request/read-time.ts';
 import type { Responded } from '../core/request/retry-loop.ts';
 import type { RetryingClient } from '../core/request/retrying-client.ts';
 import type { Runtime } from '../core/runtime/runtime.ts';
@@ -71,10 +72,15 @@ export class GroupStore {
    *
    * @throws `store-unavailable` if the table does not respond for about 7 seconds; `closed`
    */
-  async memberRows(
+  async memberRows(id?: string, options?: QueryOptions): Promise<readonly MemberRow[]> {
+    return (await this.stampedRows(id, options)).rows;
+  }
+
+  /** Like {@link memberRows}, with the time of the query. */
+  async stampedRows(
     id?: string,
     { retriesThrottling = true, signal }: QueryOptions = {},
-  ): Promise<readonly MemberRow[]> {
+  ): Promise<{ readonly rows: readonly MemberRow[]; readonly readAt: ReadStamp }> {
     const { client } = this.runtime;
     const prefix = id === undefined ? MEMBER : `${MEMBER}${encodeURIComponent(id)}#`;
     const list = async () => {
@@ -83,8 +89,8 @@ export class GroupStore {
       if (reply.failure.reason === 'throttled') throw errorOf(this.title, reply.failure);
       return reply;
     };
-    const { items } = await this.runtime.retrying(this.title, { signal }).send(list);
-    return items.map(memberRowOf);
+    const { items, readAt } = await this.runtime.retrying(this.title, { signal }).send(list);
+    return { rows: items.map(memberRowOf), readAt };
   }
 
   /**

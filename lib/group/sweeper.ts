@@ -254,10 +254,12 @@ export class Sweeper {
     if (!isApplied && !(isInDoubt && sweepsInDoubt)) return;
     this.#own = { head, claimedMs };
     const listing = await read?.listing();
-    const rows = listing?.rows ?? (await store.memberRows());
-    // Judge a borrowed query by the time at which it was sent. After a slow claim, its leases would
-    // seem to have ended, although the members have renewed them since.
-    const earliest = listing?.snapshot.stamp.from ?? this.#earliest;
+    const { rows, readAt } = listing
+      ? { rows: listing.rows, readAt: undefined }
+      : await store.stampedRows();
+    // Judge the query by the time at which it was sent. After a slow claim or a pause, its leases
+    // would seem to have ended, although the members have renewed them since.
+    const earliest = listing?.snapshot.stamp.from ?? Math.floor(client.time.asOf(readAt).earliest);
     const doubts = this.#skipNextEviction;
     this.#skipNextEviction = false;
     const plan = planEviction(rows, head, doubts ? Number.NEGATIVE_INFINITY : earliest);

@@ -51,6 +51,7 @@ export async function takeTogether(
     signal.throwIfAborted();
     const bids = await bidForAll(queues, attempt === 0);
     if (typeof bids === 'number') return { kind: 'held', index: bids };
+    const readAt = client.time.stamp();
     const reasons = await send(owner, bids, retry, signal);
     if (reasons === undefined) return { kind: 'one-by-one' };
     for (const { queue, evicted = [] } of reasons.length === 0 ? bids : []) {
@@ -70,7 +71,7 @@ export async function takeTogether(
     for (const [index, reason] of reasons.entries()) {
       const row = bids[index]?.queue.row;
       if (row !== undefined && reason.kind === 'refused') {
-        row.remember(reason.item && rowOf(reason.item), true);
+        row.remember(reason.item && rowOf(reason.item, readAt), true);
       }
     }
   }

@@ -1,4 +1,5 @@
 import type { Resource } from '../core/request/client.ts';
+import type { ReadStamp } from '../core/request/read-time.ts';
 import { type Attributes, stringOf } from '../core/table/attribute.ts';
 import { decodeItem, encodeItem } from '../core/table/codec.ts';
 import type {
@@ -187,6 +188,14 @@ export function nameResource(scope: string, form: string): Resource {
 export function nameRowOf(item: Attributes): NameRow {
   checkFormat(item);
   return decodeItem(item, Number) as unknown as NameRow;
+}
+
+/** Keeps the time of the read, for a lookup that judges the name's lease. */
+export function stampedNameRowOf(
+  item: Attributes,
+  readAt: ReadStamp,
+): NameRow & { readonly readAt: ReadStamp } {
+  return { ...nameRowOf(item), readAt };
 }
 
 export function writeName(

@@ -111,10 +111,12 @@ export async function inspectParts(
   const values = { ':pk': key.pk as Attribute };
   const query = { table, where: 'pk = :pk', values, consistent: true };
   const rows: ResourceRow[] = [];
+  const readAt = runtime.client.time.stamp();
   for await (const { items } of runtime.retrying(`${kind} '${name}'`).pages(query)) {
     for (const item of items.filter((each) => 'free' in each)) {
       const part = partOf(placeOf(item));
-      if (part !== undefined) rows.push({ resource: { kind, name, part }, row: rowOf(item) });
+      if (part !== undefined)
+        rows.push({ resource: { kind, name, part }, row: rowOf(item, readAt) });
     }
   }
   const views = (await viewRows(holdsOf(runtime), rows)).map(({ view }) => view);
@@ -146,7 +148,7 @@ async function viewRows(
   );
   const views = rows.map(async ({ resource, row }) => {
     const { kind, name, part: sortKey = holdSortKey(kind) } = resource;
-    const current = withoutLapsedWaiters(row, client.time.now());
+    const current = withoutLapsedWaiters(row, client.time.asOf(row.readAt));
     const more = await moreWaiting(holds.row(resource), row);
     return { row, view: heldResource({ kind, name, sortKey }, current, ends, more) };
   });
@@ -177,10 +179,11 @@ export async function endHold(
   const place = shards === undefined ? resource : await shards.findHold(id);
   if (place === undefined) return 'removed';
   await new Holdable(holds, { ...place, units: 1, limit: 1 }).end(id, options);
+  const readAt = client.time.stamp();
   const after = await inspectResource(holdfast, place);
   const holder = after?.holders.find((each) => each.id === id);
   if (holder === undefined) return 'removed';
-  return holder.endsAt < client.time.now().earliest ? 'expired' : 'ending';
+  return holder.endsAt < client.time.asOf(readAt).earliest ? 'expired' : 'ending';
 }
 
 export interface ScheduleRequest {

@@ -2,7 +2,7 @@ import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { type NamedEntry, names } from '../../lib/naming/index.ts';
 import { formOf } from '../../lib/naming/names.ts';
-import { nameResource, nameRowOf } from '../../lib/naming/rows.ts';
+import { nameResource, stampedNameRowOf } from '../../lib/naming/rows.ts';
 
 /** A name that others can't claim. */
 export interface NameView extends NamedEntry {
@@ -24,9 +24,9 @@ export async function inspectName(
   const runtime = runtimeOf(holdfast);
   const form = formOf(name);
   const address = runtime.client.addressOf(nameResource(scope, form));
-  const row = await runtime.retrying(`name '${form}'`).read(address, nameRowOf);
+  const row = await runtime.retrying(`name '${form}'`).read(address, stampedNameRowOf);
   const { owner, display, until = 0 } = row ?? {};
-  const isOver = until < runtime.client.time.now().earliest;
+  const isOver = until < runtime.client.time.asOf(row?.readAt).earliest;
   if (owner === undefined || display !== undefined || isOver) return undefined;
   const state = 'reserved';
   return { name: form, form, owner, meta: undefined, expiresAt: until, hold: undefined, state };

@@ -55,9 +55,15 @@ export class HeldRow {
     this.address = client.addressOf(resource);
   }
 
+  /** Has the present time, so it is only for a write that is conditional on the row. */
   get known(): Knowledge {
     const { clock, time } = this.client;
     return { time: time.now(), nowMs: clock.monotonicMs(), sessions: this.others.known };
+  }
+
+  /** Like {@link known}, as of the read of `row`. For a verdict that no write will check. */
+  knownAsOf(row: Row): Knowledge {
+    return { ...this.known, time: this.client.time.asOf(row.readAt) };
   }
 
   write(statement: WriteStatement): Promise<Reply<Row>> {
@@ -93,7 +99,8 @@ export class HeldRow {
     const outage = await this.#checkSessions(reply.row);
     const failure = outage ?? (this.client.time.isKnown ? undefined : NO_TIME);
     if (failure !== undefined) return { kind: 'failed', failure };
-    return { kind: 'read', row: without(reply.row, findDead(reply.row, this.known).dead) };
+    const { dead } = findDead(reply.row, this.knownAsOf(reply.row));
+    return { kind: 'read', row: without(reply.row, dead) };
   }
 
   /**
@@ -123,7 +130,7 @@ export class HeldRow {
     let row = await this.load({ signal });
     let isBusy = false;
     while (row !== undefined) {
-      const dead = await this.findDead(row);
+      const dead = await this.#findDead(row);
       // Don't plan while the table's time is unknown. A plan may write the end of a lease, which
       // would then come from a local clock that may be wrong.
       if (!time.isKnown) {
@@ -200,11 +207,20 @@ export class HeldRow {
   ): Promise<boolean> {
     const row = await this.load({ signal });
     const holder = row?.holders.find((each) => each.id === id && each.token === token);
-    return row !== undefined && holder !== undefined && !(await this.findDead(row)).includes(id);
+    return row !== undefined && holder !== undefined && !(await this.#findDead(row)).includes(id);
   }
 
   /** Returns the ids of dead holders, after checking the sessions that may be over. */
-  async findDead(row: Row): Promise<readonly string[]> {
+  async #findDead(row: Row): Promise<readonly string[]> {
+    await this.#checkSessions(row);
+    return findDead(row, this.knownAsOf(row)).dead;
+  }
+
+  /**
+   * Returns the ids of the holders that are dead by now, unless the row has changed since its read.
+   * Only a conditional write may act on the result.
+   */
+  async findEvictable(row: Row): Promise<readonly string[]> {
     await this.#checkSessions(row);
     return findDead(row, this.known).dead;
   }

@@ -17,7 +17,7 @@ export async function readLiveness(
   if (!reply.row?.holders.length) return { isHeld: false };
   if (!client.time.isKnown) return { failure: NO_TIME };
   // From before the next reads, so that a slow response can't make a live session look expired.
-  const { known } = held;
+  const known = held.knownAsOf(reply.row);
   const { dead, suspects } = findDead(reply.row, known);
   if (dead.length + suspects.length < reply.row.holders.length) return { isHeld: true };
   for (const id of suspects) {

@@ -1,3 +1,4 @@
+import type { ReadStamp } from '../request/read-time.ts';
 import type { Attribute, Attributes } from '../table/attribute.ts';
 import { decodeValue, type PlainValue } from '../table/codec.ts';
 import { HoldfastError } from '../util/errors.ts';
@@ -26,6 +27,8 @@ export interface Row {
   /** Revision at which a contender with a ticket last joined. */
   readonly calledAt?: number | undefined;
   readonly item: Attributes;
+  /** When the row was read, for `TimeKeeper.asOf`. */
+  readonly readAt?: ReadStamp | undefined;
 }
 
 /** Entry of a hold in the row. */
@@ -83,7 +86,7 @@ export const WAIT = 'wait:';
  *
  * @throws `row-invalid` if another program has written the row
  */
-export function rowOf(item: Attributes): Row {
+export function rowOf(item: Attributes, readAt?: ReadStamp): Row {
   const read = (name: string): unknown => item[name] && decodeValue(item[name], Number);
   const numeric = (value: unknown): number => {
     if (typeof value === 'number') return value;
@@ -121,6 +124,7 @@ export function rowOf(item: Attributes): Row {
     called: numberOf(item.called),
     calledAt: numberOf(item.calledAt),
     item,
+    readAt,
   };
 }
 

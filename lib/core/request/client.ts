@@ -23,6 +23,7 @@ import type { Clock } from '../util/clock.ts';
 import type { Random } from '../util/random.ts';
 import type { TableHealth } from './health.ts';
 import { sendRead } from './hedge.ts';
+import type { ReadStamp } from './read-time.ts';
 import type { RequestTimeout } from './request-timeout.ts';
 import { Responsiveness } from './responsiveness.ts';
 import type { ReadKind, SlowHistory } from './slow-history.ts';
@@ -45,6 +46,15 @@ export interface Resource {
 export type Reply<Row> =
   | { readonly kind: 'applied' | 'refused' | 'read'; readonly row: Row | undefined }
   | { readonly kind: 'unknown' | 'failed'; readonly failure: Failure };
+
+/** Decodes an item. A row in which something can expire keeps `readAt`, for `TimeKeeper.asOf`. */
+export type Parser<Row> = (item: Attributes, readAt: ReadStamp) => Row;
+
+/** The items of all pages of a query. `readAt` is that of the first page, the oldest. */
+interface ItemList {
+  readonly items: readonly Attributes[];
+  readonly readAt: ReadStamp;
+}
 
 export interface TableClientOptions {
   readonly engine: Engine;
@@ -171,13 +181,14 @@ export class TableClient {
   /** @param onLate gets the table's reply, if the write times out and the reply still arrives */
   async write<Row>(
     statement: WriteStatement,
-    rowOf: (item: Attributes) => Row,
+    rowOf: Parser<Row>,
     onLate?: (reply: Reply<Row>) => void,
   ): Promise<Reply<Row>> {
+    const stamp = this.time.stamp();
     const parse = (response: WriteResult): Reply<Row> => {
       if (response.kind === 'unknown' || response.kind === 'failed') return response;
       const shown = statement.kind === 'put' && response.kind === 'applied' ? statement : response;
-      return replyOf(response.kind, shown.item, rowOf);
+      return replyOf(response.kind, shown.item, rowOf, { ...stamp, dateMs: response.dateMs });
     };
     const response = await sendOnce<WriteResult>(this.#parts, {
       send: (signal) => this.engine.write(statement, { signal }),
@@ -190,13 +201,15 @@ export class TableClient {
   async read<Row>(
     { table, key }: ItemAddress,
     consistent: boolean,
-    rowOf: (item: Attributes) => Row,
+    rowOf: Parser<Row>,
   ): Promise<Reply<Row>> {
+    const stamp = this.time.stamp();
     const response = await this.#read<GetResult>('read', (signal) =>
       this.engine.get({ table, key, consistent }, { signal }),
     );
     if (response.kind === 'failed') return response;
-    return replyOf('read', response.kind === 'found' ? response.item : undefined, rowOf);
+    const item = response.kind === 'found' ? response.item : undefined;
+    return replyOf('read', item, rowOf, { ...stamp, dateMs: response.dateMs });
   }
 
   /** Reads rows of any kind, with one request for every 100 rows. */
@@ -233,17 +246,20 @@ export class TableClient {
   async list(
     { table, key }: ItemAddress,
     prefix: string,
-  ): Promise<{ readonly items: readonly Attributes[] } | { readonly failure: Failure }> {
+  ): Promise<ItemList | { readonly failure: Failure }> {
     const items: Attributes[] = [];
     const where = '#pk = :pk AND begins_with(#sk, :prefix)';
     const names = { '#pk': 'pk', '#sk': 'sk' };
     const values = { ':pk': key.pk as Attribute, ':prefix': { S: prefix } };
     const query = { table, where, names, values, consistent: true };
+    const stamp = this.time.stamp();
+    let dateMs: number | undefined;
     for await (const page of paginate((after) => this.query({ ...query, after }))) {
       if (page.kind === 'failed') return page;
+      dateMs ??= page.dateMs;
       items.push(...page.items);
     }
-    return { items };
+    return { items, readAt: { ...stamp, dateMs } };
   }
 
   /** Reads one page of a partition. */
@@ -274,10 +290,11 @@ export class TableClient {
 function replyOf<Row>(
   kind: 'applied' | 'refused' | 'read',
   item: Attributes | undefined,
-  rowOf: (item: Attributes) => Row,
+  rowOf: Parser<Row>,
+  readAt: ReadStamp,
 ): Reply<Row> {
   try {
-    return { kind, row: item && rowOf(item) };
+    return { kind, row: item && rowOf(item, readAt) };
   } catch (cause) {
     // Report a failure that is not retried. Another program has written the row, so a retry would
     // find the same.

@@ -1,7 +1,7 @@
 import type { Attributes } from '../table/attribute.ts';
 import type { ItemAddress, Query, WriteStatement } from '../table/engine.ts';
 import { paginate } from '../table/pages.ts';
-import type { Reply, TableClient } from './client.ts';
+import type { Parser, Reply, TableClient } from './client.ts';
 import { NO_TIME, type Responded, RetryLoop, type RetryPolicy } from './retry-loop.ts';
 
 export interface RetryingOptions extends RetryPolicy {
@@ -37,17 +37,14 @@ export class RetryingClient {
 
   async read<Row>(
     address: ItemAddress,
-    parse: (item: Attributes) => Row,
+    parse: Parser<Row>,
     { consistent = true } = {},
   ): Promise<Row | undefined> {
     return (await this.#sendForRow(() => this.#client.read(address, consistent, parse))).row;
   }
 
   /** A retry may be refused because the first copy was applied, so the row must show its writer. */
-  write<Row>(
-    statement: WriteStatement,
-    parse: (item: Attributes) => Row,
-  ): Promise<Responded<Reply<Row>>> {
+  write<Row>(statement: WriteStatement, parse: Parser<Row>): Promise<Responded<Reply<Row>>> {
     return this.#sendForRow(() => this.#client.write(statement, parse));
   }
 

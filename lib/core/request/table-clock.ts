@@ -25,7 +25,7 @@ interface ClockSample {
 }
 
 /** The header has whole seconds only. */
-const DATE_RESOLUTION_MS = 1_000;
+export const DATE_RESOLUTION_MS = 1_000;
 /** Largest assumed error of a front end's clock. */
 export const FRONT_END_SKEW_MS = 500;
 /** Largest assumed error of the monotonic clock's rate: 500 parts per million. */
@@ -58,6 +58,12 @@ export class TableClock {
     const now = instantOf(this.#clock);
     this.#resetAfterGap(now);
     return this.#trusted ? this.#intersection(now.monotonicMs) : undefined;
+  }
+
+  /** Like the `earliest` of {@link now}. Needs no check for a suspension, which only lowers it. */
+  lowerBound(): number {
+    const time = this.#trusted ? this.#intersection(this.#clock.monotonicMs()) : undefined;
+    return time?.earliest ?? -Infinity;
   }
 
   /**

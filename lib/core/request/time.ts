@@ -1,6 +1,7 @@
 import { type Clock, type Instant, instantOf } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
+import { earliestAsOf, MARGIN_MIN_MS, type ReadStamp } from './read-time.ts';
 import { DRIFT_RATE, FRONT_END_SKEW_MS, type TableClock, type TableTime } from './table-clock.ts';
 
 /** Assumed error of the wall clock until the first response from the table. */
@@ -42,6 +43,20 @@ export class TimeKeeper {
         latest: this.#tableClock.extrapolate() ?? this.#clock.wallMs() + INITIAL_CLOCK_ERROR_MS,
       }
     );
+  }
+
+  /** Marks the start of a request, for {@link asOf}. */
+  stamp(): ReadStamp {
+    return { sent: instantOf(this.#clock), earliest: this.#tableClock.lowerBound() };
+  }
+
+  /**
+   * Like {@link now}, but `earliest` stays at the time of a read, by the rule in `read-time.ts`. A
+   * row without a stamp shows nothing as expired.
+   */
+  asOf(read: ReadStamp | undefined): TableTime {
+    const { earliest, latest } = this.now();
+    return { earliest: read ? earliestAsOf(this.#clock, read, earliest) : -Infinity, latest };
   }
 
   /** Returns bounds of the table's time that come from its responses, if there are any. */
@@ -114,7 +129,7 @@ export function msUntil(deadline: LeaseDeadline, { monotonicMs, wallMs }: Instan
 
 /** Unused end of a lease, for a last write that is under way and for slow timers. */
 function marginMs(leftMs: number): number {
-  return Math.max(250, 0.02 * leftMs);
+  return Math.max(MARGIN_MIN_MS, 0.02 * leftMs);
 }
 
 /** Returns the lease to request so that `ms` of it are certain, despite margin and clock error. */

@@ -101,7 +101,7 @@ export class JobRunner {
       retry.responded();
       const holder = reply.row?.holders.find((each) => each.token === token);
       if (reply.row === undefined || holder === undefined) return;
-      if ((await row.findDead(reply.row)).includes(holder.id)) return;
+      if ((await row.findEvictable(reply.row)).includes(holder.id)) return;
     }
   }
 

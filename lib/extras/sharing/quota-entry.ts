@@ -143,8 +143,8 @@ export class QuotaEntry {
   async #findDead(row: Row): Promise<readonly string[]> {
     // The sample closes the gaps that processes of 1.0.0-rc.1 leave in the ring.
     const holders = [...neighborOf(row, this.id), ...sampleOf(row, this.row.client.random)];
-    const dead = await this.row.findDead({ ...row, holders });
-    return dead.length === 0 ? dead : this.row.findDead(row);
+    const dead = await this.row.findEvictable({ ...row, holders });
+    return dead.length === 0 ? dead : this.row.findEvictable(row);
   }
 
   /** Returns `own` itself if it needs no change. */

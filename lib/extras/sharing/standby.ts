@@ -28,7 +28,7 @@ export async function awaitPlace(
   while (true) {
     const { row } = await reads.send(() => held.read(false));
     if (row === undefined || hasPlace(row)) return;
-    const dead = await held.findDead({ ...row, holders: sampleOf(row, client.random) });
+    const dead = await held.findEvictable({ ...row, holders: sampleOf(row, client.random) });
     if (hasPlace(without(row, dead))) return;
     await polls.pause();
   }

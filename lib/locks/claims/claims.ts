@@ -2,17 +2,10 @@ import type { JoiningStep, StepHost } from '../../core/runtime/joining.ts';
 import { checkName } from '../../core/runtime/options.ts';
 import type { Runtime } from '../../core/runtime/runtime.ts';
 import { checkWait, checkWhole, type WaitOptions } from '../../core/util/option-checks.ts';
-import {
-  type Claim,
-  type Claimed,
-  type ClaimReference,
-  type ClaimRequest,
-  claimOf,
-  type TryClaimResult,
-} from './claim.ts';
+import type { Claim, Claimed, ClaimReference, ClaimRequest, TryClaimResult } from './claim.ts';
 import type { TakeRequest } from './decide.ts';
 import { checkFields, FIELDS, limitOf, referenceOf } from './fields.ts';
-import { LEASE_MS_MAX, liveEntries } from './rows.ts';
+import { LEASE_MS_MAX } from './rows.ts';
 import { claiming, guarding, releasing } from './steps.ts';
 import { ClaimStore } from './store.ts';
 
@@ -112,8 +105,7 @@ export class Claims {
   async explain(options: WaitOptions = {}): Promise<{ readonly holders: readonly Claim[] }> {
     checkWait(options);
     return this.#call('read', options, async (signal) => {
-      const row = await this.#store.read(signal);
-      return { holders: liveEntries(row, this.#store.runtime.client.time.now()).map(claimOf) };
+      return { holders: this.#store.holdersIn(await this.#store.read(signal)) };
     });
   }
 

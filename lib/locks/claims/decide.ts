@@ -7,8 +7,8 @@ const HEADROOM_MS = 1_500;
 
 /** The next step of a take or an extension. */
 export type Step =
-  | { readonly kind: 'take' | 'extend' }
-  | { readonly kind: 'replace' | 'give-up'; readonly entries: readonly Entry[] };
+  | { readonly kind: 'take' | 'extend' | 'give-up' }
+  | { readonly kind: 'replace'; readonly entries: readonly Entry[] };
 
 /** What a call asks for. An extension is a take with a limit of 0. */
 export interface TakeRequest extends ClaimReference {
@@ -44,10 +44,8 @@ export function decide(
   const live = liveEntries(row, now);
   const entries = withEntry(live, request, wanted, now);
   if (entries === undefined) {
-    return {
-      kind: isSettled(row, request, stampInDoubt, now) ? 'give-up' : 'replace',
-      entries: live,
-    };
+    if (isSettled(row, request, stampInDoubt, now)) return { kind: 'give-up' };
+    return { kind: 'replace', entries: live };
   }
   const own = entryOf(row.entries, request);
   if (own === undefined && row.count < request.limit) return { kind: 'take' };

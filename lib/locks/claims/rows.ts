@@ -5,8 +5,10 @@
  * revision. So no write applies twice, and a call's last write ends all its earlier ones. Stamps
  * follow the clock only so that a process can guess one without reading the row.
  */
+
 import { TOKENS_PER_MS, timeOfToken } from '../../core/hold/tokens.ts';
 import type { Resource } from '../../core/request/client.ts';
+import type { ReadStamp } from '../../core/request/read-time.ts';
 import type { TableTime } from '../../core/request/table-clock.ts';
 import type { Attributes } from '../../core/table/attribute.ts';
 import { decodeItem, encodeItem } from '../../core/table/codec.ts';
@@ -42,6 +44,8 @@ export interface Row {
   /** Number of entries, for the condition of a take. Too high if somebody has removed one by hand. */
   readonly count: number;
   readonly entries: readonly Entry[];
+  /** When the row was read, for `TimeKeeper.asOf`. */
+  readonly readAt?: ReadStamp | undefined;
 }
 
 const DAY_MS = 86_400_000;
@@ -71,7 +75,7 @@ export function resourceOf(name: string): Resource {
  *
  * @throws `row-invalid` if another program has written the row
  */
-export function rowOf(item: Attributes | undefined): Row {
+export function rowOf(item: Attributes | undefined, readAt?: ReadStamp): Row {
   if (item === undefined) return NO_ROW;
   const { pk, revision, count, ...others } = decodeItem(item, Number);
   const entries = Object.entries(others)
@@ -88,7 +92,7 @@ export function rowOf(item: Attributes | undefined): Row {
     throw new HoldfastError('row-invalid', message);
   }
   const sorted = entries.sort((one, other) => one.token - other.token);
-  return { revision: revision as number, count: count as number, entries: sorted };
+  return { revision: revision as number, count: count as number, entries: sorted, readAt };
 }
 
 /** Finds the owner's entry. With a token, it ignores an entry that has another. */

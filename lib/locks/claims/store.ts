@@ -2,7 +2,7 @@ import { DRIFT_RATE, type TableTime } from '../../core/request/table-clock.ts';
 import { retryInTurn } from '../../core/runtime/retry-turns.ts';
 import type { Runtime } from '../../core/runtime/runtime.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
-import { type ClaimReference, claimOf, type TryClaimResult } from './claim.ts';
+import { type Claim, type ClaimReference, claimOf, type TryClaimResult } from './claim.ts';
 import { decide, isSettled, propose, type Step, type TakeRequest } from './decide.ts';
 import * as rows from './rows.ts';
 
@@ -28,6 +28,11 @@ export class ClaimStore {
   async read(signal: AbortSignal): Promise<rows.Row> {
     const table = this.runtime.retrying(this.title, { signal, needsTime: true });
     return (await table.read(this.address, rows.rowOf)) ?? rows.NO_ROW;
+  }
+
+  /** Lists the claims that had not expired when the row was read. */
+  holdersIn(row: rows.Row = rows.NO_ROW): readonly Claim[] {
+    return rows.liveEntries(row, this.runtime.client.time.asOf(row.readAt)).map(claimOf);
   }
 
   /** Gives the owner its time, if it has a claim or there is room for one. */
@@ -84,7 +89,7 @@ export class ClaimStore {
       const wanted = propose(request, stamp, time.forToken(), now);
       const guess: Step = { kind: request.limit > 0 ? 'take' : 'extend' };
       const step = seen && now ? decide(seen, request, wanted, stampInDoubt, now) : guess;
-      if (step.kind === 'give-up') return { acquired: false, holders: step.entries.map(claimOf) };
+      if (step.kind === 'give-up') return { acquired: false, holders: this.holdersIn(seen) };
       if (seen !== undefined && (await awaitTurn())) continue;
       const statement =
         step.kind === 'replace'

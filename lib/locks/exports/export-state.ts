@@ -35,13 +35,13 @@ export function buildAdopterId(id: string, exportId: string): string {
 
 /** Finds the state of an export in a row. Reads the session of a borrower that may be dead. */
 export async function findState(
-  held: Pick<HeldRow, 'findDead'>,
+  held: Pick<HeldRow, 'findEvictable'>,
   row: Row | undefined,
   exportId: string,
 ): Promise<ExportState> {
   if (row === undefined) return { kind: 'released' };
   const isDead = async (holder: Holder) =>
-    (await held.findDead({ ...row, holders: [holder] })).length > 0;
+    (await held.findEvictable({ ...row, holders: [holder] })).length > 0;
   for (const entry of row.holders) {
     const id = originalId(entry.id);
     if (id.endsWith(buildAdopterId('', exportId))) return { kind: 'adopted', entry };

@@ -73,11 +73,13 @@ export class ShardSet {
   ): Promise<{ readonly sights: readonly ShardSight[]; readonly failure: Failure | undefined }> {
     const rows = shards.map((shard) => this.row(shard));
     const addresses = rows.map(({ address }) => address);
+    const readAt = this.holds.client.time.stamp();
     const results = await this.holds.client.readTogether(addresses, consistent);
     const sights = results.flatMap((result, index) => {
       if (result.kind === 'failed') return [];
       const held = rows[index] as HeldRow;
-      const row = held.remember(result.kind === 'found' ? rowOf(result.item) : undefined, false);
+      const found = result.kind === 'found' ? rowOf(result.item, readAt) : undefined;
+      const row = held.remember(found, false);
       return [{ shard: shards[index] as number, held, row }];
     });
     return { sights, failure: results.find((result) => result.kind === 'failed')?.failure };
@@ -105,7 +107,7 @@ export class ShardSet {
     if (row === undefined) return limit;
     // Look for dead holders only in a shard without waiters. Waiters check the sessions of their
     // shard's holders themselves, so those reads would be wasted.
-    if (liveWaiters(row, undefined, held.known.time).length === 0) await held.findDead(row);
+    if (liveWaiters(row, undefined, held.known.time).length === 0) await held.findEvictable(row);
     const newcomer = { id: '', units: 1, limit, leaseMs: 0, isNeverRenewed: false };
     const step = decide(row, newcomer, held.known, undefined);
     if (step.kind === 'take') return row.free;

@@ -316,4 +316,25 @@ export const CONFIG_MUTANTS = [
     find: 'if (Number.isInteger(version)) return;',
     replace: 'if (true) return;',
   },
+  {
+    name: 'rollout-judged-late',
+    realBug: 'a paused process reports a halted rollout as finished',
+    file: 'lib/config/chain.ts',
+    find: 'asOf(this.#headsReadAt.get(head))',
+    replace: 'now()',
+  },
+  {
+    name: 'reports-judged-late',
+    realBug: 'a paused process leaves a live reader out',
+    file: 'lib/config/reports.ts',
+    find: 'asOf(readAt)',
+    replace: 'now()',
+  },
+  {
+    name: 'silence-judged-late',
+    realBug: 'a paused process takes a reader that has reported for silent',
+    file: 'lib/config/convergence.ts',
+    find: 'nowMs - unseenMs(clock, readAt)',
+    replace: 'nowMs',
+  },
 ] as const satisfies readonly Mutant[];

@@ -8,4 +8,11 @@ export const ELECTION_MUTANTS = [
     find: 'sight = await poll({ consistent: true });',
     replace: '',
   },
+  {
+    name: 'successor-judged-late',
+    realBug: 'a paused process takes a live candidate for gone',
+    file: 'lib/election/leadership.ts',
+    find: 'knownAsOf(row)',
+    replace: 'known',
+  },
 ] as const satisfies readonly Mutant[];

@@ -429,7 +429,7 @@ export const GROUP_MUTANTS = [
     name: 'group-query-judged-late',
     realBug: 'leases that were read before a slow claim are compared with the time after it',
     file: 'lib/group/sweeper.ts',
-    find: 'listing?.snapshot.stamp.from ?? this.#earliest',
+    find: 'listing?.snapshot.stamp.from ?? Math.floor(client.time.asOf(readAt).earliest)',
     replace: 'this.#earliest',
   },
   {
@@ -473,5 +473,12 @@ export const GROUP_MUTANTS = [
     file: 'lib/core/util/random.ts',
     find: 'if (!host.platform().snapshots) return systemRandom;',
     replace: 'if (true) return systemRandom;',
+  },
+  {
+    name: 'sweep-judged-late',
+    realBug: "a paused sweeper uses up the group's protection against mass eviction",
+    file: 'lib/group/sweeper.ts',
+    find: 'asOf(readAt)',
+    replace: 'now()',
   },
 ] as const satisfies readonly Mutant[];

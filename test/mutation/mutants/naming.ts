@@ -198,4 +198,18 @@ export const NAMING_MUTANTS = [
     find: '.length > SPELLING_LENGTH_MAX',
     replace: '.length > Infinity',
   },
+  {
+    name: 'name-judged-late',
+    realBug: 'a paused process reports a renewed name as free',
+    file: 'lib/naming/names.ts',
+    find: 'asOf(row?.readAt)',
+    replace: 'now()',
+  },
+  {
+    name: 'listed-names-judged-late',
+    realBug: 'a paused process leaves a renewed name out',
+    file: 'lib/naming/names.ts',
+    find: 'asOf(readAt)',
+    replace: 'now()',
+  },
 ] as const satisfies readonly Mutant[];

@@ -188,8 +188,9 @@ export class ScheduleControl {
   }
 
   async #readFunction(signal: AbortSignal): Promise<ScheduleStatus | undefined> {
-    const row = await functionRow(this.#runtime, this.#name, signal).read();
-    return functionStatus(functionResource(this.#name).name, row, tableNow(this.#runtime));
+    const row = functionRow(this.#runtime, this.#name, signal);
+    await row.read();
+    return functionStatus(functionResource(this.#name).name, row.last, row.seenAt);
   }
 
   async #execute(
@@ -199,7 +200,8 @@ export class ScheduleControl {
   ): Promise<ScheduleStatus> {
     const [runtime, name] = [this.#runtime, this.#name];
     const row = controlRow(runtime, name, signal);
-    const [schedule] = await Promise.all([scheduleRow(runtime, name, signal).read(), row.read()]);
+    const runs = scheduleRow(runtime, name, signal);
+    const [schedule] = await Promise.all([runs.read(), row.read()]);
     if (schedule.revision === 0) {
       const invoked = await this.#readFunction(signal);
       if (invoked !== undefined && command === undefined) return invoked;
@@ -211,6 +213,7 @@ export class ScheduleControl {
       throw new HoldfastError('schedule-missing', `schedule '${escapeName(name)}': ${why}`);
     }
     await row.amend((control, now) => command?.(control, now, schedule));
-    return scheduleStatusOf(name, schedule, row.last, tableNow(runtime), graceMs);
+    const seenAt = Math.min(runs.seenAt, row.seenAt);
+    return scheduleStatusOf(name, schedule, row.last, tableNow(runtime), graceMs, seenAt);
   }
 }

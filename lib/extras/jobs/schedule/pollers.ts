@@ -23,8 +23,8 @@ const STANDBY_POLL_MS_MAX = 60 * 60_000;
 const LISTED_MS = 15 * 60_000;
 const RENEW_BEFORE_MS = 5 * 60_000;
 
-export function livePollers({ pollers }: Control, now: number): readonly Poller[] {
-  return pollers.filter(({ until }) => now < until && until < now + 2 * LISTED_MS);
+export function livePollers({ pollers }: Control, now: number, seenAt = now): readonly Poller[] {
+  return pollers.filter(({ until }) => seenAt < until && until < now + 2 * LISTED_MS);
 }
 
 export function isPoller({ pollers }: Control, rank: number): boolean {

@@ -63,12 +63,14 @@ export interface ScheduleStatus {
 /** Covers a takeover with the default lease, and the polling for commands. */
 const GRACE_MS = 60_000;
 
+/** @param seenAt time of the older row, which can't show the runs and renewals since */
 export function scheduleStatusOf(
   name: string,
   schedule: Schedule,
   control: Control,
   now: number,
   graceMs = GRACE_MS,
+  seenAt = now,
 ): ScheduleStatus {
   const { runs } = schedule;
   const { definition, paused, resumed } = control;
@@ -76,7 +78,7 @@ export function scheduleStatusOf(
   const dueAt =
     dueAfter && !paused ? firstDue({ schedule, control, definition, dueAfter }) : Infinity;
   const requested = pendingRequest(schedule, control, now);
-  const attended = livePollers(control, now).length > 0;
+  const attended = livePollers(control, now, seenAt).length > 0;
   const open = runs.filter(isOpen);
   const abandoned = definition && !attended && !paused ? open : [];
   const waitingSince = Math.min(
@@ -85,7 +87,7 @@ export function scheduleStatusOf(
     requested && open.length === 0 ? requested.at : Infinity,
     ...abandoned.map((run) => run.startedAt),
   );
-  const overdue = now - waitingSince > graceMs;
+  const overdue = seenAt - waitingSince > graceMs;
   const finished = finishedRuns(runs);
   const failed = finished.findLast((run) => run.outcome !== 'succeeded');
   const failing = failed !== undefined && failed === finished.at(-1);

@@ -1,4 +1,5 @@
-import type { Resource } from '../../../core/request/client.ts';
+import type { Parser, Resource } from '../../../core/request/client.ts';
+import type { ReadStamp } from '../../../core/request/read-time.ts';
 import type { RetryingClient } from '../../../core/request/retrying-client.ts';
 import type { Runtime } from '../../../core/runtime/runtime.ts';
 import type { Attributes } from '../../../core/table/attribute.ts';
@@ -46,9 +47,10 @@ export class VersionedRow<Row extends { readonly revision: number }> {
   readonly #runtime: Runtime;
   readonly #connect: (limit?: OutageLimit) => RetryingClient;
   readonly #address: ItemAddress;
-  readonly #parse: (item: Attributes) => Row;
+  readonly #parse: Parser<Row>;
   readonly #missing: Row;
   readonly #queue = new Queue();
+  #readAt: ReadStamp | undefined;
 
   constructor(
     runtime: Runtime,
@@ -59,9 +61,18 @@ export class VersionedRow<Row extends { readonly revision: number }> {
     this.#runtime = runtime;
     this.#connect = (limit) => recordClient(runtime, resource, { ...limit, signal });
     this.#address = runtime.client.addressOf(resource);
-    this.#parse = rowOf;
+    this.#parse = (item, readAt) => {
+      this.#readAt = readAt;
+      return rowOf(item);
+    };
     this.#missing = rowOf({});
     this.last = this.#missing;
+  }
+
+  /** Like {@link tableNow}, as of the last response with the row. A missing row has no expiry. */
+  get seenAt(): number {
+    if (this.#readAt === undefined) return tableNow(this.#runtime);
+    return Math.floor(this.#runtime.client.time.asOf(this.#readAt).earliest);
   }
 
   read(consistent = true): Promise<Row> {

@@ -783,4 +783,25 @@ export const HOLD_MUTANTS = [
     find: 'isStale ? this.#row.read(true) : reply',
     replace: 'reply',
   },
+  {
+    name: 'holder-judged-late',
+    realBug: 'a paused process takes the name of a healthy holder',
+    file: 'lib/core/hold/held-row.ts',
+    find: 'findDead(row, this.knownAsOf(row))',
+    replace: 'findDead(row, this.known)',
+  },
+  {
+    name: 'leader-judged-late',
+    realBug: 'a paused process reports a healthy leader as gone',
+    file: 'lib/core/hold/held-row.ts',
+    find: 'this.knownAsOf(reply.row)',
+    replace: 'this.known',
+  },
+  {
+    name: 'liveness-judged-late',
+    realBug: 'a paused process reports a held lock as free',
+    file: 'lib/core/hold/liveness.ts',
+    find: 'held.knownAsOf(reply.row)',
+    replace: 'held.known',
+  },
 ] as const satisfies readonly Mutant[];

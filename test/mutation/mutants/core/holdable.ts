@@ -139,4 +139,11 @@ export const HOLDABLE_MUTANTS = [
     find: 'IDLE_QUEUES_MAX = 8',
     replace: 'IDLE_QUEUES_MAX = Infinity',
   },
+  {
+    name: 'waiters-judged-late',
+    realBug: 'a paused process leaves live waiters out',
+    file: 'lib/core/holdable/holdable.ts',
+    find: 'held.knownAsOf(row).time);',
+    replace: 'held.known.time);',
+  },
 ] as const satisfies readonly Mutant[];

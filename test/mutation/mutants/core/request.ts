@@ -233,4 +233,18 @@ export const REQUEST_MUTANTS = [
     find: "if (isProbe && 'failure' in response) return;",
     replace: '',
   },
+  {
+    name: 'unseen-freeze-ages-no-row',
+    realBug: 'after a freeze that stops both clocks, an old row shows a healthy holder as dead',
+    file: 'lib/core/request/read-time.ts',
+    find: '(wasFrozen ?',
+    replace: '(false ?',
+  },
+  {
+    name: 'pause-counted-twice',
+    realBug: 'after a long pause, a holder that had died before the read seems alive',
+    file: 'lib/core/request/read-time.ts',
+    find: 'Math.max(earliest, countedBack)',
+    replace: 'countedBack',
+  },
 ] as const satisfies readonly Mutant[];

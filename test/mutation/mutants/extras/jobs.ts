@@ -225,4 +225,11 @@ export const JOBS_MUTANTS = [
     find: 'if (isGenerator(fn)) {',
     replace: 'if (false) {',
   },
+  {
+    name: 'run-judged-late',
+    realBug: 'a paused process reports a healthy run as dead',
+    file: 'lib/extras/jobs/once-control.ts',
+    find: 'asOf(row?.readAt)',
+    replace: 'now()',
+  },
 ] as const satisfies readonly Mutant[];

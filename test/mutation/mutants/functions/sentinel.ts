@@ -80,4 +80,11 @@ export const FUNCTIONS_SENTINEL_MUTANTS = [
     find: "if (!chain.runs || receives === 1) return 'running';",
     replace: "if (chain.runs || receives === 1) return 'running';",
   },
+  {
+    name: 'chain-judged-late',
+    realBug: 'a paused function restarts a chain whose message has arrived',
+    file: 'functions/sentinel/serve.ts',
+    find: 'asOf(readAt)',
+    replace: 'now()',
+  },
 ] as const satisfies readonly Mutant[];

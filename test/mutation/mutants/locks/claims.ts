@@ -310,4 +310,11 @@ export const LOCKS_CLAIMS_MUTANTS = [
     find: 'token === undefined ? rows.nextStamp(time.forToken()) : 0',
     replace: '0',
   },
+  {
+    name: 'claims-judged-late',
+    realBug: 'a paused process leaves an extended claim out',
+    file: 'lib/locks/claims/store.ts',
+    find: 'asOf(row.readAt)',
+    replace: 'now()',
+  },
 ] as const satisfies readonly Mutant[];

@@ -163,4 +163,11 @@ export const JOBS_SCHEDULE_MUTANTS = [
     find: 'await retry.refused();',
     replace: '{}',
   },
+  {
+    name: 'schedule-judged-late',
+    realBug: 'a paused process reports a punctual schedule as overdue',
+    file: 'lib/extras/jobs/schedule/versioned-row.ts',
+    find: 'asOf(this.#readAt)',
+    replace: 'now()',
+  },
 ] as const satisfies readonly Mutant[];

@@ -1,0 +1,92 @@
+/** Pauses a caller at each of its responses in turn, while another process goes on renewing. */
+import type { Library } from '../../mutation/load.ts';
+import type { Process } from '../../support/stage/simulated-process.ts';
+import { Stage } from '../../support/stage/stage.ts';
+
+export interface Cast {
+  readonly lib: Library;
+  readonly stage: Stage;
+  readonly holder: Process;
+  readonly caller: Process;
+}
+
+export interface Scene {
+  /** Sets up the holder. Returns the call, which tells if it has treated the holder as alive. */
+  readonly prepare: (cast: Cast) => Promise<() => Promise<boolean>>;
+  /** Time from the holder's death until the call must see it. Absent if the call never does. */
+  readonly goneAfterMs?: number;
+  /** True if the call assumes the worst without the table's time, which a suspension costs it. */
+  readonly needsTime?: boolean;
+}
+
+/** Longer than a lease. A pause of a minute would make the caller forget the table's time. */
+const PAUSE_MS = 50_000;
+
+/** During `suspend`, the monotonic clock stops. */
+const PAUSES = [
+  ['pause', 'answers-first'],
+  ['pause', 'timers-first'],
+  ['suspend', 'answers-first'],
+] as const;
+
+/** How a call that doesn't retry ends after a suspension or a timeout. */
+const NO_VERDICT = /^(ClockUnknown|StoreUnavailable)Error/;
+
+interface Run {
+  readonly isDead: boolean;
+  /** Number of the response that waits through the pause, from 1. */
+  readonly at?: number;
+  readonly pause?: (typeof PAUSES)[number];
+}
+
+/** Returns a line for each run with a wrong verdict. */
+export async function sweepPauses(lib: Library, scene: Scene): Promise<readonly string[]> {
+  const wrong: string[] = [];
+  for (const isDead of scene.goneAfterMs === undefined ? [false] : [false, true]) {
+    const expected = isDead ? 'dead' : 'alive';
+    const plain = await play(lib, scene, { isDead });
+    if (plain.verdict !== expected || plain.responses === 0) {
+      throw new Error(`${expected}, without a pause: ${JSON.stringify(plain)}`);
+    }
+    for (let at = 1; at <= plain.responses; at += 1) {
+      for (const pause of PAUSES) {
+        // A caller declares nobody dead if a suspension has cost it the table's time, or if its
+        // check of a session has timed out.
+        if (isDead && pause !== PAUSES[0]) continue;
+        if (scene.needsTime && pause[0] === 'suspend') continue;
+        const { verdict } = await play(lib, scene, { isDead, at, pause });
+        if (pause !== PAUSES[0] && NO_VERDICT.test(verdict)) continue;
+        if (verdict !== expected) wrong.push(`${expected} taken for ${verdict}: ${pause} at ${at}`);
+      }
+    }
+  }
+  return wrong;
+}
+
+async function play(lib: Library, scene: Scene, { isDead, at, pause }: Run) {
+  const stage = new Stage(lib);
+  let responses = -Infinity;
+  const holder = stage.process('holder');
+  const caller: Process = stage.process('caller', {
+    async atTable(_, next) {
+      const response = await next();
+      responses += 1;
+      if (pause !== undefined && responses === at) {
+        const [stop, order] = pause;
+        caller.clock[stop]();
+        stage.clock.startTimer(PAUSE_MS, () => caller.clock.resume(order));
+      }
+      return response;
+    },
+  });
+  const call = await scene.prepare({ lib, stage, holder, caller });
+  if (isDead) {
+    holder.die();
+    await stage.advance(scene.goneAfterMs ?? 0);
+  }
+  // A caller that learns the time only from the old response would not notice its pause.
+  await stage.run(caller.holdfast.lock('earlier').explain());
+  responses = 0;
+  const verdict = await stage.run(call().then((isAlive) => (isAlive ? 'alive' : 'dead'), String));
+  return { verdict, responses };
+}
