@@ -1,11 +1,12 @@
 import { randomUUID } from 'node:crypto';
-import { copyFileSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import { build } from 'esbuild';
 import { Holdfast } from '../../lib/api/holdfast.ts';
 import { buildRelease, LATEST_RELEASE } from '../../test/support/git/releases.ts';
 import { runOrThrow } from '../../test/support/system/processes.ts';
 import { TABLE, WIRE_ENGINES, withEngine } from '../common/engines.ts';
+import { buildThisRelease, bundleFunction, SMALL_FUNCTION } from '../common/functions.ts';
 import { atMost, type Figure, type Section, timed } from '../common/report.ts';
 import { median, middleHalf } from '../common/statistics.ts';
 
@@ -59,7 +60,8 @@ export const previous: Section = {
         await using creator = new Holdfast({ table: 'accounts', clientConfig: client });
         await creator.createTable();
         for (const [name, end] of Object.entries(FUNCTIONS)) {
-          const files = await Promise.all(packages.map((each) => bundleFunction(name, each)));
+          const source = `bench/request/functions/${name}.ts`;
+          const files = await Promise.all(packages.map((each) => bundleFunction(source, each)));
           const [baseMs = [], ourMs = []] = await sample(files, port, scale === 'quick' ? 1 : 60);
           const [baseKb = 0, ourKb = 0] = files.map((file) =>
             Math.round(statSync(file).size / 1e3),
@@ -102,32 +104,6 @@ async function sample(files: readonly string[], port: number, rounds: number) {
   return series.map(({ timesMs }) => timesMs);
 }
 
-/** Builds the package as it is published, because its layout changes what bundlers make of it. */
-async function buildThisRelease(): Promise<string> {
-  const folder = resolve(OUTPUT, 'package');
-  rmSync(folder, { recursive: true, force: true });
-  await runOrThrow(process.execPath, ['scripts/build-library.mjs', join(folder, 'dist')]);
-  copyFileSync('package.json', join(folder, 'package.json'));
-  return folder;
-}
-
-/** Bundles a function as the README does, with the package in `folder`. */
-async function bundleFunction(name: string, folder: string): Promise<string> {
-  const outfile = resolve(OUTPUT, `${name}-${basename(folder)}.cjs`);
-  const contents = readFileSync(`bench/request/functions/${name}.ts`, 'utf8');
-  await build({
-    // Within a package, its own name leads to its exports.
-    stdin: { contents, loader: 'ts', resolveDir: folder },
-    absWorkingDir: folder,
-    tsconfigRaw: {},
-    outfile,
-    bundle: true,
-    platform: 'node',
-    external: ['@aws-sdk/*'],
-  });
-  return outfile;
-}
-
 /** Bundles the program without the SDK, which Lambda's runtime has. */
 async function bundleFirstLock(): Promise<string> {
   const outfile = join(OUTPUT, 'first-lock.mjs');
@@ -143,9 +119,6 @@ async function bundleFirstLock(): Promise<string> {
   });
   return outfile;
 }
-
-/** Share of a core that Lambda gives to a function with 256 MB. */
-const SMALL_FUNCTION = 256 / 1_769;
 
 async function processorMsOf(
   command: readonly string[],

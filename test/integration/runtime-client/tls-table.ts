@@ -43,20 +43,24 @@ export async function startTlsTable(endpoint: string, { key, cert }: Certificate
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
     seen,
-    /** What Lambda and the stack set, and what leads a process here. */
-    variables: {
-      HOLDFAST_TABLE: 'coordination',
-      AWS_REGION: REGION,
-      AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
-      AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
-      AWS_SESSION_TOKEN: CREDENTIALS.sessionToken,
-      AWS_EC2_METADATA_DISABLED: 'true',
-      LOOPBACK_TLS_PORT: `${(server.address() as AddressInfo).port}`,
-      NODE_EXTRA_CA_CERTS: cert,
-      NODE_OPTIONS: `--require "${resolve('test/integration/runtime-client/loopback.cjs')}"`,
-    },
+    variables: variablesFor((server.address() as AddressInfo).port, cert),
     dropConnections: () => server.closeAllConnections(),
     stop: () => server.close().closeAllConnections(),
+  };
+}
+
+/** What Lambda and the stack set, and what leads a process to the TLS server at `port`. */
+export function variablesFor(port: number, cert: string) {
+  return {
+    HOLDFAST_TABLE: 'coordination',
+    AWS_REGION: REGION,
+    AWS_ACCESS_KEY_ID: CREDENTIALS.accessKeyId,
+    AWS_SECRET_ACCESS_KEY: CREDENTIALS.secretAccessKey,
+    AWS_SESSION_TOKEN: CREDENTIALS.sessionToken,
+    AWS_EC2_METADATA_DISABLED: 'true',
+    LOOPBACK_TLS_PORT: `${port}`,
+    NODE_EXTRA_CA_CERTS: cert,
+    NODE_OPTIONS: `--require "${resolve('test/integration/runtime-client/loopback.cjs')}"`,
   };
 }
 
