@@ -7,8 +7,14 @@ import { type Holder, rowOf } from '../core/hold/rows.ts';
 import { amend, take } from '../core/hold/statements.ts';
 import type { Holds } from '../core/holdable/holds.ts';
 import type { LocalQueue } from '../core/holdable/local-queue.ts';
+import type { ReadStamp } from '../core/request/read-time.ts';
 import type { RetryLoop } from '../core/request/retry-loop.ts';
-import type { CancellationReason, FailureReason, WriteStatement } from '../core/table/engine.ts';
+import type {
+  CancellationReason,
+  FailureReason,
+  TransactionResult,
+  WriteStatement,
+} from '../core/table/engine.ts';
 import { hasFullLease } from './full-lease.ts';
 
 /** Result of requesting several rows at once. */
@@ -26,6 +32,14 @@ interface Bid extends Proposal {
   readonly statement: WriteStatement;
   /** Dead holders that the statement removes. */
   readonly evicted?: readonly Holder[];
+}
+
+/** A request, and the result of its first copy. */
+interface Sent {
+  readonly bids: readonly Bid[];
+  readonly readAt: ReadStamp;
+  readonly first: TransactionResult;
+  readonly sendCopy: () => Promise<TransactionResult>;
 }
 
 /** No later transaction will succeed either. A strongly consistent global table calls it invalid. */
@@ -49,10 +63,16 @@ export async function takeTogether(
   const { client } = owner;
   for (let attempt = 0; attempt < ATTEMPTS_MAX && support(owner).hasTransactions; attempt += 1) {
     signal.throwIfAborted();
-    const bids = await bidForAll(queues, attempt === 0);
-    if (typeof bids === 'number') return { kind: 'held', index: bids };
-    const readAt = client.time.stamp();
-    const reasons = await send(owner, bids, retry, signal);
+    const ask = () => retry.queue(() => bidAndSend(owner, queues, attempt), signal);
+    let sent = await ask();
+    while (typeof sent !== 'number' && 'failure' in sent) {
+      await retry.backOffOrThrow(sent.failure, signal);
+      signal.throwIfAborted();
+      sent = await ask();
+    }
+    if (typeof sent === 'number') return { kind: 'held', index: sent };
+    const { bids, readAt } = sent;
+    const reasons = await settle(owner, sent, retry, signal);
     if (reasons === undefined) return { kind: 'one-by-one' };
     for (const { queue, evicted = [] } of reasons.length === 0 ? bids : []) {
       void queue.row.recordEvictions(evicted, 'taken-over');
@@ -81,6 +101,20 @@ export async function takeTogether(
 /** Remembers if the table of an instance supports and permits transactions. */
 function support({ runtime }: Holds): { hasTransactions: boolean } {
   return runtime.shared('locks together', () => ({ hasTransactions: true }));
+}
+
+/** Sends the first copy of a request, or returns the index of a row that is not available. */
+async function bidAndSend(
+  { client }: Holds,
+  queues: readonly LocalQueue[],
+  attempt: number,
+): Promise<Sent | number> {
+  const bids = await bidForAll(queues, attempt === 0);
+  if (typeof bids === 'number') return bids;
+  const statements = bids.map(({ statement }) => statement);
+  const token = client.random.id();
+  const sendCopy = () => client.writeTogether(statements, token);
+  return { bids, sendCopy, readAt: client.time.stamp(), first: await sendCopy() };
 }
 
 /** Returns the part of the request for each row, or the index of a row that is not available. */
@@ -130,18 +164,15 @@ async function bidFor(queue: LocalQueue, isFirst: boolean): Promise<Bid | undefi
  * Returns the reasons for its cancellation, which are empty if it was applied, or `undefined` if
  * transactions do not work here.
  */
-async function send(
+async function settle(
   holds: Holds,
-  bids: readonly Bid[],
+  { bids, first, sendCopy }: Sent,
   retry: RetryLoop,
   signal: AbortSignal,
 ): Promise<readonly CancellationReason[] | undefined> {
-  const statements = bids.map(({ statement }) => statement);
-  const token = holds.client.random.id();
   let takeInDoubt = false;
   try {
-    while (true) {
-      const result = await holds.client.writeTogether(statements, token);
+    for (let result = first; ; result = await retry.queue(sendCopy, signal)) {
       if (result.kind === 'applied') return [];
       if (result.kind === 'cancelled') return result.reasons;
       if (result.kind === 'failed' && !result.failure.retryable) {

@@ -106,6 +106,7 @@ export class Marker {
         this.#runtime,
         (engine, options) => engine.write(statement, options),
         signal,
+        { stage: 'finished' },
       );
       if (result.kind === 'applied') return undefined;
       if (result.kind !== 'refused') {

@@ -1,6 +1,6 @@
 import type { Attributes } from '../core/table/attribute.ts';
 import type { Failure, ItemAddress, Statement, TransactionResult } from '../core/table/engine.ts';
-import { readItem, send, throwFailure } from './requests.ts';
+import { type Copies, readItem, send, throwFailure } from './requests.ts';
 import type { TransactionRuntime } from './runtime.ts';
 
 /** DynamoDB's transactions, and how to tell that a table has none. */
@@ -16,13 +16,10 @@ export async function writeTogether(
   items: readonly ItemAddress[],
   signal: AbortSignal,
   busyMax: number,
-): Promise<TransactionResult & { readonly isInDoubt: boolean }> {
-  const result = await send(
-    runtime,
-    (to, how) => to.transactWrite(statements, how),
-    signal,
+): Promise<TransactionResult & Copies> {
+  const result = await send(runtime, (to, how) => to.transactWrite(statements, how), signal, {
     busyMax,
-  );
+  });
   if (result.kind !== 'failed') return result;
   return { ...result, failure: await diagnose(runtime, result.failure, items, signal) };
 }

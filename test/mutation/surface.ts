@@ -16,6 +16,7 @@ export { Holds, holdsOf } from '../../lib/core/holdable/holds.ts';
 export { TableClient } from '../../lib/core/request/client.ts';
 export { TableClock } from '../../lib/core/request/table-clock.ts';
 export { createRuntime, runtimeOf } from '../../lib/core/runtime/runtime.ts';
+export { createLookup } from '../../lib/core/table/dynamo/lookup.ts';
 export { systemClock } from '../../lib/core/util/clock.ts';
 export { IdleCache } from '../../lib/core/util/idle-cache.ts';
 export { systemRandom } from '../../lib/core/util/random.ts';

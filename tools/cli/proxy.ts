@@ -5,7 +5,7 @@ import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import { HttpProxyAgent } from 'http-proxy-agent';
 import { HttpsProxyAgent } from 'https-proxy-agent';
 import type { HoldfastOptions } from '../../lib/core/runtime/options.ts';
-import { CONNECTION_TIMEOUT_MS } from '../../lib/core/table/dynamo/request.ts';
+import { CONNECTION_TIMEOUT_MS } from '../../lib/core/table/dynamo/agent.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 
 /** Connections through the proxies of the environment. */

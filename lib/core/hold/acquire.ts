@@ -58,6 +58,11 @@ export interface Attempt {
 const WAITING_STEPS: readonly NextKind[] = ['join', 'draw', 'wait'];
 /** Steps that need a response first, because a remembered row may be outdated. */
 const STEPS_AFTER_A_RESPONSE: readonly NextKind[] = ['wait', 'check-session', 'draw'];
+/**
+ * Steps that queue for a socket, besides a take. The others keep a place among the row's waiters,
+ * or have units whose lease is running.
+ */
+const QUEUED_STEPS: readonly NextKind[] = ['clear', 'join', 'read-back'];
 /** A consistent read, after a request without a response. */
 const READ_BACK = { kind: 'read-back' } as const;
 /**
@@ -96,7 +101,7 @@ export class Acquisition {
     const { row, isTry, outageMaxMs, request } = attempt;
     this.#attempt = attempt;
     const policy = isTry ? { readBackOutageMaxMs: outageMaxMs } : { outageMaxMs };
-    this.#retry = new RetryLoop(row.client, row.name, policy);
+    this.#retry = new RetryLoop(row.client, row.name, { ...policy, stage: request.stage });
     this.#waiting = new Waiting(row, attempt.stop);
     this.#contender = { ...request, id: this.#newId() };
   }
@@ -131,8 +136,8 @@ export class Acquisition {
 
   /** Takes one step, and tells the retry loop how it went. */
   async #round(isOutdated: boolean): Promise<Round<Acquired>> {
-    const { row, isTry, stop, leaseNow } = this.#attempt;
-    if (leaseNow !== undefined) this.#contender = { ...this.#contender, leaseMs: leaseNow() };
+    const { row, isTry, stop } = this.#attempt;
+    this.#updateLease();
     if (isOutdated) this.#keepUpWithTokens();
     const next = this.#next;
     const step = next.kind === 'seen' ? this.#decide(next.row) : next;
@@ -156,6 +161,21 @@ export class Acquisition {
       return { kind: 'done', value: { kind: 'stopped' } };
     }
     return this.#judge(step, await this.#ask(step));
+  }
+
+  #updateLease(): void {
+    const { leaseNow } = this.#attempt;
+    if (leaseNow !== undefined) this.#contender = { ...this.#contender, leaseMs: leaseNow() };
+  }
+
+  /** Builds and sends a request when a socket is free, with the lease that applies then. */
+  #queue(send: () => Promise<Reply<Row>>): Promise<Reply<Row>> {
+    const { row, stop } = this.#attempt;
+    const waits = row.client.admission.isFull;
+    return this.#retry.queue(() => {
+      if (waits) this.#updateLease();
+      return send();
+    }, stop);
   }
 
   /** Notes the reply to a step for the next round. */
@@ -237,7 +257,8 @@ export class Acquisition {
 
   /** Takes one step, which usually means one request. */
   async #ask(step: Step | typeof READ_BACK): Promise<Reply<Row>> {
-    const reply = await this.#send(step);
+    const send = () => this.#send(step);
+    const reply = await (QUEUED_STEPS.includes(step.kind) ? this.#queue(send) : send());
     // Treat a response as a failure while the table's time is unknown. Without that time, `decide`
     // can't tell which holds have expired.
     if ('failure' in reply || this.#attempt.row.client.time.isKnown) return reply;
@@ -302,8 +323,9 @@ export class Acquisition {
    */
   #take(): Promise<Reply<Row>> {
     const { row, inTurn } = this.#attempt;
-    const send = () =>
+    const write = () =>
       row.write(take(row.address, this.#contender, this.#propose(), row.client.time.latest()));
+    const send = () => this.#queue(write);
     if (inTurn === undefined || this.#asked === 0) return send();
     return inTurn(async () => {
       // The try before ours may have taken the last unit, or met an outage. Use its result, so that

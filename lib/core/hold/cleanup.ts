@@ -100,9 +100,11 @@ export class Cleanup {
     isNeeded: () => boolean,
     isHolder: boolean,
   ): Promise<Removal> {
+    const { client, runtime } = this.#row;
+    const write = () => this.#row.write(statement());
     let isInDoubt = false;
     while (true) {
-      const reply = await this.#row.runtime.detached(() => this.#row.write(statement()));
+      const reply = await runtime.detached(() => client.admission.send({ stage: 'begun' }, write));
       // Retry a holder's removal even after a permanent failure, such as denied access. The
       // holder's session keeps the entry alive, so giving up would leave others blocked.
       const isFinal = !('failure' in reply) || !(isHolder || reply.failure.retryable);

@@ -1,3 +1,4 @@
+import type { Stage } from '../request/admission.ts';
 import type { TableTime } from '../request/table-clock.ts';
 import type { PlainValue } from '../table/codec.ts';
 import { CHECK_IN_MS, hasLapsed, lapsesAt } from './presence.ts';
@@ -30,6 +31,8 @@ export interface HoldRequest {
   readonly value?: PlainValue | undefined;
   /** True if a take must show whether it has created the row. */
   readonly notesPrior?: boolean | undefined;
+  /** Stage of the first request in the queue for sockets. @default 'new' */
+  readonly stage?: Stage | undefined;
   /** Fraction of a millisecond to add to the time in the token. @default 0 */
   readonly tokenOffsetMs?: number | undefined;
   /** True if it may take free units ahead of the queue, which waits for its caller anyway. */

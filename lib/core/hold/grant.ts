@@ -393,7 +393,9 @@ export class Grant implements SessionListener {
       // Detach the request from the invocation. Just before the invocation's deadline, each request
       // would otherwise time out at once, and this loop would spin.
       const reply = await row.runtime.detached(() =>
-        statement ? row.write(statement) : row.read(true),
+        row.client.admission.count(
+          statement ? row.write(statement, { leaseMs: session.leaseMs }) : row.read(true),
+        ),
       );
       if ('row' in reply) {
         // If the entry is missing, wait for changes under way before declaring the hold lost. Our

@@ -2,6 +2,7 @@ import type { Reply, Resource, TableClient } from '../request/client.ts';
 import { NO_TIME } from '../request/retry-loop.ts';
 import { RetryingClient, type RetryingOptions } from '../request/retrying-client.ts';
 import type { LeaseDeadline } from '../request/time.ts';
+import type { LeaseHint } from '../request/timed-request.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Failure, ItemAddress, WriteStatement } from '../table/engine.ts';
 import { type FirstWaiterSeen, findDead, type HoldRequest, type Knowledge } from './decide.ts';
@@ -66,8 +67,8 @@ export class HeldRow {
     return { ...this.known, time: this.client.time.asOf(row.readAt) };
   }
 
-  write(statement: WriteStatement): Promise<Reply<Row>> {
-    return this.#receive(this.client.write(statement, rowOf));
+  write(statement: WriteStatement, lease?: LeaseHint): Promise<Reply<Row>> {
+    return this.#receive(this.client.write(statement, rowOf, lease));
   }
 
   read(consistent: boolean): Promise<Reply<Row>> {

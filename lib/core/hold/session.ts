@@ -150,6 +150,7 @@ export class Session {
       this.#client.sessionAddressOf(this.id),
       true,
       sessionRowOf,
+      { leaseMs: this.leaseMs },
     );
     if ('failure' in reply) return reply.failure;
     return this.#client.time.isKnown ? undefined : NO_TIME;
@@ -219,6 +220,7 @@ export class Session {
     const reply = await this.#client.write(
       statement(address, { n: this.#beats, until, label, isKnown }),
       sessionRowOf,
+      { leaseMs: this.leaseMs },
     );
     this.#failure = 'failure' in reply ? reply.failure : undefined;
     if ('failure' in reply) return false;

@@ -5,6 +5,7 @@ import { OtherSessions } from '../hold/other-sessions.ts';
 import { Session, type SessionOptions } from '../hold/session.ts';
 import { InvocationHolds } from '../lambda/invocation-holds.ts';
 import { invocationsOf } from '../lambda/invocations.ts';
+import type { Stage } from '../request/admission.ts';
 import type { Resource, TableClient } from '../request/client.ts';
 import { retryInTurn } from '../runtime/retry-turns.ts';
 import type { CloseReport, Runtime } from '../runtime/runtime.ts';
@@ -27,6 +28,8 @@ export interface HoldSpec<Made extends Hold = Hold> extends Resource {
   readonly value?: PlainValue | undefined;
   /** True if a take must show whether it has created the row. The same for all its callers. */
   readonly notesPrior?: boolean | undefined;
+  /** `begun` if its callers have queued for a socket before. The same for all its callers. */
+  readonly stage?: Stage | undefined;
   /** Keeps its tokens apart from those of another resource. The same for all its callers. */
   readonly tokenOffsetMs?: number | undefined;
   /** For a caller with `ownPlace`, the places that this process may have in the row. @default 0 */
@@ -72,7 +75,7 @@ export class Holds {
    */
   queue<Made extends Hold>(spec: HoldSpec<Made>): LocalQueue<Made> {
     const { row, queues } = this.#find(spec);
-    const { units, limit, leaseMs, value, notesPrior, tokenOffsetMs, places } = spec;
+    const { units, limit, leaseMs, value, notesPrior, stage, tokenOffsetMs, places } = spec;
     const { invocation } = invocationsOf(this.runtime);
     const shared = JSON.stringify([units, limit, leaseMs, value, invocation?.number]);
     const key = places ? choosePlace(queues, shared, places) : shared;
@@ -96,6 +99,7 @@ export class Holds {
         value,
         isNeverRenewed: !renews,
         notesPrior,
+        stage,
         tokenOffsetMs,
       }),
       sessionNow: renews ? () => this.#session(leaseNow()) : undefined,

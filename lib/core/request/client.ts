@@ -19,16 +19,20 @@ import type {
 } from '../table/engine.ts';
 import { paginate } from '../table/pages.ts';
 import { holdSortKey, placeInGroup, SHARD } from '../table/schema.ts';
+import type { SocketPool } from '../table/socket-pool.ts';
 import type { Clock } from '../util/clock.ts';
+import { LoopTurns } from '../util/loop-turns.ts';
 import type { Random } from '../util/random.ts';
+import { Admission } from './admission.ts';
 import type { TableHealth } from './health.ts';
 import { sendRead } from './hedge.ts';
 import type { ReadStamp } from './read-time.ts';
 import type { RequestTimeout } from './request-timeout.ts';
 import { Responsiveness } from './responsiveness.ts';
+import { OUTAGE_MAX_MS } from './retry-loop.ts';
 import type { ReadKind, SlowHistory } from './slow-history.ts';
 import { TimeKeeper } from './time.ts';
-import { type RequestParts, sendOnce } from './timed-request.ts';
+import { type LeaseHint, type RequestParts, sendOnce } from './timed-request.ts';
 
 /** Identifies something that can be held, such as the lock with a certain name. */
 export interface Resource {
@@ -56,8 +60,13 @@ interface ItemList {
   readonly readAt: ReadStamp;
 }
 
+export interface WriteOptions<Row> extends LeaseHint {
+  /** Gets the table's reply, if the write times out and the reply still arrives. */
+  readonly onLate?: (reply: Reply<Row>) => void;
+}
+
 export interface TableClientOptions {
-  readonly engine: Engine;
+  readonly engine: Engine & { readonly socketPool?: SocketPool | undefined };
   readonly table: string;
   readonly namespace: string;
   /** Identifies the process to people who read the table. */
@@ -92,6 +101,9 @@ export class TableClient {
   readonly timeout: Pick<RequestTimeout, 'currentMs' | 'addedMs' | 'dropFrozenProbe'>;
   readonly history: Pick<SlowHistory, 'responses' | 'patienceMs'>;
   readonly health: Pick<TableHealth, 'findFailure' | 'isFailingRepeatedly'>;
+  readonly admission: Admission;
+  /** `undefined` if the program has fixed the timeout, or the engine has no sockets. */
+  readonly turns: LoopTurns | undefined;
   readonly #label: string | (() => string);
   readonly #parts: RequestParts;
 
@@ -112,7 +124,18 @@ export class TableClient {
     this.timeout = responsiveness.timeout;
     this.history = responsiveness.history;
     this.health = responsiveness.health;
-    this.#parts = { clock, random, scopes, requestTimeoutMs, responsiveness, idle: [] };
+    const pool = options.engine.socketPool;
+    this.admission = new Admission({
+      clock: scopes.awakeClock,
+      health: responsiveness.health,
+      outageMaxMs: OUTAGE_MAX_MS.try,
+      requestTimeoutMs,
+      sockets: pool?.sockets,
+    });
+    const isFixed = pool === undefined || slowestResponseMs === requestTimeoutMs;
+    const turns = isFixed ? undefined : new LoopTurns(clock, pool.hasUnsent);
+    this.turns = turns;
+    this.#parts = { clock, random, scopes, turns, requestTimeoutMs, responsiveness, idle: [] };
   }
 
   /** Don't cache the label: each process that is restored from a snapshot gets a new one. */
@@ -178,11 +201,10 @@ export class TableClient {
     return `${this.label}/${this.random.id().slice(0, 10)}`;
   }
 
-  /** @param onLate gets the table's reply, if the write times out and the reply still arrives */
   async write<Row>(
     statement: WriteStatement,
     rowOf: Parser<Row>,
-    onLate?: (reply: Reply<Row>) => void,
+    { onLate, leaseMs }: WriteOptions<Row> = {},
   ): Promise<Reply<Row>> {
     const stamp = this.time.stamp();
     const parse = (response: WriteResult): Reply<Row> => {
@@ -194,6 +216,7 @@ export class TableClient {
       send: (signal) => this.engine.write(statement, { signal }),
       giveUp: (failure) => ({ kind: 'unknown', failure }),
       onLate: (late) => onLate?.(parse(late)),
+      leaseMs,
     });
     return parse(response);
   }
@@ -202,10 +225,13 @@ export class TableClient {
     { table, key }: ItemAddress,
     consistent: boolean,
     rowOf: Parser<Row>,
+    lease?: LeaseHint,
   ): Promise<Reply<Row>> {
     const stamp = this.time.stamp();
-    const response = await this.#read<GetResult>('read', (signal) =>
-      this.engine.get({ table, key, consistent }, { signal }),
+    const response = await this.#read<GetResult>(
+      'read',
+      (signal) => this.engine.get({ table, key, consistent }, { signal }),
+      lease,
     );
     if (response.kind === 'failed') return response;
     const item = response.kind === 'found' ? response.item : undefined;
@@ -282,8 +308,9 @@ export class TableClient {
   #read<Result extends Outcome>(
     kind: ReadKind,
     send: (signal: AbortSignal) => Promise<Result>,
+    lease?: LeaseHint,
   ): Promise<Result | Failed> {
-    return sendRead(this.#parts, { kind, send });
+    return sendRead(this.#parts, { kind, send, leaseMs: lease?.leaseMs });
   }
 }
 

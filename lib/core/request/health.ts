@@ -1,4 +1,5 @@
 import type { Failure } from '../table/engine.ts';
+import { isContention } from '../table/failure.ts';
 import type { Clock } from '../util/clock.ts';
 import { OUTAGE_MAX_MS, SILENCE } from './retry-loop.ts';
 
@@ -22,6 +23,8 @@ export class TableHealth {
   /** The last failure, unless a request has succeeded since. */
   #fault: { readonly failure: Failure; readonly atMs: number } | undefined;
   #failuresInARow = 0;
+  /** Time of the first failure since the table last served or throttled a request. */
+  #outageSinceMs = Infinity;
 
   /** @param timeoutMs returns the timeout of a request. A response is late after half of it */
   constructor(clock: Pick<Clock, 'monotonicMs'>, timeoutMs: () => number) {
@@ -32,6 +35,11 @@ export class TableHealth {
   /** True if several requests have failed since the table last served a request. */
   get isFailingRepeatedly(): boolean {
     return this.#failuresInARow > 1;
+  }
+
+  /** Length of the present outage. Throttling and conflicts are no outage. */
+  get outageMs(): number {
+    return Math.max(0, this.#clock.monotonicMs() - this.#outageSinceMs);
   }
 
   /** Tracks a request until its promise settles. The promise must also settle on a timeout. */
@@ -55,10 +63,12 @@ export class TableHealth {
       if (atMs - sentMs >= this.#lateMs()) this.#servedLateAtMs = atMs;
       this.#fault = undefined;
       this.#failuresInARow = 0;
+      this.#outageSinceMs = Infinity;
     } else if (this.#servedAtMs <= sentMs) {
       // One lost request is no outage if others were served while it was under way.
       this.#fault = { failure, atMs };
       this.#failuresInARow += 1;
+      this.#outageSinceMs = isContention(failure) ? Infinity : Math.min(this.#outageSinceMs, atMs);
     }
   }
 

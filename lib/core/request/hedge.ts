@@ -5,11 +5,17 @@ import { Pacer } from './pacer.ts';
 import { SLOWEST_RESPONSE_MS } from './request-timeout.ts';
 import type { RepeatedFailure } from './retry-loop.ts';
 import type { ReadKind } from './slow-history.ts';
-import { type Extension, type RequestParts, sendOnce, type Timeout } from './timed-request.ts';
+import {
+  type Extension,
+  type LeaseHint,
+  type RequestParts,
+  sendOnce,
+  type Timeout,
+} from './timed-request.ts';
 
 type OrFailed<Result> = Result | (Failed & Answer);
 
-interface Read<Result> {
+interface Read<Result> extends LeaseHint {
   readonly kind: ReadKind;
   readonly send: (signal: AbortSignal) => Promise<Result>;
 }
@@ -21,7 +27,8 @@ export function sendRead<Result extends Outcome>(
 ): Promise<OrFailed<Result>> {
   const extend = (timeout: Timeout) =>
     isWorthAHedge(parts, read.kind, timeout) ? new Hedge(parts, read, timeout) : undefined;
-  return sendOnce<OrFailed<Result>>(parts, { send: read.send, giveUp: fail, extend });
+  const { send, leaseMs } = read;
+  return sendOnce<OrFailed<Result>>(parts, { send, giveUp: fail, extend, leaseMs });
 }
 
 /** True if the table may be slow, and the timeout does not allow for that already. */

@@ -1,7 +1,8 @@
-import type { Engine, Failure } from '../table/engine.ts';
+import type { Engine, Failed, Failure } from '../table/engine.ts';
 import { errorOf, MOCKED } from '../table/failure.ts';
 import type { Backoff } from '../util/backoff.ts';
 import type { HoldfastError } from '../util/errors.ts';
+import type { Admission, Stage } from './admission.ts';
 import { type Pace, Pacer, type PacerParts } from './pacer.ts';
 
 /**
@@ -34,7 +35,7 @@ export const NO_TIME: Failure = {
   message: "no response has a usable Date header, which is needed for the table's time",
 };
 
-/** The timeout of a hedged read, whose copies have taken the place of the first retries. */
+/** A timeout after a hedge's copies, or a wait for a socket, in place of the first retries. */
 export interface RepeatedFailure extends Failure {
   readonly repeated?: { readonly retries: number; readonly forMs: number };
 }
@@ -52,7 +53,7 @@ export type Responded<Reply> = Exclude<Reply, NoResponse> & { readonly isInDoubt
 export type Round<Value> =
   | { readonly kind: 'done'; readonly value: Value }
   /** No usable response. A read-back is a read that looks for the outcome of an earlier write. */
-  | { readonly kind: 'failed'; readonly failure: Failure; readonly isReadBack: boolean }
+  | { readonly kind: 'failed'; readonly failure: Failure; readonly isReadBack?: boolean }
   /** Another write came first. */
   | { readonly kind: 'refused'; readonly backoff?: Backoff | undefined }
   /** The next round follows without a pause. Earlier failures and refusals still count. */
@@ -64,6 +65,7 @@ interface RetryParts extends PacerParts {
   readonly engine?: Engine & { readonly isMocked?: boolean };
   /** True if the credentials have worked before. */
   readonly hasResponded?: boolean;
+  readonly admission?: Admission;
 }
 
 /** Pace and limit of the retries of one operation. */
@@ -82,6 +84,8 @@ export interface RetryPolicy extends Pace {
    * @default `backoff`
    */
   readonly throttledBackoff?: (leftMs: number) => Backoff;
+  /** Stage of the first request. If it is set, {@link RetryLoop.send} queues for sockets too. */
+  readonly stage?: Stage | undefined;
 }
 
 /**
@@ -94,6 +98,7 @@ export class RetryLoop extends Pacer {
   readonly #policy: RetryPolicy;
   #refusals = 0;
   #hasResponse = false;
+  #hasAsked = false;
   #failingSinceMs: number | undefined;
   #lastFailure: Failure | undefined = SILENCE;
 
@@ -117,6 +122,20 @@ export class RetryLoop extends Pacer {
     this.#lastFailure = undefined;
   }
 
+  /** Builds and sends one request, after a wait if all sockets are busy. */
+  queue<Result>(
+    request: () => Promise<Result>,
+    signal = this.#policy.signal,
+  ): Promise<Result | Failed> {
+    let { stage = 'new' } = this.#policy;
+    // Retries for a throttled key go to the back, or they would starve the calls for all other keys.
+    if (this.#hasAsked && stage !== 'finished') {
+      stage = this.#lastFailure?.reason === 'throttled' ? 'new' : 'begun';
+    }
+    this.#hasAsked = true;
+    return this.#parts.admission?.send({ stage, signal }, request) ?? request();
+  }
+
   /**
    * Repeats a request until it gets a response. Only for reads, and writes whose row shows their
    * outcome.
@@ -127,7 +146,7 @@ export class RetryLoop extends Pacer {
     let isInDoubt = false;
     while (true) {
       this.#policy.signal?.throwIfAborted();
-      const reply = await attempt();
+      const reply = await (this.#policy.stage ? this.queue(attempt) : attempt());
       if (!('failure' in reply)) {
         this.responded();
         return { ...(reply as Exclude<Reply, NoResponse>), isInDoubt };

@@ -3,6 +3,7 @@ import { RESERVE_MS, type Scopes } from '../scope/scopes.ts';
 import type { Answer, Failure } from '../table/engine.ts';
 import { onAbort } from '../util/abort.ts';
 import { type Clock, type Instant, instantOf, type Timer } from '../util/clock.ts';
+import type { LoopTurns, TurnCount } from '../util/loop-turns.ts';
 import type { Random } from '../util/random.ts';
 import type { Responsiveness } from './responsiveness.ts';
 
@@ -11,13 +12,22 @@ export interface RequestParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly scopes: Scopes;
+  readonly turns: LoopTurns | undefined;
   readonly requestTimeoutMs: number;
   readonly responsiveness: Responsiveness;
   /** Controllers to reuse, because creating a controller takes longer than signing a request. */
   readonly idle: AbortController[];
 }
 
-export interface Request<Result> {
+export interface LeaseHint {
+  /**
+   * The lease that the request takes or renews. A blocked process waits for the response during
+   * half of it: a longer lease then allows longer steps, and an expired one never passes for new.
+   */
+  readonly leaseMs?: number | undefined;
+}
+
+export interface Request<Result> extends LeaseHint {
   readonly send: (signal: AbortSignal) => Promise<Result>;
   /** Makes the result for a timeout or an abort. */
   readonly giveUp: (failure: Failure) => Result;
@@ -77,6 +87,7 @@ class TimedRequest<Result extends Answer> {
   #isProbe = false;
   #extension: Extension<Result> | undefined;
   #timer: Timer | undefined;
+  #turns: TurnCount | undefined;
   #stopListening: (() => void) | undefined;
 
   constructor(
@@ -99,9 +110,25 @@ class TimedRequest<Result extends Answer> {
 
   start(): void {
     const { send, signal } = this.#request;
+    this.#countTurns();
     this.#waitFrom(0);
     this.#stopListening = onAbort([signal], (cause) => this.#onAbort(cause));
     send(this.#connection.signal).then((response) => this.#onResponse(response), this.#reject);
+  }
+
+  #countTurns(): void {
+    const { scopes, turns, requestTimeoutMs, responsiveness } = this.#parts;
+    const { leaseMs } = this.#request;
+    const { thaws } = scopes;
+    this.#turns = turns?.count({
+      // The first requests may also have to load the SDK, and to get credentials.
+      work: responsiveness.successes === 0 ? 'setup' : 'request',
+      timeoutMs: requestTimeoutMs,
+      withinMs: Math.min(this.#allowedMs, (leaseMs ?? Infinity) / 2),
+      outlastsPauses: leaseMs !== undefined,
+      // After a freeze, the connection is probably dead, and the next invocation must not wait.
+      applies: () => scopes.thaws === thaws && !this.#scope.abandoned.aborted,
+    });
   }
 
   /** Starts the timer, and starts it again if a slow table has raised the timeout meanwhile. */
@@ -110,12 +137,18 @@ class TimedRequest<Result extends Answer> {
     const limitMs = () => Math.min(this.#allowedMs, responsiveness.timeout.currentMs);
     const untilMs = limitMs();
     this.#timer = scopes.awakeClock.startTimeout(untilMs - fromMs, () =>
-      limitMs() > untilMs ? this.#waitFrom(untilMs) : this.#onTimeout(untilMs),
+      limitMs() > untilMs ? this.#waitFrom(untilMs) : this.#onTimer(untilMs),
     );
   }
 
-  #onTimeout(afterMs: number): void {
-    const { clock, responsiveness } = this.#parts;
+  #onTimer(afterMs: number): void {
+    const lateMs = this.#parts.clock.monotonicMs() - this.#sent.monotonicMs - afterMs;
+    if (this.#turns === undefined) this.#onTimeout(afterMs, lateMs);
+    else this.#turns.after(() => this.#onTimeout(afterMs, lateMs));
+  }
+
+  #onTimeout(afterMs: number, lateMs: number): void {
+    const { responsiveness } = this.#parts;
     const { giveUp, extend, isCopy } = this.#request;
     const sent = this.#sent;
     const allowedMs = this.#allowedMs;
@@ -127,7 +160,7 @@ class TimedRequest<Result extends Answer> {
     // Keep only a request that had its full timeout open as a probe for a slow table. If the
     // invocation's deadline has cut the timeout short, or a pause of this process has delayed the
     // timer, the timeout says nothing about the table.
-    this.#isProbe = afterMs < allowedMs && clock.monotonicMs() - sent.monotonicMs < 1.5 * afterMs;
+    this.#isProbe = afterMs < allowedMs && lateMs < afterMs / 2;
     if (!this.#isProbe) {
       this.#finish(giveUp(failure));
       hangUp();
@@ -174,6 +207,7 @@ class TimedRequest<Result extends Answer> {
 
   #finish(result: Result): void {
     this.#timer?.cancel();
+    this.#turns?.cancel();
     this.#stopListening?.();
     this.#resolve(result);
     this.#extension?.end();

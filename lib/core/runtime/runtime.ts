@@ -1,4 +1,5 @@
 import type { TableClient } from '../request/client.ts';
+import { timeLastRequest } from '../request/last-request.ts';
 import { RetryingClient, type RetryingOptions } from '../request/retrying-client.ts';
 import { Call, type CallHost, type CallSpec } from '../scope/call.ts';
 import type { Scope } from '../scope/scope.ts';
@@ -116,7 +117,15 @@ export function createRuntime(parts: RuntimeParts): Runtime {
     const failure = client.health.findFailure(waitedMs);
     return failure && errorOf(name, failure);
   };
-  const host: CallHost = { scopes, clock, requestTimeoutMs, mayFreeze, noResponse, outage };
+  const host: CallHost = {
+    scopes,
+    clock,
+    requestTimeoutMs,
+    mayFreeze,
+    noResponse,
+    outage,
+    timeWait: (limits, giveUp) => timeLastRequest(client, limits, giveUp),
+  };
   return {
     ...parts,
     scope,

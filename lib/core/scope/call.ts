@@ -30,6 +30,15 @@ export interface CallHost {
   readonly noResponse: (name: string) => Error;
   /** Returns the table's error, if it has been failing at the end of a wait of this length. */
   readonly outage: (name: string, waitedMs: number) => HoldfastError | undefined;
+  /** Starts a timer that allows for this process's own delay. */
+  readonly timeWait: (limits: WaitLimits, giveUp: () => void) => Timer;
+}
+
+export interface WaitLimits {
+  /** Time until the call gives up on the table. */
+  readonly delayMs: number;
+  /** Time after which the call gives up even if this process has delayed it. */
+  readonly withinMs: number;
 }
 
 /** What a public call says about itself. */
@@ -442,7 +451,15 @@ export class Call {
       this.#expire();
       this.#stopFor(this.timedOut(this.#spec.unanswered), 'timeout');
     };
-    this.#timer = clock.startTimer(this.stopsInMs, giveUp, { keepsProcessAlive: true });
+    const delayMs = this.stopsInMs;
+    // Only a time that the library has chosen may grow, and not a `timeoutMs` that bounds the call.
+    const mayGrow = this.#ending.timeout === 'bounds the wait' || this.#spec.graceMs !== undefined;
+    // Leave two thirds of an invocation, or `once` would begin work that it has no time to record.
+    const withinMs = mayGrow ? this.#allowedMs(Infinity) / 3 : 0;
+    this.#timer =
+      withinMs > Math.max(0, delayMs)
+        ? this.#host.timeWait({ delayMs, withinMs }, giveUp)
+        : clock.startTimer(delayMs, giveUp, { keepsProcessAlive: true });
   }
 
   #expire(): void {

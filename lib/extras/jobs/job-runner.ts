@@ -19,7 +19,7 @@ const THROTTLED_POLL_MS = 500;
 /** Each try gives up after about 7 seconds, and a crowd can throttle the key for longer. */
 const RETRIES_MS = OUTAGE_MAX_MS.wait - OUTAGE_MAX_MS.try;
 
-type JobLock = Resource & Pick<HoldSpec, 'notesPrior' | 'tokenOffsetMs'>;
+type JobLock = Resource & Pick<HoldSpec, 'notesPrior' | 'tokenOffsetMs' | 'stage'>;
 
 /** Result of {@link JobRunner.tryRun}. */
 type RunAttempt<Value> =
@@ -58,7 +58,9 @@ export class JobRunner {
     const lock = new Holdable(this.#holds, { ...this.#resource, units: 1, limit: 1, make });
     const { name } = this.#holds.row(this.#resource);
     const retry = new RetryLoop(this.#holds.client, name, { outageMaxMs: RETRIES_MS, signal });
-    const trying = retry.send(() => lock.tryAcquire(lease).catch(asFailure));
+    // A try that queues for a socket must leave the queue with its caller.
+    const options = () => (this.#holds.client.admission.isFull ? { ...lease, signal } : lease);
+    const trying = retry.send(() => lock.tryAcquire(options()).catch(asFailure));
     const attempt = await raceAbort(trying, signal, (late) => late.acquired && late.hold.release());
     if (!attempt.acquired) return { kind: 'busy', holder: attempt.holders[0] };
     const { hold } = attempt;

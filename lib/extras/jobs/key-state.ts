@@ -78,13 +78,16 @@ export class KeyState {
   /** Reads the result once, with one request for all callers who ask at the same time. */
   read(address: ItemAddress, signal: AbortSignal): Promise<Reply<Result>> {
     const { client } = this.#runtime;
-    return this.#reads.share({ signal }, async () => {
+    const read = async (): Promise<Reply<Result>> => {
       const sent = instantOf(client.clock);
       const reply = await client.read(address, true, resultOf);
       this.#absence = noteAbsence(client, reply, sent);
       const isUsable = 'failure' in reply || client.time.isKnown;
       return isUsable ? reply : { kind: 'failed', failure: NO_TIME };
-    });
+    };
+    return this.#reads.share({ signal }, (abandoned) =>
+      client.admission.send({ stage: 'new', signal: abandoned }, read),
+    );
   }
 
   /** True if the last {@link read} found no result, and no run can have ended before `hold`. */

@@ -176,7 +176,7 @@ class OnceCall {
     const { runtime, key, leaseMs } = this.#given;
     const signal = this.#call.expired;
     const shared = this.#shared;
-    const lock = { kind: KIND, name: key, notesPrior: true };
+    const lock = { kind: KIND, name: key, notesPrior: true, stage: 'begun' } as const;
     const runner = new JobRunner(holdsOf(runtime), lock, signal);
     const holds: Hold[] = [];
     let attempting: ReturnType<typeof runner.tryRun<Result | undefined>>;
@@ -271,7 +271,7 @@ class OnceCall {
   }
 
   async #read(
-    table = recordClient(this.#given.runtime, this.#resource),
+    table = recordClient(this.#given.runtime, this.#resource, { stage: 'begun' }),
   ): Promise<Result | undefined> {
     return this.#shared.learn(await table.read(this.#address, resultOf));
   }

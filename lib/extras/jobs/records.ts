@@ -1,5 +1,5 @@
 import type { Resource } from '../../core/request/client.ts';
-import { OUTAGE_MAX_MS } from '../../core/request/retry-loop.ts';
+import { OUTAGE_MAX_MS, type RetryPolicy } from '../../core/request/retry-loop.ts';
 import type { RetryingClient } from '../../core/request/retrying-client.ts';
 import type { Runtime } from '../../core/runtime/runtime.ts';
 import { FinishedWorkClient } from './finished-work.ts';
@@ -12,7 +12,7 @@ export interface OutageLimit {
   readonly outlastsMs?: number;
 }
 
-interface RecordOptions extends OutageLimit {
+interface RecordOptions extends OutageLimit, Pick<RetryPolicy, 'stage'> {
   /**
    * Ends the retries. By default they go on while the instance closes, and also if the caller has
    * left, because work that is not recorded would be repeated.
@@ -27,11 +27,11 @@ interface RecordOptions extends OutageLimit {
 export function recordClient(
   runtime: Runtime,
   { kind, name }: Resource,
-  { signal = runtime.scope.abandoned, outlastsMs }: RecordOptions = {},
+  { signal = runtime.scope.abandoned, outlastsMs, stage }: RecordOptions = {},
 ): RetryingClient {
   const outageMaxMs = Math.max(OUTAGE_MAX_MS.wait, outlastsMs ?? 0);
   const title = `${kind} '${name}'`;
-  const options = { outageMaxMs, needsTime: true, signal };
+  const options = { outageMaxMs, needsTime: true, signal, stage };
   if (outlastsMs === undefined) return runtime.retrying(title, options);
-  return new FinishedWorkClient(runtime, title, options);
+  return new FinishedWorkClient(runtime, title, { ...options, stage: 'finished' });
 }

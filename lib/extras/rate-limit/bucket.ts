@@ -166,11 +166,11 @@ export class Bucket {
   }
 
   #take(request: BucketRequest, arrivalMs: number, writer: DebitWriter): Promise<BucketOutcome> {
-    const { clock, random } = this.#runtime.client;
+    const { clock, random, admission } = this.#runtime.client;
     const contention = this.#contention;
     const { losses } = contention;
     let progress = begin(random.id(), arrivalMs, clock.monotonicMs());
-    return request.retry.repeat(async (): Promise<Round<BucketOutcome>> => {
+    const round = async ({ hasSocket }: { hasSocket: boolean }): Promise<Round<BucketOutcome>> => {
       // Estimate the table's time before checking for an abort. The estimate keeps what the last
       // response has shown of that time, which can save the next call a read.
       const seen = this.#seen();
@@ -201,9 +201,10 @@ export class Bucket {
         await sleep(clock, yieldMs, request.signal);
         return { kind: 'again' };
       }
-      const reply = await (step.kind === 'debit'
-        ? this.#send(step.debit, progress, writer)
-        : this.read());
+      if (!hasSocket && admission.isFull) return request.retry.queue(afterWait);
+      const ask = () =>
+        step.kind === 'debit' ? this.#send(step.debit, progress, writer) : this.read();
+      const reply = await (hasSocket ? ask() : request.retry.queue(ask));
       progress = afterReply(progress, step, seen.nowMs, reply);
       if ('failure' in reply) {
         const isThrottled = reply.failure.reason === 'throttled';
@@ -213,7 +214,13 @@ export class Bucket {
       if (reply.kind === 'refused' && progress.written === undefined) return { kind: 'refused' };
       const lacksTime = reply.kind === 'read' && !isUsable(this.time.now(), progress);
       return lacksTime ? failed(NO_TIME) : { kind: 'again' };
-    });
+    };
+    // Decide again after a wait for a socket, or the call would take units of a time long past.
+    const afterWait = () => {
+      if (progress.last === undefined) progress = { ...progress, startMs: clock.monotonicMs() };
+      return round({ hasSocket: true });
+    };
+    return request.retry.repeat(() => round({ hasSocket: false }));
   }
 
   #seen(): Seen {

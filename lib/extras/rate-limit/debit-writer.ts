@@ -55,7 +55,7 @@ export class DebitWriter {
     };
     this.#writes += 1;
     const own = this.#client
-      .write(statement, bucketRowOf, onLate)
+      .write(statement, bucketRowOf, { onLate })
       .then((reply) => ({ reply, asked }));
     const first = await (this.#lateSuccess ? Promise.race([own, this.#lateSuccess]) : own);
     const { reply } = first;

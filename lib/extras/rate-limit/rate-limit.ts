@@ -84,7 +84,7 @@ const CALLS_PER_SECOND_MAX = 650;
  *
  * Calls for one key that start and end within any `t` milliseconds get at most
  * `burst + (t + 2e) * limit / perMs` units. `e` is the error of the callers' clocks, and at most
- * 2 s plus the request timeout however wrong they are. Each {@link RateLimit.reset} starts
+ * 2 s plus a request's duration however wrong they are. Each {@link RateLimit.reset} starts
  * that count again, and each {@link RateLimit.refund} adds its units.
  *
  * @param name any string of 1 to 1,024 bytes

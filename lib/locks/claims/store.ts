@@ -72,15 +72,15 @@ export class ClaimStore {
     awaitTurn: AwaitTurn,
   ): Promise<TryClaimResult> {
     const { client } = this.runtime;
-    const { clock, time } = client;
+    const { clock, time, admission } = client;
     const retry = this.runtime.retrying(this.title, { signal }).loop();
     let seen: rows.Row | undefined;
     let stamp = 0;
     let stampInDoubt = 0;
     while (true) {
       signal.throwIfAborted();
-      const sentMs = clock.monotonicMs();
-      const now = time.known();
+      let sentMs = clock.monotonicMs();
+      let now = time.known();
       if (seen !== undefined && now === undefined) {
         seen = await this.read(signal);
         continue;
@@ -97,7 +97,20 @@ export class ClaimStore {
           : step.kind === 'take'
             ? rows.take(this.address, wanted, request.limit)
             : rows.extend(this.address, wanted, this.#earliest(now), request.token);
-      const reply = await client.write(statement, rows.rowOf);
+      const write = (sent = statement) =>
+        client.write(sent, rows.rowOf, { leaseMs: request.leaseMs });
+      // Build a take anew after a wait for a socket, so that the wait uses up none of its lease.
+      const takeLater = () => {
+        [sentMs, now] = [clock.monotonicMs(), time.known()];
+        stamp = rows.nextStamp(time.forToken(), 0, stamp);
+        const entry = propose(request, stamp, time.forToken(), now);
+        return write(rows.take(this.address, entry, request.limit));
+      };
+      // Only a blind take queues. Any other write may be keeping the owner's claim alive.
+      const isBlindTake = seen === undefined && step.kind === 'take';
+      const reply = await (isBlindTake
+        ? retry.queue(admission.isFull ? takeLater : write)
+        : write());
       if ('failure' in reply) {
         if (reply.kind === 'unknown') stampInDoubt = stamp;
         await retry.backOffOrThrow(reply.failure);

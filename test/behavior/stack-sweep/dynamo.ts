@@ -46,7 +46,9 @@ export function senderOf(tables: MemoryTables, network: Network, actor: Actor): 
       if (output instanceof Error) throw output;
       return output;
     },
-    dropIdleSockets() {},
+    agents: [],
+    // For the connections of earlier releases.
+    ...{ dropIdleSockets() {} },
     close() {},
   };
 }

@@ -12,12 +12,15 @@ import {
 } from '../../../lib/testing/index.ts';
 import type { Library } from '../../mutation/load.ts';
 import { nameOfCall, type RequestName } from './request-name.ts';
+import { withSockets } from './sockets.ts';
 
 export interface ProcessOptions
   extends Omit<ConnectionOptions, 'engine'>,
     Pick<HoldfastOptions, 'namespace' | 'mode' | 'requestTimeoutMs' | 'random' | 'hints'> {
   /** Runs in place of each request that gets through the network. */
   readonly atTable?: Interceptor | undefined;
+  /** Size of its pool of sockets. @default no pool, as with every engine in memory */
+  readonly sockets?: number | undefined;
   /** Another release. @default the library of the stage */
   readonly library?: Pick<Library, 'Holdfast'>;
 }
@@ -54,7 +57,7 @@ export class Process implements VirtualProcess {
       return next();
     });
     this.holdfast = new parts.library.Holdfast({
-      engine: this.engine,
+      engine: parts.sockets ? withSockets(this.engine, parts.sockets) : this.engine,
       clock,
       // By label, so that one more process in a scenario doesn't change the others.
       random: parts.random ?? new SeededRandom(label),

@@ -7,8 +7,10 @@ import { host } from '../../util/host.ts';
 import { systemRandom } from '../../util/random.ts';
 import { errorOf } from '../failure.ts';
 import type { RequestObserver } from '../request-observer.ts';
+import type { SocketPool } from '../socket-pool.ts';
+import { dropIdleSockets, hasUnsent, SOCKETS } from './agent.ts';
 import { Attempt, type Exchange, type HeadersListener } from './attempt.ts';
-import { type DynamoClient, type MarshallOptions, marshallOptionsOf } from './client.ts';
+import { type DynamoClient, isClient, type MarshallOptions, marshallOptionsOf } from './client.ts';
 import { EnvironmentSender } from './environment.ts';
 import { failureOfRead, isCancelled, outcomeOfError } from './errors.ts';
 import type { Request, RequestMessage, Sender } from './request.ts';
@@ -51,6 +53,9 @@ export class DynamoConnection {
   #sender: Sender | undefined;
   /** Wall time of the last request. The monotonic clock may stop during a freeze. */
   #usedAtMs = 0;
+  #pending = 0;
+  /** True for the rest of a turn of the event loop in which a full pool has had a response. */
+  #isRefilling = false;
   #responses = 0;
   #mockedResponses = 0;
 
@@ -82,6 +87,17 @@ export class DynamoConnection {
   /** True if the client has made up every response so far, without sending a request. */
   get isMocked(): boolean {
     return this.#responses > 0 && this.#mockedResponses === this.#responses;
+  }
+
+  /** `undefined` with an injected clock, whose time says nothing about sockets. */
+  get pool(): SocketPool | undefined {
+    if (this.#clock !== systemClock) return undefined;
+    const client = this.#client;
+    const isOurs = !isClient(client) && client?.requestHandler === undefined;
+    return {
+      sockets: isOurs ? SOCKETS : undefined,
+      hasUnsent: () => this.#sender?.agents.some(hasUnsent) ?? true,
+    };
   }
 
   /** Those of the user's document client, if that was given. */
@@ -124,14 +140,17 @@ export class DynamoConnection {
     const startMs = systemClock.monotonicMs();
     const attempt = new Attempt(signal, onHeaders);
     const responsesBefore = this.#responses;
+    this.#pending += 1;
     const result = await attempt.outcome(this.#send(request, attempt) as Promise<Output>);
+    if (this.#pending >= SOCKETS && result.dateMs !== undefined) this.#refill();
+    this.#pending -= 1;
     if (result.kind === 'answered' && attempt.request === undefined) this.#mockedResponses += 1;
     if (result.kind === 'answered' || attempt.headerMs !== undefined) {
       this.#responses += 1;
     } else if (result.sent && (!signal?.aborted || this.#responses === responsesBefore)) {
       // After a reset, or silence on all sockets, the pooled ones are probably dead too. Trying
       // them one by one would use up the retries.
-      this.#sender?.dropIdleSockets();
+      this.#sender?.agents.forEach(dropIdleSockets);
     }
     const capacityUnits = result.kind === 'answered' ? unitsOf(result.output) : undefined;
     if (result.kind === 'answered' || result.sent) this.#onRequest?.({ operation, capacityUnits });
@@ -146,12 +165,19 @@ export class DynamoConnection {
 
   async #send(request: Request, attempt: Attempt): Promise<unknown> {
     // After a pause, this gives Node time to notice connections that the server has closed.
-    await yieldToEventLoop();
+    if (!this.#isRefilling) await yieldToEventLoop();
     const nowMs = this.#clock.wallMs();
-    if (nowMs - this.#usedAtMs > IDLE_MAX_MS) this.#sender?.dropIdleSockets();
+    if (nowMs - this.#usedAtMs > IDLE_MAX_MS) this.#sender?.agents.forEach(dropIdleSockets);
     this.#usedAtMs = nowMs;
     this.#sender ??= this.#environment ?? (await this.#loadSdk());
     return this.#sender.send(request, attempt);
+  }
+
+  /** Lets the next request use a socket at once, or a blocked process would need two turns each. */
+  #refill(): void {
+    if (this.#isRefilling) return;
+    this.#isRefilling = true;
+    void yieldToEventLoop().then(() => (this.#isRefilling = false));
   }
 
   #loadSdk(): Promise<SdkSender> {

@@ -27,6 +27,7 @@ import type {
   WriteStatement,
 } from '../engine.ts';
 import { abortedBeforeSending } from '../failure.ts';
+import type { SocketPool } from '../socket-pool.ts';
 import { type ConnectionOptions, DynamoConnection } from './connection.ts';
 import { failureOfRead, outcomeOfError } from './errors.ts';
 import { rawOf, shownItem } from './items.ts';
@@ -48,6 +49,11 @@ export class DynamoEngine implements Engine {
   /** True if a mock of the SDK's client responds, which never tells the table's time. @internal */
   get isMocked(): boolean {
     return this.#connection.isMocked;
+  }
+
+  /** @internal */
+  get socketPool(): SocketPool | undefined {
+    return this.#connection.pool;
   }
 
   async get(request: Get, { signal }: CallOptions = {}): Promise<GetResult> {

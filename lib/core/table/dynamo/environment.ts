@@ -1,12 +1,10 @@
 import { Agent, request as connect } from 'node:https';
-import type { Socket } from 'node:net';
 import { onAbort } from '../../util/abort.ts';
-import { systemClock } from '../../util/clock.ts';
 import type { AwsCredentials } from '../../util/signature.ts';
+import { createAgent } from './agent.ts';
 import type { Attempt, HttpConnection, HttpRequest, HttpResponse } from './attempt.ts';
 import { DirectRequests, type Route } from './direct.ts';
-import { dropIdleSockets } from './idle-sockets.ts';
-import { CONNECTION_TIMEOUT_MS, type Request, type Sender } from './request.ts';
+import type { Request, Sender } from './request.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -24,7 +22,9 @@ export class EnvironmentSender implements Sender {
   readonly #environment: Environment;
   readonly #route: Route;
   readonly #direct = new DirectRequests();
-  readonly #agent = new Agent({ keepAlive: true, maxSockets: 50 });
+  /** Its timeout has the property that Node sets, which shows that nothing was sent. */
+  readonly #agent = createAgent(Agent, { syscall: 'connect' });
+  readonly agents = [this.#agent];
 
   /** Returns `undefined` if the environment is not enough, and the SDK is needed. */
   static by(environment: Environment): EnvironmentSender | undefined {
@@ -48,10 +48,6 @@ export class EnvironmentSender implements Sender {
     return this.#direct.send(request, this.#route, credentials, this.#connection, attempt);
   }
 
-  dropIdleSockets(): void {
-    dropIdleSockets(this.#agent);
-  }
-
   close(): void {
     this.#agent.destroy();
   }
@@ -69,21 +65,10 @@ export class EnvironmentSender implements Sender {
         // The option `signal` does the same, with much more code to run for each request.
         const stopListening = onAbort([signal], () => sent.destroy());
         sent.once('close', stopListening);
-        sent.once('socket', limitConnecting);
         sent.on('error', reject);
         sent.end(body);
       }),
   };
-}
-
-function limitConnecting(socket: Socket): void {
-  if (!socket.connecting) return;
-  const timer = systemClock.startTimer(CONNECTION_TIMEOUT_MS, () => {
-    const message = `not connected within ${CONNECTION_TIMEOUT_MS} ms`;
-    // The same property that Node sets, which shows that nothing was sent.
-    socket.destroy(Object.assign(new Error(message), { syscall: 'connect' }));
-  });
-  socket.once('connect', () => timer.cancel());
 }
 
 function credentialsIn(environment: Environment): AwsCredentials | undefined {

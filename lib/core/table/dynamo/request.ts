@@ -1,5 +1,6 @@
 import type { ServiceInputTypes } from '@aws-sdk/client-dynamodb';
 import type { ObservedRequest } from '../request-observer.ts';
+import type { AnyAgent } from './agent.ts';
 import type { Attempt } from './attempt.ts';
 
 type Operation = ObservedRequest['operation'];
@@ -19,9 +20,6 @@ export interface RequestMessage extends ObservedRequest {
   readonly outcome: 'answered' | 'refused' | 'failed' | 'unknown';
 }
 
-/** Short, so that a dead address leaves time to try another connection. */
-export const CONNECTION_TIMEOUT_MS = 1_500;
-
 /** Sends requests to DynamoDB, with the SDK or without it. */
 export interface Sender {
   /**
@@ -30,8 +28,8 @@ export interface Sender {
    * @throws errors of the SDK, or errors with the same names and members
    */
   send(request: Request, attempt: Attempt): Promise<unknown>;
-  /** Closes the pooled sockets, so that the next request opens a new one. */
-  dropIdleSockets(): void;
+  /** Its pools of sockets, as far as it knows them. */
+  readonly agents: readonly AnyAgent[];
   /** Closes its connections. Calls in progress may still finish, and later ones reconnect. */
   close(): void;
 }

@@ -1,4 +1,5 @@
-import type { Agent } from 'node:http';
+import { Agent } from 'node:http';
+import { Agent as SecureAgent } from 'node:https';
 import type {
   DynamoDBClient,
   DynamoDBClientConfig,
@@ -7,12 +8,12 @@ import type {
 } from '@aws-sdk/client-dynamodb';
 import type { Random } from '../../util/random.ts';
 import { MOCKED } from '../failure.ts';
+import { type AnyAgent, createAgent } from './agent.ts';
 import { Attempt, type HttpRequest } from './attempt.ts';
 import { type DynamoClient, isClient } from './client.ts';
 import { DirectRequests, type Route } from './direct.ts';
 import { isExpired } from './errors.ts';
-import { dropIdleSockets } from './idle-sockets.ts';
-import { CONNECTION_TIMEOUT_MS, type Request, type Sender, WIRE_NAMES } from './request.ts';
+import { type Request, type Sender, WIRE_NAMES } from './request.ts';
 
 /** The SDK package, with a command for each kind of request. */
 type Sdk = typeof import('@aws-sdk/client-dynamodb');
@@ -132,10 +133,9 @@ export class SdkSender implements Sender {
     );
   }
 
-  dropIdleSockets(): void {
+  get agents(): readonly AnyAgent[] {
     const agents = (this.client.config.requestHandler as PoolingHandler).httpHandlerConfigs?.();
-    dropIdleSockets(agents?.httpAgent);
-    dropIdleSockets(agents?.httpsAgent);
+    return [agents?.httpAgent, agents?.httpsAgent];
   }
 
   close(): void {
@@ -203,7 +203,12 @@ function routeOf({ request }: Attempt): LearnedRoute | undefined {
 }
 
 function connect(sdk: Sdk, config: DynamoDBClientConfig): DynamoDBClient {
-  const requestHandler = { connectionTimeout: CONNECTION_TIMEOUT_MS };
+  // The SDK's own retries recognize a timeout by this name.
+  const timeout = { name: 'TimeoutError' };
+  const requestHandler = {
+    httpAgent: createAgent(Agent, timeout),
+    httpsAgent: createAgent(SecureAgent, timeout),
+  };
   return new sdk.DynamoDBClient({ requestHandler, ...config });
 }
 

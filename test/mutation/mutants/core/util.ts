@@ -107,4 +107,11 @@ export const UTIL_MUTANTS = [
     find: '/^(false|0|no|off|)$/i',
     replace: '/^$/',
   },
+  {
+    name: 'timeout-ignores-a-blocked-loop',
+    realBug: 'a holder that works in synchronous steps loses its lock on a healthy table',
+    file: 'lib/core/util/loop-turns.ts',
+    find: 'if (waitsAt(this.#look()))',
+    replace: 'if (false)',
+  },
 ] as const satisfies readonly Mutant[];

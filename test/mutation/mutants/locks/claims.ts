@@ -317,4 +317,11 @@ export const LOCKS_CLAIMS_MUTANTS = [
     find: 'asOf(row.readAt)',
     replace: 'now()',
   },
+  {
+    name: 'claim-ages-in-the-queue',
+    realBug: 'a claim from a large batch ends early, by its wait for a socket',
+    file: 'lib/locks/claims/store.ts',
+    find: 'admission.isFull ? takeLater : write',
+    replace: 'write',
+  },
 ] as const satisfies readonly Mutant[];

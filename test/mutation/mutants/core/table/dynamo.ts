@@ -29,4 +29,11 @@ export const TABLE_DYNAMO_MUTANTS = [
     find: "response.headers['x-amzn-requestid'] !== undefined",
     replace: 'true',
   },
+  {
+    name: 'late-address-is-dropped',
+    realBug: 'while DNS takes two seconds, the table is unreachable',
+    file: 'lib/core/table/dynamo/lookup.ts',
+    find: 'ageOf(clock, last?.at) < KEEP_MS',
+    replace: 'false',
+  },
 ] as const satisfies readonly Mutant[];

@@ -1,0 +1,152 @@
+import type { Failed } from '../table/engine.ts';
+import { onAbort } from '../util/abort.ts';
+import type { Clock } from '../util/clock.ts';
+import { Fifo } from '../util/fifo.ts';
+
+/**
+ * How far the work behind a request has got. `finished` is for the record of work that would
+ * otherwise run again, `new` for a call's first request, and `begun` for those between.
+ */
+export type Stage = 'finished' | 'begun' | 'new';
+
+/** A request's place in the queue. */
+export interface Place {
+  readonly stage: Stage;
+  /** Ends the wait. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+interface Waiter {
+  readonly sinceMs: number;
+  /** Ends the wait: with a failure, or else with a place. */
+  readonly leave: (unsent?: Failed) => void;
+}
+
+interface AdmissionParts {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly health: { readonly outageMs: number };
+  /** Outage after which waiters time out, so that their retry loops can give up. */
+  readonly outageMaxMs: number;
+  readonly requestTimeoutMs: number;
+  /** @default no limit */
+  readonly sockets?: number | undefined;
+}
+
+/**
+ * Lets the calls that programs make in bulk wait for a socket, so that their timeouts measure the
+ * table, and a heartbeat never has a whole batch before it. A call waits before it builds its
+ * request: no lease runs meanwhile, and a call that gives up has sent nothing.
+ *
+ * Requests that don't come through here take no place, so they can't starve those that wait.
+ */
+export class Admission {
+  readonly #parts: AdmissionParts;
+  readonly #lines: Record<Stage, Fifo<Waiter>> = {
+    finished: new Fifo(),
+    begun: new Fifo(),
+    new: new Fifo(),
+  };
+  #free: number;
+  #admittedAtMs = -Infinity;
+
+  constructor(parts: AdmissionParts) {
+    this.#parts = parts;
+    this.#free = parts.sockets ?? Infinity;
+  }
+
+  get isFull(): boolean {
+    return this.#free <= 0;
+  }
+
+  /** Time since the last waiter got its turn. 0 while any is waiting. */
+  get idleMs(): number {
+    return this.#next() ? 0 : this.#parts.clock.monotonicMs() - this.#admittedAtMs;
+  }
+
+  /** Time that the oldest waiter has waited. */
+  get longestWaitMs(): number {
+    return Math.max(...Object.values(this.#lines).map(({ first }) => this.#waitedMs(first)));
+  }
+
+  /** Calls `request` when it is its turn. `request` must not itself wait for a turn. */
+  send<Result>(place: Place, request: () => Promise<Result>): Promise<Result | Failed> {
+    return this.isFull ? this.#sendLater(place, request) : this.count(request());
+  }
+
+  /** Gives a place to a request that has not waited, so that waiters leave room for it. */
+  count<Result>(request: Promise<Result>): Promise<Result> {
+    const end = () => this.#passOn();
+    this.#free -= 1;
+    request.then(end, end);
+    return request;
+  }
+
+  async #sendLater<Result>(place: Place, request: () => Promise<Result>): Promise<Result | Failed> {
+    const { stage, signal } = place;
+    if (signal?.aborted) return unsentAfter(0);
+    const unsent = await new Promise<Failed | undefined>((resolve) => {
+      const waiter: Waiter = {
+        sinceMs: this.#parts.clock.monotonicMs(),
+        leave: (result) => {
+          this.#lines[stage].delete(waiter);
+          stopListening();
+          resolve(result);
+        },
+      };
+      const stopListening = onAbort([signal], () => waiter.leave(unsentAfter(0)));
+      this.#lines[stage].add(waiter);
+    });
+    if (unsent !== undefined) return unsent;
+    try {
+      return signal?.aborted ? unsentAfter(0) : await request();
+    } finally {
+      this.#passOn();
+    }
+  }
+
+  /** Frees a place. Every request ends by its timeout, so waiters need no timers. */
+  #passOn(): void {
+    this.#free += 1;
+    if (this.#next() === undefined) return;
+    if (this.#parts.health.outageMs > this.#parts.outageMaxMs) this.#timeOutWaiters();
+    const next = this.#next();
+    if (next === undefined || this.isFull) return;
+    this.#free -= 1;
+    this.#admittedAtMs = this.#parts.clock.monotonicMs();
+    next.leave();
+  }
+
+  /** In an outage, each round of waiters would otherwise sit through timeouts of its own. */
+  #timeOutWaiters(): void {
+    const { health, requestTimeoutMs } = this.#parts;
+    for (const line of Object.values(this.#lines)) {
+      while (this.#waitedMs(line.first) >= requestTimeoutMs) {
+        line.first?.leave(unsentAfter(Math.min(this.#waitedMs(line.first), health.outageMs)));
+      }
+    }
+  }
+
+  /**
+   * A short queue keeps the order of arrival, so that it delays no call more than the sockets
+   * would. In a long queue, begun work overtakes, or a batch would hold all its locks at once.
+   */
+  #next(): Waiter | undefined {
+    const { finished, begun, new: fresh } = this.#lines;
+    const waitedMs = this.#waitedMs(fresh.first);
+    const keepsOrder = waitedMs <= this.#parts.requestTimeoutMs;
+    const isFreshFirst = keepsOrder && waitedMs > this.#waitedMs(begun.first);
+    return finished.first ?? (isFreshFirst ? fresh.first : (begun.first ?? fresh.first));
+  }
+
+  #waitedMs(waiter: Waiter | undefined): number {
+    return waiter === undefined ? 0 : this.#parts.clock.monotonicMs() - waiter.sinceMs;
+  }
+}
+
+/** Result of a request that was never sent. A retry loop counts `outageMs` toward its limit. */
+function unsentAfter(outageMs: number): Failed {
+  const message = 'no response on any connection';
+  const repeated = { retries: 0, forMs: outageMs };
+  const failure = { reason: 'timeout', retryable: true, message, repeated } as const;
+  return { kind: 'failed', failure };
+}

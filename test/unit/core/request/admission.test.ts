@@ -1,0 +1,199 @@
+import { describe, expect, test } from 'vitest';
+import type { Holdfast, WaitOptions } from '../../../../lib/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
+import { Stage } from '../../../support/stage/stage.ts';
+
+type Bulk = (
+  library: Library,
+  holdfast: Holdfast,
+  key: string,
+  wait?: WaitOptions,
+) => Promise<unknown>;
+
+const TABLES = { items: ['id'] } as const;
+const LIMIT = { limit: 10, perMs: 60_000 };
+const JOB = { owner: 'job', leaseMs: 15_000 };
+
+const CALLS = {
+  lock: (_, holdfast, key, wait) => holdfast.lock(key).using(() => 1, wait),
+  locks: ({ locks }, holdfast, key, wait) => locks(holdfast, [key, `${key}+`]).using(() => 1, wait),
+  slot: ({ slots }, holdfast, key, wait) => slots(holdfast, key, { size: 2 }).using(() => 1, wait),
+  once: ({ once }, holdfast, key, wait) => once(holdfast, key, () => 1, wait),
+  claim: ({ claims }, holdfast, key, wait) => claims(holdfast, key).tryAcquire({ ...JOB, ...wait }),
+  tryTake: ({ rateLimit }, holdfast, key, wait) =>
+    rateLimit(holdfast, 'mails', LIMIT).tryTake(key, wait),
+  take: ({ rateLimit }, holdfast, key, wait) => rateLimit(holdfast, 'mails', LIMIT).take(key, wait),
+  transaction: ({ transactions }, holdfast, id, wait) =>
+    transactions(holdfast, { tables: TABLES }).transact(async (tx) => {
+      await tx.get('items', { id });
+      tx.put('items', { id });
+    }, wait),
+  'blind transaction': ({ transactions }, holdfast, id, wait) =>
+    transactions(holdfast, { tables: TABLES }).transact((tx) => tx.put('items', { id }), wait),
+} satisfies Record<string, Bulk>;
+type Kind = keyof typeof CALLS;
+const KINDS = Object.keys(CALLS) as Kind[];
+
+/** A process whose two sockets serve ten requests a second. */
+async function start(given?: Library) {
+  const library = given ?? (await loadLibrary());
+  const stage = new Stage(library, TABLES);
+  stage.travelMs = 100;
+  const process = stage.process('small', { sockets: 2 });
+  const { holdfast } = process;
+  const around = await stage.run(holdfast.lock('around').acquire());
+  let keys = 0;
+  const call = (kind: Kind, wait?: WaitOptions) =>
+    CALLS[kind](library, holdfast, `${keys++}`, wait);
+  /** Returns the errors of the calls. */
+  const burst = async (kind: Kind, size: number, wait?: WaitOptions) => {
+    const results = await Promise.allSettled(Array.from({ length: size }, () => call(kind, wait)));
+    return results.flatMap((result) => (result.status === 'rejected' ? [result.reason] : []));
+  };
+  const timed = async (work: Promise<unknown>) => {
+    const startMs = stage.clock.monotonicMs();
+    await stage.run(work);
+    return stage.clock.monotonicMs() - startMs;
+  };
+  return { library, stage, process, holdfast, around, call, burst, timed };
+}
+
+describe.each(KINDS)('a burst of %s', (kind) => {
+  test('is served, and the lock around it lasts', async () => {
+    const { stage, around, burst } = await start();
+    expect(await stage.run(burst(kind, 160))).toEqual([]);
+    expect(around.signal.aborted).toBe(false);
+  });
+
+  test('sends nothing for calls that are aborted while they wait', async () => {
+    const { stage, process, burst } = await start();
+    void burst('claim', 4);
+    const stop = new AbortController();
+    const errors = burst(kind, 20, { signal: stop.signal });
+    await stage.advance(50);
+    stop.abort('enough');
+    expect(await stage.run(errors)).toEqual(Array(20).fill('enough'));
+    await stage.advance(3_000);
+    expect(process.sent).toHaveLength(1 + 4);
+  });
+
+  test('ends in an outage less than 8 seconds after a single call, and leaves no trace', async () => {
+    const { stage, process, burst, timed } = await start();
+    process.isCutOff = () => true;
+    const aloneMs = await timed(burst(kind, 1));
+    expect(await timed(burst(kind, 60))).toBeLessThan(aloneMs + 8_000);
+    process.isCutOff = () => false;
+    await stage.advance(60_000);
+    expect(await timed(burst('claim', 20))).toBeLessThan(2_500);
+  });
+});
+
+guarantee(
+  'a wait for a socket is no timeout',
+  { without: 'burst-floods-the-sockets' },
+  async (library) => {
+    const { stage, around, burst } = await start(library);
+    return (await stage.run(burst('claim', 160))).length === 0 && !around.signal.aborted;
+  },
+);
+
+guarantee(
+  'an outage ends a long queue',
+  { without: 'queue-sits-out-an-outage' },
+  async (library) => {
+    const { process, burst, timed } = await start(library);
+    process.isCutOff = () => true;
+    return (await timed(burst('claim', 60))) < 15_000;
+  },
+);
+
+guarantee(
+  'a release overtakes a long queue',
+  { without: 'release-waits-for-the-batch' },
+  async (library) => {
+    const { stage, around, burst, timed } = await start(library);
+    void burst('claim', 100);
+    await stage.advance(1_100);
+    return (await timed(around.release())) <= 400;
+  },
+);
+
+guarantee(
+  'a claim has its whole lease after a wait',
+  { without: 'claim-ages-in-the-queue' },
+  async (library) => {
+    const { stage, holdfast, burst } = await start(library);
+    void burst('claim', 100);
+    const job = library.claims(holdfast, 'last');
+    await stage.run(job.tryAcquire(JOB));
+    await stage.advance(JOB.leaseMs - 1_000);
+    return (await stage.run(job.explain())).holders.length === 1;
+  },
+);
+
+guarantee(
+  'timeoutMs: 0 gets free keys through a long queue',
+  { without: 'queue-uses-up-the-last-second' },
+  async (library) => {
+    const { stage, burst } = await start(library);
+    const errors: unknown[] = [];
+    for (const kind of ['lock', 'once', 'take'] as const) {
+      errors.push(...(await stage.run(burst(kind, 40, { timeoutMs: 0 }))));
+    }
+    return errors.length === 0;
+  },
+);
+
+test('a timeoutMs that bounds a whole call also bounds its wait for a socket', async () => {
+  const { burst, timed } = await start();
+  expect(await timed(burst('tryTake', 100, { timeoutMs: 2_000 }))).toBe(2_000);
+});
+
+test('a short queue keeps the order of arrival', async () => {
+  const { stage, process, burst } = await start();
+  await stage.run(burst('lock', 8));
+  expect(process.sent.slice(1)).toEqual([...Array(8).fill('taken'), ...Array(8).fill('released')]);
+});
+
+test('an extension, a read, and a denial from the cache pass the queue', async () => {
+  const { library, stage, holdfast, burst, timed } = await start();
+  const job = library.claims(holdfast, 'job');
+  const limit = library.rateLimit(holdfast, 'one', { limit: 1, perMs: 60_000 });
+  await stage.run(Promise.all([job.tryAcquire(JOB), limit.tryTake()]));
+  void burst('claim', 100);
+  expect(await timed(limit.tryTake())).toBe(0);
+  expect(await timed(job.extend(JOB))).toBeLessThanOrEqual(400);
+  expect(await timed(holdfast.lock('around').isHeld())).toBeLessThanOrEqual(400);
+});
+
+test('the record of once goes before a burst that its function has begun', async () => {
+  const { library, stage, holdfast, burst } = await start();
+  let hasRun = false;
+  const work = () => {
+    void burst('claim', 100);
+    hasRun = true;
+  };
+  void library.once(holdfast, 'parcel', work);
+  await stage.until(() => hasRun);
+  await stage.advance(400);
+  const other = stage.process('other').holdfast;
+  await stage.run(library.once(other, 'parcel', () => expect.unreachable(), { timeoutMs: 0 }));
+});
+
+test('throttled keys leave sockets for other calls', async () => {
+  const { stage, process, burst, timed } = await start();
+  const isCommit = ({ operation }: { operation: string }) => operation === 'transactWrite';
+  process.network.onEvery({ kind: 'reject', reason: 'throttled' }, isCommit);
+  void burst('blind transaction', 20);
+  await stage.advance(3_000);
+  expect(await timed(burst('claim', 1))).toBeLessThan(2_500);
+});
+
+test('a batch of long holds binds them all', async () => {
+  const { stage, holdfast } = await start();
+  const acquiring = Array.from({ length: 150 }, (_, key) => holdfast.lock(`${key}`).acquire());
+  const holds = await stage.run(Promise.all(acquiring));
+  await stage.advance(20_000);
+  expect(holds.filter(({ signal }) => signal.aborted)).toEqual([]);
+});
