@@ -123,6 +123,7 @@ test.each([
   'ls --endpoint=http://ada:secret@127.0.0.1:1',
   'lock --endpoint-url http://ada:secret@127.0.0.1:1 deploy echo -s',
   'lock --endpoint-url=http://ada:secret@127.0.0.1:1 deploy echo -s',
+  'lock deploy URL=postgres://ada:secret@127.0.0.1:1 psql -s',
   'lock deploy echo --url=postgres://ada:secret@127.0.0.1:1',
 ])('the refusal of `%s` shows no password', async (line) => {
   const { code, text } = await run(line.split(' '));
@@ -136,6 +137,10 @@ test.each([
   'curl http://localhost:8080; npx @acme/deploy',
   'curl http://localhost:$PORT/@acme/deploy',
   'curl http://[::1]:8080/@acme/deploy',
+  'curl http://"[fe80::a]":8080/@acme/deploy',
+  'curl "http://localhost:8080?to=ada@example.com"',
+  'curl "https://example.com" -H "From:ada@example.com"',
+  'git clone ssh://git@example.com/a.git',
   '{"url":"https://example.com/a","by":"ada@example.com"}',
   '{"url":"https://example.com:8443","by":"ada@example.com"}',
 ])('the line that a refusal suggests has `%s` as it was typed', async (word) => {
@@ -152,13 +157,31 @@ test.each(['secret', 'se@cret', 'se/cret', 'se cret', '1234', '12secret'])(
   },
 );
 
+test.each([
+  'github-actions[bot]:secret',
+  '[bot]:secret',
+  '"github-actions[bot]":secret',
+  "'ada':'secret'",
+  '"$USER":secret',
+  '"Ada L":secret',
+  '$(id -un):secret',
+  "o'brien:secret",
+  'ada#EXT#@example.com:secret',
+  '"ada:1234"',
+  'ada:12#secret',
+  'a_token_without_any_user',
+])('a suggested command has *** for the credentials %s', (credentials) => {
+  const command = (part: string) => `git push https://${part}@example.com/a && npx @acme/deploy`;
+  expect(maskUrls(command(credentials))).toBe(command('***'));
+});
+
 // In quadratic time, each of these would take minutes.
-test.each(['a', 'a:', '://a:', '://a:1', '://a:1/', '1', '@'])(
+test.each(['a', 'a:', '://a:', '://a:1', '://a:1/', '1', '@', '://"', '://$(', '[a', '"]'])(
   'masking copes with a very long word of %j',
   (part) => {
     const word = part.repeat(1_000_000 / part.length);
     for (const mask of [maskPasswords, maskUrls, withoutPassword]) {
-      for (const text of [word, `${word} @`, `x://a:${word}`, `x://a:${word}@`]) {
+      for (const text of [word, `${word} @`, `x://a:${word}`, `x://a:${word}@`, `x://${word} @`]) {
         expect(mask(text).length).toBeLessThanOrEqual(text.length);
       }
     }
