@@ -8,7 +8,9 @@ export async function check(options: VerifyOptions, isJson: boolean): Promise<nu
   const results: Result[] = [];
   using proxy = await connectProxy(process.env);
   const cost = await verify({ ...options, clientConfig: proxy?.clientConfig }, (result) => {
-    results.push(result);
+    // Only these two fields of a finding belong to the output of `--json`.
+    const { kind, detail } = result.finding;
+    results.push({ ...result, finding: { kind, detail } });
     if (!isJson) console.log(lineOf(result));
   });
   console.log(isJson ? JSON.stringify({ results, cost }, null, 2) : priceOf(cost));

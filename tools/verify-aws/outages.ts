@@ -88,16 +88,21 @@ export class Outages {
     return Math.max(0, ...lengthsMs);
   }
 
-  /** Turns the failure of a check that has just ended into "not shown", if it met an outage. */
+  /** Turns the failure of a check that has just ended into "not shown", if an outage explains it. */
   excuse(finding: Finding, tookMs: number): Finding {
     const outageMs = this.longestMsIn(tookMs);
-    return finding.kind === 'broken' && outageMs > 0 ? spoiledBy(outageMs, finding) : finding;
+    return explains(outageMs, finding) ? spoiledBy(outageMs, finding) : finding;
   }
 }
 
 /** A host that stays away is a failure of the run, and excuses nothing. */
 function isLasting({ firstMs, lastMs, hasEnded, isWrongEndpoint }: Streak): boolean {
   return !hasEnded && (isWrongEndpoint || lastMs - firstMs > OUTAGE_MS_MAX);
+}
+
+/** True if an outage of this length can cause the failure. */
+export function explains(outageMs: number, { excusedAboveMs = Infinity }: Finding): boolean {
+  return outageMs > excusedAboveMs;
 }
 
 export function spoiledBy(outageMs: number, { detail }: Finding): Finding {

@@ -1,4 +1,5 @@
 import type { Engine } from '../../../lib/core/table/engine.ts';
+import { systemClock } from '../../../lib/core/util/clock.ts';
 import { Holdfast, type HoldfastOptions } from '../../../lib/index.ts';
 import {
   type EngineCall,
@@ -17,6 +18,7 @@ import { Fixture } from '../../../tools/admin/verify/fixture.ts';
 import type { Replication } from '../../../tools/admin/verify/replication.ts';
 import { runCheck } from '../../../tools/admin/verify/verify.ts';
 import type { ProbePlace } from '../../../tools/verify-aws/app/probes.ts';
+import { Outages } from '../../../tools/verify-aws/outages.ts';
 
 export type Check = (fixture: Fixture) => Promise<Finding>;
 
@@ -88,6 +90,17 @@ export class CheckedTable {
   async judge(check: () => Promise<Finding>): Promise<Finding> {
     return (await this.clock.run(runCheck('', check))).finding;
   }
+}
+
+/** Returns what `verify:aws` reports for a check that has met an outage of a minute. */
+export function afterOutage(finding: Finding): Finding {
+  let nowMs = 0;
+  const outages = new Outages({ ...systemClock, monotonicMs: () => nowMs });
+  outages.noteFailure('table');
+  nowMs = 60_000;
+  outages.noteFailure('table');
+  outages.noteResponse('table');
+  return outages.excuse(finding, nowMs);
 }
 
 /** Matches requests by their operation and their JSON. */

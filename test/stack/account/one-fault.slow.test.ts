@@ -5,7 +5,7 @@ import type { Finding } from '../../../tools/admin/verify/finding.ts';
 import { checkFences } from '../../../tools/admin/verify/guarantees.ts';
 import { checkCleanup, TABLE_CHECKS } from '../../../tools/admin/verify/verify.ts';
 import { PROBES } from '../../../tools/verify-aws/app/probes.ts';
-import { type Check, CheckedTable, rejects } from './checked-table.ts';
+import { afterOutage, type Check, CheckedTable, rejects } from './checked-table.ts';
 import { checkClaimsOn } from './deployments.ts';
 
 const FAULTS: Readonly<Record<string, ScriptedFault>> = {
@@ -64,4 +64,26 @@ describe.each(Object.entries(FAULTS))('%s', (name, fault) => {
   test.each(Object.entries(PROBES))('changes no verdict of %s in Lambda', (_, probe) =>
     sweep((table) => table.probe(probe), 'holds', rejects(/"other#/, 'access-denied')),
   );
+});
+
+describe.each<ScriptedFault>([
+  { kind: 'drop' },
+  { kind: 'lose-answer' },
+  { kind: 'reject', reason: 'unavailable' },
+])('an outage with %j', (fault) => {
+  test.each(Object.entries(CHECKS))('does not fail %s on a sound table', async (_, check) => {
+    for (const outageMs of [16_000, 60_000]) {
+      for (let request = 1; request <= 15; request += 1) {
+        const table = new CheckedTable();
+        let endMs: number | undefined;
+        table.network.onEvery(fault, () => {
+          if (table.requests < request) return false;
+          endMs ??= table.clock.monotonicMs() + outageMs;
+          return table.clock.monotonicMs() < endMs;
+        });
+        const { kind, detail } = afterOutage(await table.check(check));
+        expect(kind, `${outageMs} ms from request ${request}: ${detail}`).not.toBe('broken');
+      }
+    }
+  });
 });

@@ -108,11 +108,20 @@ describe('in an outage', () => {
     [14_000, 21_000, /^skipped: .* a dead member .* was announced/],
     [2_000, 40_000, /^holds/],
     [100, 15_000, /^broken/],
+    [2_000, 15_000, /^broken: the member was removed while it was alive/],
+    [14_000, 400_000, /^broken: .* above 180.0 s/],
   ])('of %d ms, Sentinel with a removal after %d ms: %s', async (outageMs, atMs, expected) => {
     const { deployment, run, cutOff, nowMs } = setUp();
     deployment.hasReceived = async (type) => type !== 'group.member-left' || nowMs() > atMs;
     cutOff(500, 500 + outageMs);
     expect(await run('Sentinel')).toMatch(expected);
+  });
+
+  test('an event fails that is later than the outage explains', async () => {
+    const { deployment, run, cutOff, nowMs } = setUp();
+    deployment.hasReceived = async (_, name) => name === WATCHED.first || nowMs() > 200_000;
+    cutOff(1_000, 3_000);
+    expect(await run('Events')).toMatch(/^broken: .* above 180.0 s/);
   });
 
   test('a late event shows nothing', async () => {
@@ -123,9 +132,11 @@ describe('in an outage', () => {
   });
 
   test.each([
-    [[3_000, 22_000], /^holds/],
-    [[22_000, 3_000], /^broken: .* while the function still ran/],
-  ])('Timeout is repeated, with locks that last %j ms: %s', async (heldMs, expected) => {
+    [2_000, [3_000, 22_000], /^broken: .* while the function still ran/],
+    [2_000, [50_000, 22_000], /^broken: a waiter had the lock/],
+    [8_000, [3_000, 22_000], /^holds/],
+    [8_000, [22_000, 3_000], /^broken: .* while the function still ran/],
+  ])('of %d ms, Timeout with locks that last %j ms: %s', async (outageMs, heldMs, expected) => {
     const { table, clock, run, onInvoke, cutOff } = setUp();
     onInvoke(async ({ abandons }: { abandons: string }) => {
       const lock = table.open().lock(abandons);
@@ -133,12 +144,13 @@ describe('in an outage', () => {
       await sleep(clock, 10_000);
       throw TIMED_OUT;
     });
-    cutOff(1_000, 9_000);
+    cutOff(1_000, 1_000 + outageMs);
     expect(await run('Timeout')).toMatch(expected);
   });
 
   test.each([
     [new HoldfastError('store-unavailable', 'no connection'), /^skipped/],
+    [new HoldfastError('access-denied', 'no permission'), /^broken/],
     [new Error('the function has found a fault'), /^broken/],
   ])('a check that throws %s: %s', async (error, expected) => {
     const { clock, run, onInvoke, cutOff } = setUp();

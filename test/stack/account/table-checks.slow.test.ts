@@ -12,6 +12,7 @@ import {
 import { checkReplication } from '../../../tools/admin/verify/replication.ts';
 import { checkCleanup, TABLE_CHECKS } from '../../../tools/admin/verify/verify.ts';
 import {
+  afterOutage,
   type Check,
   CheckedTable,
   forgets,
@@ -52,11 +53,30 @@ test.each<[string, string, Interceptor, RegExp]>([
     async () => ({ kind: 'refused', item: undefined }),
     /with refused/,
   ],
-])('%s fails if %s', async (title, _, defect, detail) => {
-  expect(await new CheckedTable(defect).check(TABLE_CHECKS[title] as Check)).toEqual(
-    broken(detail),
-  );
+  ['Fences', 'its writes are denied', rejects(/#verify#/, 'access-denied'), /^AccessDeniedError/],
+])('%s fails if %s, even beside an outage', async (title, _, defect, detail) => {
+  const finding = await new CheckedTable(defect).check(TABLE_CHECKS[title] as Check);
+  expect(afterOutage(finding)).toEqual(broken(detail));
 });
+
+test.each<[string, Interceptor, RegExp, number, RegExp]>([
+  ['Permissions', rejects(/^query/, 'access-denied'), /^query/, 1, /missing: dynamodb:Query/],
+  ['Fences', ignoresConditions(), /#verify#/, 2, /were applied, applied$/],
+  ['Transactions', tearsOneRead(), /^transactGet/, 8, /read half a transfer/],
+  ['One-item transactions', forgets(/^transactWrite/, 2), /^transactWrite/, 3, /ended with: 1; 1;/],
+])(
+  '%s keeps its violation if an outage then ends the check',
+  async (title, defect, pattern, count, detail) => {
+    let seen = 0;
+    const table = new CheckedTable((call, next) => {
+      if (matches(call, pattern)) seen += 1;
+      return defect(call, next);
+    });
+    const fault = table.network.onEvery(SERVER_ERROR, () => seen >= count);
+    expect(afterOutage(await table.check(TABLE_CHECKS[title] as Check))).toEqual(broken(detail));
+    expect(fault.hit).toBe(true);
+  },
+);
 
 test('Exclusion fails if the lock excludes, but its fencing tokens do not grow', async () => {
   // Clients propose the tokens, so the defect is planted in them: each client's are lower.

@@ -2,7 +2,7 @@ import type { Attribute, Attributes } from '../../../lib/core/table/attribute.ts
 import type { Engine, Statement, WriteStatement } from '../../../lib/core/table/engine.ts';
 import { MemoryEngine } from '../../../lib/testing/emulator/engine.ts';
 import { faultOf, SpoiledError } from './faults.ts';
-import { broken, type Finding, holds, isUnsupported } from './finding.ts';
+import { type Finding, failedWith, holds, isUnsupported } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
 /** A request to an engine, and its outcome. */
@@ -20,7 +20,7 @@ export async function checkAgreement(fixture: Fixture): Promise<Finding> {
   const memory = new MemoryEngine({ tables: { [table]: ['pk', 'sk'] } });
   const requests = Object.entries(requestsTo(table, fixture.key('rows').pk.S, ttl));
   const differences: string[] = [];
-  let first = '';
+  let first: { readonly response: object; readonly text: string } | undefined;
   let same = 0;
   for (const [title, send] of requests) {
     const expected = comparable(await send(memory));
@@ -36,10 +36,13 @@ export async function checkAgreement(fixture: Fixture): Promise<Finding> {
       same += 1;
     } else if (!(isUnsupported(response) && TRANSACTIONAL.test(title))) {
       differences.push(title);
-      first ||= `expected ${expected}, got ${actual}`;
+      first ??= { response, text: `expected ${expected}, got ${actual}` };
     }
   }
-  if (differences.length > 0) return broken(`${differences.join(', ')}. The first: ${first}`);
+  if (first !== undefined) {
+    // The later differences may follow from the first.
+    return failedWith([first.response], `${differences.join(', ')}. The first: ${first.text}`);
+  }
   return holds(`${same} kinds of requests have the same outcome as in Holdfast's tests`);
 }
 

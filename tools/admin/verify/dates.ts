@@ -7,6 +7,7 @@
  */
 import { FRONT_END_SKEW_MS } from '../../../lib/core/request/table-clock.ts';
 import { sleep } from '../../../lib/core/util/clock.ts';
+import { keepingViolation } from './faults.ts';
 import { broken, type Finding, holds, skipped } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
@@ -23,8 +24,19 @@ interface Sample {
 
 /** The clocks must agree within the bound that leases rely on. */
 export async function checkDates(fixture: Fixture): Promise<Finding> {
-  const { clock } = fixture;
   const samples: Sample[] = [];
+  const judgeSoFar = () => {
+    const finding = judgeDates(samples);
+    return samples.length > 0 && finding.kind === 'broken' ? finding : undefined;
+  };
+  return keepingViolation(judgeSoFar, async () => {
+    await collectSamples(fixture, samples);
+    return judgeDates(samples);
+  });
+}
+
+async function collectSamples(fixture: Fixture, samples: Sample[]): Promise<void> {
+  const { clock } = fixture;
   const phasesMs = Array.from({ length: SECOND_MS / STEP_MS }, (_, step) => step * STEP_MS);
   while (phasesMs.length > 0) {
     // Take the next part of the second that has no burst yet. Fixed pauses would visit the same
@@ -37,7 +49,6 @@ export async function checkDates(fixture: Fixture): Promise<Finding> {
     const burst = Array.from({ length: CONNECTIONS }, () => readDate(fixture));
     samples.push(...(await Promise.all(burst)).filter((sample) => sample !== undefined));
   }
-  return judgeDates(samples);
 }
 
 async function readDate(fixture: Fixture): Promise<Sample | undefined> {

@@ -66,6 +66,17 @@ export async function repeatIfSpoiled(
   return check();
 }
 
+/**
+ * Runs the rest of a check. If that throws, a violation that the check has seen by then stands,
+ * because an outage may excuse the error.
+ */
+export function keepingViolation(
+  violationSoFar: () => Finding | undefined,
+  rest: () => Promise<Finding>,
+): Promise<Finding> {
+  return rest().catch((error) => violationSoFar() ?? Promise.reject(error));
+}
+
 /** Ends requests that get no response. The library's own requests bring a signal for that. */
 export function withTimeouts(engine: Engine, clock: Clock): Engine {
   return intercept(engine, async (call, next) => {

@@ -10,6 +10,7 @@ import type {
   Failure,
   Statement,
   Unknown,
+  WriteResult,
   WriteStatement,
 } from '../../../lib/core/table/engine.ts';
 import { type Clock, sleep } from '../../../lib/core/util/clock.ts';
@@ -25,6 +26,18 @@ const NO_TRANSACTIONS = {
   kind: 'failed',
   failure: { reason: 'unsupported', retryable: false, message: 'the table has no transactions' },
 } as const;
+
+type RowKey = Readonly<Record<'pk' | 'sk', { readonly S: string }>>;
+
+/** Returns the key that is read to see whether the table responds. Nothing writes its row. */
+export function probeKey(namespace: string): RowKey {
+  return rowKey(namespace, 'probe');
+}
+
+/** A key starts with the namespace, as policies require. */
+function rowKey(namespace: string, name: string): RowKey {
+  return { pk: { S: `${namespace}#verify#${name}` }, sk: { S: 'row' } };
+}
 
 /**
  * The part of a table where checks write: rows with unique names, beside those of other programs.
@@ -65,9 +78,9 @@ export class Fixture {
     return `verify/${this.#id}/${what}`;
   }
 
-  /** Returns the key of a plain row. It starts with the namespace, as policies require. */
-  key(what: string): { readonly pk: { readonly S: string }; readonly sk: { readonly S: string } } {
-    return { pk: { S: `${this.namespace}#verify#${this.name(what)}` }, sk: { S: 'row' } };
+  /** Returns the key of a plain row. */
+  key(what: string): RowKey {
+    return rowKey(this.namespace, this.name(what));
   }
 
   /** Creates an instance that looks like another process to the table. */
@@ -94,20 +107,19 @@ export class Fixture {
     });
   }
 
-  /** Deletes all rows that were written. Returns the number of rows that are left. */
-  async clean(): Promise<number> {
+  /** Deletes all rows that were written. Returns the last response for each row that is left. */
+  async clean(): Promise<WriteResult[]> {
+    let responses: WriteResult[] = [];
     let keys = [...this.#keys.values()];
     for (let attempt = 1; keys.length > 0 && attempt <= 5; attempt += 1) {
       // After the check of throttling, a row may be busy for a while.
       if (attempt > 1) await sleep(this.clock, 1_000);
       const { table } = this;
-      const left = keys.map(async (key) => {
-        const { kind } = await this.engine.write({ kind: 'delete', table, key });
-        return kind === 'applied' ? [] : [key];
-      });
-      keys = (await Promise.all(left)).flat();
+      const deletions = keys.map((key) => this.engine.write({ kind: 'delete', table, key }));
+      responses = await Promise.all(deletions);
+      keys = keys.filter((_, index) => responses[index]?.kind !== 'applied');
     }
-    return keys.length;
+    return responses.filter(({ kind }) => kind !== 'applied');
   }
 
   /**

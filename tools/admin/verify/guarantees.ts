@@ -2,12 +2,22 @@ import { DEFAULT_FENCE_ATTRIBUTE, fenceInput } from '../../../lib/core/hold/fenc
 import type { Attribute, Attributes } from '../../../lib/core/table/attribute.ts';
 import { encodeItem } from '../../../lib/core/table/codec.ts';
 import type { Failure, WriteStatement } from '../../../lib/core/table/engine.ts';
-import { faultOf, resending, SpoiledError } from './faults.ts';
-import { broken, decided, type Finding, holds, isUnsupported, skipped } from './finding.ts';
+import { faultOf, keepingViolation, resending, SpoiledError } from './faults.ts';
+import {
+  broken,
+  decided,
+  type Finding,
+  failedWith,
+  holds,
+  isUnsupported,
+  skipped,
+} from './finding.ts';
 import type { Fixture } from './fixture.ts';
+import { judgeError } from './judge-error.ts';
 
 const CLIENTS = 4;
 const ROUNDS = 5;
+const FENCED_OUTCOMES: readonly string[] = ['applied', 'refused', 'applied'];
 
 /**
  * Several clients increment a counter by reading and writing it. Without a lock, updates get lost.
@@ -30,12 +40,19 @@ export async function checkExclusion(fixture: Fixture): Promise<Finding> {
       });
     }
   };
-  await runClients(work);
-  const [counted, expected] = [await numberIn(fixture, key), CLIENTS * ROUNDS];
-  if (counted !== expected) return broken(`${expected - counted} of ${expected} updates were lost`);
-  const isRising = tokens.every((token, index) => index === 0 || token > Number(tokens[index - 1]));
-  if (!isRising) return broken(`the fencing tokens do not grow: ${tokens.join(', ')}`);
-  return holds(`${expected} turns of ${CLIENTS} clients, one at a time, with growing tokens`);
+  const judgeTokens = () =>
+    tokens.every((token, index) => index === 0 || token > Number(tokens[index - 1]))
+      ? undefined
+      : broken(`the fencing tokens do not grow: ${tokens.join(', ')}`);
+  return keepingViolation(judgeTokens, async () => {
+    // If an outage ends a lease, `using` throws. So no outage explains a wrong count.
+    await runClients(work);
+    const [counted, expected] = [await numberIn(fixture, key), CLIENTS * ROUNDS];
+    if (counted !== expected)
+      return broken(`${expected - counted} of ${expected} updates were lost`);
+    const detail = `${expected} turns of ${CLIENTS} clients, one at a time, with growing tokens`;
+    return judgeTokens() ?? holds(detail);
+  });
 }
 
 /** A holder that lost its lock without noticing tries to write. */
@@ -64,10 +81,15 @@ export async function checkFences(fixture: Fixture): Promise<Finding> {
     };
     return (await fixture.decide(() => fixture.engine.write(statement))).kind;
   };
-  const outcomes = [await writeWith(current), await writeWith(old), await writeWith(current)];
-  const text = outcomes.join(', ');
-  if (text === 'applied, refused, applied') return holds('the write of an old holder is refused');
-  return broken(`the writes of a new, an old and a new holder were ${text}`);
+  const outcomes: string[] = [];
+  const judgeOutcomes = () =>
+    outcomes.every((outcome, index) => outcome === FENCED_OUTCOMES[index])
+      ? undefined
+      : broken(`the writes of a new, an old and a new holder were ${outcomes.join(', ')}`);
+  return keepingViolation(judgeOutcomes, async () => {
+    for (const token of [current, old, current]) outcomes.push(await writeWith(token));
+    return judgeOutcomes() ?? holds('the write of an old holder is refused');
+  });
 }
 
 /** All requests of the first holder arrive again, while a second client holds the lock. */
@@ -84,7 +106,8 @@ export async function checkLateCopies(fixture: Fixture): Promise<Finding> {
     // Check after each copy, because the next copy may undo the damage.
     const { holders } = await first.lock(name).explain();
     if (holders.length === 1 && holders[0]?.token === hold.token) continue;
-    return broken('a late copy of an old request took the lock from its holder');
+    // An outage explains the loss only if it has ended the holder's lease.
+    return judgeError(hold.ended, 'a late copy of an old request took the lock from its holder');
   }
   return holds(`${copies.length} old requests, sent again, left the lock with its holder`);
 }
@@ -136,10 +159,13 @@ export async function checkTransactions(fixture: Fixture): Promise<Finding> {
       }
     }
   };
-  await runClients(work);
-  // DynamoDB may cancel every one of several transactions that meet. A client alone must succeed.
-  if (transfers.moved === 0) await work();
-  return judgeTransfers(transfers, (await fixture.decide(read)).items.map(numberOf));
+  const judgeSoFar = () => judgeReads(transfers.torn);
+  return keepingViolation(judgeSoFar, async () => {
+    await runClients(work);
+    // DynamoDB may cancel every one of several transactions that meet. A client alone must succeed.
+    if (transfers.moved === 0) await work();
+    return judgeTransfers(transfers, (await fixture.decide(read)).items.map(numberOf));
+  });
 }
 
 interface Transfers {
@@ -151,6 +177,10 @@ interface Transfers {
   readonly torn: string[];
 }
 
+function judgeReads([torn]: readonly string[]): Finding | undefined {
+  return torn === undefined ? undefined : broken(`a transaction read half a transfer: ${torn}`);
+}
+
 function judgeTransfers(
   { moved, refused, unknown, torn }: Transfers,
   [left = 0, right = 0]: readonly number[],
@@ -158,7 +188,8 @@ function judgeTransfers(
   if (left !== -right || right < moved || right > moved + unknown.length) {
     return broken(`after ${moved} transfers of 1 the balances are ${left} and ${right}`);
   }
-  if (torn.length > 0) return broken(`a transaction read half a transfer: ${torn[0]}`);
+  const tornRead = judgeReads(torn);
+  if (tornRead !== undefined) return tornRead;
   const [fault] = unknown;
   if (fault !== undefined) throw new SpoiledError(`a transfer: ${fault.reason}: ${fault.message}`);
   if (moved === 0) return broken('no transaction was applied');
@@ -175,21 +206,25 @@ export async function checkThrottling(fixture: Fixture): Promise<Finding> {
   const { engine, table, clock, ttl } = fixture;
   const item = { ...fixture.key('hot'), ttl, text: { S: 'x'.repeat((HOT_KB - 1) * 1_024) } };
   const beganMs = clock.monotonicMs();
-  const outcomes = new Set<string>();
+  const outcomes = new Map<string, object>();
   let writes = 0;
   const work = async () => {
     while (writes < HOT_WRITES && !outcomes.has('throttled')) {
       writes += 1;
       const write = () => engine.write({ kind: 'put', table, item });
       const result = await resending(clock, write, 'throttled');
-      outcomes.add('failure' in result ? result.failure.reason : result.kind);
+      outcomes.set('failure' in result ? result.failure.reason : result.kind, result);
     }
   };
   await Promise.all(Array.from({ length: 50 }, work));
   const seconds = (clock.monotonicMs() - beganMs) / 1_000;
   const rate = `${Math.round((writes * HOT_KB) / seconds)} write units a second`;
-  const strange = [...outcomes].filter((each) => each !== 'applied' && each !== 'throttled');
-  if (strange.length > 0) return broken(`a busy row responded with ${strange.join(' and ')}`);
+  const strange = [...outcomes].filter(([name]) => name !== 'applied' && name !== 'throttled');
+  if (strange.length > 0) {
+    const names = strange.map(([name]) => name);
+    const responses = strange.map(([, response]) => response);
+    return failedWith(responses, `a busy row responded with ${names.join(' and ')}`);
+  }
   if (!outcomes.has('applied')) return broken('every write was throttled');
   if (outcomes.has('throttled')) return holds(`one row was throttled at ${rate}, as expected`);
   return skipped(`one row took ${rate} without being throttled`);

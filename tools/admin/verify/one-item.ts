@@ -3,8 +3,9 @@ import { isHoldfastError } from '../../../lib/core/util/errors.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
 import { type Transaction, transactions } from '../../../lib/transaction/index.ts';
 import { SpoiledError } from './faults.ts';
-import { broken, type Finding, holds } from './finding.ts';
+import { type Finding, holds } from './finding.ts';
 import type { Fixture } from './fixture.ts';
+import { judgeError } from './judge-error.ts';
 
 /** Transactions refuse Holdfast's own table, so the check gives that table an alias. */
 const ALIAS = 'verify: items';
@@ -35,10 +36,13 @@ export async function checkOneItem(fixture: Fixture): Promise<Finding> {
   };
   const endings: string[] = [];
   const isRightSoFar = () => endings.every((ending, index) => ending === ENDINGS[index]);
+  /** The last error up to the first wrong ending, from which later endings may follow. */
+  let cause: Error | undefined;
   const describe = (error: Error) => {
     // On a table without transactions, a lost response can leave the outcome unknown.
     const isSpoiled = isHoldfastError(error, 'outcome-unknown') && isRightSoFar();
     if (isSpoiled) throw new SpoiledError(error.message);
+    if (isRightSoFar()) cause = error;
     return error.message;
   };
   for (const body of [add, add, addAndThrow, read]) {
@@ -46,7 +50,8 @@ export async function checkOneItem(fixture: Fixture): Promise<Finding> {
     endings.push(await ending.catch(describe));
   }
   if (isRightSoFar()) return holds('an item is updated, read, and kept on a throw');
-  return broken(`two updates, a throw and a read of one item ended with: ${endings.join('; ')}`);
+  const detail = `two updates, a throw and a read of one item ended with: ${endings.join('; ')}`;
+  return judgeError(cause, detail);
 }
 
 function withAlias(engine: Engine, table: string): Engine {

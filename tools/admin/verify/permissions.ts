@@ -1,6 +1,6 @@
 import type { Failure } from '../../../lib/core/table/engine.ts';
 import { resending } from './faults.ts';
-import { broken, type Finding, holds } from './finding.ts';
+import { type Finding, failedWith, holds } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
 /** Permissions that programs need, each with its purpose. */
@@ -31,6 +31,7 @@ export async function checkPermissions(fixture: Fixture): Promise<Finding> {
     ConditionCheckItem: () => engine.transactWrite([check]),
   };
   const lacking: string[] = [];
+  const denials: object[] = [];
   let finding = holds(`all ${Object.keys(PURPOSES).length} are there`);
   for (const [action, purpose] of Object.entries(PURPOSES)) {
     const send = tries[action as keyof typeof PURPOSES];
@@ -39,12 +40,14 @@ export async function checkPermissions(fixture: Fixture): Promise<Finding> {
     const isTransaction = action === 'ConditionCheckItem';
     if (failure.reason === 'access-denied') {
       lacking.push(`dynamodb:${action} ${purpose}`);
+      denials.push({ failure });
     } else if (isTransaction && failure.reason === 'unsupported') {
       finding = holds('all that a table without transactions needs are there');
     } else {
-      return broken(`${action}: ${failure.message}`);
+      const missing = lacking.length === 0 ? '' : `; missing: ${lacking.join('; ')}`;
+      return failedWith([...denials, { failure }], `${action}: ${failure.message}${missing}`);
     }
   }
   if (lacking.length === 0) return finding;
-  return broken(`missing: ${lacking.join('; ')}`);
+  return failedWith(denials, `missing: ${lacking.join('; ')}`);
 }

@@ -10,8 +10,8 @@ import { checkAgreement } from './agreement.ts';
 import { checkBus } from './bus.ts';
 import { checkDates } from './dates.ts';
 import { resending, withTimeouts } from './faults.ts';
-import { broken, type Finding, holds, INTERRUPTED, skipped } from './finding.ts';
-import { Fixture } from './fixture.ts';
+import { type Finding, failedWith, holds, INTERRUPTED, skipped } from './finding.ts';
+import { Fixture, probeKey } from './fixture.ts';
 import {
   checkExclusion,
   checkFences,
@@ -19,6 +19,7 @@ import {
   checkThrottling,
   checkTransactions,
 } from './guarantees.ts';
+import { judgeError } from './judge-error.ts';
 import { checkOneItem } from './one-item.ts';
 import { checkPermissions } from './permissions.ts';
 import { checkReplication, describeReplication } from './replication.ts';
@@ -92,7 +93,7 @@ export async function verify(
   });
   const timed = withTimeouts(new DynamoEngine({ connection }), clock);
   const engine = wrapEngine?.(timed) ?? timed;
-  const key = { pk: { S: `${namespace}#verify#probe` }, sk: { S: 'row' } };
+  const key = probeKey(namespace);
   const seen = await resending(clock, () => engine.get({ table, key, consistent: true }));
   if (seen.kind === 'failed' && seen.failure.reason !== 'access-denied') {
     connection.close();
@@ -120,12 +121,13 @@ export async function verify(
 /** Runs a check and times it. A check that throws has failed. */
 export async function runCheck(title: string, check: () => Promise<Finding>): Promise<Result> {
   const beganMs = clock.monotonicMs();
-  const finding = await check().catch((error) => broken(String(error)));
+  const finding = await check().catch(judgeError);
   return { title, finding, tookMs: clock.monotonicMs() - beganMs };
 }
 
 /** Deletes the rows of all checks. */
 export async function checkCleanup(fixture: Fixture): Promise<Finding> {
   const left = await fixture.clean();
-  return left === 0 ? holds('all rows were deleted') : broken(`${left} rows are left`);
+  if (left.length === 0) return holds('all rows were deleted');
+  return failedWith(left, `${left.length} rows are left`);
 }
