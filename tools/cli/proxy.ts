@@ -88,6 +88,7 @@ function reportRefusal(request: ClientRequest, proxy: URL): void {
     const advice = statusCode === 407 ? ': check the user and password in HTTPS_PROXY' : '';
     const message = `the proxy ${proxy.origin} refused it with status ${statusCode}${advice}`;
     // The same property that Node sets, which shows that nothing was sent.
-    request.emit('error', Object.assign(new Error(message), { syscall: 'connect' }));
+    const syscall = 'connect';
+    request.emit('error', Object.assign(new Error(message), { syscall, proxyStatus: statusCode }));
   });
 }

@@ -1,16 +1,20 @@
 /**
- * Carries requests over a loss of the network. The SDK would spend its attempts within 0.1 s, and a
- * larger `maxAttempts` would also multiply the wait on a silent connection.
+ * Carries requests over a loss of the network, and over throttling. The SDK would spend its attempts
+ * within 0.1 s, and a larger `maxAttempts` would also multiply the wait on a silent connection.
  */
+
+import { DEFAULT_NAMESPACE } from '../../lib/core/runtime/options.ts';
 import { isUnconnected } from '../../lib/core/table/dynamo/errors.ts';
 import type { Engine } from '../../lib/core/table/engine.ts';
 import { sleep, systemClock } from '../../lib/core/util/clock.ts';
 import { intercept } from '../../lib/testing/intercept.ts';
+import { probeKey } from '../admin/verify/fixture.ts';
 import { OUTAGE_MS_MAX, type Outages } from './outages.ts';
 
 /** The SDK's default. */
 const ATTEMPTS = 3;
 const PAUSE_MS = 500;
+const PAUSE_MS_MAX = 2_000;
 /** An invocation gets no further attempts in an outage, so its attempts are far apart. */
 const INVOCATION_PAUSES_MS = [1_000, 8_000] as const;
 
@@ -30,19 +34,39 @@ interface History {
   readonly waitedMs: number;
 }
 
+/** How long a request is repeated while the service responds with errors. */
+interface ServiceLimits {
+  /** How long a throttled request may wait, asked after each attempt. */
+  readonly throttledMs?: () => number;
+  /** The user's `AWS_MAX_ATTEMPTS`, which the SDK ignores once it has a `retryStrategy`. */
+  readonly maxAttempts?: number;
+}
+
 /**
- * Lets any client of the AWS SDK repeat a request while it gets no response.
+ * Lets any client of the AWS SDK repeat a request while it gets no response, or is throttled.
  *
- * @param limitMs how long a request may wait, asked after each attempt. The SDK's three attempts
- *   are always made
+ * @param limitMs how long a request may wait for the network, asked after each attempt. The SDK's
+ *   three attempts are always made
  */
-export function withPatience(config: object, outages: Outages, limitMs: () => number): object {
+export function withPatience(
+  config: object,
+  outages: Outages,
+  limitMs: () => number,
+  { throttledMs = () => OUTAGE_MS_MAX, maxAttempts = ATTEMPTS }: ServiceLimits = {},
+): object {
   const retryStrategy = strategyOf(({ failures, last, waitedMs }) => {
-    const isAway = isUnanswered(last);
-    if (isAway && waitedMs < limitMs() && !outages.isHopeless) return PAUSE_MS;
-    const counted = isAway ? failures : failures.filter((each) => !isUnanswered(each));
-    if (counted.length >= ATTEMPTS || !isRetryable(last)) return undefined;
-    return isAway ? 0 : counted.length * PAUSE_MS;
+    if (!isRetryable(last)) return undefined;
+    if (isUnanswered(last)) {
+      if (waitedMs < limitMs() && !outages.isHopeless) return PAUSE_MS;
+      return failures.length < ATTEMPTS ? 0 : undefined;
+    }
+    // Each kind of error has its own count, so that throttling leaves attempts for a 500.
+    const alike = failures.filter(
+      (each) => !isUnanswered(each) && each.errorType === last.errorType,
+    );
+    const mayWait = last.errorType === 'THROTTLING' && waitedMs < throttledMs();
+    if (!mayWait && alike.length >= Math.max(ATTEMPTS, maxAttempts)) return undefined;
+    return Math.min(alike.length * PAUSE_MS, PAUSE_MS_MAX);
   });
   // The SDK gives the inner `clientConfig` to the clients that fetch credentials.
   const { clientConfig } = config as { readonly clientConfig?: object };
@@ -72,7 +96,7 @@ export function withPatientRequests(
   engine: Engine,
   { table, outages, signal }: { table: string; outages: Outages; signal: AbortSignal },
 ): Engine {
-  const key = { pk: { S: 'default#verify#probe' }, sk: { S: 'row' } };
+  const key = probeKey(DEFAULT_NAMESPACE);
   let waiting: Promise<void> | undefined;
   const untilBack = async () => {
     const endMs = performance.now() + OUTAGE_MS_MAX;
@@ -92,6 +116,15 @@ export function withPatientRequests(
     await waiting;
     return response;
   });
+}
+
+/**
+ * True if a proxy has refused a request for good, such as for its host or a wrong password. A proxy
+ * that is busy, or has lost its own network, responds with 408, 429, or 5xx.
+ */
+export function isForbiddenByProxy(error: Error): boolean {
+  const { proxyStatus } = error as { readonly proxyStatus?: number };
+  return proxyStatus !== undefined && proxyStatus < 500 && ![408, 429].includes(proxyStatus);
 }
 
 function isUnanswered({ error, errorType }: Failure): boolean {
@@ -115,6 +148,7 @@ function strategyOf(pauseAfter: (history: History) => number | undefined): objec
   return {
     acquireInitialRetryToken: async () => tokenOf([], 0, performance.now()),
     async refreshRetryTokenForRetry(token: ReturnType<typeof tokenOf>, last: Failure) {
+      if (isForbiddenByProxy(last.error)) throw last.error;
       const failures = [...token.failures, last];
       const { beganMs } = token;
       const pauseMs = pauseAfter({ failures, last, waitedMs: performance.now() - beganMs });

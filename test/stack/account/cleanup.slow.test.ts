@@ -44,6 +44,8 @@ interface Run {
   /** From the first request with this action, all connections are reset for `awayMs`. */
   readonly awayAt?: string;
   readonly awayMs?: number;
+  /** The first three requests with this action get an error with this code and status. */
+  readonly rejects?: readonly [action: string, code: string, status: number];
 }
 
 let program: string;
@@ -59,27 +61,41 @@ beforeAll(async () => {
   return () => rmSync(cwd, { recursive: true });
 });
 
-function resultFor(action: string, isDeleted: boolean): string {
+/** Only the creation has the error, on its second page. The last operation is the rollback. */
+function eventsFor(input: URLSearchParams): string {
+  if (input.get('OperationId') !== 'creation') return '';
+  const isFirst = !input.has('NextToken');
+  return `<OperationEvents><member><EventType>VALIDATION_ERROR</EventType>
+    <ValidationFailureMode>${isFirst ? 'WARN' : 'FAIL'}</ValidationFailureMode>
+    <ValidationPath>/Resources/Alarm/Properties/${isFirst ? 'Harmless' : 'New'}</ValidationPath>
+    <ValidationStatusReason>Unsupported</ValidationStatusReason></member></OperationEvents>
+    ${isFirst ? '<NextToken>next</NextToken>' : ''}`;
+}
+
+function resultFor(input: URLSearchParams, isDeleted: boolean): string {
+  const action = input.get('Action');
   if (action === 'GetCallerIdentity') return '<Account>123456789012</Account>';
-  if (action === 'DescribeEvents') {
-    return `<OperationEvents><member><EventType>VALIDATION_ERROR</EventType>
-      <ValidationPath>/Resources/Alarm/Properties/New</ValidationPath>
-      <ValidationStatusReason>Unsupported</ValidationStatusReason></member></OperationEvents>`;
-  }
+  if (action === 'DescribeEvents') return eventsFor(input);
   if (action !== 'DescribeStacks') return '';
   const outputs = Object.entries({ ...OUTPUTS, BootstrapVersion: '30' }).map(
     ([key, value]) =>
       `<member><OutputKey>${key}</OutputKey><OutputValue>${value}</OutputValue></member>`,
   );
   return `<Stacks><member><StackId>id</StackId><Outputs>${outputs.join('')}</Outputs>
+    <LastOperations>
+    <member><OperationType>ROLLBACK</OperationType><OperationId>rollback</OperationId></member>
+    <member><OperationType>CREATE_STACK</OperationType><OperationId>creation</OperationId></member>
+    </LastOperations>
     <StackStatus>${isDeleted ? 'DELETE' : 'CREATE'}_COMPLETE</StackStatus></member></Stacks>`;
 }
 
 /** Runs the program against a mock of an account. Its question gets no answer. */
-async function run({ args = [], env, respond, loses, isUndisturbed, awayAt, awayMs = 2_000 }: Run) {
+async function run({ args = [], env, respond, isUndisturbed, ...faults }: Run) {
+  const { loses, rejects, awayAt, awayMs = 2_000 } = faults;
   const actions: string[] = [];
   let otherRequests = 0;
   let resets = 0;
+  let rejections = 0;
   let backAtMs: number | undefined;
   const server = createServer(async (request, response) => {
     const body = await text(request);
@@ -95,10 +111,14 @@ async function run({ args = [], env, respond, loses, isUndisturbed, awayAt, away
       if (otherRequests === 1 && !isUndisturbed) child.kill('SIGINT');
       return respond?.(response, { operation, body, number: 0, accessKeyId: undefined });
     }
+    if (action === rejects?.[0] && ++rejections <= 3) {
+      const error = `<ErrorResponse><Error><Code>${rejects[1]}</Code></Error></ErrorResponse>`;
+      return response.writeHead(rejects[2]).end(error);
+    }
     const isLost = action === loses && !actions.includes(action);
     actions.push(action);
     if (isLost) return;
-    const result = resultFor(action, actions.includes('DeleteStack'));
+    const result = resultFor(new URLSearchParams(body), actions.includes('DeleteStack'));
     response.end(
       `<${action}Response><${action}Result>${result}</${action}Result></${action}Response>`,
     );
@@ -240,6 +260,49 @@ describe('verify:aws', { timeout: 60_000 }, () => {
     expect(ending).toMatchObject({ code: 0, isDeleted: true, otherRequests: 3 });
   });
 
+  it.each<[string, Run]>([
+    ['throttling before the run', { rejects: ['DescribeStacks', 'Throttling', 400] }],
+    ['throttling', { rejects: ['DeleteStack', 'Throttling', 400] }],
+    [
+      'Ctrl+C and throttling',
+      { rejects: ['DeleteStack', 'Throttling', 400], isUndisturbed: false },
+    ],
+    [
+      'fewer 500s than AWS_MAX_ATTEMPTS',
+      { rejects: ['DeleteStack', 'InternalFailure', 500], env: { AWS_MAX_ATTEMPTS: '4' } },
+    ],
+  ])('passes Destroy after %s', async (_, faults) => {
+    const respond = (response: ServerResponse) =>
+      response.end('{"MetricAlarms":[{"StateValue":"OK"}]}');
+    const args = ['--yes', '--only', 'Alarms'];
+    const { stdout } = await run({ args, respond, isUndisturbed: true, ...faults });
+    expect(stdout).toMatch(/^passed .* Destroy/m);
+  });
+
+  it.each([
+    ['Alarms', 'CLOUDWATCH', [403]],
+    ['Locks in Lambda', 'LAMBDA', [407]],
+    ['Alarms', 'CLOUDWATCH', [502, 429, 503, 403]],
+    // The table's requests have three attempts of their own.
+    ['Table', 'DYNAMODB', [403, 403, 403]],
+  ])('fails %s once a proxy has refused %s with %j', async (title, service, statuses) => {
+    let refusals = 0;
+    const proxy = createServer().on('connect', (_, socket) => {
+      const status = statuses[refusals++] ?? 403;
+      socket.on('error', () => {}).end(`HTTP/1.1 ${status} No\r\ncontent-length: 0\r\n\r\n`);
+    });
+    await once(proxy.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void proxy.close());
+    const host = `127.0.0.1:${(proxy.address() as AddressInfo).port}`;
+    const env = {
+      HTTPS_PROXY: `http://${host}`,
+      [`AWS_ENDPOINT_URL_${service}`]: `https://${host}`,
+    };
+    const { stdout } = await run({ args: ['--yes', '--only', title], env, isUndisturbed: true });
+    expect(stdout).toMatch(new RegExp(`^FAILED .* ${title}: .*status ${statuses.at(-1)}`, 'm'));
+    expect(refusals).toBe(statuses.length);
+  });
+
   it('does not wait for the network before it has begun', async () => {
     const { code } = await run({ args: ['--yes'], awayAt: 'GetCallerIdentity' });
     expect(code).toBe(2);
@@ -248,6 +311,7 @@ describe('verify:aws', { timeout: 60_000 }, () => {
   it('names the property for which CloudFormation refuses the template', async () => {
     const { code, stdout, isDeleted } = await run({ args: ['--yes'], env: { CDK_CODE: '1' } });
     expect(stdout).toContain('/Resources/Alarm/Properties/New: Unsupported');
+    expect(stdout).not.toContain('Harmless');
     expect({ code, isDeleted }).toEqual({ code: 1, isDeleted: true });
   });
 
