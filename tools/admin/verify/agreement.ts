@@ -29,7 +29,7 @@ export async function checkAgreement(fixture: Fixture): Promise<Finding> {
     if (fault !== undefined) {
       // The two engines may now have different rows, so later outcomes can't be compared.
       if (differences.length > 0) break;
-      throw new SpoiledError(`${title}: ${fault.reason}: ${fault.message}`);
+      throw new SpoiledError(`${title}: ${fault.reason}: ${fault.message}`, fault);
     }
     const actual = comparable(response);
     if (expected === actual) {

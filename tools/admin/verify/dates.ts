@@ -7,9 +7,9 @@
  */
 import { FRONT_END_SKEW_MS } from '../../../lib/core/request/table-clock.ts';
 import { sleep } from '../../../lib/core/util/clock.ts';
-import { keepingViolation } from './faults.ts';
 import { broken, type Finding, holds, skipped } from './finding.ts';
 import type { Fixture } from './fixture.ts';
+import { keepingViolation } from './judge-error.ts';
 
 const SECOND_MS = 1_000;
 const STEP_MS = 50;

@@ -19,6 +19,13 @@ const RESPONSE_MS_MAX = 120_000;
  */
 export class SpoiledError extends Error {
   override readonly name = 'SpoiledError';
+  /** The fault, if a response of the table has reported it. */
+  readonly failure: Failure | undefined;
+
+  constructor(message: string, failure?: Failure) {
+    super(message);
+    this.failure = failure;
+  }
 }
 
 /** Returns the transient fault that a response, or one of its items, reports. */
@@ -64,17 +71,6 @@ export async function repeatIfSpoiled(
     await sleep(clock, pauseMs);
   }
   return check();
-}
-
-/**
- * Runs the rest of a check. If that throws, a violation that the check has seen by then stands,
- * because an outage may excuse the error.
- */
-export function keepingViolation(
-  violationSoFar: () => Finding | undefined,
-  rest: () => Promise<Finding>,
-): Promise<Finding> {
-  return rest().catch((error) => violationSoFar() ?? Promise.reject(error));
 }
 
 /** Ends requests that get no response. The library's own requests bring a signal for that. */

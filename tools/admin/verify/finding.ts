@@ -1,5 +1,5 @@
 import type { Failed, Failure, Unknown } from '../../../lib/core/table/engine.ts';
-import { errorOf } from '../../../lib/core/table/failure.ts';
+import { errorOf, isContention } from '../../../lib/core/table/failure.ts';
 import { withTarget } from '../shell-command.ts';
 
 /**
@@ -33,11 +33,16 @@ export const excusable = (detail: string, excusedAboveMs = 0): Finding => ({
 export const skipped = (detail: string): Finding => ({ kind: 'skipped', detail });
 export const INTERRUPTED: Finding = skipped('the run was interrupted');
 
-/** Judges the responses that fail a check. An outage explains only failures that may go away. */
+/** True if an outage can cause the failure. Throttling and conflicts are the table's own answers. */
+export function fitsOutage(failure: Failure): boolean {
+  return failure.retryable && !isContention(failure);
+}
+
+/** Judges the responses that fail a check. An outage must be able to cause all of them. */
 export function failedWith(responses: readonly object[], detail: string): Finding {
-  const isTransient = (response: object) =>
-    'failure' in response && (response.failure as Failure).retryable;
-  return responses.every(isTransient) ? excusable(detail) : broken(detail);
+  const fits = (response: object) =>
+    'failure' in response && fitsOutage(response.failure as Failure);
+  return responses.every(fits) ? excusable(detail) : broken(detail);
 }
 
 /** True if the table has no requests of this kind. In several regions it has no transactions. */

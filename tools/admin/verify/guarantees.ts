@@ -2,7 +2,7 @@ import { DEFAULT_FENCE_ATTRIBUTE, fenceInput } from '../../../lib/core/hold/fenc
 import type { Attribute, Attributes } from '../../../lib/core/table/attribute.ts';
 import { encodeItem } from '../../../lib/core/table/codec.ts';
 import type { Failure, WriteStatement } from '../../../lib/core/table/engine.ts';
-import { faultOf, keepingViolation, resending, SpoiledError } from './faults.ts';
+import { faultOf, resending, SpoiledError } from './faults.ts';
 import {
   broken,
   decided,
@@ -13,7 +13,7 @@ import {
   skipped,
 } from './finding.ts';
 import type { Fixture } from './fixture.ts';
-import { judgeError } from './judge-error.ts';
+import { judgeError, keepingViolation } from './judge-error.ts';
 
 const CLIENTS = 4;
 const ROUNDS = 5;
@@ -191,7 +191,8 @@ function judgeTransfers(
   const tornRead = judgeReads(torn);
   if (tornRead !== undefined) return tornRead;
   const [fault] = unknown;
-  if (fault !== undefined) throw new SpoiledError(`a transfer: ${fault.reason}: ${fault.message}`);
+  if (fault !== undefined)
+    throw new SpoiledError(`a transfer: ${fault.reason}: ${fault.message}`, fault);
   if (moved === 0) return broken('no transaction was applied');
   if (refused === 0) return skipped(`${moved} transfers were applied once, but no two of them met`);
   return holds(`${moved} transfers were applied once, ${refused} conflicts were refused`);
