@@ -56,11 +56,11 @@ async function runHandler<Event>(
   timeoutMs: number,
 ): Promise<unknown> {
   let cancelTimeout = () => {};
+  const timedOut = () => new Error(`the handler timed out after ${timeoutMs} ms`);
+  const deadlineMs = systemClock.monotonicMs() + timeoutMs;
   return new Promise((resolve, reject) => {
-    const timeOut = () => reject(new Error(`the handler timed out after ${timeoutMs} ms`));
-    cancelTimeout = systemClock.startTimer(timeoutMs, timeOut).cancel;
+    cancelTimeout = systemClock.startTimer(timeoutMs, () => reject(timedOut())).cancel;
     const callback: Callback = (error, result) => (error ? reject(error) : resolve(result));
-    const deadlineMs = systemClock.monotonicMs() + timeoutMs;
     const context = createContext({
       functionName: FUNCTION_NAME,
       awsRequestId: systemRandom.id(),
@@ -72,7 +72,11 @@ async function runHandler<Event>(
     const takesCallback = handler.length >= 3 && returned === undefined;
     // Passing the promise to `resolve` would keep the timeout from rejecting.
     if (!takesCallback) Promise.resolve(returned).then(resolve, reject);
-  }).finally(cancelTimeout);
+  }).finally(() => {
+    cancelTimeout();
+    // Synchronous work can pass the deadline, and end before the timer gets its turn.
+    if (systemClock.monotonicMs() > deadlineMs) throw timedOut();
+  });
 }
 
 function stringify(argument: string, value: unknown): string | undefined {

@@ -74,6 +74,25 @@ describe('a handler on the local stack', () => {
     await expect(stack.invoke(() => 1n)).rejects.toThrow(/result of the handler.*JSON/);
   });
 
+  it('fails if it computes past its deadline, however it ends', async () => {
+    const endings: SQSHandler[] = [
+      async () => {},
+      (_event, _context, callback) => callback(null),
+      () => Promise.reject(new Error('late')),
+      () => {
+        throw new Error('late');
+      },
+    ];
+    for (const end of endings) {
+      const handler: SQSHandler = (event, context, callback) => {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+        return end(event, context, callback);
+      };
+      const invoking = stack.invoke(handler, { Records: [] }, { timeoutMs: 5 });
+      await expect(invoking).rejects.toThrow('timed out after 5');
+    }
+  });
+
   it('takes and returns at most 6 MB', async () => {
     const text = (megabytes: number) => 'é'.repeat(megabytes * 500_000);
     await expect(stack.invoke(() => 1, text(7))).rejects.toThrow(/event.*at most/);
