@@ -53,6 +53,7 @@ export interface FunctionProps {
 export function createFunction(scope: Construct, props: FunctionProps) {
   const { removalPolicy, logRetention, tracing, vpc, vpcSubnets, securityGroups } = props.settings;
   if (vpc) checkKind('vpc', vpc, 'vpc');
+  checkKind('securityGroups', securityGroups ?? [], 'list');
   for (const group of securityGroups ?? []) checkKind('securityGroups', group, 'securityGroup');
   const logGroup = new LogGroup(scope, 'Logs', {
     retention: logRetention ?? RetentionDays.ONE_MONTH,

@@ -365,6 +365,7 @@ export function checkPartsProps(props: PartsProps): void {
     checkKnown(alarms, ['topic'], 'alarms');
     if (alarms.topic) checkKind('alarms.topic', alarms.topic, 'topic');
   }
+  checkKind('guardedRollouts', guardedRollouts, 'list');
   for (const guarded of guardedRollouts) checkGuarded(guarded, 'guardedRollouts');
   if (props.vpc === undefined && (props.vpcSubnets ?? props.securityGroups) !== undefined) {
     throw new Error('vpcSubnets and securityGroups need vpc');

@@ -1,6 +1,7 @@
 import { Token } from 'aws-cdk-lib';
 import { checkKnown } from '../lib/core/util/option-checks.ts';
 import type { OtherRegions } from './props.ts';
+import { checkKind } from './resource-kinds.ts';
 
 /** AWS requires three regions, including that of the stack. */
 const OTHERS = 2;
@@ -19,6 +20,7 @@ export function checkRegions(multiRegion: OtherRegions, region: string): void {
     );
   }
   const { replicas, witness } = multiRegion;
+  checkKind('multiRegion.replicas', replicas, 'list');
   const others = [...replicas, ...(witness === undefined ? [] : [witness])];
   const isRight =
     replicas.length > 0 &&

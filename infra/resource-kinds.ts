@@ -23,6 +23,7 @@ const KINDS = {
     members: ['grantPrincipal'],
     expected: "a role, a user or a function (for ECS, the task definition's taskRole)",
   },
+  list: { members: [Symbol.iterator], expected: 'a list' },
   rollout: { members: ['alarm', 'namespace', 'name'], expected: '{ alarm, namespace, name }' },
   bus: { members: ['grantPutEventsTo'], expected: 'an EventBridge event bus' },
   topic: { members: ['topicArn', 'topicRef'], expected: 'an SNS topic' },

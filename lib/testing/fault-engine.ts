@@ -33,6 +33,7 @@ import {
   type TailBand,
 } from './fault-plan.ts';
 import {
+  checkFault,
   FaultScript,
   journeyOf,
   type LastingFault,
@@ -458,6 +459,7 @@ export class FaultEngine implements Engine {
 
 /** Narrows `matches` to the calls that can have the fault. */
 function affected(fault: ScriptedFault, matches: (call: EngineCall) => boolean = () => true) {
+  checkFault(fault, matches);
   if (fault.kind !== 'stale') return matches;
   return (call: EngineCall) =>
     'consistent' in call.request && !call.request.consistent && matches(call);

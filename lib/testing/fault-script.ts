@@ -1,3 +1,5 @@
+import { InvalidArgumentError } from '../core/util/errors.ts';
+import { checkFunction } from '../core/util/option-checks.ts';
 import type { FaultName, Journey } from './fault-plan.ts';
 
 /** A fault that a test requests for a certain call. */
@@ -45,6 +47,7 @@ export class FaultScript<Request> {
   #lasting: readonly Line<Request>[] = [];
 
   add(fault: ScriptedFault, matches: (request: Request) => boolean = () => true): ScriptLine {
+    checkFault(fault, matches);
     const line: Line<Request> = { fault, matches, hit: false };
     this.#lines.push(line);
     return line;
@@ -87,6 +90,22 @@ const REJECTIONS = {
   conflict: 'conflicted',
   unavailable: 'error-before',
 } as const;
+
+/**
+ * Without this check, a wrong argument fails a later request with a `TypeError`.
+ *
+ * @throws `invalid-argument`
+ */
+export function checkFault(fault: ScriptedFault, matches: unknown): void {
+  if (typeof fault !== 'object' || fault === null) {
+    throw new InvalidArgumentError('fault', "an object such as { kind: 'drop' }", fault);
+  }
+  if (!Object.hasOwn(NAMES, fault.kind)) {
+    const expected = `one of ${Object.keys(NAMES).join(', ')}`;
+    throw new InvalidArgumentError('fault.kind', expected, fault.kind);
+  }
+  checkFunction('matches', matches);
+}
 
 /** Returns the name under which a fault is counted. */
 export function nameOf(fault: ScriptedFault): FaultName {

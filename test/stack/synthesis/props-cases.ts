@@ -1,4 +1,5 @@
 import { CfnParameter, Stack } from 'aws-cdk-lib';
+import { Vpc } from 'aws-cdk-lib/aws-ec2';
 import { StringParameter } from 'aws-cdk-lib/aws-ssm';
 import { describe, expect, test } from 'vitest';
 import { garbageSettings } from '../../../functions/settings.ts';
@@ -106,7 +107,21 @@ export function describeNestedProps(): void {
     [{ fanOut: true, sentinel: { every: 5 } }, /^sentinel: expected one of intervalSeconds/],
     [{ alarms: { email: 'a' } }, /^alarms: expected one of topic/],
     [{ guardedRollouts: [{ ...GUARDED, stage: 1 }] }, /^guardedRollouts: expected one of alarm/],
+    [{ guardedRollouts: false }, /^guardedRollouts needs a list; got false/],
+    [{ guardedRollouts: GUARDED }, /^guardedRollouts needs a list; got \{ alarm/],
   ])('the error for %j names the nested property', async (props, message) => {
     await expect(synthesize({ props })).rejects.toThrow(message);
+  });
+
+  test.each<readonly [string, (stack: Stack) => object]>([
+    ['multiRegion.replicas', () => ({ multiRegion: { witness: 'eu-west-2' } })],
+    [
+      'securityGroups',
+      (stack) => ({ fanOut: true, vpc: new Vpc(stack, 'Vpc'), securityGroups: false }),
+    ],
+  ])('the error for %s asks for a list', async (name, props) => {
+    await expect(synthesize({ region: 'eu-west-1', props })).rejects.toThrow(
+      `${name} needs a list`,
+    );
   });
 }

@@ -62,3 +62,20 @@ test('without latency, a call ends while the clock stands still', async () => {
   await clock.run(store.write(addOne));
   expect(clock.monotonicMs()).toBe(40);
 });
+
+test.each([
+  'onEvery',
+  'onNext',
+  'onNextRead',
+  'onNextQuery',
+  'onNextWrite',
+  'onNextTransaction',
+] as const)('%s names a wrong argument', (method) => {
+  const { engine } = setUp();
+  for (const fault of [undefined, null, 'drop', () => true, { kind: 'throttled' }]) {
+    expect(() => engine[method](fault as never)).toThrow(/^fault(\.kind)?: expected/);
+  }
+  for (const fault of [{ kind: 'drop' }, { kind: 'stale', ageMs: 1 }] as const) {
+    expect(() => engine[method](fault, 'write' as never)).toThrow(/^matches: expected a function/);
+  }
+});
