@@ -62,6 +62,7 @@ import { createSubscription, type Subscription } from './subscription.ts';
 import { createTable } from './table.ts';
 import { noteForeignTable } from './table-location-check.ts';
 import { warnOfGeneratedName } from './table-name-check.ts';
+import { noteConflictingVariables } from './variable-check.ts';
 
 type Program = Connectable | ConnectableContainer | ConnectableWebFunction;
 
@@ -194,8 +195,9 @@ export class Holdfast extends Construct {
   /**
    * Grants a function, a web function or an ECS container access to one namespace, and sets
    * `HOLDFAST_TABLE` and `HOLDFAST_NAMESPACE`, so that `new Holdfast()` in its code needs no
-   * arguments. Synthesis prints an info message if a function has less than 256 MB, or if the
-   * program is known to be outside the table's account or regions.
+   * arguments. Synthesis prints an info message if a function has less than 256 MB, if the program
+   * is known to be outside the table's account or regions, or if the app gives one of these
+   * variables another value.
    *
    * @throws Error if it is already connected to another table or namespace
    */
@@ -217,6 +219,7 @@ export class Holdfast extends Construct {
     const grantee = 'grantPrincipal' in handler ? handler : handler.taskDefinition.taskRole;
     const grant = readOnly ? this.grantReader(grantee, scope) : this.grantClient(grantee, scope);
     CONNECTIONS.set(handler, connection);
+    noteConflictingVariables(handler, this.table, namespace);
     setVariable(VARIABLE.table, this.table.tableName);
     setVariable(VARIABLE.namespace, namespace);
     noteLittleMemory(handler);

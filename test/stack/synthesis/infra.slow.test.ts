@@ -40,6 +40,7 @@ import {
   type StackTemplate,
 } from './stack-runner.ts';
 import { removeOutputs, type Synthesized, synthesize } from './synthesize.ts';
+import { describeVariables } from './variable-cases.ts';
 
 // The rules of AWS and the CDK take seconds, and much longer on a busy machine.
 const SLOW = { timeout: 120_000 };
@@ -405,6 +406,7 @@ describeNestedProps();
 describeGivenResources();
 describeConnections();
 describeMemory();
+describeVariables();
 describeSubscribers();
 describeSubscribedNamespaces();
 describeAlarmActions();

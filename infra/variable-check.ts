@@ -1,0 +1,93 @@
+import { Annotations, CfnResource, Token } from 'aws-cdk-lib';
+import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
+import { Construct } from 'constructs';
+import { VARIABLE } from '../functions/settings.ts';
+import { functionResourceOf } from './function-resource.ts';
+import { overridesOf } from './overrides.ts';
+
+/** An environment variable that `connect` sets. */
+interface Variable {
+  readonly name: string;
+  /** What `connect` sets the variable to, in words. */
+  readonly meaning: string;
+  readonly remedy: string;
+  readonly agrees: (value: string) => boolean;
+}
+
+/**
+ * Adds an info message at synthesis if the app gives a program another table or namespace than
+ * `connect` does. A warning would fail `cdk synth --strict` for an app that is already deployed.
+ * Call this before the variables are set.
+ */
+export function noteConflictingVariables(
+  program: unknown,
+  table: ITableV2,
+  namespace: string,
+): void {
+  if (!Construct.isConstruct(program)) return;
+  // `tableName` is a token even if the app has chosen the name.
+  const names = [table.tableName, table.tableArn, Reflect.get(table, 'physicalName')];
+  noteConflict(program, {
+    name: VARIABLE.table,
+    meaning: "the construct's table",
+    remedy: 'To use another table, call connect on its construct, or on Holdfast.fromTable()',
+    agrees: (value) => names.includes(value.replace(/^arn:.*:table\//, '')),
+  });
+  noteConflict(program, {
+    name: VARIABLE.namespace,
+    meaning: `the connected namespace${quote(namespace)}`,
+    remedy: 'To choose the namespace, pass the option namespace to connect',
+    agrees: (value) => value === namespace,
+  });
+}
+
+function noteConflict(program: Construct, { name, meaning, remedy, agrees }: Variable): void {
+  const findOther = (): string | undefined => {
+    const value = readVariable(program, name);
+    return typeof value === 'string' && !agrees(value) ? value : undefined;
+  };
+  const note = (conflict: string): void =>
+    Annotations.of(program).addInfoV2('holdfast:replacedVariable', `${conflict}. ${remedy}`);
+  const before = findOther();
+  // Check during validation, because the app or an aspect can still set the variable.
+  program.node.addValidation({
+    validate(): string[] {
+      const after = findOther();
+      if (after !== undefined) {
+        note(
+          `This program's ${name}${quote(after)} overrides ${meaning}, to which connect grants access`,
+        );
+      } else if (before) {
+        note(`connect replaces this program's ${name}${quote(before)} with ${meaning}`);
+      }
+      return [];
+    },
+  });
+}
+
+/**
+ * The CDK has no public getter for a variable. Resolving the resource instead would evaluate the
+ * app's lazy values too early, which can change the template.
+ */
+function readVariable(program: Construct, name: string): unknown {
+  const { environment, resourceRevision, lambdaFunction } = Object(program);
+  if (CfnResource.isCfnResource(resourceRevision)) return readWebVariable(resourceRevision, name);
+  // A `SingletonFunction` passes its variables on to a function.
+  if (Construct.isConstruct(lambdaFunction)) return readVariable(lambdaFunction, name);
+  const resource = functionResourceOf(program);
+  const overridden = resource && Object(overridesOf(resource).Environment).Variables?.[name];
+  // A container has strings. A function has `{ value }`, and in newer versions of the CDK, a map.
+  const isMap = typeof environment?.entries === 'function';
+  const entry = (isMap ? Object.fromEntries(environment.entries()) : environment)?.[name];
+  return overridden ?? entry?.value ?? entry;
+}
+
+function readWebVariable(revision: CfnResource, name: string): unknown {
+  const overridden = Object(overridesOf(revision).ServiceConfig).EnvironmentVariables?.[name];
+  return overridden ?? Reflect.get(revision, 'serviceConfig')?.environmentVariables?.[name];
+}
+
+/** Leaves out a value that is unknown until deployment. */
+function quote(value: string): string {
+  return Token.isUnresolved(value) ? '' : ` ('${value}')`;
+}
