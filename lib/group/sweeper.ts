@@ -2,6 +2,7 @@ import { endSession } from '../core/hold/session-rows.ts';
 import { sleep } from '../core/util/clock.ts';
 import { isHoldfastError } from '../core/util/errors.ts';
 import { FailureMonitor } from '../core/util/failure-monitor.ts';
+import { TRACING } from '../core/util/tracing.ts';
 import { READ_ONLY_MS } from '../core/watch/cache-row.ts';
 import type { Known, MemberList } from './member-list.ts';
 import { DEFAULT_SWEEP_MS } from './options.ts';
@@ -120,7 +121,8 @@ export class Sweeper {
     this.stop();
     this.#intervalMs = intervalMs;
     this.#stop = new AbortController();
-    void this.#run(AbortSignal.any([this.#stop.signal, this.#store.runtime.scope.stopping]));
+    const signal = AbortSignal.any([this.#stop.signal, this.#store.runtime.scope.stopping]);
+    TRACING.shared(() => this.#run(signal));
   }
 
   stop(): void {

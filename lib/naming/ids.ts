@@ -15,6 +15,7 @@ import {
   type WaitOptions,
   warnUnknown,
 } from '../core/util/option-checks.ts';
+import { TRACING } from '../core/util/tracing.ts';
 import { customLayout, type DeprecatedIdOptions, type IdLayout, toBase32 } from './deprecated.ts';
 import { IdIssuer } from './id-issuer.ts';
 import { type DecodedId, decodeId, layoutOf, textOfId } from './id-layout.ts';
@@ -300,7 +301,7 @@ export class Ids<Id extends bigint | string | number> {
     this.#timer?.cancel();
     const fail = (error: unknown) => this.#monitor.failed(error, 'next() runs out of ids');
     this.#timer = clock.startTimer(delayMs, () => {
-      if (mayRenew()) this.#topUp().catch(fail);
+      if (mayRenew()) TRACING.shared(() => this.#topUp().catch(fail));
     });
   }
 }

@@ -7,6 +7,7 @@ import type { Backoff } from '../util/backoff.ts';
 import { sleep, type Timer } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
+import { TRACING } from '../util/tracing.ts';
 import { beat, sessionRowOf } from './session-rows.ts';
 
 const BEATS_PER_LEASE = 3;
@@ -160,7 +161,9 @@ export class Session {
   add(listener: SessionListener): void {
     this.#listeners.add(listener);
     this.#watch();
-    if (!this.#isBeating) void this.#client.scopes.detached(() => this.#keepBeating());
+    if (!this.#isBeating) {
+      TRACING.shared(() => this.#client.scopes.detached(() => this.#keepBeating()));
+    }
   }
 
   remove(listener: SessionListener): void {

@@ -14,6 +14,7 @@ import { AcquireTimeoutError, HoldfastError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
 import { LatestWork } from '../util/latest-work.ts';
 import type { WaitOptions } from '../util/option-checks.ts';
+import { TRACING } from '../util/tracing.ts';
 import { avoidSelfDeadlock } from '../work/own-holds.ts';
 import { planOvertaking } from './overtaking.ts';
 
@@ -334,10 +335,14 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
       })
       .finally(() => {
         this.#acquisition = undefined;
-        this.#startAcquisition();
+        this.#serveRemainingCallers();
       });
     this.#work.set(work);
     track(work);
+  }
+
+  #serveRemainingCallers(): void {
+    if (this.#callers.size > 0) TRACING.shared(() => this.#startAcquisition());
   }
 
   /** Accepts units acquired elsewhere: with other rows, or by another process. */
@@ -380,7 +385,7 @@ export class LocalQueue<Made extends Hold = Hold> implements HoldOrigin {
 
   /** Forgets a grant that this queue no longer has, and serves the next caller without it. */
   #letGo(grant: Grant): void {
-    if (this.#grants.delete(grant)) this.#startAcquisition();
+    if (this.#grants.delete(grant)) this.#serveRemainingCallers();
   }
 
   giveUp(hold: Hold): Promise<ReleaseResult> {

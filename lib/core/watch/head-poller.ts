@@ -6,6 +6,7 @@ import type { Failure, ItemAddress, Sight } from '../table/engine.ts';
 import { onAbort } from '../util/abort.ts';
 import { ageOf, type Instant, type Timer } from '../util/clock.ts';
 import { IdleCache } from '../util/idle-cache.ts';
+import { TRACING } from '../util/tracing.ts';
 import { UnreadChanges } from './announced-changes.ts';
 import { afterRead, type HeadState, msUntilPoll } from './decide.ts';
 import type { DatedSight, SharedPoll } from './shared-poll.ts';
@@ -354,7 +355,7 @@ export class HeadPoller<Head> {
     if (isOver || this.#flight !== undefined || this.#dueMs === Number.POSITIVE_INFINITY) return;
     const keepsProcessAlive = this.#keepingAlive > 0;
     const delayMs = this.#dueMs - this.#nowMs();
-    const poll = () => this.#runtime.detached(() => this.#pollTogether());
+    const poll = () => TRACING.shared(() => this.#runtime.detached(() => this.#pollTogether()));
     this.#timer = this.#runtime.client.clock.startTimer(delayMs, poll, { keepsProcessAlive });
   }
 

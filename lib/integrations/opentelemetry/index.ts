@@ -5,11 +5,15 @@
  */
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { metrics, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
+import { context, metrics, SpanKind, SpanStatusCode, TraceFlags, trace } from '@opentelemetry/api';
 import type { HoldMessage } from '../../core/hold/messages.ts';
 import type { RequestMessage } from '../../core/table/dynamo/request.ts';
 import { systemClock } from '../../core/util/clock.ts';
 import { HoldfastError } from '../../core/util/errors.ts';
+import { TRACING } from '../../core/util/tracing.ts';
+
+/** Key in OpenTelemetry's context, for the span that was active when shared work began. */
+const INHERITED_SPAN = Symbol.for('holdfast inherited span');
 
 /**
  * Reports to OpenTelemetry what this process does: a span for each read or write, and metrics
@@ -32,6 +36,7 @@ export function instrument(): () => void {
       'holdfast/opentelemetry needs @opentelemetry/api 1.3 or newer: npm install @opentelemetry/api@1';
     throw new HoldfastError('peer-missing', message);
   }
+  TRACING.shared = markShared;
   const onHold = holdMeter();
   const onRequest = requestTracer();
   subscribe('holdfast:hold', onHold);
@@ -88,6 +93,7 @@ function requestTracer() {
     const endMs = systemClock.wallMs();
     const span = tracer.startSpan(`${operation} ${table}`, {
       kind: SpanKind.CLIENT,
+      root: hasOutlivedParent(),
       startTime: endMs - durationMs,
       attributes: {
         'db.system.name': 'aws.dynamodb',
@@ -102,4 +108,19 @@ function requestTracer() {
     }
     span.end(endMs);
   };
+}
+
+function markShared(work: () => unknown): void {
+  const active = context.active();
+  context.with(active.setValue(INHERITED_SPAN, trace.getSpan(active)), work);
+}
+
+/** True in shared work whose inherited span has ended. A call's own requests keep such a parent. */
+function hasOutlivedParent(): boolean {
+  const active = context.active();
+  const parent = trace.getSpan(active);
+  if (parent === undefined || parent !== active.getValue(INHERITED_SPAN)) return false;
+  // A span that is remote or not sampled never records, so its end doesn't show.
+  const { traceFlags, isRemote } = parent.spanContext();
+  return !parent.isRecording() && !isRemote && (traceFlags & TraceFlags.SAMPLED) !== 0;
 }

@@ -1,5 +1,6 @@
 import { liveWaiters } from '../../core/hold/decide.ts';
 import { sleep } from '../../core/util/clock.ts';
+import { TRACING } from '../../core/util/tracing.ts';
 import type { QueuePlace } from './queue-place.ts';
 import type { ShardSet, ShardSight } from './shard-set.ts';
 
@@ -30,7 +31,7 @@ export class ShardPoller {
     if (this.#stop !== undefined) return;
     this.#stop = new AbortController();
     const { signal } = this.#stop;
-    void this.#rows.holds.runtime.detached(() => this.#run(signal));
+    TRACING.shared(() => this.#rows.holds.runtime.detached(() => this.#run(signal)));
   }
 
   delete(waiter: QueuePlace): void {
