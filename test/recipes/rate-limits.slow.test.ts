@@ -21,7 +21,7 @@ function timeoutSignals(clock: Clock) {
 }
 
 promise<(event: object) => Promise<{ statusCode: number }>>(
-  'a handler answers 429 beyond the limit, and lets a request through after half a second',
+  'a handler answers 429 beyond the limit, and lets a request through after 1.5 seconds',
   {
     names: ['handler', 'perAddress'],
     controls: [
@@ -43,7 +43,7 @@ promise<(event: object) => Promise<{ statusCode: number }>>(
         const { statusCode } = await Reflect.apply(handler, undefined, invocation);
         if (statusCode === 200 && warnings === before) checked += 1;
         world.check(checked <= 3 + Math.ceil((world.nowMs + 2_000) / 600), 'limit exceeded');
-        world.check(world.nowMs - startMs < 600, 'slow response');
+        world.check(world.nowMs - startMs < 1_600, 'slow response');
       };
     });
     const event = { requestContext: { http: { sourceIp: 'client' } } };

@@ -186,6 +186,30 @@ test.each([15, 60])('a burst of %i tenants has the stated rate and cost', async 
   expect(requestsPerCall).toBeLessThan(30);
 });
 
+test('a burst of calls for a known tenant needs no turns', async () => {
+  const countFailures = async (edit?: Edit) => {
+    const recipe = findRecipe<(tenant: string, seats: number) => Promise<void>>(
+      ['addTenant'],
+      edit,
+    );
+    const table = new VirtualTable({ seed: 1, reservationMs: 12 });
+    const signIn = (name: string) =>
+      table
+        .function(name, ({ holdfast }) => holdfast.handler(() => recipe({ holdfast })('acme', 5)), {
+          timeoutMs: 1_500,
+        })
+        .invoke({});
+    await table.clock.run(signIn('first'));
+    const burst = Array.from({ length: 50 }, (_, index) => signIn(`user-${index}`));
+    const results = await table.clock.run(Promise.allSettled(burst));
+    return results.filter(({ status }) => status === 'rejected').length;
+  };
+  expect(await countFailures()).toBe(0);
+  expect(await countFailures({ find: 'known.includes(tenant)', replace: 'false' })).toBeGreaterThan(
+    0,
+  );
+});
+
 test('without the lock, each tenant of a burst costs more as the burst grows', async () => {
   const edit = { find: "holdfast.lock('tenants').using", replace: '((work) => work())' };
   const [few, many] = [await addTenants(10, edit), await addTenants(40, edit)];

@@ -57,7 +57,7 @@ export class Workflow {
     const source = [
       { find: 'const holdfast = new Holdfast();', replace: '' },
       { find: 'limit: 10', replace: `limit: ${limit}` },
-      { find: "return 'scanned';", replace: 'await work(claim.owner, signal);' },
+      { find: "return 'scanned';", replace: 'await work(claim.owner, hold.signal);' },
     ].reduce(applyEdit, blockOf(page, 'const acquire'));
     const names = source.match(/(?<=^export const )\w+/gm) ?? [];
     const module = `${source}\nexport default { ${names} };`;
