@@ -4,6 +4,7 @@ import { InvalidArgumentError } from '../../core/util/errors.ts';
 import { checkCallback } from '../../core/util/option-checks.ts';
 import { systemRandom } from '../../core/util/random.ts';
 import { createContext, type LocalContext } from '../../testing/lambda-context.ts';
+import { OwnTime } from './own-time.ts';
 
 /** Name of the function that all local handlers run as. */
 export const FUNCTION_NAME = 'holdfast-local';
@@ -58,6 +59,7 @@ async function runHandler<Event>(
   let cancelTimeout = () => {};
   const timedOut = () => new Error(`the handler timed out after ${timeoutMs} ms`);
   const deadlineMs = systemClock.monotonicMs() + timeoutMs;
+  const ownTime = new OwnTime();
   return new Promise((resolve, reject) => {
     cancelTimeout = systemClock.startTimer(timeoutMs, () => reject(timedOut())).cancel;
     const callback: Callback = (error, result) => (error ? reject(error) : resolve(result));
@@ -68,14 +70,14 @@ async function runHandler<Event>(
         Math.max(0, Math.floor(deadlineMs - systemClock.monotonicMs())),
       done: callback,
     });
-    const returned = handler(event, context, callback);
+    const returned = ownTime.begin(() => handler(event, context, callback));
     const takesCallback = handler.length >= 3 && returned === undefined;
     // Passing the promise to `resolve` would keep the timeout from rejecting.
     if (!takesCallback) Promise.resolve(returned).then(resolve, reject);
   }).finally(() => {
     cancelTimeout();
     // Synchronous work can pass the deadline, and end before the timer gets its turn.
-    if (systemClock.monotonicMs() > deadlineMs) throw timedOut();
+    if (ownTime.end() > timeoutMs) throw timedOut();
   });
 }
 

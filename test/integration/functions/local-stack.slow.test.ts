@@ -8,6 +8,7 @@ import { sleep, systemClock } from '../../../lib/core/util/clock.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalStack, startLocalStack } from '../../../lib/local/index.ts';
+import { deploy } from '../../../lib/local/stack/invoke.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
 
 const tables = { photos: ['pk', 'sk'] } as const;
@@ -91,6 +92,16 @@ describe('a handler on the local stack', () => {
       const invoking = stack.invoke(handler, { Records: [] }, { timeoutMs: 5 });
       await expect(invoking).rejects.toThrow('timed out after 5');
     }
+  });
+
+  it('is charged for computing after an await, but not for that of another invocation', async () => {
+    const compute = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
+    const [quick, busy, late] = [async () => 'ok', compute, () => Promise.resolve().then(compute)];
+    const invoke = (handler: () => unknown) =>
+      deploy(handler, { timeoutMs: 300 })({}).catch(String);
+    const timedOut = expect.stringContaining('timed out');
+    expect(await Promise.all([invoke(quick), invoke(busy)])).toEqual(['ok', timedOut]);
+    expect(await invoke(late)).toEqual(timedOut);
   });
 
   it('takes and returns at most 6 MB', async () => {
