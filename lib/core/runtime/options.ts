@@ -51,7 +51,7 @@ export interface HoldfastOptions {
 
   /**
    * Time limit for a single request to the table, in milliseconds, from 10 to 60,000.
-   * @default 1000, and up to 5000 while the table responds slowly
+   * @default 1000, up to 5000 while the table is slow, and more while the event loop is blocked
    */
   readonly requestTimeoutMs?: number | undefined;
 
