@@ -4,6 +4,7 @@ import { CONFIG_MUTANTS } from './mutants/config.ts';
 import { HOLD_MUTANTS } from './mutants/core/hold.ts';
 import { HOLDABLE_MUTANTS } from './mutants/core/holdable.ts';
 import { LAMBDA_MUTANTS } from './mutants/core/lambda.ts';
+import { REQUEST_ADMISSION_MUTANTS } from './mutants/core/request/admission.ts';
 import { REQUEST_MUTANTS } from './mutants/core/request.ts';
 import { RUNTIME_MUTANTS } from './mutants/core/runtime.ts';
 import { SCOPE_MUTANTS } from './mutants/core/scope.ts';
@@ -49,6 +50,7 @@ export const MUTANTS = [
   ...HOLDABLE_MUTANTS,
   ...LAMBDA_MUTANTS,
   ...REQUEST_MUTANTS,
+  ...REQUEST_ADMISSION_MUTANTS,
   ...RUNTIME_MUTANTS,
   ...SCOPE_MUTANTS,
   ...TABLE_MUTANTS,

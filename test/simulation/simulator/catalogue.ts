@@ -1,6 +1,8 @@
+import type { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import type { FaultProfile } from './faults.ts';
+import { FewSockets } from './few-sockets.ts';
 import { TransactionsWorkload } from './transactions/workload.ts';
-import type { WorkloadFactory } from './workload.ts';
+import type { Workload, WorkloadFactory } from './workload.ts';
 import { longHolds, quickTurns, variedCalls } from './workloads/careless-callers/styles.ts';
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
 import { ClaimsWorkload } from './workloads/claims/workload.ts';
@@ -24,6 +26,25 @@ import { ResizingWorkload } from './workloads/resizing.ts';
 import { RolloutWorkload } from './workloads/rollout.ts';
 import { ScheduleWorkload } from './workloads/schedule.ts';
 import { ShardsWorkload } from './workloads/shards.ts';
+
+/** Workloads whose calls queue for sockets. */
+export const QUEUEING = [
+  'lock',
+  'holdings',
+  'kept-names',
+  'permits',
+  'claims',
+  'once',
+  'rate-limit',
+  'transactions',
+] as const;
+
+export type QueueingName = (typeof QUEUEING)[number];
+
+export function withFewSockets(random: SeededRandom, name: QueueingName): Workload {
+  const sockets = new FewSockets(random.fork(`sockets of ${name}`));
+  return Object.assign(WORKLOADS[name](random), { sockets });
+}
 
 /** Workloads by their names on the command line. */
 export const WORKLOADS = {
@@ -64,6 +85,7 @@ export const WORKLOADS = {
     const adjustFaultProfile = (drawn: FaultProfile) => ({ ...drawn, hasSlowPeriods: true });
     return Object.assign(new Chosen(random), { adjustFaultProfile });
   },
+  'few-sockets': (random) => withFewSockets(random, random.pick(QUEUEING)),
   transactions: (random) => new TransactionsWorkload(random),
 } satisfies Readonly<Record<string, WorkloadFactory>>;
 

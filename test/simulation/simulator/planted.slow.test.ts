@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { expectFound } from '../../mutation/control.ts';
 import { loadLibrary } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
-import { WORKLOADS } from './catalogue.ts';
+import { type QueueingName, WORKLOADS, withFewSockets } from './catalogue.ts';
 import type { FaultProfile } from './faults.ts';
 import { withBuild } from './releases.ts';
 import { type RunOptions, runSeed } from './run.ts';
@@ -32,6 +32,10 @@ function only(faults: Partial<FaultProfile>, search: Search): Search {
     ...search,
     adjustFaultProfile: (drawn) => ({ ...drawn, rates: {}, nemeses: new Map(), ...faults }),
   };
+}
+
+function queueing(name: QueueingName): Search {
+  return { workload: (random) => withFewSockets(random, name) };
 }
 
 const TRIES = { calls: ['try'], kinds: ['lock'], leasesMs: [15_000] } as const;
@@ -98,6 +102,8 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['sweep-for-every-key', 'footprints', 'superlinear', FOOTPRINT],
   ['idle-queues-kept', 'footprints', 'memory-grows', FOOTPRINT],
   ['listener-for-every-call', 'footprints', 'many-listeners', FOOTPRINT],
+  ['place-never-passed-on', 'sockets', 'place-lost', queueing('lock')],
+  ['sent-commit-taken-for-unsent', 'lists', 'violation', queueing('transactions')],
 ];
 
 test.each(CONTROLS)(

@@ -87,6 +87,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     clientNames: workload.clientNames,
     fleet: options.fleet ?? 'current',
     isStrict: options.isStrict,
+    sockets: workload.sockets,
     program: (client, world) => workload.program(client, world),
   });
   const problem = await collectWarnings(() => play(world, workload, options, capacity));
@@ -101,7 +102,11 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     faults: world.faults,
     nemeses: world.nemesis.counts,
     enabled: [...(Object.keys(faultProfile.rates) as FaultName[]), ...faultProfile.nemeses.keys()],
-    traffic: { ...workload.traffic(), ...(capacity && { throttled: capacity.bill().throttled }) },
+    traffic: {
+      ...workload.traffic(),
+      ...workload.sockets?.traffic,
+      ...(capacity && { throttled: capacity.bill().throttled }),
+    },
     histories: checked.histories,
     facts: checked.facts,
     failure: problem ?? checked.failure,
@@ -176,7 +181,8 @@ function check(workload: Workload): {
 } {
   let histories = 0;
   let facts = 0;
-  for (const { name, verdict, isLinearizability } of workload.check()) {
+  const results = workload.check().concat(workload.sockets?.check() ?? []);
+  for (const { name, verdict, isLinearizability } of results) {
     if (!verdict.ok) {
       const explanation = `${verdict.anomaly}: ${verdict.explanation}`;
       return { failure: { name, explanation }, histories, facts };

@@ -5,6 +5,7 @@ import type { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import type { Verdict } from '../checkers/verdict.ts';
 import type { SimulatedClient } from './client.ts';
 import type { FaultProfile } from './faults.ts';
+import type { FewSockets } from './few-sockets.ts';
 import type { RowChange } from './table.ts';
 import type { World } from './world.ts';
 
@@ -22,6 +23,8 @@ export interface Workload {
   readonly writeUnitsPerSecond?: number | undefined;
   /** Time limit for all clients to finish after the faults. @default ten minutes */
   readonly endingMs?: number | undefined;
+  /** @default any number of requests can be under way */
+  readonly sockets?: FewSockets | undefined;
 
   /** Changes the faults that the seed has drawn. */
   adjustFaultProfile?(drawn: FaultProfile): FaultProfile;

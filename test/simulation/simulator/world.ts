@@ -7,6 +7,7 @@ import type { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import type { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
 import { SimulatedClient } from './client.ts';
 import type { FaultProfile } from './faults.ts';
+import type { FewSockets } from './few-sockets.ts';
 import { Nemesis } from './nemesis.ts';
 import { type Fleet, hasFault, type PreviousFault } from './previous-faults.ts';
 import type { Trace } from './trace.ts';
@@ -34,6 +35,7 @@ export interface WorldOptions {
   readonly fleet: Fleet;
   /** Overlooks no known fault of an earlier release. */
   readonly isStrict?: boolean | undefined;
+  readonly sockets?: FewSockets | undefined;
   readonly program: Program;
 }
 
@@ -94,6 +96,11 @@ export class World {
   exempts(fault: PreviousFault, client?: SimulatedClient): boolean {
     const { fleet, isStrict = false } = this.#options;
     return !isStrict && hasFault(client?.release ?? fleet, fault);
+  }
+
+  /** Returns the limit on a client's sockets. An earlier release has none: we can't see its queue. */
+  socketsOf(client: SimulatedClient): FewSockets | undefined {
+    return client.isPrevious ? undefined : this.#options.sockets;
   }
 
   note(words: string): void {

@@ -14,8 +14,13 @@ import { twinEngine } from './twin-engine.ts';
 const OPERATIONS = 50;
 const TIME_LIMIT_MS = 120_000;
 
-/** Transactions conflict on their simulated tables. `proof:transactions` runs them on real ones. */
-const TWIN_WORKLOADS = WORKLOAD_NAMES.filter((name) => name !== 'transactions');
+/**
+ * Transactions conflict on their simulated tables. `proof:transactions` runs them on real ones.
+ * `few-sockets` includes them, and has no requests of its own.
+ */
+const TWIN_WORKLOADS = WORKLOAD_NAMES.filter(
+  (name) => name !== 'transactions' && name !== 'few-sockets',
+);
 
 /** One engine is enough, because the conformance suite compares all of them. */
 const SEAM_ENGINES = ENGINES.filter(({ name }) => name === 'dynoxide');

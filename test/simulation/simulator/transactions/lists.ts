@@ -40,7 +40,7 @@ export class Lists {
   }
 
   /** Returns the number of transactions that wrote something. */
-  async step({ shop, random, isAlive }: Client): Promise<0 | 1> {
+  async step({ shop, clock, random, isAlive, isImpatient }: Client): Promise<0 | 1> {
     this.#calls += 1;
     // Only a few keys at a time, so that several clients use the same one.
     const name = `key-${Math.floor(this.#calls / 30)}-${random.integer(0, 2)}`;
@@ -49,7 +49,8 @@ export class Lists {
     const body = (tx: Transaction) => this.#visit(tx, this.#history.begin(call), random);
     try {
       const timeoutMs = random.chance(0.1) ? random.integer(1, 100) : undefined;
-      const { value, isReplay } = await shop.transact(body, { key, timeoutMs });
+      const signal = isImpatient ? giveUpAfter(clock, random.between(0, 600)) : undefined;
+      const { value, isReplay } = await shop.transact(body, { key, timeoutMs, signal });
       this.#history.commit(call, value);
       return !isReplay && value.operations.some(({ kind }) => kind === 'append') ? 1 : 0;
     } catch (error) {
@@ -140,6 +141,12 @@ export class Lists {
     attempt.append(list, this.#appended);
     return this.#appended;
   }
+}
+
+function giveUpAfter(clock: Clock, delayMs: number): AbortSignal {
+  const caller = new AbortController();
+  clock.startTimer(delayMs, () => caller.abort(new GivenUp()));
+  return caller.signal;
 }
 
 /** The two items for a list. It moves between them, so that items are deleted and recreated. */

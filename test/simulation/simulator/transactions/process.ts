@@ -4,6 +4,7 @@ import type { Sequence } from '../../../../lib/naming/index.ts';
 import type { ClientClock } from '../../../../lib/testing/client-clock.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import type { Transactions } from '../../../../lib/transaction/index.ts';
+import type { FewSockets } from '../few-sockets.ts';
 import type { Fleet } from '../previous-faults.ts';
 import { createHoldfast, sequence, transactions } from '../releases.ts';
 import { ProcessEngine, type ProcessEngineOptions } from './faults.ts';
@@ -29,6 +30,8 @@ export interface Client {
   readonly sequence: (name: string) => Sequence;
   readonly isAlive: () => boolean;
   readonly seesVersionsOnly: boolean;
+  /** True if callers abort at any moment, so that requests leave the queue for sockets unsent. */
+  readonly isImpatient: boolean;
 }
 
 export interface ProcessOptions extends ProcessEngineOptions {
@@ -38,6 +41,8 @@ export interface ProcessOptions extends ProcessEngineOptions {
   /** True if checks must overlook the fault `versions-only` of its release. @default false */
   readonly seesVersionsOnly?: boolean | undefined;
   readonly requestTimeoutMs: number;
+  /** @default no limit */
+  readonly sockets?: FewSockets | undefined;
 }
 
 /** Starts a process whose transactions meet faults, in virtual or in real time. */
@@ -47,15 +52,17 @@ export function startProcess(options: ProcessOptions): Client {
     clock,
     random,
     requestTimeoutMs,
+    sockets,
     release = 'current',
     seesVersionsOnly = false,
   } = options;
   const network = { ...options, random: random.fork('network') };
+  const limit = (engine: Engine) => sockets?.limit(engine) ?? engine;
   const holdfast = createHoldfast(
     { release },
     {
       // Locks and sequences have no faults here, because this tests transactions.
-      engine: new ProcessEngine({ ...network, rates: () => ({}) }),
+      engine: limit(new ProcessEngine({ ...network, rates: () => ({}) })),
       table: COORDINATION,
       clock,
       random: random.fork('library'),
@@ -64,7 +71,8 @@ export function startProcess(options: ProcessOptions): Client {
       requestTimeoutMs,
     },
   );
-  const engine = new ProcessEngine(network);
+  sockets?.watch(holdfast);
+  const engine = limit(new ProcessEngine(network));
   return {
     name,
     clock,
@@ -75,5 +83,6 @@ export function startProcess(options: ProcessOptions): Client {
     sequence: (of) => sequence(holdfast, of),
     isAlive: () => clock.state !== 'stopped',
     seesVersionsOnly,
+    isImpatient: sockets !== undefined,
   };
 }

@@ -61,7 +61,17 @@ export class TransactionsWorkload implements Workload {
     const instance = this.#start(client, world);
     if (client.name === AUDITOR) return this.#audit(instance, world);
     while (this.#scenario === undefined) await sleep(client.clock, 10);
-    while (world.phase === 'faulty') await this.#scenario.step(instance);
+    const scenario = this.#scenario;
+    const work = async (thread: Client) => {
+      while (world.phase === 'faulty') await scenario.step(thread);
+    };
+    const sockets = world.socketsOf(client);
+    if (sockets === undefined) return work(instance);
+    const names = Array.from(
+      { length: 2 * sockets.count },
+      (_, index) => `${client.name}.${index}`,
+    );
+    await Promise.all(names.map((name) => work({ ...instance, name })));
   }
 
   check(): readonly CheckResult[] {
@@ -86,6 +96,9 @@ export class TransactionsWorkload implements Workload {
 
   #start(client: SimulatedClient, world: World): Client {
     const { name, clock, random, release } = client;
+    const sockets = world.socketsOf(client);
+    // The queue is most dangerous for the copy of a commit that has already been applied.
+    const rates = sockets ? { ...this.#rates, 'error-after': 0.2 } : this.#rates;
     return startProcess({
       name,
       clock,
@@ -96,7 +109,8 @@ export class TransactionsWorkload implements Workload {
       trueClock: world.clock,
       delays: DELAYS,
       requestTimeoutMs: 100,
-      rates: () => (name !== AUDITOR && world.phase === 'faulty' ? this.#rates : {}),
+      sockets,
+      rates: () => (name !== AUDITOR && world.phase === 'faulty' ? rates : {}),
       onFault: (fault) => {
         world.note(`${name} has the fault ${fault}`);
         this.#faults[fault] = (this.#faults[fault] ?? 0) + 1;

@@ -82,16 +82,19 @@ export async function runSession(
 ): Promise<void> {
   const label = `${client.name}.${client.incarnation}`;
   const { random } = client;
+  const sockets = world.socketsOf(client);
+  const keepsDefaultTimeout = world.faultProfile.hasSlowPeriods || sockets?.keepsDefaultTimeout;
   const holdfast = createHoldfast(client, {
-    engine: client.engine,
+    engine: sockets?.limit(client.engine) ?? client.engine,
     clock: client.clock,
     random,
     label,
     namespace: NAMESPACE,
     mode: 'service',
-    requestTimeoutMs: world.faultProfile.hasSlowPeriods ? undefined : habits.requestTimeoutMs,
+    requestTimeoutMs: keepsDefaultTimeout ? undefined : habits.requestTimeoutMs,
     hints: habits.hints,
   });
+  sockets?.watch(holdfast);
   const holds = new Set<() => void>();
   const threads = Array.from(
     { length: world.phase === 'ending' ? 1 : habits.threads },
@@ -108,6 +111,19 @@ export async function runSession(
   await holdfast.close();
 }
 
+/** With few sockets, makes calls while a burst fills them. */
+function besideBurst({ holdfast, client, world }: Thread, use: () => Promise<void>): Promise<void> {
+  const sockets = world.socketsOf(client);
+  if (sockets === undefined) return use();
+  const endings = new Endings();
+  const burst = sockets.burst(holdfast, client, (error) => endings.expect(error));
+  // An unexpected error of the burst is thrown below, when `use` has ended.
+  burst.catch(() => {});
+  return sleep(client.clock, 0.1)
+    .then(use)
+    .finally(() => burst);
+}
+
 /** Repeats something a few times, with pauses, until the session or the fault phase is over. */
 export async function repeat(
   thread: Thread,
@@ -119,7 +135,7 @@ export async function repeat(
   for (let uses = random.integer(5, 30); uses > 0 && world.phase !== 'ending'; uses -= 1) {
     await sleep(client.clock, random.between(0, habits.thinkMsMax));
     try {
-      await use();
+      await besideBurst(thread, use);
     } catch (error) {
       endings.expect(error);
       if (isHoldfastError(error, 'closed')) return;
