@@ -4,6 +4,7 @@ import type { Runtime } from '../../core/runtime/runtime.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
 import { type Claim, type ClaimReference, claimOf, type TryClaimResult } from './claim.ts';
 import { decide, isSettled, propose, type Step, type TakeRequest } from './decide.ts';
+import { OwnClaims } from './own-claims.ts';
 import * as rows from './rows.ts';
 
 /** Waits for the caller's turn, which lasts until its call ends. False if it has the turn already. */
@@ -16,12 +17,14 @@ export class ClaimStore {
   /** For messages. */
   readonly title: string;
   readonly address: ItemAddress;
+  readonly #own: OwnClaims;
 
   constructor(runtime: Runtime, name: string) {
     this.runtime = runtime;
     this.name = name;
     this.title = `claims '${name}'`;
     this.address = runtime.client.addressOf(rows.resourceOf(name));
+    this.#own = new OwnClaims(runtime, name);
   }
 
   /** Reads the row consistently, and learns the table's time. */
@@ -42,6 +45,7 @@ export class ClaimStore {
 
   /** Removes the first claim of the owner that it finds, also if that is extended meanwhile. */
   release(which: ClaimReference, signal: AbortSignal): Promise<boolean> {
+    this.#own.note(which.owner, 0);
     return this.#withTurn(signal, (awaitTurn) => this.#release(which, signal, awaitTurn));
   }
 
@@ -106,11 +110,9 @@ export class ClaimStore {
         const entry = propose(request, stamp, time.forToken(), now);
         return write(rows.take(this.address, entry, request.limit));
       };
-      // Only a blind take queues. Any other write may be keeping the owner's claim alive.
-      const isBlindTake = seen === undefined && step.kind === 'take';
-      const reply = await (isBlindTake
-        ? retry.queue(admission.isFull ? takeLater : write)
-        : write());
+      // Only a newcomer's blind take queues. Any other write may be keeping a claim alive.
+      const queues = seen === undefined && step.kind === 'take' && !this.#own.has(request.owner);
+      const reply = await (queues ? retry.queue(admission.isFull ? takeLater : write) : write());
       if ('failure' in reply) {
         if (reply.kind === 'unknown') stampInDoubt = stamp;
         await retry.backOffOrThrow(reply.failure);
@@ -123,6 +125,7 @@ export class ClaimStore {
         // If the end was a guess, the response tells whether it is late enough.
         const sentAt = after.latest - (clock.monotonicMs() - sentMs) * (1 - DRIFT_RATE);
         const isSure = now !== undefined || own.until >= sentAt + request.leaseMs;
+        this.#own.note(request.owner, own.until - after.earliest);
         if (isSure)
           return { acquired: true, claim: claimOf(own), isNew: own.call === request.call };
       }

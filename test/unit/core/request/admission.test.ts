@@ -156,7 +156,7 @@ test('a short queue keeps the order of arrival', async () => {
   expect(process.sent.slice(1)).toEqual([...Array(8).fill('taken'), ...Array(8).fill('released')]);
 });
 
-test('an extension, a read, and a denial from the cache pass the queue', async () => {
+test('renewals of a live claim, a read, and a denial from the cache pass the queue', async () => {
   const { library, stage, holdfast, burst, timed } = await start();
   const job = library.claims(holdfast, 'job');
   const limit = library.rateLimit(holdfast, 'one', { limit: 1, perMs: 60_000 });
@@ -164,7 +164,10 @@ test('an extension, a read, and a denial from the cache pass the queue', async (
   void burst('claim', 100);
   expect(await timed(limit.tryTake())).toBe(0);
   expect(await timed(job.extend(JOB))).toBeLessThanOrEqual(400);
+  expect(await timed(job.tryAcquire(JOB))).toBeLessThanOrEqual(2 * 400);
   expect(await timed(holdfast.lock('around').isHeld())).toBeLessThanOrEqual(400);
+  await stage.run(job.release({ owner: JOB.owner }));
+  expect(await timed(job.tryAcquire(JOB))).toBeGreaterThan(5_000);
 });
 
 test('the record of once goes before a burst that its function has begun', async () => {

@@ -1,0 +1,36 @@
+import type { Runtime } from '../../core/runtime/runtime.ts';
+import { IdleCache } from '../../core/util/idle-cache.ts';
+
+/** More than a large batch, whose claims would otherwise push out the claim around the batch. */
+const REMEMBERED_MAX = 10_000;
+
+/**
+ * The owners that got a claim on one name through this instance. For them, `tryAcquire` is a
+ * renewal, which must not queue behind new work. A wrong answer changes only the order of requests.
+ */
+export class OwnClaims {
+  readonly #runtime: Runtime;
+  readonly #name: string;
+  /** The end of each claim on the monotonic clock, for all names. */
+  readonly #ends: IdleCache<number>;
+
+  constructor(runtime: Runtime, name: string) {
+    this.#runtime = runtime;
+    this.#name = name;
+    this.#ends = runtime.shared('own claims', () => new IdleCache(REMEMBERED_MAX, () => true));
+  }
+
+  has(owner: string): boolean {
+    const endMs = this.#ends.get(this.#keyOf(owner)) ?? -Infinity;
+    return this.#runtime.client.clock.monotonicMs() < endMs;
+  }
+
+  /** @param leftMs 0 for a release */
+  note(owner: string, leftMs: number): void {
+    this.#ends.set(this.#keyOf(owner), this.#runtime.client.clock.monotonicMs() + leftMs);
+  }
+
+  #keyOf(owner: string): string {
+    return JSON.stringify([this.#name, owner]);
+  }
+}
