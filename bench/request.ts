@@ -2,7 +2,7 @@
  * Compares the library's own DynamoDB client with that of the AWS SDK:
  *
  *   npm run bench -- request           all sections
- *   npm run bench -- request cycle     one of them: cycle, distant, crowd, start, previous or id
+ *   npm run bench -- request cycle     one of them: cycle, distant, crowd, start, previous, warm or id
  *   npm run bench -- request --quick   takes seconds, to check that everything works
  */
 import { DynamoDBClient, type DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
@@ -13,7 +13,7 @@ import { PreciseTimer } from './common/precise-timer.ts';
 import { atMost, type Figure, type Section, timed } from './common/report.ts';
 import { runBenchmark } from './common/run-benchmark.ts';
 import { median, middleHalf, sum } from './common/statistics.ts';
-import { previous, start } from './request/cold-start.ts';
+import { previous, start, warm } from './request/cold-start.ts';
 import { id } from './request/id.ts';
 
 /** Takes and releases the lock `name`. */
@@ -176,4 +176,4 @@ async function measured(work: () => Promise<void>) {
   return { wallMs: performance.now() - startMs, processorMs: (user + system) / 1_000 };
 }
 
-await runBenchmark('request', [cycle, distant, crowd, start, previous, id]);
+await runBenchmark('request', [cycle, distant, crowd, start, previous, warm, id]);

@@ -8,7 +8,7 @@ import { runOrThrow } from '../../test/support/system/processes.ts';
 import { TABLE, WIRE_ENGINES, withEngine } from '../common/engines.ts';
 import { buildThisRelease, bundleFunction, SMALL_FUNCTION } from '../common/functions.ts';
 import { atMost, type Figure, type Section, timed } from '../common/report.ts';
-import { median, middleHalf } from '../common/statistics.ts';
+import { median, middleHalf, range } from '../common/statistics.ts';
 
 const OUTPUT = '.build/bench/request';
 
@@ -20,8 +20,8 @@ export const start: Section = {
     for (const engine of WIRE_ENGINES.slice(0, 1)) {
       await withEngine(engine, async ({ port }) => {
         for (let run = 0; run < (scale === 'quick' ? 1 : 15); run += 1) {
-          ours.push(await processorMsOf([file], { PORT: `${port}` }));
-          bySdk.push(await processorMsOf([file], { PORT: `${port}`, WITH_SDK: '1' }));
+          ours.push(await figureOf([file], { PORT: `${port}` }));
+          bySdk.push(await figureOf([file], { PORT: `${port}`, WITH_SDK: '1' }));
         }
       });
     }
@@ -89,6 +89,35 @@ export const previous: Section = {
   },
 };
 
+export const warm: Section = {
+  name: 'warm',
+  async run(scale) {
+    const packages = [buildRelease(LATEST_RELEASE), await buildThisRelease()];
+    const source = 'bench/request/functions/lock.ts';
+    const files = await Promise.all(packages.map((each) => bundleFunction(source, each)));
+    const command = [
+      'bench/request/warm-invocations.cjs',
+      scale === 'quick' ? '3' : '300',
+      ...files,
+    ];
+    const ratios: number[] = [];
+    for (const engine of WIRE_ENGINES.slice(0, 1)) {
+      await withEngine(engine, async ({ port }) => {
+        while (ratios.length < (scale === 'quick' ? 1 : 3)) {
+          ratios.push(await figureOf(command, { PORT: `${port}`, HOLDFAST_TABLE: TABLE }));
+        }
+      });
+    }
+    const [value, spread] = [median(ratios), range(ratios, 3)];
+    const target = timed(atMost(value, 1.03));
+    return {
+      title: `A free lock in a warm function, beside ${LATEST_RELEASE}`,
+      method: "the README's function without TLS, ten invocations in turns, median of the ratios",
+      figures: [{ name: 'processor time', value, unit: 'times', spread, target }],
+    };
+  },
+};
+
 /** Returns the processor times of the first invocations of each bundle, taken in turns. */
 async function sample(files: readonly string[], port: number, rounds: number) {
   const series = files.map((file) => ({ file, timesMs: [] as number[] }));
@@ -97,7 +126,7 @@ async function sample(files: readonly string[], port: number, rounds: number) {
   for (let round = 0; round < rounds; round += 1) {
     for (const { file, timesMs } of order) {
       const command = ['bench/request/first-invocation.cjs', file, randomUUID()];
-      timesMs.push(await processorMsOf(command, settings));
+      timesMs.push(await figureOf(command, settings));
     }
     order.push(...order.splice(0, 1));
   }
@@ -120,10 +149,8 @@ async function bundleFirstLock(): Promise<string> {
   return outfile;
 }
 
-async function processorMsOf(
-  command: readonly string[],
-  settings: Readonly<Record<string, string>>,
-) {
+/** Runs a program with the environment of a function, and returns the number that it prints. */
+async function figureOf(command: readonly string[], settings: Readonly<Record<string, string>>) {
   const env = {
     AWS_LAMBDA_FUNCTION_NAME: 'first-lock',
     AWS_REGION: 'eu-west-1',
