@@ -100,8 +100,9 @@ export class Acquisition {
   constructor(attempt: Attempt) {
     const { row, isTry, outageMaxMs, request } = attempt;
     this.#attempt = attempt;
-    const policy = isTry ? { readBackOutageMaxMs: outageMaxMs } : { outageMaxMs };
-    this.#retry = new RetryLoop(row.client, row.name, { ...policy, stage: request.stage });
+    const { stage } = request;
+    const policy = isTry ? { readBackOutageMaxMs: outageMaxMs, stage } : { outageMaxMs, stage };
+    this.#retry = new RetryLoop(row.client, row.name, policy);
     this.#waiting = new Waiting(row, attempt.stop);
     this.#contender = { ...request, id: this.#newId() };
   }

@@ -210,7 +210,7 @@ export class TableClient {
     const parse = (response: WriteResult): Reply<Row> => {
       if (response.kind === 'unknown' || response.kind === 'failed') return response;
       const shown = statement.kind === 'put' && response.kind === 'applied' ? statement : response;
-      return replyOf(response.kind, shown.item, rowOf, { ...stamp, dateMs: response.dateMs });
+      return replyOf(response.kind, shown.item, rowOf, dated(stamp, response));
     };
     const response = await sendOnce<WriteResult>(this.#parts, {
       send: (signal) => this.engine.write(statement, { signal }),
@@ -235,7 +235,7 @@ export class TableClient {
     );
     if (response.kind === 'failed') return response;
     const item = response.kind === 'found' ? response.item : undefined;
-    return replyOf('read', item, rowOf, { ...stamp, dateMs: response.dateMs });
+    return replyOf('read', item, rowOf, dated(stamp, response));
   }
 
   /** Reads rows of any kind, with one request for every 100 rows. */
@@ -285,7 +285,7 @@ export class TableClient {
       dateMs ??= page.dateMs;
       items.push(...page.items);
     }
-    return { items, readAt: { ...stamp, dateMs } };
+    return { items, readAt: dated(stamp, { dateMs }) };
   }
 
   /** Reads one page of a partition. */
@@ -312,6 +312,10 @@ export class TableClient {
   ): Promise<Result | Failed> {
     return sendRead(this.#parts, { kind, send, leaseMs: lease?.leaseMs });
   }
+}
+
+function dated({ sent, earliest }: ReadStamp, { dateMs }: Answer): ReadStamp {
+  return { sent, earliest, dateMs };
 }
 
 function replyOf<Row>(

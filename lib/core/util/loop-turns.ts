@@ -58,7 +58,7 @@ export class LoopTurns {
     const startMs = this.#clock.monotonicMs();
     if (this.#counts.size === 0) {
       this.#turn = { sinceMs: startMs, isSetup: false, request: 0, setup: 0 };
-      this.#startTimer();
+      if (this.#timer === undefined) this.#startTimer();
     }
     const dueMs = this.#countedMs(work, startMs) + timeoutMs;
     const waitsAt = (nowMs: number) =>
@@ -72,11 +72,8 @@ export class LoopTurns {
         if (waitsAt(this.#look())) void this.#nextTurn().then(() => count.after(timeOut));
         else timeOut();
       },
-      cancel: () => {
-        if (!this.#counts.delete(count) || this.#counts.size > 0) return;
-        this.#timer?.cancel();
-        this.#next = undefined;
-      },
+      // Leave the timer to the next request. Starting one for each would slow a free lock down.
+      cancel: () => void this.#counts.delete(count),
     };
     this.#counts.add(count);
     return count;
@@ -109,7 +106,8 @@ export class LoopTurns {
     const onTurn = () => {
       this.#next?.resolve();
       this.#next = undefined;
-      this.#beginTurn();
+      this.#timer = undefined;
+      if (this.#counts.size > 0) this.#beginTurn();
     };
     this.#timer?.cancel();
     // A timeout that waits for a turn has no timer of its own that would keep the process alive.

@@ -55,7 +55,11 @@ export class DirectRequests {
     const response = await attempt.send(request, connection);
     // Don't count the time until the body has arrived as a difference between the clocks.
     const receivedMs = systemClock.wallMs();
-    return attempt.identify(outputOf(response)).finally(() => this.learnTime(attempt, receivedMs));
+    try {
+      return await attempt.identify(outputOf(response));
+    } finally {
+      this.learnTime(attempt, receivedMs);
+    }
   }
 }
 
