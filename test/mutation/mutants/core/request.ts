@@ -220,8 +220,8 @@ export const REQUEST_MUTANTS = [
     replace: '',
   },
   {
-    name: 'frozen-row-judged-by-the-present',
-    realBug: 'a lease in a row from before a freeze counts as ended, although it was renewed',
+    name: 'frozen-response-tells-the-time',
+    realBug: 'a response that has waited through a freeze passes for proof of the time',
     file: 'lib/core/request/timed-request.ts',
     find: 'if (isOld) responsiveness.tableClock.reset();',
     replace: '',

@@ -57,3 +57,17 @@ guarantee(
     return !(await stage.run(isHeld));
   },
 );
+
+guarantee(
+  'a response that has waited through a freeze tells no time',
+  { without: 'frozen-response-tells-the-time' },
+  async (lib) => {
+    const { stage, reader, time, read } = await start(lib);
+    const stopWatching = lib.runtimeOf(reader.holdfast).client.scopes.awakeClock.watch();
+    stage.clock.startTimer(1, () => reader.clock.pause());
+    stage.clock.startTimer(30_000, () => reader.clock.resume('answers-first'));
+    expect(await read()).toBeDefined();
+    stopWatching();
+    return !time.isKnown;
+  },
+);

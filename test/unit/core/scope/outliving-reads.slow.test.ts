@@ -9,6 +9,7 @@ import {
   VirtualTable,
 } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { loadLibrary } from '../../../mutation/load.ts';
 
 type Start = (holdfast: Holdfast) => Promise<unknown>;
 
@@ -125,43 +126,40 @@ test.each(['runs', 'stops'] as const)(
   },
 );
 
-guarantee(
-  'a frozen answer does not make a live leader or member seem dead',
-  { without: 'frozen-row-judged-by-the-present' },
-  async (library) => {
-    const results: boolean[] = [];
-    for (const patienceMs of [0, 5, 10, 15, 20, 25]) {
-      const table = new library.VirtualTable({ seed: 1 });
-      const other = table.process('other').holdfast;
-      const findBoth = async (holdfast: Holdfast) => {
-        const [leader, { members }] = await Promise.all([
-          holdfast.election('it').leader(),
-          library.group(holdfast, 'it').view(),
-        ]);
-        return leader !== undefined && members.length === 1;
-      };
-      let left: Promise<boolean> | undefined;
-      const fn = table.function('fn', ({ holdfast, sleep }) =>
-        holdfast.handler(async (isLast: boolean) => {
-          if (isLast) return results.push((await left) === true);
-          if (left !== undefined) return sleep(patienceMs);
-          await explain()(holdfast);
-          left = findBoth(holdfast);
-          return undefined;
-        }),
-      );
-      await table.clock.run(fn.invoke(false));
-      await table.clock.advance(50_000);
-      await table.clock.run(other.election('it').campaign('other'));
-      await table.clock.run(library.group(other, 'it').join());
-      // The second freeze strikes the repeated read, whose answer is final.
-      await table.clock.run(fn.invoke(false));
-      await table.clock.advance(50_000);
-      await table.clock.run(fn.invoke(true));
-    }
-    return results.every(Boolean);
-  },
-);
+test('a frozen answer does not make a live leader or member seem dead', async () => {
+  const library = await loadLibrary();
+  const results: boolean[] = [];
+  for (const patienceMs of [0, 5, 10, 15, 20, 25]) {
+    const table = new library.VirtualTable({ seed: 1 });
+    const other = table.process('other').holdfast;
+    const findBoth = async (holdfast: Holdfast) => {
+      const [leader, { members }] = await Promise.all([
+        holdfast.election('it').leader(),
+        library.group(holdfast, 'it').view(),
+      ]);
+      return leader !== undefined && members.length === 1;
+    };
+    let left: Promise<boolean> | undefined;
+    const fn = table.function('fn', ({ holdfast, sleep }) =>
+      holdfast.handler(async (isLast: boolean) => {
+        if (isLast) return results.push((await left) === true);
+        if (left !== undefined) return sleep(patienceMs);
+        await explain()(holdfast);
+        left = findBoth(holdfast);
+        return undefined;
+      }),
+    );
+    await table.clock.run(fn.invoke(false));
+    await table.clock.advance(50_000);
+    await table.clock.run(other.election('it').campaign('other'));
+    await table.clock.run(library.group(other, 'it').join());
+    // The second freeze strikes the repeated read, whose answer is final.
+    await table.clock.run(fn.invoke(false));
+    await table.clock.advance(50_000);
+    await table.clock.run(fn.invoke(true));
+  }
+  expect(results).toEqual(Array(6).fill(true));
+});
 
 for (const frozenClock of ['runs', 'stops'] as const) {
   guarantee(
