@@ -81,7 +81,7 @@ const noWait: Section = {
   name: 'no-wait',
   async run(scale) {
     const figures: Figure[] = [];
-    for (const size of scale === 'quick' ? [3] : [10, 50, 300]) {
+    for (const size of scale === 'quick' ? [3] : [10, 50]) {
       for (const kind of WAITING_KINDS) {
         for (const isLocked of scale === 'quick' ? [false] : [true, false]) {
           figures.push(...(await compare({ kind, size, timeoutMs: 0, isLocked })).figures);

@@ -193,8 +193,8 @@ class TimedRequest<Result extends Answer> {
     // Don't learn from a copy that its hedge has canceled. The copy has ended early, so its
     // duration would pass for a short round trip.
     if (isCopy && signal?.aborted && 'failure' in response) return;
-    // Forget the table's time if the response has waited through a freeze. Compared with the
-    // present time, the leases in its old row would seem to have ended.
+    // Forget the table's time if the response has waited through a freeze. Such a response tells
+    // what the table did, but not what time it is.
     const isOld = scopes.awakeClock.frozenMs - this.#frozenMs > requestTimeoutMs && isOpen;
     if (isOld) responsiveness.tableClock.reset();
     responsiveness.learnFrom(response, this.#sent, { isProbe });
