@@ -19,6 +19,9 @@ const THROTTLED_POLL_MS = 500;
 /** Each try gives up after about 7 seconds, and a crowd can throttle the key for longer. */
 const RETRIES_MS = OUTAGE_MAX_MS.wait - OUTAGE_MAX_MS.try;
 
+/** The row's cached queue keeps this function. Inside a call, it would keep that call's signal. */
+const make = (parts: HoldParts): JobHold => new JobHold(parts);
+
 type JobLock = Resource & Pick<HoldSpec, 'notesPrior' | 'tokenOffsetMs' | 'stage'>;
 
 /** Result of {@link JobRunner.tryRun}. */
@@ -54,7 +57,6 @@ export class JobRunner {
     body: (hold: Hold) => Promise<Value>,
     signal = this.#signal,
   ): Promise<RunAttempt<Value>> {
-    const make = (parts: HoldParts) => new JobHold(parts);
     const lock = new Holdable(this.#holds, { ...this.#resource, units: 1, limit: 1, make });
     const { name } = this.#holds.row(this.#resource);
     const retry = new RetryLoop(this.#holds.client, name, { outageMaxMs: RETRIES_MS, signal });
