@@ -8,4 +8,25 @@ export const REQUEST_ADMISSION_MUTANTS = [
     find: '} finally {\n      this.#passOn();',
     replace: '} finally {',
   },
+  {
+    name: 'burst-floods-the-sockets',
+    realBug: 'a large batch times out on a healthy table, and costs the lock around it',
+    file: 'lib/core/request/admission.ts',
+    find: 'parts.sockets ?? Infinity',
+    replace: 'Infinity',
+  },
+  {
+    name: 'queue-sits-out-an-outage',
+    realBug: 'in an outage, the last call of a batch fails only after all others have timed out',
+    file: 'lib/core/request/admission.ts',
+    find: '> this.#parts.outageMaxMs',
+    replace: '> Infinity',
+  },
+  {
+    name: 'release-waits-for-the-batch',
+    realBug: 'a batch holds all its locks until the last is taken',
+    file: 'lib/core/request/admission.ts',
+    find: 'waitedMs <= this.#parts.requestTimeoutMs',
+    replace: 'true',
+  },
 ] as const satisfies readonly Mutant[];
