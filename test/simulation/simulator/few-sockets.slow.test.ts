@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { nextTick } from '../../../lib/core/util/event-loop.ts';
 import { QUEUEING, type QueueingName, withFewSockets } from './catalogue.ts';
+import { runOptions } from './failure.ts';
 import { runSeed } from './run.ts';
 import { count, emptyTally } from './tally.ts';
 
@@ -32,5 +34,15 @@ describe('with two or three sockets', { timeout: 120_000 }, () => {
     for (const [event, least] of Object.entries(TRAFFIC[name])) {
       expect(tally.traffic[event], event).toBeGreaterThanOrEqual(least);
     }
+  });
+
+  test('parallel transactions give the same trace, whatever has run before', async () => {
+    const options = runOptions({ workload: 'few-sockets', seed: 550, operations: 600 });
+    const hashes = new Set<string>();
+    for (let round = 0; round < 16; round += 1) {
+      for (let tick = 0; tick < round; tick += 1) await nextTick();
+      hashes.add((await runSeed({ ...options, eventsMax: 1_000 })).hash);
+    }
+    expect(hashes.size).toBe(1);
   });
 });

@@ -1,4 +1,5 @@
 import type { Engine } from '../../../lib/core/table/engine.ts';
+import { yieldToEventLoop } from '../../../lib/core/util/event-loop.ts';
 import { CapacityMeter } from '../../../lib/testing/capacity-meter.ts';
 import type { FaultName } from '../../../lib/testing/fault-plan.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
@@ -68,6 +69,7 @@ const ENDING_MS = 600_000;
 export async function runSeed(options: RunOptions): Promise<RunReport> {
   const random = new SeededRandom(options.seed);
   const clock = new VirtualClock({ settles: 'microtasks' });
+  await alignTurns(clock);
   const drawn = drawFaultProfile(random.fork('weather'));
   const workload = options.workload(random.fork('workload'));
   const usual = workload.adjustFaultProfile?.(drawn) ?? drawn;
@@ -111,6 +113,19 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     facts: checked.facts,
     failure: problem ?? checked.failure,
   };
+}
+
+/**
+ * Settles until the clock has taken a full turn of the event loop. All clocks of a process share the
+ * count between such turns, and a turn lets a transaction commit before its timer. Without this, a
+ * run would depend on the runs before it, and its seed would not replay it.
+ */
+async function alignTurns(clock: VirtualClock): Promise<void> {
+  let hasTurned = false;
+  void yieldToEventLoop().then(() => {
+    hasTurned = true;
+  });
+  while (!hasTurned) await clock.settle();
 }
 
 /** Runs the fault phase, the calm and the end. */
