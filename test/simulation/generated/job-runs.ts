@@ -14,6 +14,8 @@ export interface JobRun {
   isFinal: boolean;
   /** True if a caller got its result. */
   isRecorded: boolean;
+  /** What a function of `once` threw, as text. */
+  thrown?: string;
 }
 
 /** Checks that finished work is not done again. `Tenures` checks that running work is not. */
@@ -39,6 +41,11 @@ export class JobRuns {
     }
     const run = { job, span, keepMs, isFinal: false, isRecorded: false };
     return [run, this.#runs.push(run) - 1];
+  }
+
+  /** True if a run of the job threw this error, or the one of which it is a copy. */
+  hasThrown(job: string, error: unknown): boolean {
+    return this.#runs.some((run) => run.job === job && run.thrown === String(error));
   }
 
   /** A caller of `once` got this result. */

@@ -28,6 +28,9 @@ export async function runOnce({ key, limit, body }: Once, scope: Scope): Promise
       await runCallback(body, nested.scope, held, { name: 'once', span });
       run.isFinal = true;
       return number;
+    } catch (error) {
+      run.thrown = String(error);
+      throw error;
     } finally {
       nested.end();
       run.span.endedAtMs = world.verdict.nowMs;

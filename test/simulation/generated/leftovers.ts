@@ -34,15 +34,14 @@ export async function checkEntries(world: World): Promise<void> {
 
 /** Checks that a newcomer gets all of everything, while the services live on. */
 export async function checkProgress(world: World): Promise<void> {
-  const { library, auditor, hosts } = world;
-  const leasesMs = hosts.map(({ actor }) => actor.leaseMs ?? DEFAULT_LEASE_MS_MAX);
+  const leasesMs = world.hosts.map(({ actor }) => actor.leaseMs ?? DEFAULT_LEASE_MS_MAX);
   const timeoutMs = Math.max(...leasesMs) + SLACK_MS;
   const probes = new Map<string, () => Promise<unknown>>();
   for (const resource of usedRows(world)) {
     probes.set(`the row of '${resource}'`, () => takeAll(world, resource, timeoutMs));
   }
   for (const key of world.usedKeys) {
-    probes.set(`once '${key}'`, () => library.once(auditor, key, () => -1, { timeoutMs }));
+    probes.set(`once '${key}'`, () => getResult(world, key, timeoutMs));
   }
   const results = [...probes].map(([what, probe]) =>
     probe().catch((error: unknown) => {
@@ -54,6 +53,19 @@ export async function checkProgress(world: World): Promise<void> {
 
 function usedRows({ usedResources }: World): ReadonlySet<Resource> {
   return new Set([...usedResources].flatMap(rowsBehind));
+}
+
+/**
+ * A run whose caller has given up may still be storing its error. A newcomer that waits for it gets
+ * that error, as the manual says, and its next call must succeed.
+ */
+function getResult(world: World, key: string, timeoutMs: number): Promise<unknown> {
+  const call = () => world.library.once(world.auditor, key, () => -1, { timeoutMs });
+  return call().catch((error: unknown) => {
+    if (!world.jobRuns.hasThrown(`once '${key}'`, error)) throw error;
+    world.verdict.count('newcomer waits for a failed run');
+    return call();
+  });
 }
 
 async function takeAll(world: World, resource: Resource, timeoutMs: number): Promise<unknown> {
