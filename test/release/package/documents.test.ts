@@ -22,7 +22,7 @@ const PRINTED_ADDRESSES = [
 
 /** Sections that have moved from the upgrade page to `UPGRADING.md`. Add, never remove. */
 const UPGRADE_ANCHORS = [
-  ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12].map((candidate) => `from-100-rc${candidate}`),
+  ...Array.from({ length: 13 }, (_, index) => `from-100-rc${index + 1}`),
   ...['if-you-copied-an-example', 'switch-while-work-is-in-flight', 'if-you-see-a-new-message'],
   ...['from-010', 'removed', 'deprecated'],
 ];
