@@ -11,7 +11,7 @@ export interface NameView extends NamedEntry {
 }
 
 /**
- * Shows who owns a name. Returns `undefined` if anyone can claim it. Costs up to three reads.
+ * Shows who owns a name. Returns `undefined` if anyone can claim it. Costs up to four reads.
  *
  * @throws `invalid-argument`, and the table's errors
  */

@@ -79,7 +79,9 @@ export const END_OUTCOMES: Readonly<Record<EndOutcome, string>> = {
  * holder from one that has yet to notice.
  */
 export function describeRemainingLease(endsAt: number, now: number): string {
-  const lease = `until ${isoTime(endsAt)}, for ${duration(endsAt - now)} more`;
+  const lease = Number.isFinite(endsAt)
+    ? `until ${isoTime(endsAt)}, for ${duration(endsAt - now)} more`
+    : 'until its lease is over';
   return `It is still held. If the holder is dead, it stays so ${lease}.`;
 }
 

@@ -81,11 +81,12 @@ export async function end(
     return endClaims(holdfast, { name, owner: id }, { yes: isSure });
   }
   const resource = parseResource(kind, name);
-  const { holders = [] } = (await inspectResource(holdfast, resource)) ?? {};
+  const options = { allowsUnknownEnds: true };
+  const { holders = [] } = (await inspectResource(holdfast, resource, options)) ?? {};
   const chosen = holders.filter((holder) => id === undefined || holder.id === id);
   const ids = chosen.map((holder) => holder.id);
   const title = `${kindOf(resource)} ${printable(name)}`;
-  const choice = describeChoice(await readParts(holdfast, resource), id);
+  const choice = describeChoice(await readParts(holdfast, resource, options), id);
   if (ids.length === 0) {
     const whom = id === undefined ? 'Nobody holds' : `${printable(id)} does not hold`;
     const text = choice === undefined ? `${whom} ${title}.` : `${UNCHANGED.text} ${choice}`;

@@ -3,7 +3,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import type { Resource } from '../../lib/core/request/client.ts';
 import { isHoldfastError } from '../../lib/core/util/errors.ts';
-import { inspectParts } from '../admin/inspect.ts';
+import { inspectParts, type ViewOptions } from '../admin/inspect.ts';
 import type { HeldResource } from '../admin/overview.ts';
 import { formatCommand } from '../admin/shell-command.ts';
 import { kindOf, printable } from '../admin/text.ts';
@@ -18,9 +18,10 @@ const CHOICES_MAX = 5;
 export async function readParts(
   holdfast: Holdfast,
   resource: Resource,
+  options?: ViewOptions,
 ): Promise<readonly HeldResource[]> {
   try {
-    return await inspectParts(holdfast, resource);
+    return await inspectParts(holdfast, resource, options);
   } catch (error) {
     const isOptional = KINDS_WITH_OWN_HOLDERS.includes(resource.kind);
     if (!isOptional || !isHoldfastError(error, 'access-denied')) throw error;

@@ -261,7 +261,10 @@ function findAvailability(row: Row, known: Knowledge): Availability {
 }
 
 /** Returns when a holder ended, or `undefined` while its lease or session may keep it alive. */
-function diedAt({ until, session }: Holder, { time, sessions }: Knowledge): number | undefined {
+export function diedAt(
+  { until, session }: Holder,
+  { time, sessions }: Knowledge,
+): number | undefined {
   if (time.earliest <= until) return undefined;
   if (session === undefined) return until;
   const sight = sessions.get(session);

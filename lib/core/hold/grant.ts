@@ -1,4 +1,5 @@
 import { Pacer } from '../request/pacer.ts';
+import type { CallLimits } from '../request/second-try.ts';
 import type { LeaseDeadline } from '../request/time.ts';
 import type { PlainValue } from '../table/codec.ts';
 import type { CheckStatement, Failure } from '../table/engine.ts';
@@ -199,7 +200,7 @@ export class Grant implements SessionListener {
    *
    * @throws `store-unavailable` if the table does not respond for about 7 seconds
    */
-  async convert(units: number, signal?: AbortSignal): Promise<boolean> {
+  async convert(units: number, signal?: AbortSignal, call?: CallLimits): Promise<boolean> {
     // When giving up units, note the smaller number before sending. Even a request that fails may
     // still arrive, and others could then take those units.
     if (units < this.entry.units) this.#entry = { ...this.entry, units };
@@ -215,7 +216,7 @@ export class Grant implements SessionListener {
       asked = Math.min(asked, token);
       return { ...own, units, token };
     };
-    await this.amend('converted', plan, signal);
+    await this.amend('converted', plan, signal, call);
     return this.entry.units === units;
   }
 
@@ -239,14 +240,16 @@ export class Grant implements SessionListener {
     event: string,
     plan: (own: Holder, row: Row) => Holder | undefined,
     signal?: AbortSignal,
+    call?: CallLimits,
   ): Promise<void> {
     this.isAmended = true;
     const isOwn = ({ id }: Holder) => id === this.id;
-    const row = await this.row.amend((seen) => {
+    const change = (seen: Row) => {
       const own = seen.holders.find(isOwn);
       const hold = own && plan(own, seen);
       return hold && { event, hold };
-    }, signal);
+    };
+    const row = await this.row.amend(change, signal, call);
     this.#entry = this.verify(row) ?? this.#entry;
   }
 

@@ -8,6 +8,7 @@ import { holdsOf } from '../../core/holdable/holds.ts';
 import type { LocalQueue } from '../../core/holdable/local-queue.ts';
 import { checkCall } from '../../core/runtime/check-call.ts';
 import { type HoldfastInstance, runtimeOf } from '../../core/runtime/runtime.ts';
+import type { Call } from '../../core/scope/call.ts';
 import type { Failure, WriteStatement } from '../../core/table/engine.ts';
 import { errorOf } from '../../core/table/failure.ts';
 import { HoldfastError, InvalidArgumentError } from '../../core/util/errors.ts';
@@ -91,7 +92,7 @@ export async function adopt<From extends Exported = ExportedHold>(
     { kind: 'write', name: queue.row.name, discard },
     options,
     (call) => {
-      const work = adoption.run(call.signal);
+      const work = adoption.run(call);
       runtime.track(work);
       return work;
     },
@@ -133,12 +134,12 @@ class Adoption implements FailedAdoption {
   }
 
   /** Takes the export. If that fails, puts it back in the background, so that a retry finds it. */
-  async run(signal: AbortSignal): Promise<Hold> {
+  async run(call: Call): Promise<Hold> {
     const row = this.#row;
     await this.#undoEarlier();
     try {
-      const granted = await this.#take(signal);
-      signal.throwIfAborted();
+      const granted = await this.#take(call);
+      call.signal.throwIfAborted();
       const hold = this.#queue.receive(granted);
       // Marks the grant, so that its release does not pass it on to another caller in this process.
       if (this.#isRepeatable) hold.check();
@@ -172,11 +173,11 @@ class Adoption implements FailedAdoption {
     return this.#undoing;
   }
 
-  async #take(signal: AbortSignal): Promise<Granted> {
+  async #take(call: Call): Promise<Granted> {
     const row = this.#row;
     const { request } = this.#queue;
     const applied = new Set<Attempt>();
-    const last = await changeEntry(row, { signal }, async (seen) => {
+    const last = await changeEntry(row, { signal: call.signal }, async (seen) => {
       if (seen === undefined) return undefined;
       const own = this.#findOwn(seen);
       if (own !== undefined) {
@@ -186,7 +187,7 @@ class Adoption implements FailedAdoption {
         if (isEnough || applied.size > RETAKES_MAX) return undefined;
         return this.#propose(seen, own.to, own.restored.until);
       }
-      const state = await findState(row, seen, this.exportId);
+      const state = await findState(row, seen, this.exportId, call);
       if (state.kind === 'borrowed') throw busyError(row.name, state.entry);
       if (state.kind === 'expired') return freeEntry(row.address, state.entry, this.#now);
       if (state.kind !== 'reserved' || state.entry.units !== request.units) return undefined;

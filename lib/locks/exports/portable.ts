@@ -7,6 +7,7 @@ import type { Holder } from '../../core/hold/rows.ts';
 import { release } from '../../core/hold/statements.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
 import { RetryLoop } from '../../core/request/retry-loop.ts';
+import { NO_LIMITS } from '../../core/request/second-try.ts';
 import { checkCall } from '../../core/runtime/check-call.ts';
 import { type HoldfastInstance, runtimeOf } from '../../core/runtime/runtime.ts';
 import { DAY_MS } from '../../core/util/clock.ts';
@@ -178,18 +179,19 @@ export async function releaseExport(
   warnUnknown('releaseExport()', options, WAIT_OPTIONS);
   const runtime = runtimeOf(holdfast);
   const row = holdsOf(runtime).row(specOf(exported));
-  await runtime.call({ kind: 'write', name: row.name }, options, ({ signal }) =>
-    freeExport(row, exported.id, signal),
+  await runtime.call({ kind: 'write', name: row.name }, options, (call) =>
+    freeExport(row, exported.id, call),
   );
 }
 
 /** @throws as {@link releaseExport} */
-export async function freeExport(row: HeldRow, id: string, signal?: AbortSignal): Promise<void> {
+export async function freeExport(row: HeldRow, id: string, call = NO_LIMITS): Promise<void> {
+  const { signal } = call;
   const { address, client } = row;
   const releasing = () => row.write(release(address, id, client.time.latest()));
   const first = await new RetryLoop(client, row.name, { signal }).send(releasing);
   await changeEntry(row, { first }, async (seen) => {
-    const state = await findState(row, seen, id);
+    const state = await findState(row, seen, id, call);
     if (state.kind === 'released') return undefined;
     if (state.kind === 'borrowed') throw busyError(row.name, state.entry);
     if (state.kind !== 'adopted') return freeEntry(address, state.entry, client.time.latest());

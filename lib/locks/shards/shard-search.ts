@@ -63,12 +63,16 @@ export class ShardSearch {
   /** Takes the permits from any shard that has them and no queue. */
   tryAcquire(options: WaitOptions): Promise<TryAcquireResult> {
     const { layout, numbers } = this.#local.rows;
-    return this.#run<TryAcquireResult>({ discard: releaseIfAcquired }, options, async (stop) => {
-      const found = (await this.#tryFew(numbers, stop)) ?? (await this.#tryAll(stop));
-      if ('grant' in found) return { acquired: true, hold: found };
-      const shards = found.map(({ held }) => statusOfRefusal(held));
-      return { acquired: false, ...mergeStatus(layout, shards) };
-    });
+    return this.#run<TryAcquireResult>(
+      { discard: releaseIfAcquired },
+      options,
+      async (stop, call) => {
+        const found = (await this.#tryFew(numbers, stop)) ?? (await this.#tryAll(stop, call));
+        if ('grant' in found) return { acquired: true, hold: found };
+        const shards = found.map(({ held }) => statusOfRefusal(held));
+        return { acquired: false, ...mergeStatus(layout, shards) };
+      },
+    );
   }
 
   /** Tries a few shards, and then queues at one while it watches the others. */
@@ -86,7 +90,7 @@ export class ShardSearch {
     return this.#run(spec, options, async (stop, call) => {
       const isInHurry = call.timeoutMs <= HURRY_MS;
       const found =
-        (await this.#tryFew(usable, stop)) ?? (isInHurry ? await this.#tryAll(stop) : []);
+        (await this.#tryFew(usable, stop)) ?? (isInHurry ? await this.#tryAll(stop, call) : []);
       if ('grant' in found) return found;
       if (call.leftMs === 0) throw call.timedOut();
       const deadlineMs = this.#local.rows.holds.client.clock.monotonicMs() + call.leftMs;
@@ -145,11 +149,11 @@ export class ShardSearch {
   /**
    * Reads all shards, and tries those with enough permits. Returns the hold, or what it has read.
    */
-  async #tryAll(stop: AbortSignal): Promise<Hold | readonly ShardSight[]> {
+  async #tryAll(stop: AbortSignal, call: Call): Promise<Hold | readonly ShardSight[]> {
     const { rows } = this.#local;
     const survey = async () => {
       const sights = await rows.loadAll({ signal: stop, outageMaxMs: this.#outageMaxMs });
-      return { sights, free: await rows.findFree(sights, this.#units) };
+      return { sights, free: await rows.findFree(sights, this.#units, call) };
     };
     const { sights, free } = await raceAbort(survey(), stop);
     // Skip a shard if a newer response, to another caller of this process, has shown it full.

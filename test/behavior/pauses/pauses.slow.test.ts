@@ -19,7 +19,7 @@ test.each<[MutantName, string]>([
   ['waiters-judged-late', 'waiters of explain'],
   ['successor-judged-late', 'transferTo'],
   ['name-judged-late', 'resolve with a lease, young'],
-  ['listed-names-judged-late', 'list with a lease, young'],
+  ['name-judged-late', 'list with a lease, young'],
   ['claims-judged-late', 'claims.explain'],
   ['run-judged-late', 'status of once, old'],
   ['schedule-judged-late', 'status of a schedule'],

@@ -47,3 +47,8 @@ export function nameOfWrite(statement: WriteStatement): RequestName {
   if (update.includes('drop:')) return 'revoke';
   return update.includes('endedAt=') ? 'end' : 'other';
 }
+
+/** True for a call that reads or writes the row of a session. */
+export function isForSession({ request }: EngineCall): boolean {
+  return JSON.stringify(request).includes('#session#');
+}

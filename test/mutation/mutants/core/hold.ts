@@ -804,4 +804,11 @@ export const HOLD_MUTANTS = [
     find: 'held.knownAsOf(reply.row)',
     replace: 'held.known',
   },
+  {
+    name: 'tombstone-keeps-no-name',
+    realBug: "an operator's gentle end gives a name away before its holder is told",
+    file: 'lib/core/hold/held-row.ts',
+    find: 'originalId(each.id) === id',
+    replace: 'each.id === id',
+  },
 ] as const satisfies readonly Mutant[];
