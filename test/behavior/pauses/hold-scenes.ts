@@ -1,7 +1,10 @@
 /** The calls that judge a holder or a waiter in the row of a hold. */
 
 import type { Hold, Holdfast } from '../../../lib/index.ts';
-import { inspectResource } from '../../../tools/admin/inspect.ts';
+import { endHold, inspectParts, inspectResource } from '../../../tools/admin/inspect.ts';
+import { inspectName } from '../../../tools/admin/names.ts';
+import type { HeldResource } from '../../../tools/admin/overview.ts';
+import { durably } from './durably.ts';
 import type { Cast, Scene } from './sweep.ts';
 
 type Act<Result> = (holdfast: Holdfast, cast: Cast) => Promise<Result>;
@@ -35,6 +38,12 @@ const lock: Act<Hold> = (holdfast) => holdfast.lock('it').acquire();
 const lead: Act<Hold> = (holdfast) => holdfast.election('it').campaign('address');
 const pool = (holdfast: Holdfast, { lib }: Cast) => lib.semaphore(holdfast, 'it', { permits: 2 });
 const slots = (holdfast: Holdfast, { lib }: Cast) => lib.slots(holdfast, 'it', { size: 1 });
+const shards = (holdfast: Holdfast, { lib }: Cast) =>
+  lib.semaphore(holdfast, 'it', { permits: 6, shards: 6 });
+const sides = (holdfast: Holdfast, { lib }: Cast) => lib.readWriteLock(holdfast, 'it');
+const allShards: Act<unknown> = async (holdfast, cast) => {
+  for (let count = 0; count < 6; count += 1) await shards(holdfast, cast).acquire();
+};
 const hosts = (holdfast: Holdfast, { lib }: Cast) => lib.names(holdfast, 'hosts');
 const name: Act<unknown> = async (holdfast, cast) =>
   hosts(holdfast, cast).claim('db', { owner: 'holder', under: await lock(holdfast, cast) });
@@ -45,6 +54,12 @@ const borrow = async (holdfast: Holdfast, cast: Cast) => {
   await cast.lib.adopt(holdfast, exported, { repeatable: true });
   return exported;
 };
+
+/** The tools show an end, which the operator compares with the time at which they asked. */
+async function showsHolder({ stage }: Cast, view: Promise<HeldResource | undefined>) {
+  const askedAt = stage.clock.wallMs();
+  return (await view)?.holders.some(({ endsAt }) => endsAt > askedAt) === true;
+}
 
 /** The calls that look a name up or want it, while `hold` keeps the name. */
 export function nameScenes(title: string, hold: Act<unknown>): Record<string, Scene> {
@@ -71,6 +86,25 @@ export function nameScenes(title: string, hold: Act<unknown>): Record<string, Sc
       hold,
       async (own, cast) => (await hosts(own, cast).list()).length > 0,
     ),
+    ...atBothAges(
+      `a name in the tools ${title}`,
+      hold,
+      async (own) => (await inspectName(own, { scope: 'hosts', name: 'db' })) !== undefined,
+    ),
+    // The claim keeps the end of a living claim, and must not take over one that has passed.
+    ...atBothAges(`shorten: false ${title}`, hold, async (own, cast) => {
+      const { stage } = cast;
+      const under = await own.lock('other').acquire({ leaseMs: 600_000 });
+      const reserve = () =>
+        hosts(own, cast).claim('db', { owner: 'holder', under, shorten: false });
+      // The holder's renewal can hide whether a write without a response was applied.
+      const entry = await reserve().catch((error) =>
+        error.code === 'outcome-unknown' ? reserve() : Promise.reject(error),
+      );
+      const seen = await hosts(stage.process('rival').holdfast, cast).resolve('db');
+      if (seen === undefined) throw new Error('claimed, but free');
+      return entry.hold?.id !== under.grant.id;
+    }),
   };
 }
 
@@ -101,6 +135,40 @@ export const HOLD_SCENES: Record<string, Scene> = {
     lock,
     async (own, { lib }) => !(await lib.locks(own, ['it', 'other']).tryAcquire()).acquired,
   ),
+  ...atBothAges(
+    'a try for writing',
+    (own, cast) => sides(own, cast).read.acquire(),
+    async (own, cast) => !(await sides(own, cast).write.tryAcquire()).acquired,
+  ),
+  ...atBothAges(
+    'a try of a semaphore',
+    (own, cast) => pool(own, cast).acquire({ permits: 2 }),
+    async (own, cast) => !(await pool(own, cast).tryAcquire()).acquired,
+  ),
+  ...atBothAges(
+    'a try of shards',
+    allShards,
+    async (own, cast) => !(await shards(own, cast).tryAcquire()).acquired,
+  ),
+  ...atBothAges('a holder in the tools', lock, (own, cast) =>
+    showsHolder(cast, inspectResource(own, { kind: 'lock', name: 'it' })),
+  ),
+  ...atBothAges('shards in the tools', allShards, (own, cast) =>
+    showsHolder(cast, inspectResource(own, { kind: 'semaphore', name: 'it' })),
+  ),
+  ...atBothAges(
+    'a slot in the tools',
+    (own, cast) => slots(own, cast).acquire(),
+    (own, cast) =>
+      showsHolder(
+        cast,
+        inspectParts(own, { kind: 'slots', name: 'it' }).then(([first]) => first),
+      ),
+  ),
+  ...atBothAges('end in the tools', lock, async (own, { caller }, hold) => {
+    await endHold(own, { kind: 'lock', name: 'it' }, hold.grant.id);
+    return caller.count('ending') > 0;
+  }),
   ...atBothAges('end', lock, async (own, { caller }, hold) => {
     await own.lock('it').end(hold.grant.id);
     return caller.count('ending') > 0;
@@ -116,6 +184,13 @@ export const HOLD_SCENES: Record<string, Scene> = {
     'slots.acquire',
     (own, cast) => slots(own, cast).acquire(),
     (own, cast) => failsWith('slots-full', slots(own, cast).acquire()),
+  ),
+  ...atBothAges(
+    'slots.acquire among several',
+    async (own, { lib }) => {
+      for (const _ of [1, 2, 3]) await lib.slots(own, 'it', { size: 3 }).acquire();
+    },
+    (own, { lib }) => failsWith('slots-full', lib.slots(own, 'it', { size: 3 }).acquire()),
   ),
   ...atBothAges(
     'resize',
@@ -156,6 +231,16 @@ export const HOLD_SCENES: Record<string, Scene> = {
       return async () => (await own.tryUpgrade()) === undefined;
     },
   },
+  'tryUpgrade beside an old reader': {
+    goneAfterMs: 20_000,
+    async prepare(cast) {
+      const { stage, holder, caller } = cast;
+      const own = await stage.run(sides(caller.holdfast, cast).read.acquire({ leaseMs: 600_000 }));
+      await stage.run(sides(holder.holdfast, cast).read.acquire());
+      await stage.advance(33_000);
+      return async () => (await own.tryUpgrade()) === undefined;
+    },
+  },
   'waiters of explain': waiting(
     async ({ caller }) => (await caller.holdfast.election('it').explain()).waiting.length > 0,
   ),
@@ -177,5 +262,27 @@ export const HOLD_SCENES: Record<string, Scene> = {
   },
   transferTo: waiting(
     async (_, office) => (await office.transferTo('holder')).outcome !== 'not-a-candidate',
+  ),
+};
+
+/** A pause outlasts the lease or the timeout of these calls, so they meet only mishaps. */
+export const BRIEF_SCENES: Record<string, Scene> = {
+  ...atBothAges('a durable block', lock, (own, cast) =>
+    failsWith(
+      'acquire-timeout',
+      durably(cast, own.lock('it'), () => {}, { timeoutMs: 0 }),
+    ),
+  ),
+  ...atBothAges('a durable block on shards', allShards, (own, cast) =>
+    failsWith(
+      'acquire-timeout',
+      durably(cast, shards(own, cast), () => {}, { timeoutMs: 0 }),
+    ),
+  ),
+  ...atBothAges('once', job, (own, { lib }) =>
+    failsWith(
+      'acquire-timeout',
+      lib.once(own, 'it', () => {}, { timeoutMs: 5_000 }),
+    ),
   ),
 };

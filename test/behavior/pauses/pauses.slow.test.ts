@@ -1,12 +1,13 @@
 import { expect, test } from 'vitest';
+import { SeededRandom } from '../../../lib/testing/index.ts';
 import { expectFound } from '../../mutation/control.ts';
 import { loadLibrary } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
-import { HOLD_SCENES } from './hold-scenes.ts';
-import { ROW_SCENES } from './row-scenes.ts';
+import { SCENES, sweepScenes } from './scenes.ts';
 import { type Scene, sweepPauses } from './sweep.ts';
 
-const SCENES = { ...HOLD_SCENES, ...ROW_SCENES };
+/** Of the mishaps and the changes. `npm run sweep` runs all of them. */
+const SHARE = 0.05;
 
 test.each(Object.entries(SCENES))('a pause changes no verdict: %s', async (_, scene) => {
   expect(await sweepPauses(await loadLibrary(), scene)).toEqual([]);
@@ -31,4 +32,30 @@ test.each<[MutantName, string]>([
 ])('the sweep of pauses finds the bug %s', async (bug, name) => {
   const [first] = await sweepPauses(await loadLibrary(bug), SCENES[name] as Scene);
   expectFound(bug, first, 'alive taken for dead');
+});
+
+test('no mishap changes a verdict, and no change of a hold ends what depends on it', {
+  timeout: 300_000,
+}, async () => {
+  const random = new SeededRandom(process.env.HOLDFAST_SEED ?? 1);
+  const { runs, wrong } = await sweepScenes(await loadLibrary(), {
+    picks: () => random.chance(SHARE),
+  });
+  expect(runs).toBeGreaterThan(0);
+  expect(wrong).toEqual([]);
+});
+
+test.each<[MutantName, RegExp, RegExp]>([
+  ['tombstone-keeps-no-name', /^a slot, a gentle end$/, /tx.claim succeeds before the holder/],
+  [
+    'converted-hold-keeps-no-name',
+    /^a reader, an upgrade and a gentle end$/,
+    /resolve finds nobody before/,
+  ],
+  ['failed-check-dropped', /^several locks, old$/, /dead taken for alive: throttled/],
+  ['passed-date-forgotten', /^resolve with a lease, young$/, /dead taken for alive: sleep at 1/],
+  ['ids-reserved-again', /^ids$/, /the timestamps of both overlap/],
+])('the sweep of scenes finds the bug %s', async (bug, calls, expected) => {
+  const { wrong } = await sweepScenes(await loadLibrary(bug), { calls });
+  expectFound(bug, wrong.join('\n'), expected);
 });

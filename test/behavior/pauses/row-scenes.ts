@@ -3,11 +3,14 @@ import type { SentinelMessage } from '../../../functions/sentinel/queue.ts';
 import type { Config } from '../../../lib/config/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
 import { inspectName } from '../../../tools/admin/names.ts';
+import type { Process } from '../../support/stage/simulated-process.ts';
 import { failsWith, nameScenes } from './hold-scenes.ts';
 import type { Cast, Scene } from './sweep.ts';
 
 const LEASE = { owner: 'holder', leaseMs: 15_000 };
 const WANTED = { owner: 'caller', leaseMs: 600_000 };
+/** For a call that writes a time, and so needs both bounds of the table's. */
+const NEEDS_BOUNDS = { mayThrow: /^ClockUnknownError/ };
 const PATIENT = { timeoutMs: 120_000 };
 
 async function keepRenewing(cast: Cast, renew: () => Promise<unknown>): Promise<void> {
@@ -98,9 +101,26 @@ export const ROW_SCENES: Record<string, Scene> = {
     },
   },
   'rollout.status': rollingOut((config) => config.rollout.status()),
-  'rollout.pause': rollingOut((config) => config.rollout.pause()),
-  'rollout.resume': rollingOut((config) => config.rollout.resume()),
+  'rollout.pause': { ...rollingOut((config) => config.rollout.pause()), ...NEEDS_BOUNDS },
+  'rollout.resume': { ...rollingOut((config) => config.rollout.resume()), ...NEEDS_BOUNDS },
   'config.history': rollingOut(async (config) => (await config.history())[0]?.rollout),
+  'config.get': {
+    ...rollingOut(async (config) => ({
+      state: (await config.get()).version === 2 ? 'finished' : 'paused',
+    })),
+    // A reader counts a short jump as age of its copy, and takes a step that much later.
+    goneAfterMs: 40_000,
+  },
+  'ids.ready': {
+    ...NEEDS_BOUNDS,
+    goneAfterMs: 25_000,
+    async prepare({ lib, stage, holder, caller }) {
+      const ids = ({ holdfast }: Process) =>
+        lib.ids(holdfast, 'it', { slotBits: 1, reserveMs: 20_000 });
+      for (const each of [stage.process('first'), holder]) await stage.run(ids(each).ready());
+      return () => failsWith('slots-full', ids(caller).ready());
+    },
+  },
   'config.readers': {
     goneAfterMs: 35_000,
     async prepare({ lib, stage, holder, caller }) {
@@ -170,6 +190,8 @@ export const ROW_SCENES: Record<string, Scene> = {
     },
   },
   'sweep of a group': {
+    // The sentinel's queue repeats a failed sweep.
+    mayThrow: /^StoreUnavailableError/,
     async prepare({ lib, stage, holder, caller }) {
       for (const id of ['a', 'b']) await stage.run(lib.group(holder.holdfast, 'it').join({ id }));
       const runtime = lib.runtimeOf(caller.holdfast);

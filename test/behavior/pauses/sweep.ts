@@ -1,7 +1,12 @@
-/** Pauses a caller at each of its responses in turn, while another process goes on renewing. */
+/**
+ * Pauses a caller at each of its responses in turn, or aims a mishap at each of its requests, while
+ * another process goes on renewing or is dead.
+ */
 import type { Library } from '../../mutation/load.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
 import { Stage } from '../../support/stage/stage.ts';
+import { FAULT_NAMES } from '../faults.ts';
+import { aim, atEachRequest, isJump, type Mishap, SHORT_JUMPS } from '../sweep/mishaps.ts';
 
 export interface Cast {
   readonly lib: Library;
@@ -17,6 +22,8 @@ export interface Scene {
   readonly goneAfterMs?: number;
   /** True if the call assumes the worst without the table's time, which a suspension costs it. */
   readonly needsTime?: boolean;
+  /** The error with which a mishap may end the call, instead of a verdict. */
+  readonly mayThrow?: RegExp;
 }
 
 /** Longer than a lease. A pause of a minute would make the caller forget the table's time. */
@@ -32,11 +39,19 @@ const PAUSES = [
 /** How a call that doesn't retry ends after a suspension or a timeout. */
 const NO_VERDICT = /^(ClockUnknown|StoreUnavailable)Error/;
 
+/** Without an earlier time, a caller can't tell how old a row is that arrives after a far jump. */
+const COLD_MISHAPS = SHORT_JUMPS;
+const FAR_JUMP = 'clock set far forward';
+const MISHAPS = [...FAULT_NAMES, ...SHORT_JUMPS, FAR_JUMP] as const;
+
 interface Run {
   readonly isDead: boolean;
   /** Number of the response that waits through the pause, from 1. */
   readonly at?: number;
   readonly pause?: (typeof PAUSES)[number];
+  readonly mishap?: Mishap;
+  /** True if the caller makes no call just before, and so may never have seen the table's time. */
+  readonly isCold?: boolean;
 }
 
 /** Returns a line for each run with a wrong verdict. */
@@ -63,7 +78,34 @@ export async function sweepPauses(lib: Library, scene: Scene): Promise<readonly 
   return wrong;
 }
 
-async function play(lib: Library, scene: Scene, { isDead, at, pause }: Run) {
+/** Like {@link sweepPauses}, with one fault or one jump of the caller's clocks in each run. */
+export async function sweepMishaps(lib: Library, scene: Scene, picks = () => true) {
+  const wrong: string[] = [];
+  let runs = 0;
+  for (const isDead of scene.goneAfterMs === undefined ? [false] : [false, true]) {
+    const expected = isDead ? 'dead' : 'alive';
+    for (const isCold of [false, true]) {
+      const plain = await play(lib, scene, { isDead, isCold });
+      if (plain.verdict !== expected || plain.requests === 0) {
+        throw new Error(`${expected}, without a mishap: ${JSON.stringify(plain)}`);
+      }
+      const names = isCold ? COLD_MISHAPS : MISHAPS;
+      for (const mishap of atEachRequest(names, plain.requests).filter(picks)) {
+        const { verdict } = await play(lib, scene, { isDead, isCold, mishap });
+        runs += 1;
+        if (scene.needsTime && isJump(mishap.name)) continue;
+        if (scene.mayThrow?.test(verdict)) continue;
+        // A far jump ends the holds of the caller itself.
+        if (mishap.name === FAR_JUMP && verdict.startsWith('HoldEndedError')) continue;
+        const when = `${mishap.name} at ${mishap.at}${isCold ? ', cold' : ''}`;
+        if (verdict !== expected) wrong.push(`${expected} taken for ${verdict}: ${when}`);
+      }
+    }
+  }
+  return { runs, wrong };
+}
+
+async function play(lib: Library, scene: Scene, { isDead, at, pause, mishap, isCold }: Run) {
   const stage = new Stage(lib);
   let responses = -Infinity;
   const holder = stage.process('holder');
@@ -85,8 +127,10 @@ async function play(lib: Library, scene: Scene, { isDead, at, pause }: Run) {
     await stage.advance(scene.goneAfterMs ?? 0);
   }
   // A caller that learns the time only from the old response would not notice its pause.
-  await stage.run(caller.holdfast.lock('earlier').explain());
+  if (!isCold) await stage.run(caller.holdfast.lock('earlier').explain());
+  if (mishap !== undefined) await stage.run(aim(stage, caller, mishap));
+  const sent = caller.sent.length;
   responses = 0;
   const verdict = await stage.run(call().then((isAlive) => (isAlive ? 'alive' : 'dead'), String));
-  return { verdict, responses };
+  return { verdict, responses, requests: caller.sent.length - sent };
 }

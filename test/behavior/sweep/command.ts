@@ -1,5 +1,5 @@
 /**
- * Runs the whole sweep, or some of its calls:
+ * Runs the whole sweep and all mishaps and changes of `../pauses`, or some calls and scenes:
  *
  *   npm run sweep
  *   npm run sweep -- --calls '^RateLimit\.'
@@ -8,6 +8,7 @@
 import { parseArgs } from 'node:util';
 import { loadLibrary } from '../../mutation/load.ts';
 import { RELEASES } from '../../support/git/releases.ts';
+import { sweepScenes } from '../pauses/scenes.ts';
 import { loaderOf } from '../recorder.ts';
 import { EXCEPTIONS, excuses, unexcused } from './exceptions.ts';
 import { describeViolation, sweep } from './sweep.ts';
@@ -22,15 +23,20 @@ if (release !== values.release) {
 }
 
 const lib = await (release === undefined ? loadLibrary() : loaderOf(release)());
-const { runs, violations } = await sweep(lib, { calls: new RegExp(values.calls ?? '.') });
-const broken = unexcused(violations);
+const selection = { calls: new RegExp(values.calls ?? '.') };
+const { runs: callRuns, violations } = await sweep(lib, selection);
+// The scenes use internal parts, which a release's package doesn't export.
+const scenes = release === undefined ? await sweepScenes(lib, selection) : { runs: 0, wrong: [] };
+const runs = callRuns + scenes.runs;
+const ofCalls = unexcused(violations);
+const broken = [...ofCalls.map(describeViolation), ...scenes.wrong];
 const isWhole = values.calls === undefined && release === undefined;
 const needless = EXCEPTIONS.filter(
   (each) => isWhole && !violations.some((it) => excuses(each, it)),
 );
-for (const violation of broken) console.log(describeViolation(violation));
+for (const line of broken) console.log(line);
 for (const { calls } of needless)
   console.log(`The exception for ${calls} is not needed: remove it.`);
-const excused = violations.length - broken.length;
+const excused = violations.length - ofCalls.length;
 console.log(`${runs} runs, ${broken.length} violations, and ${excused} named exceptions.`);
 if (runs === 0 || broken.length > 0 || needless.length > 0) process.exitCode = 1;

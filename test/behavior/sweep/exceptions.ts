@@ -1,12 +1,12 @@
 /** Every exception to the rules of the sweep, with the sentence that documents it. */
-import type { FaultName } from '../faults.ts';
+import { isJump, type MishapName, SHORT_JUMPS } from './mishaps.ts';
 import type { Change } from './rules.ts';
 import type { Violation } from './sweep.ts';
 
 export interface Exception {
   readonly calls: RegExp;
-  /** @default all */
-  readonly faults?: readonly FaultName[];
+  /** @default each fault, but no jump of the clocks */
+  readonly faults?: readonly MishapName[];
   readonly what: Change['what'];
   /** What the change must look like. */
   readonly detail: RegExp;
@@ -18,7 +18,7 @@ export const PAGE = 'contributing/behavior.md';
 
 const SILENCE = ['request lost', 'response lost'] as const;
 
-/** All concern the rule for faults. The rule for pasts has none. */
+/** All concern the rules for faults and jumps. The rule for pasts has none. */
 export const EXCEPTIONS: readonly Exception[] = [
   {
     calls: /^(Config\.(get|valueFor)$|(get|valueFor): a changed document)/,
@@ -62,11 +62,20 @@ export const EXCEPTIONS: readonly Exception[] = [
     detail: /^HOLDFAST_CONFIG_FALLBACK$/,
     sentence: 'A `timeoutMs` that is too short for a retry ends the call.',
   },
+  {
+    calls: /^(Ids\.ready|RolloutControl\.(pause|resume|abort|finish))$/,
+    faults: SHORT_JUMPS,
+    what: 'result',
+    detail: /^clock-unknown/,
+    sentence:
+      'If the clock is set or the machine sleeps during one of their requests, `ids.ready()` and the calls that change a rollout can throw `clock-unknown`.',
+  },
 ];
 
 export function excuses(exception: Exception, violation: Violation): boolean {
   const { setting, past, fault, what, detail } = violation;
-  const fitsFault = fault !== undefined && (exception.faults?.includes(fault.name) ?? true);
+  const fitsFault =
+    fault !== undefined && (exception.faults?.includes(fault.name) ?? !isJump(fault.name));
   const fitsChange = what === exception.what && exception.detail.test(detail);
   return past === 'none' && fitsFault && fitsChange && exception.calls.test(setting.call);
 }

@@ -1,4 +1,5 @@
-/** The two rules of the sweep. Each compares two runs, so neither needs a recorded answer. */
+/** The rules of the sweep. Each compares two runs, so none needs a recorded answer. */
+import { JUMP_MS } from './mishaps.ts';
 import type { Observation } from './run.ts';
 
 /** What has changed, and how. */
@@ -29,6 +30,11 @@ function changesOf(usual: Observation, found: Observation, extraMs: number): Cha
 /** One fault changes no result, and costs about one request timeout at most. */
 export function changesByFault(withoutFault: Observation, found: Observation): Change[] {
   return changesOf(withoutFault, found, FAULT_MS_MAX);
+}
+
+/** Nor does a jump of the caller's clocks, which may also cost the time of a sleep. */
+export function changesByJump(withoutJump: Observation, found: Observation): Change[] {
+  return changesOf(withoutJump, found, JUMP_MS + FAULT_MS_MAX);
 }
 
 /** A past that has ended changes nothing. */

@@ -1,12 +1,13 @@
-/** One call, after one past, with at most one fault. */
+/** One call, after one past, with at most one mishap. */
 
 import type { Start, Subject } from '../../contract/subject.ts';
 import type { Library } from '../../mutation/load.ts';
-import { FAULTS, type FaultName } from '../faults.ts';
 import { unhandledDuring } from '../rejections.ts';
 import { describeError, describeValue } from '../results.ts';
 import { steadyTrial } from '../steady-trial.ts';
 import { forgetWarnings, withWarnings } from '../warnings.ts';
+import { leftoversFor, liveAndDie } from './leftovers.ts';
+import { aim, type Mishap } from './mishaps.ts';
 import { LIMIT, otherCalls, PASTS, type PastName } from './pasts.ts';
 import { invokerOf, type Platform } from './platform.ts';
 
@@ -18,12 +19,8 @@ export interface Setting {
   readonly isBusy: boolean;
   /** True if the past is also that of the subject's own object and key. */
   readonly isRehearsed: boolean;
-}
-
-export interface Fault {
-  readonly name: FaultName;
-  /** Number of the request of the call, from 1. */
-  readonly at: number;
+  /** True if a process has died while it had what the call is about. */
+  readonly hasLeftovers: boolean;
 }
 
 export interface Observation {
@@ -67,6 +64,8 @@ class Run {
     const { stage, context, process } = this.#trial;
     const rehearse = () => this.#start?.(LIMIT, 0);
     const live = async () => {
+      const leave = this.#setting.hasLeftovers && leftoversFor(this.#setting.call);
+      if (leave) await liveAndDie(this.#trial, leave);
       await context.sleep(END_OF_SECOND_MS);
       await this.#invoke(async () => {
         await process.holdfast.lock('earlier').explain();
@@ -83,15 +82,14 @@ class Run {
     await stage.advance(PAST_MS + REST_MS - stage.clock.monotonicMs());
   }
 
-  async call(fault: Fault | undefined): Promise<Pick<Observation, 'result' | 'ms' | 'requests'>> {
+  async call(fault: Mishap | undefined): Promise<Pick<Observation, 'result' | 'ms' | 'requests'>> {
     const { stage, process } = this.#trial;
     let began = { ms: 0, requests: 0, works: 0 };
     const invocation = this.#invoke(async () => {
       const start = await this.#prepare();
+      if (fault !== undefined) await aim(stage, process, fault);
       const { works } = this.#trial;
       began = { ms: stage.clock.monotonicMs(), requests: process.sent.length, works };
-      const isDue = () => process.sent.length - began.requests === fault?.at;
-      if (fault !== undefined) process.network.onNext(FAULTS[fault.name], isDue);
       return `returned ${describeValue(await start({}, 0))}`;
     }).catch(describeError);
     const limit = this.#trial.context.sleep(LIMIT_MS).then(() => 'never ends');
@@ -129,7 +127,7 @@ export async function run(
   lib: Library,
   setting: Setting,
   past: PastName,
-  fault?: Fault,
+  fault?: Mishap,
 ): Promise<Observation> {
   let observed!: Omit<Observation, 'rejections'>;
   const rejections = await unhandledDuring(async () => {

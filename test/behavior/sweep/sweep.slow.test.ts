@@ -37,6 +37,12 @@ test.each<[MutantName, RegExp, RegExp]>([
   ],
   ['one-timeout-gives-all-the-fallback', /impatient/, /none \| request lost at 1 \| result/],
   ['rejection-left-unhandled', /^valueFor: a changed document$/, /throttled at 1 \| rejection/],
+  [
+    'failed-check-dropped',
+    /^Names\.resolve$/,
+    /leftovers \| past: none \| throttled at 3 \| result/,
+  ],
+  ['passed-date-forgotten', /^Names\.list$/, /leftovers \| past: none \| sleep at 2 \| result/],
 ])('the sweep finds the bug %s', async (bug, calls, expected) => {
   expectFound(bug, (await violationsOf({ calls }, bug)).join('\n'), expected);
 });

@@ -1,6 +1,6 @@
 /**
- * Fails each request of each call in turn, after each past, on each platform. `rules.ts` judges the
- * runs.
+ * Fails each request of each call in turn, after each past, on each platform. Beside the leftovers
+ * of a dead process, a service's clocks also jump at each request. `rules.ts` judges the runs.
  */
 
 import type { Subject } from '../../contract/subject.ts';
@@ -8,22 +8,30 @@ import { SUBJECTS } from '../../contract/subjects.ts';
 import type { Library } from '../../mutation/load.ts';
 import { EXPERIENCED } from '../experienced.ts';
 import { FAULT_NAMES } from '../faults.ts';
+import { leftoversFor } from './leftovers.ts';
+import { atEachRequest, isJump, type Mishap, SHORT_JUMPS } from './mishaps.ts';
 import { PAST_NAMES, type PastName } from './pasts.ts';
 import { PLATFORMS } from './platform.ts';
-import { type Change, changesByFault, changesByPast, rejectionsOf } from './rules.ts';
-import { type Fault, run, type Setting } from './run.ts';
+import {
+  type Change,
+  changesByFault,
+  changesByJump,
+  changesByPast,
+  rejectionsOf,
+} from './rules.ts';
+import { run, type Setting } from './run.ts';
 
 /** A run that breaks a rule. With the past `none`, that is the rule for faults. */
 export interface Violation extends Change {
   readonly setting: Setting;
   readonly past: PastName;
-  readonly fault: Fault | undefined;
+  readonly fault: Mishap | undefined;
 }
 
 export interface Selection {
   /** @default all */
   readonly calls?: RegExp;
-  /** Is asked for each fault, and then for each bad past beside it. @default all */
+  /** Is asked for each fault, and then for each bad past or for the leftovers beside it. @default all */
   readonly picks?: () => boolean;
 }
 
@@ -42,11 +50,19 @@ function settingsOf(call: string, subject: Subject): Setting[] {
   const platforms =
     subject.needsService || SERVICE_ONLY.test(call) ? (['service'] as const) : PLATFORMS;
   return platforms.flatMap((platform) => {
-    const plain = { call, subject, platform, isBusy: false, isRehearsed: false };
+    const plain = {
+      call,
+      subject,
+      platform,
+      isBusy: false,
+      isRehearsed: false,
+      hasLeftovers: false,
+    };
     return [
       plain,
       ...(canWait ? [{ ...plain, isBusy: true }] : []),
       ...(REPEATABLE.test(call) ? [{ ...plain, isRehearsed: true }] : []),
+      ...(leftoversFor(call) ? [{ ...plain, hasLeftovers: true }] : []),
     ];
   });
 }
@@ -61,7 +77,7 @@ export interface Findings {
 }
 
 async function sweepOne(lib: Library, setting: Setting, picks: () => boolean, found: Findings) {
-  const observe = async (past: PastName, fault?: Fault) => {
+  const observe = async (past: PastName, fault?: Mishap) => {
     const observation = await run(lib, setting, past, fault);
     found.runs += 1;
     const note = (changes: Change[]) =>
@@ -74,12 +90,15 @@ async function sweepOne(lib: Library, setting: Setting, picks: () => boolean, fo
   if (!healthy.result.startsWith('returned')) {
     throw new Error(`${setting.call} fails without a fault: ${healthy.result}`);
   }
-  const faults = Array.from({ length: healthy.requests }, (_, index) =>
-    FAULT_NAMES.map((name): Fault => ({ name, at: index + 1 })),
-  ).flat();
+  const { hasLeftovers } = setting;
+  const jumps = hasLeftovers && setting.platform === 'service' ? SHORT_JUMPS : [];
+  const all = atEachRequest([...FAULT_NAMES, ...jumps], healthy.requests);
+  const faults = hasLeftovers ? all.filter(picks) : all;
   for (const fault of [undefined, ...faults.filter(picks)]) {
     const { observation: withoutPast, note } = fault ? await observe('none', fault) : first;
-    note(changesByFault(healthy, withoutPast));
+    const rule = fault && isJump(fault.name) ? changesByJump : changesByFault;
+    note(rule(healthy, withoutPast));
+    if (hasLeftovers) continue;
     for (const past of PAST_NAMES.filter((name) => name !== 'none' && picks())) {
       const after = await observe(past, fault);
       after.note(changesByPast(withoutPast, after.observation));
@@ -97,8 +116,15 @@ export async function sweep(lib: Library, selection: Selection = {}): Promise<Fi
 }
 
 export function describeViolation({ setting, past, fault, what, detail }: Violation): string {
-  const { call, platform, isBusy, isRehearsed } = setting;
-  const where = [platform, isBusy && 'busy', isRehearsed && 'rehearsed'].filter(Boolean).join(', ');
+  const { call, platform, isBusy, isRehearsed, hasLeftovers } = setting;
+  const where = [
+    platform,
+    isBusy && 'busy',
+    isRehearsed && 'rehearsed',
+    hasLeftovers && 'leftovers',
+  ]
+    .filter(Boolean)
+    .join(', ');
   const when = fault === undefined ? 'no fault' : `${fault.name} at ${fault.at}`;
   return [call, where, `past: ${past}`, when, `${what}: ${detail}`].join(' | ');
 }
