@@ -14,6 +14,9 @@ import { DATE_RESOLUTION_MS, DRIFT_RATE, FRONT_END_SKEW_MS } from './table-clock
  */
 export const MARGIN_MIN_MS = 250;
 
+/** Longest assumed time from DynamoDB's read of a row to the `Date` of its response. */
+const READ_TO_DATE_MAX_MS = 60_000;
+
 /** When a row was read. Taken before the request, because a response can wait through a pause. */
 export interface ReadStamp {
   readonly sent: Instant;
@@ -38,5 +41,7 @@ export function earliestAsOf(clock: Clock, read: ReadStamp, present: number): nu
   const countedBack = (wasFrozen ? dateMs - FRONT_END_SKEW_MS : present) - backMs;
   // After a long pause, `present` may come from the old response alone. Counting back from there
   // would bring holders to life that had died before the read.
-  return Math.min(present, Math.max(earliest, countedBack));
+  // A first request has no earlier bound than its `Date`.
+  const least = earliest > -Infinity ? earliest : (read.dateMs ?? -Infinity) - READ_TO_DATE_MAX_MS;
+  return Math.min(present, Math.max(least, countedBack));
 }

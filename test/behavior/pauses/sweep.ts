@@ -39,7 +39,7 @@ const PAUSES = [
 /** How a call that doesn't retry ends after a suspension or a timeout. */
 const NO_VERDICT = /^(ClockUnknown|StoreUnavailable)Error/;
 
-/** Without an earlier time, a caller can't tell how old a row is that arrives after a far jump. */
+/** After a far jump in its first request, a caller can't see the deaths of the last minute. */
 const COLD_MISHAPS = SHORT_JUMPS;
 const FAR_JUMP = 'clock set far forward';
 const MISHAPS = [...FAULT_NAMES, ...SHORT_JUMPS, FAR_JUMP] as const;

@@ -787,8 +787,8 @@ export const HOLD_MUTANTS = [
     name: 'holder-judged-late',
     realBug: 'a paused process takes the name of a healthy holder',
     file: 'lib/core/hold/held-row.ts',
-    find: 'findDead(row, this.knownAsOf(row))',
-    replace: 'findDead(row, this.known)',
+    find: 'const known = this.knownAsOf(row);',
+    replace: 'const known = this.known;',
   },
   {
     name: 'leader-judged-late',

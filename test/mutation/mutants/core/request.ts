@@ -244,7 +244,7 @@ export const REQUEST_MUTANTS = [
     name: 'pause-counted-twice',
     realBug: 'after a long pause, a holder that had died before the read seems alive',
     file: 'lib/core/request/read-time.ts',
-    find: 'Math.max(earliest, countedBack)',
+    find: 'Math.max(least, countedBack)',
     replace: 'countedBack',
   },
   {
@@ -295,5 +295,12 @@ export const REQUEST_MUTANTS = [
     file: 'lib/core/request/timed-request.ts',
     find: 'parts.responsiveness.tableClock.resetAfterGap(this.#sent);',
     replace: '',
+  },
+  {
+    name: 'first-read-counted-back',
+    realBug: 'a long sleep during the first request brings the dead to life',
+    file: 'lib/core/request/read-time.ts',
+    find: '(read.dateMs ?? -Infinity) - READ_TO_DATE_MAX_MS',
+    replace: '-Infinity',
   },
 ] as const satisfies readonly Mutant[];

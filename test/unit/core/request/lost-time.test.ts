@@ -81,3 +81,37 @@ guarantee(
     return false;
   },
 );
+
+/** Lets a new process sleep for two hours during the first request of a call. */
+async function sleepThrough<Result>(stage: Stage, call: (process: Process) => Promise<Result>) {
+  const cold = stage.process('cold');
+  const result = call(cold);
+  await stage.until(() => cold.sent.length > 0);
+  cold.clock.suspend();
+  await stage.advance(2 * HOUR_MS);
+  cold.clock.resume('answers-first');
+  return stage.run(result);
+}
+
+guarantee(
+  'a long sleep in its first request keeps no reader on a replaced version',
+  { without: 'rollout-set-back-by-a-sleep' },
+  async (library) => {
+    const { stage, settings } = await afterRollout(library);
+    return (await sleepThrough(stage, (cold) => settings(cold).get())).version === 2;
+  },
+);
+
+guarantee(
+  'a long sleep in its first request lets no deploy converge on a dead reader',
+  { without: 'first-read-counted-back' },
+  async (library) => {
+    const { stage, a, settings } = await afterRollout(library);
+    await stage.run(library.config(a.holdfast, 'settings', { report: true }).ready());
+    await stage.advance(1_000);
+    a.die();
+    await stage.advance(HOUR_MS);
+    const wait = (cold: Process) => settings(cold).converged({ version: 2, timeoutMs: 2_000 });
+    return (await sleepThrough(stage, wait)).outcome === 'timeout';
+  },
+);
