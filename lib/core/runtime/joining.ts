@@ -43,6 +43,8 @@ export interface StepHost {
   readonly client: TableClient;
   /** Ends the requests that a step sends by itself. @internal */
   readonly signal: AbortSignal;
+  /** Keeps the transaction from waiting for sockets behind new calls. @internal */
+  readonly noteRenewal: () => void;
   /** Makes a `FenceLostError`. @internal */
   readonly fenceLost: (row: ItemAddress, message: string) => Error;
 }

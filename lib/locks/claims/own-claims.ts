@@ -5,8 +5,9 @@ import { IdleCache } from '../../core/util/idle-cache.ts';
 const REMEMBERED_MAX = 10_000;
 
 /**
- * The owners that got a claim on one name through this instance. For them, `tryAcquire` is a
- * renewal, which must not queue behind new work. A wrong answer changes only the order of requests.
+ * The owners that got a claim on one name through this instance. For them, `tryAcquire` and
+ * `tx.claim` are renewals, which must not queue behind new work. A wrong answer changes only the
+ * order of requests.
  */
 export class OwnClaims {
   readonly #runtime: Runtime;

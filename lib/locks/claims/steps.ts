@@ -31,13 +31,15 @@ export function claiming(
   request: TakeRequest,
 ): JoiningStep<Claimed> {
   const { time } = store.runtime.client;
+  if (store.own.has(request.owner)) host.noteRenewal();
   return stepOf(store, host, async (view) => {
     const { seen, live, now, stamp, unchanged } = view;
     const entries = withEntry(live, request, propose(request, stamp, time.forToken(), now), now);
     const own = entries && rows.entryOf(entries, request);
     if (entries !== undefined && own !== undefined) {
       const value = { claim: claimOf(own), isNew: rows.entryOf(live, request) === undefined };
-      return { value, statement: rows.replace(store.address, seen, entries, stamp) };
+      const announce = () => store.own.note(own.owner, own.until - (time.known() ?? now).earliest);
+      return { value, statement: rows.replace(store.address, seen, entries, stamp), announce };
     }
     // A refusal commits nothing, so the end that a wrong clock has written needs its own request.
     if (seen.entries.some((entry) => rows.isOverlong(entry, now))) await tidy(store, host, view);
@@ -56,7 +58,8 @@ export function releasing(
     const own = rows.entryOf(live, which);
     const others = live.filter((entry) => entry !== own);
     const statement = rows.replace(store.address, seen, others, stamp);
-    return { value: own !== undefined, statement };
+    if (own === undefined) return { value: false, statement };
+    return { value: true, statement, announce: () => store.own.note(own.owner, 0) };
   });
 }
 

@@ -17,14 +17,14 @@ export class ClaimStore {
   /** For messages. */
   readonly title: string;
   readonly address: ItemAddress;
-  readonly #own: OwnClaims;
+  readonly own: OwnClaims;
 
   constructor(runtime: Runtime, name: string) {
     this.runtime = runtime;
     this.name = name;
     this.title = `claims '${name}'`;
     this.address = runtime.client.addressOf(rows.resourceOf(name));
-    this.#own = new OwnClaims(runtime, name);
+    this.own = new OwnClaims(runtime, name);
   }
 
   /** Reads the row consistently, and learns the table's time. */
@@ -45,7 +45,7 @@ export class ClaimStore {
 
   /** Removes the first claim of the owner that it finds, also if that is extended meanwhile. */
   release(which: ClaimReference, signal: AbortSignal): Promise<boolean> {
-    this.#own.note(which.owner, 0);
+    this.own.note(which.owner, 0);
     return this.#withTurn(signal, (awaitTurn) => this.#release(which, signal, awaitTurn));
   }
 
@@ -111,7 +111,7 @@ export class ClaimStore {
         return write(rows.take(this.address, entry, request.limit));
       };
       // Only a newcomer's blind take queues. Any other write may be keeping a claim alive.
-      const queues = seen === undefined && step.kind === 'take' && !this.#own.has(request.owner);
+      const queues = seen === undefined && step.kind === 'take' && !this.own.has(request.owner);
       const reply = await (queues ? retry.queue(admission.isFull ? takeLater : write) : write());
       if ('failure' in reply) {
         if (reply.kind === 'unknown') stampInDoubt = stamp;
@@ -125,7 +125,7 @@ export class ClaimStore {
         // If the end was a guess, the response tells whether it is late enough.
         const sentAt = after.latest - (clock.monotonicMs() - sentMs) * (1 - DRIFT_RATE);
         const isSure = now !== undefined || own.until >= sentAt + request.leaseMs;
-        this.#own.note(request.owner, own.until - after.earliest);
+        this.own.note(request.owner, own.until - after.earliest);
         if (isSure)
           return { acquired: true, claim: claimOf(own), isNew: own.call === request.call };
       }

@@ -324,4 +324,18 @@ export const LOCKS_CLAIMS_MUTANTS = [
     find: 'admission.isFull ? takeLater : write',
     replace: 'write',
   },
+  {
+    name: 'renewal-waits-for-the-batch',
+    realBug: 'a transaction renews a claim only after a large batch, and a rival gets the claim',
+    file: 'lib/locks/claims/steps.ts',
+    find: 'if (store.own.has(request.owner)) host.noteRenewal();',
+    replace: '',
+  },
+  {
+    name: 'claim-of-a-commit-is-forgotten',
+    realBug: 'the same, if a transaction has taken the claim',
+    file: 'lib/locks/claims/steps.ts',
+    find: 'own.until - (time.known() ?? now).earliest',
+    replace: '0',
+  },
 ] as const satisfies readonly Mutant[];

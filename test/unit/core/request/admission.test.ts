@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { Holdfast, WaitOptions } from '../../../../lib/index.ts';
+import type { Transaction } from '../../../../lib/transaction/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../mutation/load.ts';
 import { Stage } from '../../../support/stage/stage.ts';
@@ -169,6 +171,96 @@ test('renewals of a live claim, a read, and a denial from the cache pass the que
   await stage.run(job.release({ owner: JOB.owner }));
   expect(await timed(job.tryAcquire(JOB))).toBeGreaterThan(5_000);
 });
+
+describe('tx.claim beside a long queue', () => {
+  async function startJob(given?: Library) {
+    const parts = await start(given);
+    const { library, stage, holdfast, burst, timed } = parts;
+    const job = library.claims(holdfast, 'job');
+    const shop = library.transactions(holdfast, { tables: TABLES });
+    const claim = (tx: Transaction) => tx.claim(job, JOB);
+    /** True if a transaction passes new calls that are work for ten seconds. */
+    const overtakes = async (body: (tx: Transaction) => Promise<unknown> = claim) => {
+      void burst('claim', 100);
+      await stage.advance(1_100);
+      return (await timed(shop.transact(body))) < 1_000;
+    };
+    return { ...parts, job, shop, claim, overtakes };
+  }
+  type Step = (parts: Awaited<ReturnType<typeof startJob>>) => Promise<unknown>;
+  const take: Step = ({ shop, claim }) => shop.transact(claim);
+  const owner = { owner: JOB.owner };
+
+  guarantee(
+    'renews a claim before a rival gets it',
+    { without: ['renewal-waits-for-the-batch', 'claim-of-a-commit-is-forgotten'] },
+    async (library) => {
+      const { stage, shop, claim, burst } = await startJob(library);
+      await stage.run(shop.transact(claim));
+      await stage.advance(5_000);
+      void burst('claim', 200);
+      await stage.advance(1_000);
+      void shop.transact(claim);
+      await stage.advance(JOB.leaseMs - 2_000);
+      const rival = library.claims(stage.process('rival').holdfast, 'job');
+      return !(await stage.run(rival.tryAcquire({ ...JOB, owner: 'rival' }))).acquired;
+    },
+  );
+
+  test.each<[string, Step]>([
+    ['tryAcquire', ({ job }) => job.tryAcquire(JOB)],
+    ['a group commit', ({ shop, claim }) => shop.transactAllSettled([1], claim, { key: String })],
+  ])('overtakes for a claim from %s, also after a guard', async (_, step) => {
+    const parts = await startJob();
+    await parts.stage.run(step(parts));
+    const guarded = (tx: Transaction) => {
+      tx.guard(parts.job, owner);
+      return parts.claim(tx);
+    };
+    expect(await parts.overtakes(guarded)).toBe(true);
+  });
+
+  test.each<[string, ...Step[]]>([
+    ['is new'],
+    ['was released', take, ({ job }) => job.release(owner)],
+    [
+      'a commit released',
+      take,
+      ({ shop, job }) => shop.transact((tx) => tx.releaseClaim(job, owner)),
+    ],
+    ['has expired', take, ({ stage }) => sleep(stage.clock, JOB.leaseMs + 3_000)],
+    [
+      'was never committed',
+      ({ shop, claim }) =>
+        shop.transact((tx) => claim(tx).then(() => Promise.reject())).catch(String),
+    ],
+  ])('waits for a claim that %s', async (_, ...steps) => {
+    const parts = await startJob();
+    for (const step of steps) await parts.stage.run(step(parts));
+    expect(await parts.overtakes()).toBe(false);
+  });
+});
+
+guarantee(
+  'group commits leave sockets for new calls, even if they renew a claim',
+  { without: 'group-commits-overtake' },
+  async (library) => {
+    const { stage, holdfast, burst, timed } = await start(library);
+    const shop = library.transactions(holdfast, { tables: TABLES });
+    const importing = async (file: number) => {
+      const job = library.claims(holdfast, `file ${file}`);
+      await job.tryAcquire(JOB);
+      const save = async (tx: Transaction, id: string) => {
+        await tx.claim(job, JOB);
+        for (let part = 0; part < 40; part += 1) await tx.get('items', { id: `${id}/${part}` });
+      };
+      await shop.transactAllSettled([`${file}`], save, { key: String });
+    };
+    for (let file = 0; file < 4; file += 1) void importing(file);
+    await stage.advance(2_000);
+    return (await timed(burst('claim', 20))) < 5_000;
+  },
+);
 
 test('the record of once goes before a burst that its function has begun', async () => {
   const { library, stage, holdfast, burst } = await start();
