@@ -45,6 +45,7 @@ export class Closing {
     timer.cancel();
     scope.abandon();
     connection?.close();
+    client.turns?.stopWhenIdle();
     return { unreleased: [...unreleased, ...cleanups.flatMap(unreleasedBy)] };
   }
 }

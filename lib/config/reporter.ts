@@ -1,6 +1,6 @@
 import type { Runtime } from '../core/runtime/runtime.ts';
 import { errorOf } from '../core/table/failure.ts';
-import { ageOf, type Instant, instantOf, type Timer } from '../core/util/clock.ts';
+import { ageOf, type Instant, instantOf, startTimerUntil, type Timer } from '../core/util/clock.ts';
 import { FailureMonitor } from '../core/util/failure-monitor.ts';
 import type { SchemaIssue } from '../core/util/standard-schema.ts';
 import type { Chain } from './chain.ts';
@@ -129,8 +129,8 @@ export class Reporter {
     const { scope, client, renews } = this.#runtime;
     if (row.readers > 0 || !renews) return;
     const key = this.#keyOf(chain);
-    row.removal = client.clock.startTimer(LINGER_MS, () => {
-      if (this.#rows.get(key) !== row || scope.stopping.aborted) return;
+    row.removal = startTimerUntil(client.clock, LINGER_MS, scope.stopping, () => {
+      if (this.#rows.get(key) !== row) return;
       this.#rows.delete(key);
       this.#runtime.track(this.#removeAfterWrite(row, chain));
     });

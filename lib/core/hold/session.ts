@@ -3,6 +3,7 @@ import { Pacer } from '../request/pacer.ts';
 import { NO_TIME, RetryLoop } from '../request/retry-loop.ts';
 import type { LeaseDeadline } from '../request/time.ts';
 import type { Failure } from '../table/engine.ts';
+import { onAbort } from '../util/abort.ts';
 import type { Backoff } from '../util/backoff.ts';
 import { sleep, type Timer } from '../util/clock.ts';
 import { HoldfastError } from '../util/errors.ts';
@@ -189,8 +190,10 @@ export class Session {
   }
 
   async #keepBeating(): Promise<void> {
-    const { clock } = this.#client;
+    const { clock, scopes } = this.#client;
     const retry = new Pacer(this.#client, { isBackground: true });
+    // The wait for a heartbeat that nobody needs would outlive `close()` of the instance.
+    const stopListening = onAbort([scopes.instance.abandoned], () => this.close());
     this.#isBeating = true;
     while (this.#listeners.size > 0 && this.state === 'open') {
       const waitMs = this.#dueMs - clock.monotonicMs();
@@ -199,6 +202,8 @@ export class Session {
       else await retry.pause(holderBackoff(this.#failure ?? NO_TIME));
     }
     this.#isBeating = false;
+    this.#timer?.cancel();
+    stopListening();
   }
 
   /** Sends one heartbeat. Returns false if the response does not extend the session. */

@@ -89,6 +89,26 @@ export const systemClock: Clock = {
   },
 };
 
+/** Starts a timer that is canceled when `signal` aborts. */
+export function startTimerUntil(
+  clock: Clock,
+  delayMs: number,
+  signal: AbortSignal | undefined,
+  callback: () => void,
+): Timer {
+  const timer = clock.startTimer(delayMs, () => {
+    stopListening();
+    callback();
+  });
+  const stopListening = onAbort([signal], () => timer.cancel());
+  return {
+    cancel() {
+      timer.cancel();
+      stopListening();
+    },
+  };
+}
+
 /**
  * Waits for `delayMs`. Also resolves when `signal` aborts, without an error: callers check the
  * signal in their loops anyway.

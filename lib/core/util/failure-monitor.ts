@@ -1,4 +1,4 @@
-import type { Clock, Timer } from './clock.ts';
+import { type Clock, startTimerUntil, type Timer } from './clock.ts';
 import { type HoldfastErrorCode, isHoldfastError } from './errors.ts';
 import { emitWarning, type WarningCode } from './warn.ts';
 
@@ -120,10 +120,12 @@ export class FailureMonitor {
    */
   checkRepeatedly(find: () => Problem | undefined): Timer {
     let timer: Timer | undefined;
+    const { clock, scopes } = this.#owner;
+    const stopping = scopes?.instance.stopping;
     const check = () => {
-      const problem = this.#owner.scopes?.instance.stopping.aborted ? undefined : find();
+      const problem = stopping?.aborted ? undefined : find();
       if (problem === undefined) this.succeeded();
-      else if (!this.note(problem)) timer = this.#owner.clock.startTimer(CHECK_EVERY_MS, check);
+      else if (!this.note(problem)) timer = startTimerUntil(clock, CHECK_EVERY_MS, stopping, check);
     };
     check();
     return { cancel: () => timer?.cancel() };

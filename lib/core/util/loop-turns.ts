@@ -47,6 +47,8 @@ export class LoopTurns {
   /** The present turn, and what the turns before it have counted. */
   #turn = { sinceMs: 0, isSetup: false, request: 0, setup: 0 };
   #pauseEndedAtMs = -Infinity;
+  /** Leaves the timer to the next request. Starting one for each would slow a free lock down. */
+  #keepsIdleTimer = true;
 
   /** @param hasUnsent returns true while a request waits for its connection */
   constructor(clock: Clock, hasUnsent: () => boolean = () => false) {
@@ -72,11 +74,22 @@ export class LoopTurns {
         if (waitsAt(this.#look())) void this.#nextTurn().then(() => count.after(timeOut));
         else timeOut();
       },
-      // Leave the timer to the next request. Starting one for each would slow a free lock down.
-      cancel: () => void this.#counts.delete(count),
+      cancel: () => {
+        this.#counts.delete(count);
+        if (!this.#keepsIdleTimer) this.stopWhenIdle();
+      },
     };
     this.#counts.add(count);
     return count;
+  }
+
+  /** From now on, the timer runs only while a timeout needs it. Deno fails a test that leaves one. */
+  stopWhenIdle(): void {
+    this.#keepsIdleTimer = false;
+    if (this.#counts.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#next = undefined;
   }
 
   #countedMs(work: Work, nowMs: number): number {

@@ -4,7 +4,7 @@ import { holdsOf } from '../../core/holdable/holds.ts';
 import type { Resource } from '../../core/request/client.ts';
 import type { Runtime } from '../../core/runtime/runtime.ts';
 import { aborted, deriveAbort, onAbort } from '../../core/util/abort.ts';
-import { sleep, type Timer } from '../../core/util/clock.ts';
+import { sleep, startTimerUntil, type Timer } from '../../core/util/clock.ts';
 import { FailureMonitor } from '../../core/util/failure-monitor.ts';
 import { Fifo } from '../../core/util/fifo.ts';
 import { warn } from '../../core/util/warn.ts';
@@ -113,8 +113,9 @@ export class Pool {
 
   #freeAfterWindow(units: number): void {
     const resets = this.#resets;
+    const { client, scope } = this.#runtime;
     const startTimer = () =>
-      this.#runtime.client.clock.startTimer(this.#useMs, () => {
+      startTimerUntil(client.clock, this.#useMs, scope.abandoned, () => {
         if (resets === this.#resets) this.free(units);
       });
     // In the caller's context, the timer would keep the stores of its request for the whole window.
