@@ -24,6 +24,10 @@ export const host = {
     return process.env.AWS_LAMBDA_FUNCTION_NAME !== undefined;
   },
 
+  isDeno(): boolean {
+    return 'deno' in process.versions;
+  },
+
   /** Kind of Lambda environment, by the variables that Lambda sets. */
   platform(): { readonly overlaps: boolean; readonly snapshots: boolean } {
     const { AWS_LAMBDA_MAX_CONCURRENCY: most, AWS_LAMBDA_INITIALIZATION_TYPE: type } = process.env;

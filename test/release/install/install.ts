@@ -151,6 +151,14 @@ async function withRuntime(
   await execute(folder, runtime, ...args, 'lock.cjs');
 }
 
+/** Names the table's host, because Deno's permission depends on who has looked up its address. */
+async function withDeno(folder: string, deno: string): Promise<void> {
+  const endpoint = local.endpoint.replace('127.0.0.1', 'localhost');
+  const config = `CLIENT_CONFIG=${JSON.stringify({ ...local.clientConfig, endpoint })}`;
+  const permissions = ['--allow-net=localhost', '--allow-env', '--allow-read', '--allow-sys'];
+  await withRuntime(folder, 'env', config, deno, 'run', ...permissions);
+}
+
 async function withBundler(folder: string): Promise<void> {
   const outfile = join(root, 'bundle.cjs');
   await build({
@@ -273,7 +281,7 @@ async function checkProjects(): Promise<void> {
     check('TypeScript: nodenext, bundler and node10', withTypeScript(project)),
     check('TypeScript 5 and 7: declarations of helpers', withDeclarations(project)),
     bun && check('Bun', withRuntime(project, bun)),
-    deno && check('Deno', withRuntime(project, deno, 'run', '--allow-all')),
+    deno && check('Deno', withDeno(project, deno)),
   ]);
   await Promise.all([
     check('publint', lint('publint@0.3.25', 'src/cli.js', '--strict')),

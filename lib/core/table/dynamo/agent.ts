@@ -1,6 +1,7 @@
 import type { Agent, AgentOptions } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Clock, systemClock } from '../../util/clock.ts';
+import { host } from '../../util/host.ts';
 import { LoopTurns } from '../../util/loop-turns.ts';
 import { createLookup } from './lookup.ts';
 
@@ -26,8 +27,11 @@ export function createAgent(
   timeout: object,
   clock: Clock = systemClock,
 ): Agent {
-  const agent = new Base({ keepAlive: true, maxSockets: SOCKETS, lookup: createLookup(clock) });
+  // Deno applies `--allow-net=HOST` only to the addresses that its own lookup has found.
+  const lookup = host.isDeno() ? undefined : createLookup(clock);
+  const agent = new Base({ keepAlive: true, maxSockets: SOCKETS, lookup });
   const turns = new LoopTurns(clock);
+  turns.stopWhenIdle();
   (agent as Connecting).createConnection = (...parameters) => {
     const socket = (Base.prototype as Connecting).createConnection.apply(agent, parameters);
     if (!socket?.connecting) return socket;

@@ -1,23 +1,27 @@
 import dns from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { ageOf, type Clock, type Instant, instantOf } from '../../util/clock.ts';
+import { realTimers } from '../../util/real-timers.ts';
 
 /** The default timeout of a request. After it, the request that asked has given up. */
 const LATE_MS = 1_000;
 /** Longer than a timeout and the pause before a retry together. */
 const KEEP_MS = 5_000;
 
+type Answer = [address: string | dns.LookupAddress[], family?: number];
+
 /**
  * Returns a `lookup` whose late answers serve the next attempts. Lookups wait in Node's thread
  * pool, and while that is busy, each attempt would give up before its own answer.
  */
 export function createLookup(clock: Clock): LookupFunction {
-  const late = new Map<string, { readonly at: Instant; readonly answer: unknown[] }>();
+  const late = new Map<string, { readonly at: Instant; readonly answer: Answer }>();
   return (hostname, options, found) => {
     const asked = instantOf(clock);
     const last = late.get(hostname);
     const kept = ageOf(clock, last?.at) < KEEP_MS ? last : undefined;
-    if (kept !== undefined) process.nextTick(found, null, ...kept.answer);
+    // Not `process.nextTick`, which Jest's fake timers hold back.
+    if (kept !== undefined) realTimers.queueMicrotask(() => found(null, ...kept.answer));
     // Ask even with a kept answer, or a dead address would stay in use for as long as it is kept.
     dns.lookup(hostname, options, (error, ...answer) => {
       if (!error) late.delete(hostname);

@@ -1,10 +1,13 @@
 import dns from 'node:dns';
+import { once } from 'node:events';
 import { Agent, get } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createAgent, hasUnsent } from '../../../../../lib/core/table/dynamo/agent.ts';
 import { createLookup } from '../../../../../lib/core/table/dynamo/lookup.ts';
 import { ClientClock, VirtualClock } from '../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../mutation/control.ts';
+import { watchTimers } from '../../../../support/stage/open-timers.ts';
+import { startWireServer } from '../../../../support/system/wire-server.ts';
 
 /** Replaces DNS by one that answers in virtual time. */
 function slowDns(create = createLookup) {
@@ -72,4 +75,36 @@ test.each([
   await time.advance(1);
   expect(await error).toMatchObject({ name: 'TimeoutError' });
   expect(hasUnsent(agent)).toBe(false);
+});
+
+test("a late answer doesn't wait for a nextTick that fake timers hold back", async () => {
+  const { clock, resolver } = slowDns();
+  const lookup = createLookup(clock);
+  await clock.run(new Promise((resolve) => lookup('table.localhost', {}, resolve)));
+  const found = vi.fn();
+  const fake = vi.spyOn(process, 'nextTick').mockImplementation(() => {});
+  lookup('table.localhost', {}, found);
+  fake.mockRestore();
+  expect(found).not.toHaveBeenCalled();
+  await clock.settle();
+  expect(found.mock.calls).toEqual([[null, resolver.address, 4]]);
+});
+
+test('Deno keeps its own lookup, which its permissions need', () => {
+  const hasLookup = () => Reflect.get(createAgent(Agent, {}), 'options').lookup !== undefined;
+  expect(hasLookup()).toBe(true);
+  Object.assign(process.versions, { deno: '2.9.6' });
+  onTestFinished(() => void Reflect.deleteProperty(process.versions, 'deno'));
+  expect(hasLookup()).toBe(false);
+});
+
+test('a connection that is open leaves no timer', async () => {
+  const server = await startWireServer(() => ({ status: 200, body: {} }));
+  onTestFinished(() => server.close());
+  const clock = new VirtualClock();
+  const timers = watchTimers(clock);
+  const request = get(String(server.client.endpoint), { agent: createAgent(Agent, {}, clock) });
+  expect(timers()).not.toEqual([]);
+  await once(request, 'response');
+  expect(timers()).toEqual([]);
 });
