@@ -134,8 +134,13 @@ export class SdkSender implements Sender {
   }
 
   get agents(): readonly AnyAgent[] {
-    const agents = (this.client.config.requestHandler as PoolingHandler).httpHandlerConfigs?.();
-    return [agents?.httpAgent, agents?.httpsAgent];
+    try {
+      const agents = (this.client.config.requestHandler as PoolingHandler).httpHandlerConfigs?.();
+      return [agents?.httpAgent, agents?.httpsAgent];
+    } catch {
+      // The SDK never calls the method, so a program's own handler may have a stub that throws.
+      return [];
+    }
   }
 
   close(): void {
@@ -160,8 +165,13 @@ export class SdkSender implements Sender {
     );
     // Created with the first request, so that it includes middleware added before.
     this.#withoutRetries ??= withoutRetries(this.client);
+    // Options make the client bypass its cache of handlers. A cached handler would lack this
+    // attempt, and ours would give the program's own commands this attempt and no retries.
+    const options: [object?] = this.client.config.cacheMiddleware ? [{}] : [];
     try {
-      const output: unknown = await attempt.identify(this.#withoutRetries.send(command));
+      const output: unknown = await attempt.identify(
+        this.#withoutRetries.send(command, ...options),
+      );
       if (output !== undefined) return output;
       throw new Error(MOCKED.message);
     } finally {

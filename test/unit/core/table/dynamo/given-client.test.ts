@@ -1,6 +1,12 @@
-import { DynamoDBClient, ListTablesCommand } from '@aws-sdk/client-dynamodb';
+import {
+  DynamoDBClient,
+  type DynamoDBClientConfig,
+  ListTablesCommand,
+  UpdateItemCommand,
+} from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocumentClient } from '@aws-sdk/lib-dynamodb';
 import { describe, expect, it } from 'vitest';
+import { DynamoConnection } from '../../../../../lib/core/table/dynamo/connection.ts';
 import { Holdfast } from '../../../../../lib/index.ts';
 import { startLocalTable } from '../../../../../lib/local/index.ts';
 import { serviceError, startWireServer } from '../../../../support/system/wire-server.ts';
@@ -11,9 +17,9 @@ const table = 'locks';
 const step = { kind: 'update', key: { pk: 'a', sk: 'b' }, actions: [increment('n', 1)] } as const;
 
 /** A client whose requests all fail, so the SDK retries them. */
-async function failingClient() {
+async function failingClient(options: DynamoDBClientConfig = {}) {
   const server = await startWireServer(() => serviceError('InternalServerError', 'try again', 500));
-  const client = new DynamoDBClient({ ...server.client, maxAttempts: 2 });
+  const client = new DynamoDBClient({ ...server.client, maxAttempts: 2, ...options });
   return { server, client, store: new WireTable({ table, client }) };
 }
 
@@ -42,6 +48,51 @@ describe("a client of the caller's", () => {
     expect(server.requests).toHaveLength(1);
     await expect(client.send(new ListTablesCommand({}))).rejects.toThrow('try again');
     expect(server.requests).toHaveLength(3);
+    client.destroy();
+    await server.close();
+  });
+
+  it.each([
+    ['its own', false],
+    ['its own', true],
+    ['our', false],
+    ['our', true],
+  ])('may cache its middleware, with %s request first, and sdkOnly: %s', async (first, sdkOnly) => {
+    const { server, client } = await failingClient({ cacheMiddleware: true });
+    const connection = new DynamoConnection({ client, sdkOnly });
+    const input = { TableName: table, Key: { id: { S: 'a' } } };
+    const own = async () => {
+      const before = server.requests.length;
+      await expect(client.send(new UpdateItemCommand(input))).rejects.toThrow('try again');
+      expect(server.requests.length - before).toBe(2);
+    };
+    const ours = async () => {
+      const before = server.requests.length;
+      const stop = new AbortController();
+      const result = await connection.exchange({ operation: 'update', table, input }, stop.signal);
+      stop.abort();
+      expect([result, server.requests.length - before]).toMatchObject([{ sent: true }, 1]);
+    };
+    // Any command makes the client create its cache.
+    await expect(client.send(new ListTablesCommand({}))).rejects.toThrow('try again');
+    for (const send of first === 'our' ? [ours, own, ours] : [own, ours, own]) await send();
+    client.destroy();
+    await server.close();
+  });
+
+  it('may have a request handler whose httpHandlerConfigs() throws', async () => {
+    const { server, client } = await failingClient();
+    const requestHandler = {
+      handle: client.config.requestHandler.handle.bind(client.config.requestHandler),
+      updateHttpClientConfig() {},
+      httpHandlerConfigs() {
+        throw new Error('not implemented');
+      },
+    };
+    const connection = new DynamoConnection({ client: { ...server.client, requestHandler } });
+    const input = { TableName: table, Key: { id: { S: 'a' } } };
+    await connection.exchange({ operation: 'update', table, input }, undefined);
+    expect([server.requests.length, connection.pool?.hasUnsent()]).toEqual([1, false]);
     client.destroy();
     await server.close();
   });
