@@ -6,6 +6,7 @@ import type { Options, RateLimitRequestHandler } from 'express-rate-limit';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Holdfast } from '../../lib/index.ts';
 import { MemoryEngine } from '../../lib/testing/index.ts';
+import { Stage } from '../support/stage/stage.ts';
 import { findRecipe } from './load.ts';
 import { promise, QUIET } from './promise.ts';
 
@@ -189,3 +190,21 @@ promise<Create>(
     world.check(await isAllowed('bob'), 'limit shared');
   },
 );
+
+test.each([
+  ['with its timeoutMs', undefined, true],
+  ['without it', { find: ', { timeoutMs: 7_000 }', replace: '' }, false],
+])('a slow table fills the connections of the store %s', async (_, edit, isInTime) => {
+  const stage = new Stage();
+  stage.travelMs = 400;
+  const { holdfast } = stage.process('server', { sockets: 2 });
+  let clients = 0;
+  const limiter = findRecipe<Create>(names, edit)({ request: storage })(holdfast, 'api', {
+    ...{ limit: 1, windowMs: WINDOW_MS, legacyHeaders: false, validate: false },
+    keyGenerator: () => `${clients++}`,
+  });
+  const ask = () => new Promise((resolve) => limiter({} as Request, {} as Response, resolve));
+  const startMs = stage.clock.monotonicMs();
+  await stage.run(Promise.all(Array.from({ length: 40 }, ask)));
+  expect(stage.clock.monotonicMs() - startMs <= 7_000).toBe(isInTime);
+});

@@ -134,6 +134,8 @@ export class RateLimit {
    * seen in the last 4 s that the key is used up. A process that keeps losing the units to others
    * backs off for up to 4 s, which `retryAfterMs` includes.
    *
+   * Without `timeoutMs` or `signal`, the call can take long if all connections are in use.
+   *
    * @param key such as a user's id: up to 800 bytes. Calls without one share a bucket.
    * @throws the signal's reason; `invalid-argument`; `store-unavailable`; `table-missing`;
    *   `access-denied`; `closed`
