@@ -4,9 +4,10 @@ import type { Result } from '../admin/verify/verify.ts';
 
 /**
  * A sound account may be unable to show these: DynamoDB need not throttle a short burst, and its
- * rate need not fit our model. Logs are saved only after a failure.
+ * rate need not fit our model. Lambda need not reuse an environment. Logs are saved only after a
+ * failure.
  */
-const OPTIONAL: readonly string[] = ['Throttling', 'Reservation', 'Logs'];
+const OPTIONAL: readonly string[] = ['Throttling', 'Reservation', 'Clocks', 'Logs'];
 
 export function titlesOf(results: readonly Result[], kind: Finding['kind']): string[] {
   return results.filter(({ finding }) => finding.kind === kind).map(({ title }) => title);

@@ -45,7 +45,7 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
 
   /**
    * Comes before a run has made the usual bootstrap. Also a negative control: the policy of
-   * `connect` has no limit to its namespace, and denies the rows of a semaphore.
+   * `connect` has no limit to its namespace, and denies the rows of a semaphore and of a batch.
    */
   async company() {
     // `cdk bootstrap` uses a change set, after which moto shows no outputs.
@@ -58,11 +58,13 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
     const titles = ['Other primitives', 'Another namespace', 'Forbidden transaction'].map(
       (probe) => `${probe} in Lambda`,
     );
+    titles.push('Large batch');
     const { titlesOf, report } = await run({
       args: ['--keep', ...only(...titles)],
       onOpen(stack) {
         const all = { Action: 'dynamodb:*', Resource: '*' };
-        const Condition = { 'ForAnyValue:StringLike': { 'dynamodb:LeadingKeys': ['*pool*'] } };
+        const keys = ['*pool*', '*batch*'];
+        const Condition = { 'ForAnyValue:StringLike': { 'dynamodb:LeadingKeys': keys } };
         const Statement = [
           { Effect: 'Allow', ...all },
           { Effect: 'Deny', ...all, Condition },
@@ -72,6 +74,7 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
     });
     assert.deepEqual(titlesOf('FAILED'), titles);
     assert.match(report, /Missing expected rejection/);
+    assert.match(report, /and 300 failed\. The first: .*access-denied/);
     gateway.denied.length = 0;
     assert.deepEqual(await listStacks(), ['Platform']);
     await new CloudFormation(clientConfig).deleteStack({ StackName: 'Platform' });
@@ -88,14 +91,18 @@ const PARTS: Readonly<Record<string, () => Promise<void>>> = {
       'Sender',
       'Latency in Lambda',
       'Throttling',
+      'Clocks',
       'Rush',
       'Group commit',
       'Reservation',
+      'Large batch',
     ]);
     assert.equal(titlesOf('passed').length, 32);
     assert.match(report, /^Holdfast \d\S+, commit [0-9a-f]{40}.* does not suffice for 1\.0/m);
     assert.match(report, /Cold lock .* not in Lambda's limits/);
     assert.match(report, /with [1-9]\d* commit requests/);
+    assert.match(report, /\(at most [1-9]\d+ MB used\): 300 parallel calls .* s, and 0 failed/);
+    assert.match(report, /monotonic clock moved [2-9]\d{4} ms, and the wall clock [2-9]\d{4} ms/);
     assert.equal(code, 0);
     for (const denial of gateway.denied.splice(0)) assert.match(denial, /"other#/);
   },

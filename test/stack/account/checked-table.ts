@@ -28,21 +28,21 @@ const tables = { memory: ['pk', 'sk'], stock: ['id'], orders: ['id'] } as const;
 export class CheckedTable {
   readonly clock = new VirtualClock({ settles: 'microtasks' });
   readonly network: FaultEngine;
+  readonly random: SeededRandom;
   readonly #engine: Engine;
-  readonly #random: SeededRandom;
   /** Counts the requests that the check has sent. */
   requests = 0;
 
   constructor(defect: Interceptor = (_, next) => next(), seed = 1) {
     const { clock } = this;
-    this.#random = new SeededRandom(seed);
+    this.random = new SeededRandom(seed);
     const history = new ItemHistory(clock, tables, 100);
     const memory = new MemoryEngine({
       tables,
       clock,
       onChange: (change) => history.record(change),
     });
-    const random = this.#random.fork('network');
+    const random = this.random.fork('network');
     this.network = new FaultEngine(intercept(memory, defect), {
       clock,
       history,
@@ -61,7 +61,7 @@ export class CheckedTable {
   }
 
   open(options: HoldfastOptions = {}): Holdfast {
-    const parts = { engine: this.#engine, clock: this.clock, random: this.#random };
+    const parts = { engine: this.#engine, clock: this.clock, random: this.random };
     return new Holdfast({ ...parts, mode: 'service', ...options });
   }
 
@@ -72,7 +72,7 @@ export class CheckedTable {
     engine: Engine = this.#engine,
   ): Promise<Finding> {
     const { clock } = this;
-    const parts = { clock, random: this.#random, engine: withTimeouts(engine, clock), replication };
+    const parts = { clock, random: this.random, engine: withTimeouts(engine, clock), replication };
     const fixture = new Fixture({ ...parts, table: 'memory', namespace: 'default' });
     return this.judge(() => fixture.run(check));
   }
@@ -84,7 +84,7 @@ export class CheckedTable {
 
   place(): ProbePlace {
     const open = this.open.bind(this);
-    return { holdfast: open(), open, stock: 'stock', orders: 'orders', id: this.#random.id() };
+    return { holdfast: open(), open, stock: 'stock', orders: 'orders', id: this.random.id() };
   }
 
   async judge(check: () => Promise<Finding>): Promise<Finding> {

@@ -10,6 +10,8 @@ import { summarize } from '../../../tools/verify-aws/summary.ts';
 test.each([
   ['Metrics', 'holds', false, /This run suffices for 1\.0$/],
   ['Throttling', 'skipped', false, /This run suffices for 1\.0$/],
+  ['Clocks', 'skipped', false, /This run suffices for 1\.0$/],
+  ['Large batch', 'skipped', false, /Needed, but not shown: Large batch$/],
   ['Throttling', 'broken', false, /does not suffice for 1\.0\. Failed: Throttling$/],
   ['Metrics', 'skipped', false, /does not suffice for 1\.0\. Needed, but not shown: Metrics$/],
   ['Metrics', 'holds', true, /does not suffice for 1\.0\. It ran on an emulator$/],

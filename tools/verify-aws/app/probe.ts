@@ -4,6 +4,9 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { Holdfast } from 'holdfast';
 import type { ObservedRequest } from 'holdfast/testing';
+import { DynamoConnection } from '../../../lib/core/table/dynamo/connection.ts';
+import { DynamoEngine } from '../../../lib/core/table/dynamo/engine.ts';
+import { type Batch, type MeasuredBatch, noticingThrottling, runBatch } from './batch.ts';
 import { type ClaimStep, runClaimStep } from './claim-steps.ts';
 import { client } from './client.ts';
 import { timeCalls } from './latency.ts';
@@ -15,6 +18,7 @@ const { STOCK: stock = '', ORDERS: orders = '' } = process.env;
 
 const holdfast = new Holdfast();
 const nowMs = () => performance.now();
+const environment = crypto.randomUUID();
 
 /** Adds the probes that create their own clients from the function's environment. */
 const ALL_PROBES = {
@@ -49,15 +53,34 @@ const ALL_PROBES = {
 
 export type ProbeName = keyof typeof ALL_PROBES;
 
+export interface ClockReading {
+  /** Differs for each process, because the monotonic clocks of two can't be compared. */
+  readonly environment: string;
+  readonly monotonicMs: number;
+  readonly wallMs: number;
+}
+
+/** Empty on AWS, where a batch must pass with the defaults. */
+interface BatchOptions {
+  readonly requestTimeoutMs?: number;
+  readonly leaseMs?: number;
+}
+
 export type ProbeEvent =
   | { readonly probe: ProbeName }
   | { readonly rush: RushName }
   | { readonly latency: true }
+  | { readonly batch: BatchOptions }
+  | { readonly clocks: true }
   | ClaimStep;
 
 export const handler = holdfast.handler(async (event: ProbeEvent, context: object) => {
   if ('claim' in event) return runClaimStep(holdfast, event);
+  if ('clocks' in event) {
+    return { environment, monotonicMs: nowMs(), wallMs: Date.now() } satisfies ClockReading;
+  }
   const id = crypto.randomUUID();
+  if ('batch' in event) return measureBatch(event.batch, id, context);
   if ('rush' in event) return runRush(event.rush, id);
   const place: ProbePlace = {
     holdfast,
@@ -68,6 +91,30 @@ export const handler = holdfast.handler(async (event: ProbeEvent, context: objec
   };
   return 'latency' in event ? timeCalls(place, nowMs) : ALL_PROBES[event.probe](place, context);
 });
+
+/** Uses a new instance, so that the batch has to open its connections, as after a cold start. */
+async function measureBatch(
+  { requestTimeoutMs, leaseMs }: BatchOptions,
+  id: string,
+  context: object,
+): Promise<MeasuredBatch> {
+  const { HOLDFAST_TABLE: table, AWS_LAMBDA_FUNCTION_MEMORY_SIZE: memoryMb } = process.env;
+  const connection = new DynamoConnection({});
+  let throttledRequests = 0;
+  const engine = noticingThrottling(new DynamoEngine({ connection }), () => {
+    throttledRequests += 1;
+  });
+  const own = new Holdfast({ engine, table, namespace: NAMESPACE, requestTimeoutMs });
+  try {
+    const run = () => runBatch({ holdfast: own, id, nowMs, leaseMs });
+    const batch = await own.handler<object, Batch, object>(run)({}, context);
+    const peakMemoryMb = process.resourceUsage().maxRSS / 1_024;
+    return { ...batch, throttledRequests, memoryMb, peakMemoryMb };
+  } finally {
+    await own.close();
+    connection.close();
+  }
+}
 
 async function runRush(name: RushName, id: string): Promise<CountedRush> {
   const options = { requestTimeoutMs: REQUEST_TIMEOUT_MS[name] };
