@@ -10,9 +10,11 @@ const TIMING_FILES = [
   'lib/extras/jobs/job-runner.ts',
   'lib/extras/rate-limit/debit-writer.ts',
   'lib/extras/rate-limit/head-start.ts',
+  'lib/core/request/admission.ts',
   'lib/core/request/client.ts',
   'lib/core/request/health.ts',
   'lib/core/request/hedge.ts',
+  'lib/core/request/last-request.ts',
   'lib/core/request/outlast.ts',
   'lib/core/request/pacer.ts',
   'lib/core/request/request-timeout.ts',
@@ -22,6 +24,7 @@ const TIMING_FILES = [
   'lib/core/request/round-trip.ts',
   'lib/core/request/slow-history.ts',
   'lib/core/request/timed-request.ts',
+  'lib/core/util/loop-turns.ts',
   'lib/transaction/conflict-backoff.ts',
 ];
 /** The rest is for failures that the model of the table lacks, such as a mocked client. */
@@ -42,7 +45,7 @@ test('the sample runs the files for timeouts and retries', { timeout: 600_000 },
   expect(await unreachedBy(SAMPLE)).toEqual({});
 });
 
-test('one plain scenario does not reach hedges, rechecks, or head starts', async () => {
+test('one plain scenario does not reach hedges, rechecks, head starts, or the queue', async () => {
   const files = Object.keys(await unreachedBy(['sequence/1/0']));
-  expect(files.join()).toMatch(/recheck.*head-start.*hedge/);
+  expect(files.join()).toMatch(/recheck.*head-start.*admission.*hedge.*last-request.*loop-turns/);
 });

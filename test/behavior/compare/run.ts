@@ -59,10 +59,11 @@ function invokerOf(world: World, deployment: Deployment, load: Load, name: strin
   if (lambdaMs === undefined) {
     const service = world.startService(name);
     let handle: ReturnType<typeof handlerOf> | undefined;
-    return async (arrival) => {
-      handle ??= handlerOf(deployment, service, load);
-      return handle(arrival, Infinity);
-    };
+    return (arrival) =>
+      service.run(async () => {
+        handle ??= handlerOf(deployment, service, load);
+        return handle(arrival, Infinity);
+      });
   }
   const init = (environment: Process) => {
     const handle = handlerOf(deployment, environment, load);
@@ -88,7 +89,7 @@ class Run {
   #misuse: Failure | undefined;
 
   constructor(lib: Library, scenario: Scenario, seeds: Seeds) {
-    this.world = new World(lib, scenario.load.wayMs, seeds.table);
+    this.world = new World(lib, scenario.load, seeds.table);
     this.#scenario = scenario;
     this.#dice = new Dice(seeds.arrivals);
   }

@@ -8,6 +8,7 @@ import type { Circumstances, Settings } from './program.ts';
 import { ADAPTERS } from './programs/adapters.ts';
 import { AIMED } from './programs/aimed.ts';
 import { BACKGROUND } from './programs/background.ts';
+import { BUSY } from './programs/busy.ts';
 import { CLAIMS } from './programs/claims.ts';
 import { DEPLOYS } from './programs/deploys.ts';
 import { EFFECTS } from './programs/effects.ts';
@@ -33,6 +34,7 @@ export const PROGRAMS = {
   ...OPERATIONS,
   ...ADAPTERS,
   ...AIMED,
+  ...BUSY,
 };
 
 export type ProgramName = keyof typeof PROGRAMS;

@@ -1,7 +1,9 @@
+import type { Engine } from '../../../lib/core/table/engine.ts';
 import { sleep } from '../../../lib/core/util/clock.ts';
-import type { Clock, Holdfast } from '../../../lib/index.ts';
+import type { Clock, Holdfast, HoldfastOptions } from '../../../lib/index.ts';
 import type { Range } from '../../../lib/testing/fault-plan.ts';
 import {
+  type ClientClock,
   type FaultEngine,
   type VirtualConnection,
   type VirtualFunctionOptions,
@@ -10,11 +12,18 @@ import {
 } from '../../../lib/testing/index.ts';
 import { VirtualFunction } from '../../../lib/testing/virtual-function.ts';
 import type { Library } from '../../mutation/load.ts';
+import { withSockets } from '../../support/stage/sockets.ts';
 import { Dice } from './dice.ts';
+import type { Load } from './load.ts';
 import { emptyTally } from './measures.ts';
 import { Trace } from './trace.ts';
 
 export const TABLES = { items: ['id'] };
+
+/** Time for which a blocked event loop runs between two steps. */
+const UNBLOCKED_MS = 1;
+
+type Machines = Pick<Load, 'wayMs' | 'sockets' | 'blockMs'>;
 
 /** A service, or an environment of a function. */
 export interface Process {
@@ -25,6 +34,8 @@ export interface Process {
 export interface Service extends Process {
   /** Ends the process as a crash does, so that it releases nothing. */
   kill(): void;
+  /** Runs `work` at once, or when the event loop is no longer blocked. */
+  run<Result>(work: () => Promise<Result>): Promise<Result>;
 }
 
 /**
@@ -47,10 +58,13 @@ export class World {
   /** The periods in which no request gets an answer. */
   readonly outages: Range[] = [];
   readonly #counts = new Map<string, number>();
+  readonly #machines: Machines;
 
-  constructor(lib: Library, wayMs: number, seed: string) {
+  constructor(lib: Library, machines: Machines, seed: string) {
+    const { wayMs } = machines;
     const latency = { fromMs: 0.5 * wayMs, toMs: 1.5 * wayMs };
     this.lib = lib;
+    this.#machines = machines;
     this.usualLatency = latency;
     this.table = new VirtualTable({ tables: TABLES, latency, reservationMs: 12, seed });
     this.table.capacity.throttles = true;
@@ -84,7 +98,10 @@ export class World {
   }
 
   startService(label: string): Service {
-    return this.#serviceOn(this.#connect(), label);
+    const connection = this.#connect();
+    const { blockMs } = this.#machines;
+    if (blockMs !== undefined) void this.#keepBlocking(connection.clock, blockMs);
+    return this.#serviceOn(connection, label);
   }
 
   deploy<Event>(
@@ -95,8 +112,11 @@ export class World {
     const { lib, table, namespace } = this;
     const connection = this.#connect();
     const engine = this.trace.watch(name, connection.network);
+    // Each environment has a pool of its own.
+    const createHoldfast = (own: HoldfastOptions) =>
+      new lib.Holdfast({ ...own, engine: own.engine && this.#pooled(own.engine) });
     return new VirtualFunction(
-      { ...connection, engine, clock: table.clock, createHoldfast: (own) => new lib.Holdfast(own) },
+      { ...connection, engine, clock: table.clock, createHoldfast },
       name,
       init,
       { ...options, namespace },
@@ -109,10 +129,29 @@ export class World {
     return connection;
   }
 
+  #pooled(engine: Engine): Engine {
+    const { sockets } = this.#machines;
+    return sockets === undefined ? engine : withSockets(engine, sockets);
+  }
+
+  /** As in Node, the timers that a step has delayed fire before its responses are read. */
+  async #keepBlocking(clock: ClientClock, blockMs: number): Promise<void> {
+    // Dice of its own, so that the steps don't depend on what a release has sent.
+    const dice = new Dice(this.luck.uint32());
+    while (clock.state !== 'stopped') {
+      clock.pause();
+      await this.sleep(dice.between(blockMs / 2, blockMs));
+      clock.resume('timers-first');
+      await this.sleep(UNBLOCKED_MS);
+    }
+  }
+
   #serviceOn({ clock, network, random }: VirtualConnection, label: string): Service {
     const { lib, namespace } = this;
-    const engine = this.trace.watch(label, network);
+    const engine = this.#pooled(this.trace.watch(label, network));
     const options = { mode: 'service', namespace, label, engine, clock, random } as const;
-    return { holdfast: new lib.Holdfast(options), clock, kill: () => clock.stop() };
+    const run: Service['run'] = (work) =>
+      clock.state === 'paused' ? new Promise<void>((go) => clock.deliver(go)).then(work) : work();
+    return { holdfast: new lib.Holdfast(options), clock, kill: () => clock.stop(), run };
   }
 }

@@ -58,4 +58,26 @@ export const FREEZE_MUTANTS = [
     find: "insert: step('insert'),",
     replace: "insert: step('put'),",
   },
+  {
+    name: 'queue-ignores-stages',
+    realBug:
+      'Every call waits in one line for a socket, so that finished work no longer goes first',
+    file: 'lib/core/request/admission.ts',
+    find: 'const { stage, signal } = place;',
+    replace: "const { signal } = place;\n    const stage = 'new';",
+  },
+  {
+    name: 'timeout-waits-for-fewer-turns',
+    realBug: 'A rule is tuned, and the requests of a blocked process time out sooner',
+    file: 'lib/core/util/loop-turns.ts',
+    find: 'this.#countedMs(work, startMs) + timeoutMs;',
+    replace: 'this.#countedMs(work, startMs) + timeoutMs / 2;',
+  },
+  {
+    name: 'queued-call-gets-less-time',
+    realBug: 'A rule is tuned, and a call that has waited for a socket gives up at another time',
+    file: 'lib/core/request/last-request.ts',
+    find: 'const nextMs = elapsedMs() + requestTimeoutMs;',
+    replace: 'const nextMs = elapsedMs() + requestTimeoutMs / 2;',
+  },
 ] as const satisfies readonly Mutant[];

@@ -49,6 +49,24 @@ test.each([
   expect(differences.length > 0).toBe(counts);
 });
 
+test.each<[string, string, RegExp, ProgramName]>([
+  ['LoopTurns.count', 'lib/core/util/loop-turns.ts', /^ {2}count\(.*\{$/m, 'blockedBatch'],
+  [
+    'Admission.#sendLater',
+    'lib/core/request/admission.ts',
+    /async #sendLater.*\{$/m,
+    'queuedBatch',
+  ],
+])('the sample notices a throw in %s', LONG, async (_, path, head, program) => {
+  const source = readFileSync(path, 'utf8');
+  expect(source).toMatch(head);
+  forgetOtherCopies();
+  const changed = await loadChanged(path, source.replace(head, "$& throw new Error('planted');"));
+  const ids = SAMPLE.filter((id) => programOf(id) === program);
+  const { differences } = await compareLibraries(ids, await loadLibrary(), changed);
+  expect(differences.length).toBeGreaterThan(ids.length / 2);
+});
+
 // The controls run on top of an intended change: a new field of every error.
 const addField = (source: string) => source.replace('this.code = code;', '$& this.sorry = true;');
 
@@ -108,6 +126,9 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['typed-insert-only-puts', 'typedTable', /\+ .* transactWrite .*order-/],
   ['each-fault-is-an-outage', 'throttledDeploy', /- .* returns .*"converged"/],
   ['first-outage-gets-no-grace', 'interruptedDeploy', /\+ .* returns .*"converged"/],
+  ['queue-ignores-stages', 'queuedBatch', /sockets=[2-4].*\+ .* (get|write|transactWrite) /s],
+  ['timeout-waits-for-fewer-turns', 'blockedBatch', /blockMs=\d.*\+ \d/s],
+  ['queued-call-gets-less-time', 'queuedInOutage', /sockets=[2-4].*\+ \d/s],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
   const released = patchedBaseline();
   const [changed, unchanged] = [await patchedToday(bug), await patchedToday()];
