@@ -107,7 +107,7 @@ async function measureBatch(
   const own = new Holdfast({ engine, table, namespace: NAMESPACE, requestTimeoutMs });
   try {
     const run = () => runBatch({ holdfast: own, id, nowMs, leaseMs });
-    const batch = await own.handler<object, Batch, object>(run)({}, context);
+    const batch = await own.handler<object, Promise<Batch>, object>(run)({}, context);
     const peakMemoryMb = process.resourceUsage().maxRSS / 1_024;
     return { ...batch, throttledRequests, memoryMb, peakMemoryMb };
   } finally {
