@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { isMadeAfter, keepStack, nextMoment } from '../core/util/caller-frames.ts';
 import type { Clock } from '../core/util/clock.ts';
 import { HoldfastError } from '../core/util/errors.ts';
 import { yieldToEventLoop } from '../core/util/event-loop.ts';
@@ -28,6 +29,8 @@ export class PendingCalls {
   readonly #signal: AbortSignal;
   readonly #pending = new Set<Promise<unknown>>();
   readonly #failures: { readonly error: unknown; readonly call: Pick<Tracked, 'isHandled'> }[] = [];
+  /** Errors that calls have made after a wait, so that their stacks have no line of the program. */
+  readonly #lateErrors: unknown[] = [];
   #started = 0;
   readonly #run: Run;
   #isOver = false;
@@ -64,6 +67,10 @@ export class PendingCalls {
       if (failure !== undefined) throw failure.error;
       this.#hasSucceeded = true;
       return value;
+    } catch (error) {
+      // An error without a line of the program gets the callers of `transact` later.
+      if (error !== this.#signal.reason && !this.#lateErrors.includes(error)) keepStack(error);
+      throw error;
     } finally {
       this.#isOver = true;
       watch.stop();
@@ -77,8 +84,10 @@ export class PendingCalls {
       this.#signal.throwIfAborted();
       return start();
     })();
+    const startedAt = nextMoment();
     const ended: Promise<unknown> = work
       .catch((error: unknown) => {
+        if (isMadeAfter(error, startedAt)) this.#lateErrors.push(error);
         // The function can no longer choose something else in place of this write.
         if (kind === 'write' && this.#run.hasReturned) this.fail(error);
       })

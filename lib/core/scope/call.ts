@@ -1,4 +1,5 @@
 import { onAbort, raceAbort } from '../util/abort.ts';
+import { CALL_IDS, nextMoment, showCallers } from '../util/caller-frames.ts';
 import type { Clock, Timer } from '../util/clock.ts';
 import { addCause, type HoldfastError, isHoldfastError } from '../util/errors.ts';
 import { checkWait, type WaitOptions } from '../util/option-checks.ts';
@@ -89,6 +90,9 @@ type Cause = 'caller' | 'timeout' | 'close' | 'handler';
 export class Call {
   readonly #host: CallHost;
   readonly #spec: CallSpec;
+  /** Identifies the public call, which may be one that this call is a step of. */
+  readonly #id: number;
+  readonly #callerSignal: AbortSignal | undefined;
   readonly #ending: Ending;
   readonly #deadline: CallDeadline;
   readonly #mayFreeze: boolean;
@@ -116,6 +120,8 @@ export class Call {
     const { scopes, requestTimeoutMs } = host;
     this.#host = host;
     this.#spec = spec;
+    this.#id = (signal && CALL_IDS.get(signal)) ?? nextMoment();
+    this.#callerSignal = signal;
     this.#ending = KINDS[spec.kind];
     this.#scope = scopes.current;
     this.#mayFreeze = host.mayFreeze();
@@ -268,7 +274,12 @@ export class Call {
   run<Result>(body: (call: Call) => Promise<Result>): Promise<Result> {
     // `runtime.call` has checked that the spec fits the result of the body.
     const { discard } = this.#spec as CallSpec<Result>;
-    return new Promise<Result>((resolve, reject) => {
+    let failure: unknown;
+    const outcome = new Promise<Result>((resolve, fail) => {
+      const reject = (error: unknown) => {
+        failure ??= error;
+        fail(error);
+      };
       if (this.#stop !== undefined) throw this.#stop.reason;
       const work = body(this);
       let isCutOff = false;
@@ -286,7 +297,22 @@ export class Call {
         if (withdrawal === undefined) reject(reason);
         else void withdrawal.then(() => reject(reason));
       });
-    }).finally(() => this.dispose());
+    });
+    const startedAt = nextMoment();
+    return outcome.finally(() => {
+      this.dispose();
+      if (failure !== undefined) this.showCallers(failure, startedAt);
+    });
+  }
+
+  /**
+   * Makes an error's stack name the functions that await this call, unless the error is the
+   * caller's abort reason. Only a call that doesn't use {@link run} needs to call this.
+   *
+   * @param startedAt the moment at which the call returned its promise
+   */
+  showCallers(error: unknown, startedAt: number): void {
+    if (error !== this.#callerSignal?.reason) showCallers(error, startedAt, this.#id);
   }
 
   /**
@@ -468,6 +494,7 @@ export class Call {
 
   #newController(): AbortController {
     const controller = new AbortController();
+    CALL_IDS.set(controller.signal, this.#id);
     this.onStop((reason) => controller.abort(reason));
     return controller;
   }

@@ -1,3 +1,5 @@
+import { CALL_IDS } from './caller-frames.ts';
+
 /** An abort controller that also aborts with its parent signals, until it is disposed. */
 export interface DerivedAbort {
   readonly signal: AbortSignal;
@@ -6,9 +8,14 @@ export interface DerivedAbort {
   dispose(): void;
 }
 
-/** Creates a controller that aborts with the first of `parents`, for the same reason. */
+/**
+ * Creates a controller that aborts with the first of `parents` to abort, for the same reason. If
+ * `parents[0]` is the signal of a call, the new signal belongs to that call too.
+ */
 export function deriveAbort(...parents: readonly (AbortSignal | undefined)[]): DerivedAbort {
   const controller = new AbortController();
+  const callId = parents[0] && CALL_IDS.get(parents[0]);
+  if (callId !== undefined) CALL_IDS.set(controller.signal, callId);
   const abort = (reason: unknown) => controller.abort(reason);
   return { signal: controller.signal, abort, dispose: onAbort(parents, abort) };
 }

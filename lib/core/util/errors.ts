@@ -1,3 +1,4 @@
+import { keepStack, noteOrigin } from './caller-frames.ts';
 import { escapeName } from './escape.ts';
 
 /**
@@ -118,6 +119,7 @@ export class HoldfastError extends Error {
     this.code = code;
     // The brand isn't enumerable, so that `{ ...error }` and `Object.assign` don't copy it.
     Object.defineProperty(this, BRAND, { value: true });
+    noteOrigin(this);
   }
 }
 
@@ -281,10 +283,10 @@ export function addCause(error: Error, cause: HoldfastError | undefined): Error 
 
 /** Appends a detail to the message of a new error. Returns the error. */
 export function addDetail(error: Error, detail: string): Error {
-  const message = `${error.message}; ${detail}`;
-  // Update the stack too: logs print the stack, which begins with a copy of the message.
-  const stack = error.stack?.replace(error.message, () => message);
-  return Object.assign(error, { message, stack });
+  error.message += `; ${detail}`;
+  // Logs print the stack, which begins with a copy of the message. Editing it would format it.
+  Error.captureStackTrace(error, addDetail);
+  return error;
 }
 
 /** The instance was closed, or the invocation or the outer call is over. Code `closed`. */
@@ -292,6 +294,8 @@ export class ClosedError extends HoldfastError {
   /** @internal */
   constructor(message = 'this Holdfast instance is closed') {
     super('closed', message);
+    // One such error ends all calls of a scope, and its stack shows what has ended the scope.
+    keepStack(this);
   }
 }
 

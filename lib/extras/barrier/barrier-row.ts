@@ -4,6 +4,7 @@ import type { Runtime } from '../../core/runtime/runtime.ts';
 import type { Call } from '../../core/scope/call.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
 import { raceAbort } from '../../core/util/abort.ts';
+import { nextMoment } from '../../core/util/caller-frames.ts';
 import { sleep } from '../../core/util/clock.ts';
 import {
   AcquireTimeoutError,
@@ -110,9 +111,10 @@ export class BarrierRow {
       );
     const wait = this.#startWait({ timeoutMs, signal }, inDoubt);
     const { call } = wait;
+    let startedAt = Infinity;
     try {
       call.signal.throwIfAborted();
-      return await call.finish(inDoubt, (_, prolong) => {
+      const outcome = call.finish(inDoubt, (_, prolong) => {
         // The arrival gets `call.signal`, which outlasts the wait's timeout. So even a caller with
         // the shortest timeout is counted, and can open the barrier.
         const work = this.#attend(id, rules, call.signal, { ...wait, prolong });
@@ -120,8 +122,12 @@ export class BarrierRow {
         this.#runtime.track(work);
         return work;
       });
+      startedAt = nextMoment();
+      return await outcome;
     } catch (error) {
-      throw updateTimeout(call, error);
+      const failure = updateTimeout(call, error);
+      call.showCallers(failure, startedAt);
+      throw failure;
     } finally {
       call.dispose();
     }

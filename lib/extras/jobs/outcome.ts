@@ -1,5 +1,6 @@
 import { Callback } from '../../core/scope/callback.ts';
 import { convertToJson } from '../../core/table/value.ts';
+import { keepStack } from '../../core/util/caller-frames.ts';
 import { HoldfastError } from '../../core/util/errors.ts';
 import { escapeName } from '../../core/util/escape.ts';
 import type { Success, Thrown } from './rows.ts';
@@ -23,6 +24,7 @@ export async function outcomeOf(
     value = await work();
   } catch (error) {
     Callback.noteThrow();
+    keepStack(error);
     return { kind: 'threw', ...describeError(error), error };
   }
   try {

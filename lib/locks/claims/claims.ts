@@ -1,6 +1,7 @@
 import type { JoiningStep, StepHost } from '../../core/runtime/joining.ts';
 import { checkName } from '../../core/runtime/options.ts';
 import type { Runtime } from '../../core/runtime/runtime.ts';
+import { createDeferred } from '../../core/util/deferred.ts';
 import { checkWait, checkWhole, type WaitOptions } from '../../core/util/option-checks.ts';
 import type { Claim, Claimed, ClaimReference, ClaimRequest, TryClaimResult } from './claim.ts';
 import type { TakeRequest } from './decide.ts';
@@ -91,10 +92,15 @@ export class Claims {
   async release(options: ClaimReference & WaitOptions): Promise<boolean> {
     checkFields(options, FIELDS.release);
     const which = referenceOf(options);
-    const work = this.#call('write', options, (signal) => this.#store.release(which, signal));
-    // Nothing else would end the claim before its lease does, so `close()` waits for this.
-    this.#store.runtime.track(work);
-    return work;
+    // Nothing else would end the claim before its lease does, so `close()` waits for this call.
+    // Don't track the call's own promise: with a second handler, its error would show no callers.
+    const ended = createDeferred<void>();
+    this.#store.runtime.track(ended.promise);
+    try {
+      return await this.#call('write', options, (signal) => this.#store.release(which, signal));
+    } finally {
+      ended.resolve();
+    }
   }
 
   /**

@@ -110,8 +110,8 @@ export const SCOPE_MUTANTS = [
     name: 'failed-call-keeps-listening',
     realBug: 'a call that fails at its start stays subscribed to the signal of its caller',
     file: 'lib/core/scope/call.ts',
-    find: '.finally(() => this.dispose());',
-    replace: '.then((result) => (this.dispose(), result));',
+    find: 'return outcome.finally(() => {\n      this.dispose();',
+    replace: 'outcome.then(() => this.dispose(), () => {}); return outcome.finally(() => {',
   },
   {
     name: 'timeout-before-withdrawal',
