@@ -61,7 +61,7 @@ export function transition(
   state: GrantState,
   event: GrantEvent,
   now: Instant,
-  outage = 'no response',
+  outage?: string,
 ): GrantState {
   if (!('deadline' in state)) {
     const isRefuted = state.kind === 'released' && event.kind === 'refuted';
@@ -92,7 +92,7 @@ export function transition(
 function explainExpiry(
   { kind, deadline }: Extract<GrantState, { deadline: LeaseDeadline }>,
   now: Instant,
-  outage: string,
+  outage: string | undefined,
 ): Loss {
   if (kind === 'expiring') return { reason: 'expired', detail: 'its lease is over' };
   const lateMs = now.monotonicMs - deadline.monotonicMs;
@@ -105,5 +105,11 @@ function explainExpiry(
     const seconds = (lateMs / 1_000).toFixed(1);
     return { reason: 'paused', detail: `this process was paused until ${seconds} s after its end` };
   }
-  return { reason: 'not-renewed', detail: `the table did not respond in time: ${outage}` };
+  // A loop that checks its hold, but never yields, notices the deadline on time and sends no renewal.
+  const detail =
+    outage === undefined
+      ? 'it was not renewed in time, although no request has failed. This process may have ' +
+        'blocked its event loop, or been paused'
+      : `the table did not respond in time: ${outage}`;
+  return { reason: 'not-renewed', detail };
 }

@@ -224,7 +224,7 @@ export type HoldEndReason =
   | 'ended-by-force'
   /** Another process ended the session that kept it alive, because its heartbeat had stopped. */
   | 'session-ended'
-  /** The table did not respond before the lease expired. */
+  /** No renewal succeeded in time: the table did not respond, or the event loop was blocked. */
   | 'not-renewed'
   /** This process was paused, or its wall clock jumped, past the end of its lease. */
   | 'paused'

@@ -40,6 +40,15 @@ describe('the state of a grant', () => {
     expect(changesOf(state, 10)).toEqual(EVENTS.map((event) => `${event.kind}: lost`));
   });
 
+  test.each([
+    [undefined, /^[^:]*no request has failed. This process may have blocked its event loop/],
+    ['throttled', /^the table did not respond in time: throttled$/],
+  ])('blames the table for an expiry only if a request has failed: %s', (outage, detail) => {
+    const state = transition({ kind: 'bound', deadline: at(10) }, { kind: 'tick' }, at(10), outage);
+    const loss = { reason: 'not-renewed', detail: expect.stringMatching(detail) };
+    expect(state).toEqual({ kind: 'lost', loss });
+  });
+
   test('is final after the end, unless the response refutes a release', () => {
     expect(changesOf({ kind: 'released' }, 0)).toEqual(['refuted: lost']);
     expect(changesOf({ kind: 'transferred' }, 0)).toEqual([]);
