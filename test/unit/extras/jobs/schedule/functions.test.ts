@@ -100,3 +100,21 @@ test.each<[string, boolean, Partial<Run>[]]>([
   const status = scheduleStatusOf('it', { revision: 1, upTo: 1, runs }, controlOf({}), 10);
   expect(status.failing).toBe(failing);
 });
+
+test.each([
+  ['no', undefined],
+  ['an empty', {}],
+  ['a stubbed', { getRemainingTimeInMillis: vi.fn() }],
+])('a unit test can call a wrapped function with %s context', async (_, context) => {
+  const stage = new Stage();
+  const { holdfast } = stage.process('test');
+  const work = vi.fn((..._: unknown[]) => 'sent');
+  const scheduled = onSchedule(holdfast, work);
+  const event = { schedule: ARN, time: new Date(0).toISOString() };
+  const refusal = { code: 'invalid-argument', argument: 'context' };
+  await expect(scheduled(event, context as never)).rejects.toMatchObject(refusal);
+  expect(await stage.run(holdfast.handler(scheduled)(event, context))).toBe('sent');
+  expect(work.mock.calls[0]?.[2]).toBe(context);
+  const history = await stage.run(scheduleControl(holdfast, 'mail/nightly').history());
+  expect(history).toMatchObject([{ outcome: 'succeeded' }]);
+});
