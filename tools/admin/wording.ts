@@ -105,6 +105,11 @@ export function describeClaimRelease(owner: string, wasReleased: boolean): strin
 
 export const FORGET_EFFECT = 'The next call with this key runs the work again.';
 
+/** Keeps an operator from taking a key without a record for work that was never done. */
+export const NO_RECORD_CAUTION =
+  'The key was never used, its record has expired, or its run was interrupted. An interrupted ' +
+  'run leaves no record, and may have done its work.';
+
 export const RESET_EFFECT =
   'The key gets its whole burst again, and a pause ends. Processes notice within five seconds.';
 

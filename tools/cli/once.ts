@@ -8,7 +8,12 @@ import {
 import { inspectResource } from '../admin/inspect.ts';
 import { formatCommand } from '../admin/shell-command.ts';
 import { formatFacts, isoTime, jsonLines, printable } from '../admin/text.ts';
-import { describeNextCall, describeNextTransaction, FORGET_EFFECT } from '../admin/wording.ts';
+import {
+  describeNextCall,
+  describeNextTransaction,
+  FORGET_EFFECT,
+  NO_RECORD_CAUTION,
+} from '../admin/wording.ts';
 import { type CommandResult, confirm, EXIT, UNCHANGED } from './result.ts';
 import { describePlace } from './scan.ts';
 
@@ -24,8 +29,8 @@ export async function showOnce(
     inspectTransactionKey(runtimeOf(holdfast), key, { content }),
   ]);
   if (status === undefined && transaction === undefined) {
-    const text = `No run of ${printable(key)} is recorded ${describePlace(holdfast)}.`;
-    return { data: held ?? null, text, exitCode: EXIT.no };
+    const finding = `No run of ${printable(key)} is recorded ${describePlace(holdfast)}.`;
+    return { data: held ?? null, text: `${finding}\n${NO_RECORD_CAUTION}`, exitCode: EXIT.no };
   }
   const parts = [
     status && describeRun(status, held, { content }),

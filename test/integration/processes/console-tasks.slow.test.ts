@@ -257,6 +257,12 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     await see(page, 'RangeError');
   });
 
+  it('warns that a payment without a record may have been made', async () => {
+    const page = await openPhone('Idempotency keys');
+    await lookUp(page, { Key: 'payment/unknown' });
+    await see(page, 'An interrupted run leaves no record, and may have done its work');
+  });
+
   it('finds the key of a transaction, and shows its result on request', async () => {
     const shop = transactions(join('orders/1'), { tables: {} });
     await shop.transact(() => 'card 4242', { key: 'order/7' });

@@ -1,7 +1,12 @@
 import { useState } from 'preact/hooks';
 import type { OnceStatus } from '../../../lib/extras/jobs/once-control.ts';
 import type { TransactionKeyStatus } from '../../../lib/transaction/key-status.ts';
-import { describeNextCall, describeNextTransaction, FORGET_EFFECT } from '../../admin/wording.ts';
+import {
+  describeNextCall,
+  describeNextTransaction,
+  FORGET_EFFECT,
+  NO_RECORD_CAUTION,
+} from '../../admin/wording.ts';
 import { mutate } from './client.ts';
 import { Json } from './json.tsx';
 import { useLive } from './live.ts';
@@ -50,7 +55,7 @@ export function OnceOutcome({ name: key }: { readonly name: string }) {
       <Failure failure={failure ?? unread} />
       {status === null && transaction === null && (
         <section>
-          <p>No run is recorded. The key was never used, or its record has expired.</p>
+          <p>No run is recorded. {NO_RECORD_CAUTION}</p>
           <Whereabouts />
         </section>
       )}
