@@ -205,7 +205,7 @@ export class InvalidArgumentError extends HoldfastError {
     argument: string,
     expected: string,
     got: unknown,
-    message = `${escapeName(argument)}: expected ${expected}, got ${describeValue(got)}`,
+    message = `${escapeName(argument)}: expected ${expected}, got ${describeValue(got, unitOf(expected))}`,
   ) {
     super('invalid-argument', message);
     this.argument = argument;
@@ -299,10 +299,16 @@ export class ClosedError extends HoldfastError {
   }
 }
 
+/** Returns the unit in which a limit is stated, so that the message gives the size in the same one. */
+function unitOf(expected: string): 'bytes' | 'characters' {
+  return /\d bytes/.test(expected) ? 'bytes' : 'characters';
+}
+
 /** Describes a value briefly, and without leaking the contents of objects or long strings. */
-export function describeValue(value: unknown): string {
+export function describeValue(value: unknown, unit: 'bytes' | 'characters' = 'characters'): string {
   if (typeof value === 'string') {
-    return value.length <= 40 ? `'${escapeName(value)}'` : `a string of ${value.length} characters`;
+    if (value.length <= 40) return `'${escapeName(value)}'`;
+    return `a string of ${unit === 'bytes' ? Buffer.byteLength(value) : value.length} ${unit}`;
   }
   if (value === null || typeof value === 'number' || typeof value === 'boolean') return `${value}`;
   if (Array.isArray(value)) return `an array of ${value.length}`;

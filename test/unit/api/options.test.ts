@@ -125,7 +125,7 @@ describe('a wrong argument sends no request, and its error names the value', () 
     ['lock', (it) => it.lock(''), "name: expected a non-empty string, got ''"],
     ['lock', (it) => it.lock(wrong(7)), 'got 7'],
     ['lock', (it) => it.lock(letters(1_025)), 'name: expected at most 1024 bytes of UTF-8'],
-    ['lock', (it) => it.lock('é'.repeat(513)), 'got a string of 513 characters'],
+    ['lock', (it) => it.lock('é'.repeat(513)), '1024 bytes of UTF-8, got a string of 1026 bytes'],
     ['election', (it) => it.election(wrong(undefined)), 'got undefined'],
     ['acquire', (it) => it.lock('a').acquire({ leaseMs: 2_999 }), 'from 3000 to 86400000'],
     ['acquire', (it) => it.lock('a').acquire({ leaseMs: 86_400_001 }), 'got 86400001'],
