@@ -12,7 +12,7 @@ import { dropIdleSockets, hasUnsent, SOCKETS } from './agent.ts';
 import { Attempt, type Exchange, type HeadersListener } from './attempt.ts';
 import { type DynamoClient, isClient, type MarshallOptions, marshallOptionsOf } from './client.ts';
 import { EnvironmentSender } from './environment.ts';
-import { failureOfRead, isCancelled, outcomeOfError } from './errors.ts';
+import { failureOfRead, isCancelled, outcomeOfError, TABLE_SEPARATOR } from './errors.ts';
 import type { Request, RequestMessage, Sender } from './request.ts';
 import type { SdkSender } from './sdk.ts';
 
@@ -158,7 +158,7 @@ export class DynamoConnection {
       const durationMs = systemClock.monotonicMs() - startMs;
       const outcome = outcomeOf(result, table);
       const message: RequestMessage = { operation, table, durationMs, outcome, capacityUnits };
-      REQUESTS.publish(message);
+      REQUESTS.publish({ ...message, table: table.replaceAll(TABLE_SEPARATOR, ', ') });
     }
     return result;
   }

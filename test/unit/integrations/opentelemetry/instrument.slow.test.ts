@@ -14,6 +14,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Holdfast } from '../../../../lib/index.ts';
 import { instrument } from '../../../../lib/integrations/opentelemetry/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
+import { transactions } from '../../../../lib/transaction/index.ts';
 
 const table = 'locks';
 
@@ -100,4 +101,19 @@ test('waits, holds, leaders and requests are reported', async () => {
     code: 'acquire-timeout',
   });
   expect(spans.getFinishedSpans()).toHaveLength(after);
+});
+
+test("a transaction's span lists its tables without quotes", async () => {
+  await using local = await startLocalTable();
+  await using holdfast = new Holdfast({ table, clientConfig: local.clientConfig });
+  await holdfast.createTable();
+  await using items = new Holdfast({ table: 'items', clientConfig: local.clientConfig });
+  await items.createTable();
+  const { spans } = startTelemetry();
+  const db = transactions(holdfast, { tables: { items: ['pk', 'sk'] } });
+  await db.transact((tx) => tx.put('items', { pk: 'a', sk: 'b' }), { key: 'order/1' });
+  expect(spans.getFinishedSpans().find(({ name }) => name.startsWith('transact'))).toMatchObject({
+    name: 'transact-write items, locks',
+    attributes: { 'db.collection.name': 'items, locks' },
+  });
 });
