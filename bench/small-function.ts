@@ -1,15 +1,11 @@
 /**
- * Gives a cold function a batch of parallel calls, beside the latest release and the AWS SDK. The
- * function is a real process with a share of a core, and the table is behind TLS. Needs Linux and
- * `openssl`.
+ * Gives a cold function a batch of parallel calls, beside the AWS SDK. The function is a real
+ * process with a share of a core, and the table is behind TLS. Needs Linux and `openssl`.
  *
  *   npm run bench -- small-function           all sections
  *   npm run bench -- small-function batches   one of them: batches, no-wait, whole-core, sdk or limit
  *   npm run bench -- small-function --quick   takes a minute, to check that everything works
- *
- * `ALONE=1` leaves out the latest release, whose failing batches take most of the time.
  */
-import { buildRelease, LATEST_RELEASE } from '../test/support/git/releases.ts';
 import { buildThisRelease, bundleFunction, SMALL_FUNCTION } from './common/functions.ts';
 import { atMost, exactly, type Figure, type Section, timed } from './common/report.ts';
 import { runBenchmark } from './common/run-benchmark.ts';
@@ -24,14 +20,12 @@ const METHOD =
   'each batch in a new process, which is initialized at full speed, and then paused whenever it ' +
   'has used more than its share of a core; calls for different keys in one Promise.all';
 
-let bundles: Promise<Record<'ours' | 'released' | 'sdk', string>> | undefined;
+let bundles: Promise<Record<'ours' | 'sdk', string>> | undefined;
 
 async function bundleAll(): NonNullable<typeof bundles> {
-  const source = 'bench/small-function/batch.ts';
   const folder = await buildThisRelease();
   return {
-    ours: await bundleFunction(source, folder),
-    released: await bundleFunction(source, buildRelease(LATEST_RELEASE)),
+    ours: await bundleFunction('bench/small-function/batch.ts', folder),
     sdk: await bundleFunction('bench/small-function/sdk-batch.ts', folder),
   };
 }
@@ -42,7 +36,7 @@ interface Trial extends Partial<Omit<Batch, 'keys'>> {
   readonly share?: number;
 }
 
-async function invoke(which: 'ours' | 'released' | 'sdk', trial: Trial): Promise<Invocation> {
+async function invoke(which: 'ours' | 'sdk', trial: Trial): Promise<Invocation> {
   const { size, share = SMALL_FUNCTION, ...batch } = trial;
   const keys = Array.from({ length: size }, (_, index) => `key-${index}`);
   bundles ??= bundleAll();
@@ -54,16 +48,12 @@ function failuresOf(name: string, { failed, isLockLost, wallMs }: Invocation): F
   return { name, value: failed, unit: `fail in ${(wallMs / 1_000).toFixed(1)} s${lock}` };
 }
 
-/** Runs a batch on both releases. This release must serve every call, and keep the lock. */
-async function compare(trial: Trial): Promise<{ ours: Invocation; figures: Figure[] }> {
+/** Runs a batch that must serve every call, and keep the lock. */
+async function check(trial: Trial): Promise<{ ours: Invocation; figure: Figure }> {
   const name = `${trial.size} × ${trial.kind}${trial.isLocked === false ? ', no lock' : ''}`;
   const ours = await invoke('ours', trial);
   const target = timed(exactly(ours.failed + Number(ours.isLockLost), 0));
-  const figures: Figure[] = [{ ...failuresOf(name, ours), target }];
-  if (process.env.ALONE === undefined) {
-    figures.push(failuresOf(`${name}: ${LATEST_RELEASE}`, await invoke('released', trial)));
-  }
-  return { ours, figures };
+  return { ours, figure: { ...failuresOf(name, ours), target } };
 }
 
 const batches: Section = {
@@ -71,7 +61,7 @@ const batches: Section = {
   async run(scale) {
     const figures: Figure[] = [];
     for (const size of scale === 'quick' ? [3] : [10, 50, 300]) {
-      for (const kind of KINDS) figures.push(...(await compare({ kind, size })).figures);
+      for (const kind of KINDS) figures.push((await check({ kind, size })).figure);
     }
     return { title: 'Cold batches under a lock, with 256 MB', method: METHOD, figures };
   },
@@ -84,7 +74,7 @@ const noWait: Section = {
     for (const size of scale === 'quick' ? [3] : [10, 50]) {
       for (const kind of WAITING_KINDS) {
         for (const isLocked of scale === 'quick' ? [false] : [true, false]) {
-          figures.push(...(await compare({ kind, size, timeoutMs: 0, isLocked })).figures);
+          figures.push((await check({ kind, size, timeoutMs: 0, isLocked })).figure);
         }
       }
     }
@@ -99,11 +89,11 @@ const wholeCore: Section = {
     const figures: Figure[] = [];
     for (const kind of scale === 'quick' ? KINDS.slice(0, 1) : KINDS) {
       const tenth = await invoke('ours', { kind, size: size / 10, share: 1 });
-      const whole = await compare({ kind, size, share: 1 });
+      const whole = await check({ kind, size, share: 1 });
       const value = whole.ours.processorMs / tenth.processorMs;
       const name = `${size} × ${kind}: processor time over that of ${size / 10}`;
       const target = timed(atMost(value, 12));
-      figures.push(...whole.figures, { name, value, unit: 'times', target });
+      figures.push(whole.figure, { name, value, unit: 'times', target });
     }
     return { title: 'Cold batches under a lock, with a whole core', method: METHOD, figures };
   },

@@ -1,7 +1,6 @@
-import type { Config } from '../../lib/config/index.ts';
+import { type Config, config } from '../../lib/config/index.ts';
+import { Holdfast } from '../../lib/index.ts';
 import { MemoryEngine } from '../../lib/testing/index.ts';
-import { loadRelease } from '../../test/simulation/simulator/releases.ts';
-import { RELEASES, type Release } from '../../test/support/git/releases.ts';
 import type { Figure, Section } from '../common/report.ts';
 import { median } from '../common/statistics.ts';
 
@@ -11,12 +10,11 @@ const ROLLOUTS = {
   'after a rollout': { steps: [] },
 };
 
-async function open(release: Release | 'current', state: keyof typeof ROLLOUTS) {
-  const { Holdfast, config } = loadRelease(release);
+async function open(state: keyof typeof ROLLOUTS) {
   const flags = config(new Holdfast({ engine: new MemoryEngine() }), 'flags');
   await flags.publish({ isOn: false });
   await flags.publish({ isOn: true }, { rollout: ROLLOUTS[state] });
-  return { release, flags, timesUs: [] as number[] };
+  return flags;
 }
 
 async function measureUs(flags: Config<unknown>, calls: number): Promise<number> {
@@ -29,19 +27,16 @@ export const cachedReads: Section = {
   name: 'cached-reads',
   async run(scale) {
     const figures: Figure[] = [];
-    const releases = [...(scale === 'quick' ? [] : RELEASES.slice(-2)), 'current'] as const;
     for (const state of Object.keys(ROLLOUTS) as (keyof typeof ROLLOUTS)[]) {
-      const subjects = await Promise.all(releases.map((release) => open(release, state)));
-      for (let round = 0; round < (scale === 'quick' ? 1 : 501); round += 1) {
-        for (const { flags, timesUs } of subjects) timesUs.push(await measureUs(flags, 50));
-      }
-      for (const { release, timesUs } of subjects) {
-        figures.push({ name: `${state}: ${release}`, value: median(timesUs), unit: 'µs' });
-      }
+      const flags = await open(state);
+      const timesUs: number[] = [];
+      while (timesUs.length < (scale === 'quick' ? 1 : 501))
+        timesUs.push(await measureUs(flags, 50));
+      figures.push({ name: state, value: median(timesUs), unit: 'µs' });
     }
     return {
       title: 'A call of valueFor() that needs no request',
-      method: 'The releases take turns in one process; median of rounds of 50 calls.',
+      method: 'Median of rounds of 50 calls.',
       figures,
     };
   },

@@ -1,6 +1,6 @@
+import { config } from '../../lib/config/index.ts';
+import { Holdfast } from '../../lib/index.ts';
 import { type VirtualConnection, VirtualTable } from '../../lib/testing/index.ts';
-import type { Fleet } from '../../test/simulation/simulator/previous-faults.ts';
-import { loadRelease } from '../../test/simulation/simulator/releases.ts';
 import type { Figure, Section } from '../common/report.ts';
 
 /** The faults of the script and of all servers, from the publication on. */
@@ -23,12 +23,9 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
   '5 outages of 3 s': { outages: { count: 5, forMs: 3_000 } },
   '12 outages of 1 s': { outages: { count: 12, forMs: 1_000 } },
 };
-/** Each of these releases has another rule for failed requests. */
-const COMPARED: readonly Fleet[] = ['1.0.0-rc.8', '1.0.0-rc.9', '1.0.0-rc.10', 'current'];
 
-async function deploy(release: Fleet, scenario: Scenario, dead: number, seed: number) {
+async function deploy(scenario: Scenario, dead: number, seed: number) {
   const { rates = {}, outages = { count: 0, forMs: 0 }, timeoutMs } = scenario;
-  const { Holdfast, config } = loadRelease(release);
   const table = new VirtualTable({ seed });
   const start = (label: string) => {
     const { network, clock, random } = table.connect();
@@ -57,10 +54,10 @@ async function deploy(release: Fleet, scenario: Scenario, dead: number, seed: nu
   return { isWrong, outcome, waitedMs: table.clock.monotonicMs() - startMs };
 }
 
-async function measure(release: Fleet, scenario: Scenario, dead: number, runs: number) {
+async function measure(scenario: Scenario, dead: number, runs: number) {
   let [wrong, timeouts, sumMs] = [0, 0, 0];
   for (let seed = 0; seed < runs; seed += 1) {
-    const { isWrong, outcome, waitedMs } = await deploy(release, scenario, dead, seed);
+    const { isWrong, outcome, waitedMs } = await deploy(scenario, dead, seed);
     if (isWrong) wrong += 1;
     if (outcome === 'timeout') timeouts += 1;
     sumMs += waitedMs;
@@ -72,14 +69,11 @@ async function measure(release: Fleet, scenario: Scenario, dead: number, runs: n
 export const convergence: Section = {
   name: 'convergence',
   async run(scale) {
-    const [runs, releases] = scale === 'full' ? [100, COMPARED] : [1, COMPARED.slice(-1)];
+    const runs = scale === 'full' ? 100 : 1;
     const figures: Figure[] = [];
     for (const [title, scenario] of Object.entries(SCENARIOS)) {
       for (const dead of [0, 1]) {
-        for (const release of releases) {
-          const name = `${title}, ${dead} dead: ${release}`;
-          figures.push({ name, ...(await measure(release, scenario, dead, runs)) });
-        }
+        figures.push({ name: `${title}, ${dead} dead`, ...(await measure(scenario, dead, runs)) });
       }
     }
     return {

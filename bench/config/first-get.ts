@@ -4,11 +4,12 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { build } from 'esbuild';
+import { config } from '../../lib/config/index.ts';
 import { createCertificate } from '../../test/integration/runtime-client/tls-table.ts';
 import { runOrThrow } from '../../test/support/system/processes.ts';
 import type { Section } from '../common/report.ts';
 import { median, middleHalf } from '../common/statistics.ts';
-import { COLD_CALL_METHOD, type ColdCall, compareColdCalls } from '../fleet-size/cold-call.ts';
+import { COLD_CALL_METHOD, type ColdCall, measureColdCalls } from '../fleet-size/cold-call.ts';
 
 const FOLDER = '.build/bench/config';
 
@@ -18,14 +19,14 @@ function getOf(name: string, bytes: number, percent?: number): ColdCall {
   return {
     name,
     roundTrips: 2,
-    async prepare({ config }, stage) {
+    async prepare(stage) {
       const limits = config(stage.process('publisher').holdfast, 'limits');
       await stage.run(limits.publish(document));
       if (percent === undefined) return;
       const rollout = { steps: [{ percent, forMs: 60_000 }] };
       await stage.run(limits.publish('b'.repeat(bytes), { rollout }));
     },
-    async call({ config }, holdfast) {
+    async call(holdfast) {
       assert.equal((await config(holdfast, 'limits').get()).value, document);
     },
   };
@@ -37,7 +38,7 @@ export const firstGet: Section = {
     return {
       title: 'The first get() of a function',
       method: `${COLD_CALL_METHOD} The aim of one is missed: see contributing/decisions/first-reads.md.`,
-      figures: await compareColdCalls([
+      figures: await measureColdCalls([
         getOf('1 KB', 1_000),
         getOf('300 KB', 300_000),
         getOf('300 KB, in a rollout', 300_000, 1),

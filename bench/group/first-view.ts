@@ -1,7 +1,8 @@
 import { strict as assert } from 'node:assert';
+import { group } from '../../lib/group/index.ts';
 import { LARGE_GROUP } from '../../lib/group/snapshot-cache.ts';
 import type { Section } from '../common/report.ts';
-import { COLD_CALL_METHOD, type ColdCall, compareColdCalls } from '../fleet-size/cold-call.ts';
+import { COLD_CALL_METHOD, type ColdCall, measureColdCalls } from '../fleet-size/cold-call.ts';
 
 interface History {
   readonly members: number;
@@ -16,7 +17,7 @@ function viewOf(name: string, roundTrips: number, history: History): ColdCall {
   return {
     name,
     roundTrips,
-    async prepare({ group }, stage) {
+    async prepare(stage) {
       for (let number = 0; number < members + dead; number += 1) {
         const server = stage.process(`server-${number}`);
         const address = `10.0.0.${number}:8080`;
@@ -28,7 +29,7 @@ function viewOf(name: string, roundTrips: number, history: History): ColdCall {
       }
       await stage.advance(60_000);
     },
-    async call({ group }, holdfast) {
+    async call(holdfast) {
       assert.equal((await group(holdfast, 'servers').view()).members.length, members);
     },
   };
@@ -40,7 +41,7 @@ export const firstView: Section = {
     return {
       title: 'The first view() of a function, when no process sweeps',
       method: COLD_CALL_METHOD,
-      figures: await compareColdCalls([
+      figures: await measureColdCalls([
         viewOf('10 members', 2, { members: 10 }),
         viewOf(`10 members, ${LARGE_GROUP} changes`, 3, { members: 10, changes: LARGE_GROUP }),
         viewOf('100 members', 3, { members: 100 }),
