@@ -43,8 +43,9 @@ interface Row {
 /**
  * Finds out what a record means. Never throws.
  *
- * None of these rows has a time to live. If DynamoDB deletes one because of it anyway, the change
- * is announced like any other, and marked with `byTimeToLive`, so that it appears in the log.
+ * The rows of locks, elections, and members have a time to live, and heads have none. If a deletion
+ * by time to live is a change, as for a dead member that no sweep has removed, it is announced like
+ * any other, and marked with `byTimeToLive`, so that it appears in the log.
  */
 export function decode(record: StreamRecord): Decoded {
   const row = rowOf(record);

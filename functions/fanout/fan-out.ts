@@ -39,7 +39,7 @@ export interface FanOutReport {
   readonly skipped: Readonly<Record<Skip, number>>;
   /** The key of each malformed row, and what is wrong with the row, for the log. */
   readonly malformedRows: readonly string[];
-  /** Rows that DynamoDB deleted because of a time to live, although they should have none. */
+  /** Changes that DynamoDB made by deleting a row because of its time to live. */
   readonly byTimeToLive: number;
   /** Changes that were left out because a later one replaces them. */
   readonly coalesced: number;
