@@ -20,5 +20,5 @@ export function newCallStage(): CallStage {
   };
 }
 
-/** Group commits can go on for minutes. If they overtook, no new call would get a socket so long. */
+/** Group commits can go on for minutes. If they overtook, new calls would get no socket. */
 export const ALWAYS_NEW: CallStage = { current: 'new', begin: () => {} };
