@@ -139,14 +139,19 @@ export class VirtualClock implements Clock {
    */
   async run<T>(work: Promise<T>, limitMs: number = DEFAULT_RUN_LIMIT_MS): Promise<T> {
     if (typeof work?.then !== 'function') throw new InvalidArgumentError('work', 'a promise', work);
-    const deadlineMs = this.#nowMs + limitMs;
     let settled = false;
     const note = () => {
       settled = true;
     };
-    work.then(note, note);
+    // Await `work` too, so that the stack of its error names the test that awaits this call.
+    await Promise.all([work.then(note, note), this.#stepUntil(() => settled, limitMs)]);
+    return work;
+  }
+
+  async #stepUntil(isSettled: () => boolean, limitMs: number): Promise<void> {
+    const deadlineMs = this.#nowMs + limitMs;
     await this.settle();
-    while (!settled) {
+    while (!isSettled()) {
       if ((this.#timers.nextDueMs() ?? Number.POSITIVE_INFINITY) > deadlineMs) {
         throw new Error(
           this.#timers.pending === 0
@@ -156,7 +161,6 @@ export class VirtualClock implements Clock {
       }
       await this.step();
     }
-    return work;
   }
 
   /**

@@ -28,6 +28,17 @@ export function nextMoment(): number {
   return ++STATE.moment;
 }
 
+/** Frames of this library that can come before the program's. V8 keeps only 10 by default. */
+const OWN_FRAMES = 10;
+
+/** Makes room in new stacks for this library's frames, until the returned function is called. */
+export function deepenStacks(): () => void {
+  const limit = Error.stackTraceLimit;
+  // Unlike an assignment, `Reflect.set` doesn't throw if the program has frozen `Error`.
+  if (limit > 0) Reflect.set(Error, 'stackTraceLimit', limit + OWN_FRAMES);
+  return () => limit > 0 && Reflect.set(Error, 'stackTraceLimit', limit);
+}
+
 /** Notes a new error of this library. No other error's stack is ever replaced. */
 export function noteOrigin(error: Error): void {
   STATE.origins.set(error, { madeAt: nextMoment() });
@@ -55,6 +66,7 @@ export function keepStack(error: unknown): void {
 export function showCallers(error: unknown, startedAt: number, callId = nextMoment()): void {
   const origin = STATE.origins.get(error as Error);
   if (origin === undefined) return;
+  const restore = deepenStacks();
   try {
     if ((origin.shownFor ?? callId) !== callId) {
       keepStack(error);
@@ -66,4 +78,5 @@ export function showCallers(error: unknown, startedAt: number, callId = nextMome
   } catch {
     // The program has frozen the error. The call must still fail with it, not with a `TypeError`.
   }
+  restore();
 }

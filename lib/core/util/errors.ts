@@ -1,4 +1,4 @@
-import { keepStack, noteOrigin } from './caller-frames.ts';
+import { deepenStacks, keepStack, noteOrigin } from './caller-frames.ts';
 import { escapeName } from './escape.ts';
 
 /**
@@ -113,7 +113,9 @@ export class HoldfastError extends Error {
 
   /** @internal */
   constructor(code: HoldfastErrorCode, message: string, options?: { readonly cause?: unknown }) {
+    const restore = deepenStacks();
     super(message, options);
+    restore();
     // Derived from the code, for example `HoldEndedError`: minifiers change the name of the class.
     this.name = `-${code}Error`.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
     this.code = code;

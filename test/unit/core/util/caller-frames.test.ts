@@ -53,6 +53,22 @@ describe('the stack names the awaiting function', () => {
     expect(stack).toContain('placeOrder');
   });
 
+  test('that awaits the virtual clock', async () => {
+    const { stage, timeOut } = await start();
+    const error = await placeOrder(() => stage.clock.run(timeOut())).catch((thrown) => thrown);
+    expect(error.stack).toContain('placeOrder');
+  });
+
+  test("behind more frames of the library than V8's limit, which stays as it is", async () => {
+    const { holdfast, errorOf } = await start();
+    replaceInError('stackTraceLimit', 10);
+    const lock = holdfast.lock('a');
+    const error = await errorOf(lock.using(() => placeOrder(() => lock.using(() => {}))));
+    expect(error).toMatchObject({ code: 'already-held' });
+    expect(error.stack).toContain('placeOrder');
+    expect(Error.stackTraceLimit).toBe(10);
+  });
+
   test("if using() throws its hold's abort reason after the callback has returned", async () => {
     const { stage, process, holdfast, errorOf } = await start();
     let signal: AbortSignal | undefined;
