@@ -1,13 +1,12 @@
 /** Finds out whether claims of names still last: neither their lease nor their hold has ended. */
 
-import { type HoldSight, READS_AT_ONCE } from '../core/hold/held-row.ts';
+import { type HeldRow, READS_AT_ONCE } from '../core/hold/held-row.ts';
 import { holdsOf } from '../core/holdable/holds.ts';
 import type { ReadStamp } from '../core/request/read-time.ts';
-import type { CallLimits } from '../core/request/second-try.ts';
+import { type CallLimits, tryTwice } from '../core/request/second-try.ts';
 import type { TableTime } from '../core/request/table-clock.ts';
 import type { Runtime } from '../core/runtime/runtime.ts';
-import type { ItemAddress } from '../core/table/engine.ts';
-import { errorOf } from '../core/table/failure.ts';
+import type { Failure, ItemAddress } from '../core/table/engine.ts';
 import { type HoldReference, type NameRow, nameRowOf } from './rows.ts';
 import type { End } from './shortening.ts';
 
@@ -36,7 +35,8 @@ export class Liveness {
    */
   async isKept(row: NameRow): Promise<boolean> {
     if (hasExpired(row, this.#runtime.client.time.forVerdict())) return false;
-    return row.hold === undefined || 'entry' in (await this.#findHold(row.hold));
+    if (row.hold === undefined) return true;
+    return 'entry' in (await this.#rowOf(row.hold).findHold(row.hold.id, undefined, this.#call));
   }
 
   /**
@@ -49,21 +49,23 @@ export class Liveness {
     const { until, hold } = row;
     if (until === undefined && hold === undefined) return row;
     const { time } = this.#runtime.client;
-    if (time.forVerdict().earliest === -Infinity) {
-      const { signal } = this.#call;
-      await this.#runtime
-        .retrying(this.#title, { signal, needsTime: true })
-        .read(address, nameRowOf);
-    }
+    const table = this.#runtime.retrying(this.#title, {
+      signal: this.#call.signal,
+      needsTime: true,
+    });
+    if (time.forVerdict().earliest === -Infinity) await table.read(address, nameRowOf);
     if (hasExpired(row, time.forVerdict())) return undefined;
     if (hold === undefined) return row;
-    const sight = await this.#findHold(hold);
-    // An entry with another id is a tombstone: an operator has ended the hold.
-    if (!('entry' in sight) || sight.entry.id !== hold.id) return undefined;
-    if (sight.failure !== undefined) throw errorOf(this.#title, sight.failure);
+    const check = async () => {
+      const sight = await this.#rowOf(hold).findHold(hold.id);
+      // An entry with another id is a tombstone: an operator has ended the hold.
+      if (!('entry' in sight) || sight.entry.id !== hold.id) return { token: undefined };
+      return sight.failure ? { failure: sight.failure } : { token: sight.entry.token };
+    };
+    const { token } = await table.send(check);
     // Store the token that a conversion has given the hold. 1.0.0-rc.14 takes the name for free if
     // the tokens differ.
-    return { until, hold: { ...hold, token: sight.entry.token } };
+    return token === undefined ? undefined : { until, hold: { ...hold, token } };
   }
 
   /** Returns the rows of `read` whose claims last. `signal` ends the reads of their holds. */
@@ -94,20 +96,34 @@ export class Liveness {
     holds: readonly HoldReference[],
     signal?: AbortSignal,
   ): Promise<ReadonlyMap<string, number>> {
-    const distinct = [...new Map(holds.map((hold) => [hold.id, hold])).values()];
+    const unchecked = new Map(holds.map((hold) => [hold.id, hold]));
     const ended = new Map<string, number>();
-    for (let from = 0; from < distinct.length; from += READS_AT_ONCE) {
-      const checks = distinct.slice(from, from + READS_AT_ONCE).map(async (hold) => {
-        const sight = await this.#findHold(hold, signal);
-        if ('endedAt' in sight) ended.set(hold.id, sight.endedAt);
-      });
-      await Promise.all(checks);
-    }
-    return ended;
+    const check = async (hold: HoldReference) => {
+      const sight = await this.#rowOf(hold).findHold(hold.id, signal);
+      if ('endedAt' in sight) ended.set(hold.id, sight.endedAt);
+      else if (sight.failure !== undefined) return sight.failure;
+      unchecked.delete(hold.id);
+      return undefined;
+    };
+    let tries = 0;
+    // Repeat failed checks only after all others, which need the call's time first, and only until
+    // one fails again.
+    await tryTwice(this.#runtime.client, this.#call, async () => {
+      tries += 1;
+      const pending = [...unchecked.values()];
+      let failure: Failure | undefined;
+      while (pending.length > 0 && (tries === 1 || failure === undefined)) {
+        const failures = await Promise.all(pending.splice(0, READS_AT_ONCE).map(check));
+        failure ??= failures.find(Boolean);
+      }
+      return failure;
+    });
+    // A copy, because a second try that has run out of time may still add to the map.
+    return new Map(ended);
   }
 
-  #findHold(hold: HoldReference, signal?: AbortSignal): Promise<HoldSight> {
-    return holdsOf(this.#runtime).row(hold).findHold(hold.id, signal, this.#call);
+  #rowOf(hold: HoldReference): HeldRow {
+    return holdsOf(this.#runtime).row(hold);
   }
 }
 

@@ -11,6 +11,9 @@ export interface CallLimits {
 /** For work that no `timeoutMs` bounds, such as a step in a transaction's function. */
 export const NO_LIMITS: CallLimits = { stopsInMs: Infinity };
 
+/** A call with less time needs it for its next requests, such as the take of another slot. */
+const ROUND_TRIPS_MIN = 8;
+
 /**
  * Repeats a check that a call can do without, once. A single fault must not change the call's
  * result, and a lasting fault must not make the call fail. Returns the last failure.
@@ -24,6 +27,7 @@ export async function tryTwice(
 ): Promise<Failure | undefined> {
   let failure = await check();
   if (call === undefined || !failure?.retryable) return failure;
+  if (call.stopsInMs < ROUND_TRIPS_MIN * client.roundTripMs) return failure;
   const { signal } = call;
   const repeat = async () => {
     if ((await new Pacer(client, { signal }).pause()) && !signal?.aborted) failure = await check();

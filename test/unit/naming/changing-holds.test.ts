@@ -154,6 +154,18 @@ for (const lookUp of ['resolve', 'list'] as const) {
   }
 }
 
+test('a claim with shorten: false outlasts brief throttling of a living session', async () => {
+  const { stage, b, hosts } = await beginReading(await loadLibrary());
+  await stage.advance(30_000);
+  const throttling = b.network.onEvery({ kind: 'reject', reason: 'throttled' }, isForSession);
+  stage.clock.startTimer(2_000, () => throttling.end());
+  const entry = await stage.run(
+    hosts(b).claim('db', { owner: 'a', leaseMs: 5_000, shorten: false }),
+  );
+  expect(throttling.hit).toBe(true);
+  expect(entry).toMatchObject({ expiresAt: undefined, hold: { name: 'it' } });
+});
+
 describe('a lookup of a name whose hold ended long ago', () => {
   test.each(['release', 'death'])('reads the name once after a %s, on a far table', async (end) => {
     const { stage, a, b, hosts, reading } = await beginReading(await loadLibrary());

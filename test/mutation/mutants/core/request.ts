@@ -303,4 +303,11 @@ export const REQUEST_MUTANTS = [
     find: '(read.dateMs ?? -Infinity) - READ_TO_DATE_MAX_MS',
     replace: '-Infinity',
   },
+  {
+    name: 'second-try-without-time',
+    realBug: 'near its deadline, a worker checks a dead session again, and gets no slot at all',
+    file: 'lib/core/request/second-try.ts',
+    find: 'call.stopsInMs < ROUND_TRIPS_MIN * client.roundTripMs',
+    replace: 'false',
+  },
 ] as const satisfies readonly Mutant[];

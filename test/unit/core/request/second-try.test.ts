@@ -124,6 +124,48 @@ for (const name of ['resolve', 'list', 'claim', 'adopt', 'tryUpgrade', 'resize']
   );
 }
 
+guarantee(
+  'a worker whose time is nearly up takes the next slot instead of checking again',
+  { without: 'second-try-without-time' },
+  async (library) => {
+    const stage = new Stage(library);
+    stage.travelMs = 75;
+    const [worker, next] = await stage.processes('worker', 'next');
+    const slotsOf = (holdfast: Holdfast) => library.slots(holdfast, 'workers', { size: 4 });
+    await stage.run(slotsOf(worker.holdfast).acquire());
+    await stage.advance(30_000);
+    worker.die();
+    await stage.advance(60_000);
+    next.network.onNext({ kind: 'drop' }, isForSession);
+    return stage.run(
+      succeeds(slotsOf(next.holdfast).acquire({ timeoutMs: 400 }), 'store-unavailable'),
+    );
+  },
+);
+
+guarantee(
+  'a long list beside silent sessions keeps its timeout, and takes one check longer without one',
+  { without: 'every-silent-session-asked-twice' },
+  async (library) => {
+    const stage = new Stage(library);
+    const reader = stage.process('reader');
+    const claims = Array.from({ length: 70 }, async (_, index) => {
+      const { holdfast } = stage.process(`worker ${index}`);
+      const under = await holdfast.lock(`${index}`).acquire();
+      await library.names(holdfast, 'hosts').claim(`${index}`, { owner: 'a', under });
+    });
+    await stage.run(Promise.all(claims));
+    await stage.advance(30_000);
+    reader.network.onEvery({ kind: 'drop' }, isForSession);
+    const hosts = library.names(reader.holdfast, 'hosts');
+    expect(await stage.run(hosts.list({ timeoutMs: 3_300 }))).toHaveLength(70);
+    await stage.advance(5_000);
+    const startMs = stage.clock.monotonicMs();
+    await stage.run(hosts.list());
+    return stage.clock.monotonicMs() - startMs < 4_500;
+  },
+);
+
 describe('a check that keeps failing', () => {
   test.each(Object.entries(SCENES))(
     'leaves the refusal of %s after two tries',
