@@ -40,6 +40,7 @@ interface AdmissionParts {
  * Requests that don't come through here take no place, so they can't starve those that wait.
  */
 export class Admission {
+  readonly sockets: number;
   readonly #parts: AdmissionParts;
   readonly #lines: Record<Stage, Fifo<Waiter>> = {
     finished: new Fifo(),
@@ -51,7 +52,8 @@ export class Admission {
 
   constructor(parts: AdmissionParts) {
     this.#parts = parts;
-    this.#free = parts.sockets ?? Infinity;
+    this.sockets = parts.sockets ?? Infinity;
+    this.#free = this.sockets;
   }
 
   get isFull(): boolean {

@@ -43,8 +43,13 @@ export interface StepHost {
   readonly client: TableClient;
   /** Ends the requests that a step sends by itself. @internal */
   readonly signal: AbortSignal;
-  /** Keeps the transaction from waiting for sockets behind new calls. @internal */
-  readonly noteRenewal: () => void;
+  /**
+   * Keeps the transaction from waiting for sockets behind new calls. `idleMs` is the time since the
+   * claim's last renewal.
+   *
+   * @internal
+   */
+  readonly noteRenewal: (idleMs: number) => void;
   /** Makes a `FenceLostError`. @internal */
   readonly fenceLost: (row: ItemAddress, message: string) => Error;
 }

@@ -12,23 +12,30 @@ const REMEMBERED_MAX = 10_000;
 export class OwnClaims {
   readonly #runtime: Runtime;
   readonly #name: string;
-  /** The end of each claim on the monotonic clock, for all names. */
-  readonly #ends: IdleCache<number>;
+  /** The last renewal and the end of each claim on the monotonic clock, for all names. */
+  readonly #claims: IdleCache<{ readonly renewedMs: number; readonly endMs: number }>;
 
   constructor(runtime: Runtime, name: string) {
     this.#runtime = runtime;
     this.#name = name;
-    this.#ends = runtime.shared('own claims', () => new IdleCache(REMEMBERED_MAX, () => true));
+    this.#claims = runtime.shared('own claims', () => new IdleCache(REMEMBERED_MAX, () => true));
   }
 
   has(owner: string): boolean {
-    const endMs = this.#ends.get(this.#keyOf(owner)) ?? -Infinity;
+    const endMs = this.#claims.get(this.#keyOf(owner))?.endMs ?? -Infinity;
     return this.#runtime.client.clock.monotonicMs() < endMs;
+  }
+
+  /** Returns the time since the claim was taken or last renewed. */
+  idleMs(owner: string): number {
+    const renewedMs = this.#claims.get(this.#keyOf(owner))?.renewedMs ?? -Infinity;
+    return this.#runtime.client.clock.monotonicMs() - renewedMs;
   }
 
   /** @param leftMs 0 for a release */
   note(owner: string, leftMs: number): void {
-    this.#ends.set(this.#keyOf(owner), this.#runtime.client.clock.monotonicMs() + leftMs);
+    const nowMs = this.#runtime.client.clock.monotonicMs();
+    this.#claims.set(this.#keyOf(owner), { renewedMs: nowMs, endMs: nowMs + leftMs });
   }
 
   #keyOf(owner: string): string {

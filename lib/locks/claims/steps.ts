@@ -31,7 +31,7 @@ export function claiming(
   request: TakeRequest,
 ): JoiningStep<Claimed> {
   const { time } = store.runtime.client;
-  if (store.own.has(request.owner)) host.noteRenewal();
+  if (store.own.has(request.owner)) host.noteRenewal(store.own.idleMs(request.owner));
   return stepOf(store, host, async (view) => {
     const { seen, live, now, stamp, unchanged } = view;
     const entries = withEntry(live, request, propose(request, stamp, time.forToken(), now), now);

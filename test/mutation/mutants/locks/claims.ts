@@ -328,7 +328,7 @@ export const LOCKS_CLAIMS_MUTANTS = [
     name: 'renewal-waits-for-the-batch',
     realBug: 'a transaction renews a claim only after a large batch, and a rival gets the claim',
     file: 'lib/locks/claims/steps.ts',
-    find: 'if (store.own.has(request.owner)) host.noteRenewal();',
+    find: 'if (store.own.has(request.owner)) host.noteRenewal(store.own.idleMs(request.owner));',
     replace: '',
   },
   {

@@ -252,13 +252,55 @@ guarantee(
       await job.tryAcquire(JOB);
       const save = async (tx: Transaction, id: string) => {
         await tx.claim(job, JOB);
-        for (let part = 0; part < 40; part += 1) await tx.get('items', { id: `${id}/${part}` });
+        for (let part = 0; part < 4; part += 1) await tx.get('items', { id: `${id}/${part}` });
       };
-      await shop.transactAllSettled([`${file}`], save, { key: String });
+      const rows = Array.from({ length: 11 }, (_, row) => `${file}/${row}`);
+      await shop.transactAllSettled(rows, save, { key: String });
     };
     for (let file = 0; file < 4; file += 1) void importing(file);
     await stage.advance(2_000);
     return (await timed(burst('claim', 20))) < 5_000;
+  },
+);
+
+guarantee(
+  'a short group commit queues behind a batch only once',
+  { without: 'short-group-commits-wait' },
+  async (library) => {
+    const { stage, holdfast, call, timed } = await start(library);
+    const shop = library.transactions(holdfast, { tables: TABLES });
+    let isOver = false;
+    const work = async () => {
+      while (!isOver) await call('claim');
+    };
+    const workers = Array.from({ length: 20 }, work);
+    const save = async (tx: Transaction, id: string) => {
+      await tx.get('items', { id });
+      tx.put('items', { id });
+    };
+    const tookMs = await timed(shop.transactAllSettled(['a', 'b', 'c'], save, { key: String }));
+    isOver = true;
+    await stage.run(Promise.all(workers));
+    return tookMs < 5_000;
+  },
+);
+
+guarantee(
+  'jobs that renew their claims without a pause leave sockets for new calls',
+  { without: 'looping-renewals-take-all-sockets' },
+  async (library) => {
+    const { stage, holdfast, burst, timed } = await start(library);
+    const shop = library.transactions(holdfast, { tables: TABLES });
+    const endMs = stage.clock.monotonicMs() + 30_000;
+    const work = async (_: unknown, index: number) => {
+      const job = library.claims(holdfast, `job ${index}`);
+      while (stage.clock.monotonicMs() < endMs) await shop.transact((tx) => tx.claim(job, JOB));
+    };
+    const jobs = Array.from({ length: 4 }, work);
+    await stage.advance(2_000);
+    const tookMs = await timed(burst('claim', 20));
+    await stage.run(Promise.all(jobs));
+    return tookMs < 10_000;
   },
 );
 
