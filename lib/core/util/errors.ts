@@ -1,4 +1,4 @@
-import { deepenStacks, keepStack, noteOrigin } from './caller-frames.ts';
+import { deepenStacks, noteOrigin } from './caller-frames.ts';
 import { escapeName } from './escape.ts';
 
 /**
@@ -121,7 +121,8 @@ export class HoldfastError extends Error {
     this.code = code;
     // The brand isn't enumerable, so that `{ ...error }` and `Object.assign` don't copy it.
     Object.defineProperty(this, BRAND, { value: true });
-    noteOrigin(this);
+    // One `ClosedError` ends all calls of a scope, and its stack shows what has ended the scope.
+    if (new.target !== ClosedError) noteOrigin(this);
   }
 }
 
@@ -296,8 +297,6 @@ export class ClosedError extends HoldfastError {
   /** @internal */
   constructor(message = 'this Holdfast instance is closed') {
     super('closed', message);
-    // One such error ends all calls of a scope, and its stack shows what has ended the scope.
-    keepStack(this);
   }
 }
 
