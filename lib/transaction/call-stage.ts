@@ -4,15 +4,15 @@ import type { Runtime } from '../core/runtime/runtime.ts';
 /** The stage with which the requests of one public call queue for sockets. */
 export class CallStage {
   readonly #runtime: Runtime;
-  readonly #mayOvertake: boolean;
+  readonly #isLong: boolean;
   /** The calls of the instance that overtake for a claim that they have only just renewed. */
   readonly #looping: Set<CallStage>;
   #current: Stage = 'new';
 
-  /** @param mayOvertake false for a call that can go on for minutes, and would starve new calls */
-  constructor(runtime: Runtime, { mayOvertake = true } = {}) {
+  /** @param isLong true for a call that can go on for minutes, and would starve new calls */
+  constructor(runtime: Runtime, { isLong = false } = {}) {
     this.#runtime = runtime;
-    this.#mayOvertake = mayOvertake;
+    this.#isLong = isLong;
     this.#looping = runtime.shared('looping renewals', () => new Set());
   }
 
@@ -22,7 +22,7 @@ export class CallStage {
 
   /** Lets the call's later requests overtake new calls in a long queue. */
   begin(): void {
-    if (this.#mayOvertake) this.#current = 'begun';
+    if (!this.#isLong) this.#current = 'begun';
   }
 
   /**
@@ -30,8 +30,12 @@ export class CallStage {
    * sockets that way, because a crowd of them would never leave a socket to a new call.
    */
   noteRenewal(idleMs: number): void {
+    if (this.#isLong) {
+      this.#current = 'renewing';
+      return;
+    }
     const { roundTripMs, admission } = this.#runtime.client;
-    if (this.#mayOvertake && idleMs < roundTripMs) {
+    if (idleMs < roundTripMs) {
       if (this.#looping.size >= admission.sockets / 2) return;
       this.#looping.add(this);
     }

@@ -6,8 +6,9 @@ import { Fifo } from '../util/fifo.ts';
 /**
  * How far the work behind a request has got. `finished` is for the record of work that would
  * otherwise run again, `new` for a call's first request, and `begun` for those between.
+ * `renewing` is for a call that can go on for minutes, and keeps a claim alive meanwhile.
  */
-export type Stage = 'finished' | 'begun' | 'new';
+export type Stage = 'finished' | 'begun' | 'renewing' | 'new';
 
 /** A request's place in the queue. */
 export interface Place {
@@ -45,9 +46,12 @@ export class Admission {
   readonly #lines: Record<Stage, Fifo<Waiter>> = {
     finished: new Fifo(),
     begun: new Fifo(),
+    renewing: new Fifo(),
     new: new Fifo(),
   };
   #free: number;
+  /** Places that have gone to waiters of the stage `renewing`. */
+  #renewingPlaces = 0;
   #admittedAtMs = -Infinity;
 
   constructor(parts: AdmissionParts) {
@@ -91,6 +95,7 @@ export class Admission {
         sinceMs: this.#parts.clock.monotonicMs(),
         leave: (result) => {
           this.#lines[stage].delete(waiter);
+          if (stage === 'renewing' && result === undefined) this.#renewingPlaces += 1;
           stopListening();
           resolve(result);
         },
@@ -102,6 +107,7 @@ export class Admission {
     try {
       return signal?.aborted ? unsentAfter(0) : await request();
     } finally {
+      if (stage === 'renewing') this.#renewingPlaces -= 1;
       this.#passOn();
     }
   }
@@ -131,18 +137,29 @@ export class Admission {
   /**
    * A short queue keeps the order of arrival, so that it delays no call more than the sockets
    * would. In a long queue, begun work overtakes, or a batch would hold all its locks at once.
+   *
+   * A renewing call counts as begun, or its claim would expire behind a batch. Once such calls have
+   * half of the sockets, they count as new, because their parallel reads could fill all sockets.
    */
   #next(): Waiter | undefined {
-    const { finished, begun, new: fresh } = this.#lines;
-    const waitedMs = this.#waitedMs(fresh.first);
+    const lines = this.#lines;
+    let begun = lines.begun.first;
+    let fresh = lines.new.first;
+    if (this.#renewingPlaces < this.sockets / 2) begun = older(begun, lines.renewing.first);
+    else fresh = older(fresh, lines.renewing.first);
+    const waitedMs = this.#waitedMs(fresh);
     const keepsOrder = waitedMs <= this.#parts.requestTimeoutMs;
-    const isFreshFirst = keepsOrder && waitedMs > this.#waitedMs(begun.first);
-    return finished.first ?? (isFreshFirst ? fresh.first : (begun.first ?? fresh.first));
+    const isFreshFirst = keepsOrder && waitedMs > this.#waitedMs(begun);
+    return lines.finished.first ?? (isFreshFirst ? fresh : (begun ?? fresh));
   }
 
   #waitedMs(waiter: Waiter | undefined): number {
     return waiter === undefined ? 0 : this.#parts.clock.monotonicMs() - waiter.sinceMs;
   }
+}
+
+function older(one: Waiter | undefined, other: Waiter | undefined): Waiter | undefined {
+  return (other?.sinceMs ?? Infinity) < (one?.sinceMs ?? Infinity) ? other : one;
 }
 
 /** Result of a request that was never sent. A retry loop counts `outageMs` toward its limit. */

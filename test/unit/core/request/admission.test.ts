@@ -207,6 +207,23 @@ describe('tx.claim beside a long queue', () => {
     },
   );
 
+  guarantee(
+    'renews a claim in a long group commit before a rival gets it',
+    { without: ['import-renews-after-the-batch', 'renewing-imports-keep-their-places'] },
+    async (library) => {
+      const { stage, job, shop, claim, burst } = await startJob(library);
+      await stage.run(job.tryAcquire(JOB));
+      const rows = Array.from({ length: 1_000 }, (_, row) => row);
+      const importing = shop.transactAllSettled(rows, claim, { key: String });
+      await stage.advance(1_000);
+      void burst('claim', 300);
+      await stage.advance(JOB.leaseMs + 4_000);
+      const rival = library.claims(stage.process('rival').holdfast, 'job');
+      await stage.run(rival.tryAcquire({ ...JOB, owner: 'rival' }));
+      return (await stage.run(importing)).every(({ status }) => status === 'fulfilled');
+    },
+  );
+
   test.each<[string, Step]>([
     ['tryAcquire', ({ job }) => job.tryAcquire(JOB)],
     ['a group commit', ({ shop, claim }) => shop.transactAllSettled([1], claim, { key: String })],
@@ -243,7 +260,7 @@ describe('tx.claim beside a long queue', () => {
 
 guarantee(
   'group commits leave sockets for new calls, even if they renew a claim',
-  { without: 'group-commits-overtake' },
+  { without: ['group-commits-overtake', 'renewing-imports-take-all-sockets'] },
   async (library) => {
     const { stage, holdfast, burst, timed } = await start(library);
     const shop = library.transactions(holdfast, { tables: TABLES });
