@@ -31,6 +31,13 @@ test('each scenario of the sample runs exactly as on the baseline', LONG, async 
   expect(events).toBeGreaterThan(100 * SAMPLE.length);
 });
 
+test("a quota's use() returns in the same order as on the baseline", LONG, async () => {
+  // In these scenarios, one caller returns at the instant at which the next one sends a request.
+  const ids = ['concurrentQuota/1051719798/4', 'concurrentQuota/1051719798/41'];
+  const [result] = await runQuickJobs([{ kind: 'compare', ids, ...VERSIONS }]);
+  expect(result?.differences).toEqual([]);
+});
+
 const ERRORS = 'lib/core/util/errors.ts';
 const WARN = 'lib/core/util/warn.ts';
 
