@@ -22,6 +22,7 @@ const COMMITS = {
   '1.0.0-rc.12': 'a4ac0703',
   '1.0.0-rc.13': 'e8721acf',
   '1.0.0-rc.14': '28f32c69',
+  '1.0.0-rc.15': 'ee9fb634',
 } as const;
 
 /** Has row format 0, so it can't share a table with the others. Its tables are migrated. */
