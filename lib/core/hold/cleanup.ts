@@ -6,7 +6,7 @@ import type { HeldRow } from './held-row.ts';
 import type { Row } from './rows.ts';
 import { holderBackoff } from './session.ts';
 import { cancelTakes, leave, release } from './statements.ts';
-import { originalId } from './tombstone.ts';
+import { entriesOf } from './tombstone.ts';
 
 /** Queue entries don't expire, so their removal outlasts any ordinary outage. */
 const LEAVE_MS = 15 * 60_000;
@@ -45,9 +45,8 @@ export class Cleanup {
     const removal = await (statement ? this.#send(statement, mayBlock, true) : remove(id));
     // The hold's entry may still be in the row after an operator has ended it: that renames the
     // entry, or marks it so that `statement` is refused. Remove the entry by its present id.
-    const holders = 'row' in removal ? removal.row?.holders : undefined;
-    const ended = holders?.find((holder) => originalId(holder.id) === id);
-    if (ended !== undefined) await remove(ended.id);
+    const ended = 'row' in removal ? entriesOf(removal.row, id) : [];
+    for (const entry of ended) await remove(entry.id);
     return removal;
   }
 

@@ -18,6 +18,14 @@ export function originalId(id: string): string {
   return id.endsWith(SUFFIX) ? id.slice(0, -SUFFIX.length) : id;
 }
 
+/**
+ * Returns the entry of a hold, and then its tombstone, as far as the row has them. A row can have
+ * both: a caller that never saw its grant acquires again with its id, beside that grant's tombstone.
+ */
+export function entriesOf(row: Row | undefined, id: string): Holder[] {
+  return [id, id + SUFFIX].flatMap((name) => row?.holders.find((each) => each.id === name) ?? []);
+}
+
 /** Returns true if the row shows that an operator has ended this hold. */
 export function isRevoked(row: Row | undefined, hold: Identity): boolean {
   const tombstone = row?.holders.find(({ id }) => id === hold.id + SUFFIX);
@@ -27,10 +35,13 @@ export function isRevoked(row: Row | undefined, hold: Identity): boolean {
 /** Returns the change that ends a hold: at once, or by a tombstone. */
 export function revocation(row: Row, holder: Holder, isImmediate: boolean): Amendment {
   const revoked = [...new Set(row.revoked).add(markOf(holder))].slice(-REVOKED_MAX);
-  const gone = [holder.id];
+  const gone = entriesOf(row, holder.id).map(({ id }) => id);
   const tombstone = { ...holder, id: holder.id + SUFFIX, value: undefined };
+  // The narrow statement can neither remove nor replace the tombstone of an earlier grant.
   const whenBusy: Amendment['whenBusy'] = (address, seen, now) =>
-    revokeEntry(address, seen, { holder, revoked, ...(!isImmediate && { tombstone }) }, now);
+    entriesOf(seen, holder.id).length > 1
+      ? undefined
+      : revokeEntry(address, seen, { holder, revoked, ...(!isImmediate && { tombstone }) }, now);
   if (isImmediate) return { event: 'released', gone, revoked, whenBusy };
   return { event: 'ended', gone, revoked, hold: tombstone, whenBusy };
 }

@@ -3,7 +3,7 @@ import { Cleanup } from '../../core/hold/cleanup.ts';
 import type { HeldRow } from '../../core/hold/held-row.ts';
 import type { Holder, Row } from '../../core/hold/rows.ts';
 import { release } from '../../core/hold/statements.ts';
-import { originalId } from '../../core/hold/tombstone.ts';
+import { entriesOf } from '../../core/hold/tombstone.ts';
 import { NO_TIME, RetryLoop, type Round } from '../../core/request/retry-loop.ts';
 import type { WriteStatement } from '../../core/table/engine.ts';
 import { cancelMove, type Move, restoreEntry } from './export-rows.ts';
@@ -63,7 +63,7 @@ export function findMoved<Sent extends Move>(
   moves: readonly Sent[],
 ): { readonly move: Sent; readonly entry: Holder } | undefined {
   for (const move of moves) {
-    const entry = row?.holders.find(({ id }) => originalId(id) === move.to.id);
+    const [entry] = entriesOf(row, move.to.id);
     if (entry !== undefined) return { move, entry };
   }
   return undefined;

@@ -1,6 +1,7 @@
 /** Each kind of hold, with each call that changes its entry. */
 
 import type { Resource } from '../../../lib/core/request/client.ts';
+import { sleep } from '../../../lib/core/util/clock.ts';
 import type { Leadership } from '../../../lib/election/leadership.ts';
 import type { Hold, Holdfast, SharedHold } from '../../../lib/index.ts';
 import type { Exported } from '../../../lib/locks/exports/exported.ts';
@@ -119,6 +120,21 @@ const block: ChangeScene['hold'] = (cast, leaseMs) =>
     durably(cast, lock(cast.holder.holdfast), body, { leaseMs }).catch(failed);
   });
 
+/** An operator ends a grant whose response is lost, so its tombstone has the id of the next one. */
+const besideTombstone = kind(async (own, cast, lease) => {
+  const { stage, holder, caller } = cast;
+  await sides(own, cast).read.using(() => {});
+  holder.network.onNextWrite({ kind: 'lose-answer' });
+  const acquiring = sides(own, cast).read.acquire(lease);
+  await sleep(stage.clock, 300);
+  const resource = { kind: 'read-write-lock', name: 'it' } as const;
+  const [unseen] = (await inspectResource(caller.holdfast, resource))?.holders ?? [];
+  await endHold(caller.holdfast, resource, unseen?.id ?? '');
+  const under = await acquiring;
+  if (under.grant.id !== unseen?.id) throw new Error('the second grant has another id');
+  return under;
+}, noWriting);
+
 const KINDS = {
   'a lock': kind((own, _, lease) => lock(own).acquire(lease), refused(lock)),
   'a lock that a durable block wants': kind((own, _, lease) => lock(own).acquire(lease), noBlock),
@@ -132,6 +148,7 @@ const KINDS = {
     (own) => failsWith('acquire-timeout', own.election('it').campaign('rival', { timeoutMs: 0 })),
   ),
   'a reader': kind((own, cast, lease) => sides(own, cast).read.acquire(lease), noWriting),
+  'a reader beside its own tombstone': besideTombstone,
   'a writer': kind((own, cast, lease) => sides(own, cast).write.acquire(lease), noWriting),
   'an adopter': adopted(false),
   'a repeatable adopter': adopted(true),

@@ -52,6 +52,11 @@ test.each<[MutantName, RegExp, RegExp]>([
     /^a reader, an upgrade and a gentle end$/,
     /resolve finds nobody before/,
   ],
+  [
+    'tombstone-hides-the-entry',
+    /^a reader beside its own tombstone, a gentle end while it is cut off$/,
+    /names.claim succeeds before the holder/,
+  ],
   ['failed-check-dropped', /^several locks, old$/, /dead taken for alive: throttled/],
   ['passed-date-forgotten', /^resolve with a lease, young$/, /dead taken for alive: sleep at 1/],
   ['ids-reserved-again', /^ids$/, /the timestamps of both overlap/],

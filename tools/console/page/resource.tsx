@@ -53,7 +53,12 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
             <h2>Held by {free > 0 && <span class="soft">({free} free)</span>}</h2>
             <ul class="rail">
               {holders.map((holder) => (
-                <Holder key={holder.id} resource={address} holder={holder} refresh={refresh} />
+                <Holder
+                  key={`${holder.id} ${holder.token}`}
+                  resource={address}
+                  holder={holder}
+                  refresh={refresh}
+                />
               ))}
             </ul>
           </section>

@@ -808,7 +808,21 @@ export const HOLD_MUTANTS = [
     name: 'tombstone-keeps-no-name',
     realBug: "an operator's gentle end gives a name away before its holder is told",
     file: 'lib/core/hold/held-row.ts',
-    find: 'originalId(each.id) === id',
-    replace: 'each.id === id',
+    find: 'entriesOf(row, id);',
+    replace: 'entriesOf(row, id).filter((each) => each.id === id);',
+  },
+  {
+    name: 'tombstone-hides-the-entry',
+    realBug: 'the tombstone of a grant that its caller never saw is taken for its next grant',
+    file: 'lib/core/hold/tombstone.ts',
+    find: '[id, id + SUFFIX].flatMap(',
+    replace: '[id + SUFFIX, id].flatMap(',
+  },
+  {
+    name: 'end-leaves-the-earlier-tombstone',
+    realBug: 'an immediate end frees only one of the two entries with its id',
+    file: 'lib/core/hold/tombstone.ts',
+    find: 'entriesOf(row, holder.id).map(({ id }) => id)',
+    replace: '[holder.id]',
   },
 ] as const satisfies readonly Mutant[];
