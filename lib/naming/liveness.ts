@@ -1,6 +1,6 @@
 /** Finds out whether claims of names still last: neither their lease nor their hold has ended. */
 
-import { type HeldRow, READS_AT_ONCE } from '../core/hold/held-row.ts';
+import { type HeldRow, type LastingHold, READS_AT_ONCE } from '../core/hold/held-row.ts';
 import { holdsOf } from '../core/holdable/holds.ts';
 import type { ReadStamp } from '../core/request/read-time.ts';
 import { type CallLimits, tryTwice } from '../core/request/second-try.ts';
@@ -98,10 +98,15 @@ export class Liveness {
   ): Promise<ReadonlyMap<string, number>> {
     const unchecked = new Map(holds.map((hold) => [hold.id, hold]));
     const ended = new Map<string, number>();
+    const inDoubt = new Map<string, LastingHold>();
     const check = async (hold: HoldReference) => {
-      const sight = await this.#rowOf(hold).findHold(hold.id, signal);
+      const [row, seen] = [this.#rowOf(hold), inDoubt.get(hold.id)];
+      const sight = await (seen ? row.checkAgain(seen) : row.findHold(hold.id, signal));
       if ('endedAt' in sight) ended.set(hold.id, sight.endedAt);
-      else if (sight.failure !== undefined) return sight.failure;
+      else if (sight.failure !== undefined) {
+        inDoubt.set(hold.id, sight);
+        return sight.failure;
+      }
       unchecked.delete(hold.id);
       return undefined;
     };

@@ -88,6 +88,7 @@ async function begin(library: Library, scene: Scene, { dies }: { readonly dies: 
   if (dies) worker.die();
   await stage.advance(60_000);
   return {
+    clock: stage.clock,
     network: next.network,
     isFree: (options = {}) => stage.run(ask(next.holdfast, options)),
   };
@@ -120,6 +121,29 @@ for (const name of ['resolve', 'list', 'claim', 'adopt', 'tryUpgrade', 'resize']
       const { network, isFree } = await begin(library, SCENES[name] as Scene, { dies: false });
       network.onEvery({ kind: 'drop' }, isForSession);
       return (await isFree({ timeoutMs: 2_000 }).catch((error) => error.code)) === false;
+    },
+  );
+}
+
+for (const name of ['resolve', 'list']) {
+  guarantee(
+    `${name} answers within 3 s if an outage begins at its check of a session`,
+    { without: 'second-try-reads-the-hold' },
+    async (library) => {
+      for (const fault of FAULTS) {
+        const scene = SCENES[name] as Scene;
+        const { clock, network, isFree } = await begin(library, scene, { dies: false });
+        let hasBegun = false;
+        network.onEvery(fault, (call) => {
+          hasBegun ||= isForSession(call);
+          return hasBegun;
+        });
+        const startMs = clock.monotonicMs();
+        const wasFree = await isFree().catch((error) => error.code);
+        expect(hasBegun).toBe(true);
+        if (wasFree !== false || clock.monotonicMs() - startMs > 3_000) return false;
+      }
+      return true;
     },
   );
 }
