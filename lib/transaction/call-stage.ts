@@ -31,7 +31,7 @@ export class CallStage {
    */
   noteRenewal(idleMs: number): void {
     if (this.#isLong) {
-      this.#current = 'renewing';
+      this.#current = 'timeSensitive';
       return;
     }
     const { roundTripMs, admission } = this.#runtime.client;
@@ -40,6 +40,11 @@ export class CallStage {
       this.#looping.add(this);
     }
     this.begin();
+  }
+
+  /** Gives a long call a limited priority, or its next reads would go stale in the queue too. */
+  noteConflict(): void {
+    if (this.#isLong) this.#current = 'timeSensitive';
   }
 
   end(): void {

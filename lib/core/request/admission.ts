@@ -6,9 +6,10 @@ import { Fifo } from '../util/fifo.ts';
 /**
  * How far the work behind a request has got. `finished` is for the record of work that would
  * otherwise run again, `new` for a call's first request, and `begun` for those between.
- * `renewing` is for a call that can go on for minutes, and keeps a claim alive meanwhile.
+ * `timeSensitive` is for a call that can go on for minutes, and loses something by waiting: a claim
+ * that it renews, or reads that other writers keep outdating.
  */
-export type Stage = 'finished' | 'begun' | 'renewing' | 'new';
+export type Stage = 'finished' | 'begun' | 'timeSensitive' | 'new';
 
 /** A request's place in the queue. */
 export interface Place {
@@ -46,12 +47,12 @@ export class Admission {
   readonly #lines: Record<Stage, Fifo<Waiter>> = {
     finished: new Fifo(),
     begun: new Fifo(),
-    renewing: new Fifo(),
+    timeSensitive: new Fifo(),
     new: new Fifo(),
   };
   #free: number;
-  /** Places that have gone to waiters of the stage `renewing`. */
-  #renewingPlaces = 0;
+  /** Places that have gone to waiters of the stage `timeSensitive`. */
+  #timeSensitivePlaces = 0;
   #admittedAtMs = -Infinity;
 
   constructor(parts: AdmissionParts) {
@@ -95,7 +96,7 @@ export class Admission {
         sinceMs: this.#parts.clock.monotonicMs(),
         leave: (result) => {
           this.#lines[stage].delete(waiter);
-          if (stage === 'renewing' && result === undefined) this.#renewingPlaces += 1;
+          if (stage === 'timeSensitive' && result === undefined) this.#timeSensitivePlaces += 1;
           stopListening();
           resolve(result);
         },
@@ -107,7 +108,7 @@ export class Admission {
     try {
       return signal?.aborted ? unsentAfter(0) : await request();
     } finally {
-      if (stage === 'renewing') this.#renewingPlaces -= 1;
+      if (stage === 'timeSensitive') this.#timeSensitivePlaces -= 1;
       this.#passOn();
     }
   }
@@ -138,15 +139,17 @@ export class Admission {
    * A short queue keeps the order of arrival, so that it delays no call more than the sockets
    * would. In a long queue, begun work overtakes, or a batch would hold all its locks at once.
    *
-   * A renewing call counts as begun, or its claim would expire behind a batch. Once such calls have
-   * half of the sockets, they count as new, because their parallel reads could fill all sockets.
+   * A time-sensitive call counts as begun, or its claim would expire behind a batch, and its reads
+   * would go stale. Once such calls have half of the sockets, they count as new, because their
+   * parallel reads could fill all sockets.
    */
   #next(): Waiter | undefined {
     const lines = this.#lines;
     let begun = lines.begun.first;
     let fresh = lines.new.first;
-    if (this.#renewingPlaces < this.sockets / 2) begun = older(begun, lines.renewing.first);
-    else fresh = older(fresh, lines.renewing.first);
+    if (this.#timeSensitivePlaces < this.sockets / 2)
+      begun = older(begun, lines.timeSensitive.first);
+    else fresh = older(fresh, lines.timeSensitive.first);
     const waitedMs = this.#waitedMs(fresh);
     const keepsOrder = waitedMs <= this.#parts.requestTimeoutMs;
     const isFreshFirst = keepsOrder && waitedMs > this.#waitedMs(begun);

@@ -303,6 +303,38 @@ guarantee(
 );
 
 guarantee(
+  'a long group commit on a shared item commits beside a pool of workers',
+  { without: 'conflicting-group-commit-stays-new' },
+  async (library) => {
+    const { stage, holdfast, call } = await start(library);
+    const shop = library.transactions(holdfast, { tables: TABLES });
+    const rival = library.transactions(stage.process('rival').holdfast, { tables: TABLES });
+    const sell = async (tx: Transaction) => {
+      const stock = await tx.get<{ sold: number }>('items', { id: 'stock' });
+      tx.put('items', { id: 'stock', sold: (stock?.sold ?? 0) + 1 });
+    };
+    let isOver = false;
+    const repeat = async (step: () => Promise<unknown>) => {
+      while (!isOver) await step();
+    };
+    const others = [
+      ...Array.from({ length: 30 }, () => repeat(() => call('claim'))),
+      repeat(() => sleep(stage.clock, 1_500).then(() => rival.transact(sell))),
+    ];
+    const sales = Array.from({ length: 11 }, (_, sale) => sale);
+    let sold = 0;
+    const selling = shop.transactAllSettled(sales, sell, { key: String }).then((results) => {
+      sold = results.filter(({ status }) => status === 'fulfilled').length;
+    });
+    await stage.advance(60_000);
+    isOver = true;
+    const wasSold = sold === sales.length;
+    await stage.run(Promise.all([selling, ...others]));
+    return wasSold;
+  },
+);
+
+guarantee(
   'jobs that renew their claims without a pause leave sockets for new calls',
   { without: 'looping-renewals-take-all-sockets' },
   async (library) => {
