@@ -4,9 +4,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { SUBJECTS } from '../contract/subjects.ts';
 import type { Library } from '../mutation/load.ts';
-import { buildRelease, type Release } from '../support/git/releases.ts';
 import { EXPERIENCED } from './experienced.ts';
-import { buildBaseline } from './intended.ts';
+import { type Built, folderOf } from './intended/baseline.ts';
 import { PROGRAMS, SINGLE_PROGRAMS } from './nested-calls.ts';
 import { parseRecord, RECORD_PATH, type Row } from './rows.ts';
 import { type Recorded, Scene } from './scene.ts';
@@ -43,14 +42,6 @@ const CASES = [
   ...casesOf(SINGLE_PROGRAMS, /^free$/),
   ...casesOf(EXPERIENCED, /^(free|silent|free, lambda handler awaits)$|^one fault/),
 ];
-
-/** A release as it is, or the latest one with the intended changes. */
-export type Built = Release | 'baseline';
-
-/** Builds a version unless it is built already, and returns its folder. */
-export function folderOf(version: Built): string {
-  return version === 'baseline' ? buildBaseline() : buildRelease(version);
-}
 
 export function loadPackage(folder: string): Library {
   const require = createRequire(join(folder, 'package.json'));

@@ -5,17 +5,20 @@ import { quickBundle } from '../../simulation/fast-platform/quick-bundle.ts';
 import type { CompareJob, ResultOf, WeighJob } from '../../simulation/long-runs/jobs.ts';
 import { runJobs } from '../../simulation/long-runs/pool.ts';
 import { LATEST_RELEASE, RELEASES } from '../../support/git/releases.ts';
-import { type Built, folderOf } from '../recorder.ts';
+import { type Built, folderOf, isCommit, stretchesOf } from '../intended/baseline.ts';
 import { describeDifference, describeFinding, listDifferences } from './report.ts';
 import { PROGRAM_NAMES, programOf, programsOf, SAMPLE, scenarioIds } from './scenario.ts';
-import type { Version } from './versions.ts';
+import type { Pair, Version } from './versions.ts';
 
-const USAGE = `npm run compare -- [--from RELEASE] [--to RELEASE] [--seed N] [--count N]
+const USAGE = `npm run compare -- [--from VERSION] [--to VERSION] [--seed N] [--count N]
                    [--programs NAMES] [--processes N] [--weigh] [SCENARIO]...
 
---from       the earlier release (baseline, which is the latest with the intended changes;
-             with --weigh, the latest as it is)
---to         the later release (today, which is the working tree)
+Without --from and --to, checks that only the intended changes have changed behavior since the
+latest release. A version is a release, or a commit such as @1a2b3c4d.
+
+--from       the earlier version (baseline, which is the last intended change;
+             with --weigh, the latest release)
+--to         the later version (today, which is the working tree)
 --seed       decides the scenarios (1)
 --count      number of scenarios (${SAMPLE.length}, which is the sample of every build)
 --programs   only some of: ${PROGRAM_NAMES.join(',')}
@@ -28,7 +31,7 @@ const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
     from: { type: 'string' },
-    to: { type: 'string', default: 'today' },
+    to: { type: 'string' },
     seed: { type: 'string', default: '1' },
     count: { type: 'string', default: String(SAMPLE.length) },
     programs: { type: 'string' },
@@ -38,15 +41,15 @@ const { values, positionals } = parseArgs({
   },
 });
 const from = (values.from ?? (values.weigh ? LATEST_RELEASE : 'baseline')) as Built;
-const to = values.to as Version;
-const releases = to === 'today' ? [from] : [from, to];
+const to = (values.to ?? 'today') as Version;
+const versions = to === 'today' ? [from] : [from, to];
 const processes = Number(values.processes);
 const programs =
-  values.programs?.split(',') ?? programsOf(RELEASES.filter((each) => releases.includes(each)));
+  values.programs?.split(',') ?? programsOf(RELEASES.filter((each) => versions.includes(each)));
 const ids =
   positionals.length > 0 ? positionals : scenarioIds(values.seed, Number(values.count), programs);
 const isValid =
-  releases.every((release) => release === 'baseline' || RELEASES.includes(release)) &&
+  versions.every((each) => each === 'baseline' || isCommit(each) || RELEASES.includes(each)) &&
   processes >= 1 &&
   ids.length > 0 &&
   ids.every(programOf);
@@ -54,16 +57,20 @@ const isValid =
 if (values.help) {
   console.log(USAGE);
 } else if (isValid) {
-  for (const release of releases) folderOf(release);
-  process.exitCode = (await (values.weigh ? weighAll() : compareAll())) ? 0 : 1;
+  const isWhole = values.from === undefined && values.to === undefined && !values.weigh;
+  for (const pair of [...(isWhole ? stretchesOf() : []), { from, to }]) {
+    if (!(await (values.weigh ? weighAll(pair) : compareAll(pair)))) process.exitCode = 1;
+  }
 } else {
   console.error(USAGE);
   process.exitCode = 2;
 }
 
 async function runAll<Some extends CompareJob | WeighJob>(
+  { from, to }: Pair,
   jobs: readonly Some[],
 ): Promise<ResultOf<Some>[]> {
+  for (const version of [from, to]) if (version !== 'today') folderOf(version);
   const results: ResultOf<Some>[] = [];
   let seconds = 0;
   await runJobs(jobs, {
@@ -81,13 +88,14 @@ async function runAll<Some extends CompareJob | WeighJob>(
 }
 
 /** Returns true if no scenario differs. */
-async function compareAll(): Promise<boolean> {
+async function compareAll(pair: Pair): Promise<boolean> {
   const results = await runAll(
-    ids.map((id): CompareJob => ({ kind: 'compare', ids: [id], from, to })),
+    pair,
+    ids.map((id): CompareJob => ({ kind: 'compare', ids: [id], ...pair })),
   );
   const differences = results.flatMap((result) => result.differences);
   for (const each of differences.slice(0, PRINTED_MAX)) {
-    console.log(describeDifference(each, { from, to }));
+    console.log(describeDifference(each, pair));
   }
   const events = results.reduce((sum, result) => sum + result.events, 0);
   console.log(`${events} events are the same, and ${differences.length} scenarios differ.`);
@@ -96,8 +104,8 @@ async function compareAll(): Promise<boolean> {
 }
 
 /** Returns true if no scenario is worse. */
-async function weighAll(): Promise<boolean> {
-  const results = await runAll(ids.map((id): WeighJob => ({ kind: 'weigh', ids: [id], from, to })));
+async function weighAll(pair: Pair): Promise<boolean> {
+  const results = await runAll(pair, ids.map((id): WeighJob => ({ kind: 'weigh', ids: [id], ...pair })));
   const findings = results.flatMap((result) => result.findings);
   for (const finding of findings) console.log(describeFinding(finding));
   console.log(`${findings.length} scenarios are worse.`);

@@ -51,6 +51,10 @@ test.each<[ProgramName, RegExp[]]>([
   ['resize', [/is refused/, /keeps the size/, /sees /]],
   ['signUp', [/confirms /, /name-taken/, /warning "HOLDFAST_NAME_SHORTENED"/]],
   [
+    'namesUnderHolds',
+    [/claims .*"hold"/, /keeps .*"hold"/, /finds .*"hold"/, /lists .*"hold"/, /name-taken/, /"ended"/],
+  ],
+  [
     'typedTable',
     [
       /finds undefined/,

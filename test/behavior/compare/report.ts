@@ -1,7 +1,7 @@
 import type { Difference } from './compare.ts';
 import type { Change } from './evidence.ts';
 import { drawScenario } from './scenario.ts';
-import type { Comparison } from './versions.ts';
+import type { Pair } from './versions.ts';
 import type { Finding } from './weigh.ts';
 
 const CONTEXT_LENGTH_MAX = 200;
@@ -31,7 +31,7 @@ function describeScenario(id: string): string[] {
 
 export function describeDifference(
   { id, shared, before, after }: Difference,
-  { from, to }: Omit<Comparison, 'ids'>,
+  { from, to }: Pair,
 ): string {
   return [
     `${id} differs between ${from} (-) and ${to} (+):`,

@@ -2,16 +2,20 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { Library } from '../../mutation/load.ts';
 import * as today from '../../mutation/surface.ts';
-import { type Built, folderOf, forgetOtherCopies, loadPackage } from '../recorder.ts';
+import { type Built, folderOf } from '../intended/baseline.ts';
+import { forgetOtherCopies, loadPackage } from '../recorder.ts';
 
-/** A release, the baseline, or the working tree. */
+/** A release, a commit, the baseline, or the working tree. */
 export type Version = Built | 'today';
 
-/** Scenarios to run on two versions. */
-export interface Comparison {
-  readonly ids: readonly string[];
+export interface Pair {
   readonly from: Built;
   readonly to: Version;
+}
+
+/** Scenarios to run on two versions. */
+export interface Comparison extends Pair {
+  readonly ids: readonly string[];
 }
 
 const libraries = new Map<Version, Library>([['today', today]]);
@@ -19,7 +23,7 @@ const libraries = new Map<Version, Library>([['today', today]]);
 /** Entry points that only the comparison runs. The oldest releases lack one. */
 const INTEGRATIONS = ['/openfeature', '/web-adapter'];
 
-export function loadWithIntegrations(folder: string): Library {
+function loadWithIntegrations(folder: string): Library {
   const require = createRequire(join(folder, 'package.json'));
   const { exports } = require('./package.json');
   const entries = INTEGRATIONS.filter((entry) => `.${entry}` in exports);

@@ -80,4 +80,11 @@ export const FREEZE_MUTANTS = [
     find: 'const nextMs = elapsedMs() + requestTimeoutMs;',
     replace: 'const nextMs = elapsedMs() + requestTimeoutMs / 2;',
   },
+  {
+    name: 'name-under-a-hold-is-read-twice',
+    realBug: 'A lookup reads a name again after the check of its hold, although that hold lasts',
+    file: 'lib/naming/liveness.ts',
+    find: 'isOutdated ? await readClaims()',
+    replace: 'isOutdated || holds.length > 0 ? await readClaims()',
+  },
 ] as const satisfies readonly Mutant[];

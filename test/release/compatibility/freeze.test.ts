@@ -1,6 +1,5 @@
 /** The fixed sample of the comparison of releases. `.ci/checks/compare` draws fresh scenarios. */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { compareLibraries } from '../../behavior/compare/compare.ts';
 import { describeDifference, listDifferences } from '../../behavior/compare/report.ts';
@@ -10,23 +9,27 @@ import {
   SAMPLE,
   scenarioIds,
 } from '../../behavior/compare/scenario.ts';
-import { libraryOf, loadWithIntegrations } from '../../behavior/compare/versions.ts';
-import { buildBaseline, type Patch, readIntended } from '../../behavior/intended.ts';
+import { libraryOf } from '../../behavior/compare/versions.ts';
+import { baselineOf, hashOf, stretchesOf } from '../../behavior/intended/baseline.ts';
+import { INTENDED } from '../../behavior/intended/changes.ts';
 import { forgetOtherCopies } from '../../behavior/recorder.ts';
 import { expectFound } from '../../mutation/control.ts';
 import { loadChanged, loadLibrary } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
 import { runQuickJobs } from '../../simulation/long-runs/quick-jobs.ts';
+import { scratchCommit } from '../../support/git/scratch-commit.ts';
 
 const LONG = { timeout: 600_000 };
 const VERSIONS = { from: 'baseline', to: 'today' } as const;
 
-test('each scenario of the sample runs exactly as on the baseline', LONG, async () => {
-  const [result] = await runQuickJobs([{ kind: 'compare', ids: SAMPLE, ...VERSIONS }]);
+const PAIRS = [...stretchesOf(), VERSIONS];
+
+test.for(PAIRS)('each scenario of the sample runs alike on $from and $to', LONG, async (pair) => {
+  const [result] = await runQuickJobs([{ kind: 'compare', ids: SAMPLE, ...pair }]);
   const { differences = [], events = 0 } = result ?? {};
   const [first] = differences;
   if (first !== undefined) {
-    expect.fail(`${describeDifference(first, VERSIONS)}\n${listDifferences(differences)}`);
+    expect.fail(`${describeDifference(first, pair)}\n${listDifferences(differences)}`);
   }
   expect(events).toBeGreaterThan(100 * SAMPLE.length);
 });
@@ -77,49 +80,58 @@ test.each<[string, string, RegExp, ProgramName]>([
 // The controls run on top of an intended change: a new field of every error.
 const addField = (source: string) => source.replace('this.code = code;', '$& this.sorry = true;');
 
-/** Made from the baseline's file, so that it applies after any real patch of that file. */
-function newField(): Patch {
-  const source = readFileSync(join(buildBaseline(), ERRORS), 'utf8').trimEnd();
-  const hunk = [source.replace(/^/gm, '-'), addField(source).replace(/^/gm, '+')].join('\n');
-  const text = `Apologize.\n\n--- a/${ERRORS}\n+++ b/${ERRORS}\n@@ -1 +1 @@\n${hunk}\n`;
-  return { name: 'new-field.patch', text };
-}
+const NEW_FIELD = {
+  commit: scratchCommit(hashOf(baselineOf()), ERRORS, addField),
+  reason: 'Errors apologize.',
+};
+/** A later change, whose entry must not excuse the new field. */
+const COMMENT = {
+  commit: scratchCommit(NEW_FIELD.commit, WARN, (source) => `${source}// The end.\n`),
+  reason: 'A file says where it ends.',
+};
+const WITH_ERRORS = ['lock', 'semaphore'];
 
-function patchedBaseline() {
-  forgetOtherCopies();
-  return loadWithIntegrations(buildBaseline([...readIntended(), newField()]));
-}
+const movedBaseline = () => libraryOf(baselineOf([...INTENDED, NEW_FIELD]));
 
-function patchedToday(bug?: MutantName) {
+function changedToday(bug?: MutantName) {
   forgetOtherCopies();
   return loadChanged(ERRORS, addField(readFileSync(ERRORS, 'utf8')), bug);
 }
 
 test.each([48_611, 902_113])(
-  'a change passes with its patch, and neither alone: seed %i',
+  'a change passes with its entry, and neither alone: seed %i',
   LONG,
   async (seed) => {
-    const [released, patched] = [await libraryOf('baseline'), patchedBaseline()];
-    const changed = await patchedToday();
-    for (const id of scenarioIds(seed, 40, ['lock', 'semaphore'])) {
-      expect((await compareLibraries([id], patched, changed)).differences).toEqual([]);
+    const [released, moved] = [await libraryOf('baseline'), await movedBaseline()];
+    const changed = await changedToday();
+    for (const id of scenarioIds(seed, 40, WITH_ERRORS)) {
+      expect((await compareLibraries([id], moved, changed)).differences).toEqual([]);
       const [unintended] = (await compareLibraries([id], released, changed)).differences;
       if (unintended === undefined) continue;
       expect(unintended.after).toContain('"sorry":true');
-      const [outdated] = (await compareLibraries([id], patched, await loadLibrary())).differences;
+      const [outdated] = (await compareLibraries([id], moved, await loadLibrary())).differences;
       return expect(outdated?.before).toContain('"sorry":true');
     }
     expect.fail('No scenario reaches an error.');
   },
 );
 
+test('an entry excuses no change of an earlier commit', LONG, async () => {
+  const known = stretchesOf();
+  expect(stretchesOf([...INTENDED, NEW_FIELD, COMMENT], COMMENT.commit)).toEqual(known);
+  const added = stretchesOf([...INTENDED, COMMENT], COMMENT.commit).slice(known.length);
+  const ids = scenarioIds(48_611, 40, WITH_ERRORS);
+  const [result] = await runQuickJobs(added.map((pair) => ({ kind: 'compare', ids, ...pair })));
+  expect(result?.differences[0]?.after).toContain('"sorry":true');
+});
+
 test.each([
-  ['Apologize.', '', 'must begin with its reason'],
-  ['\n-import', '\n-no such line', "doesn't apply"],
-])('a patch without %j is refused', LONG, (find, replace, message) => {
-  const { name, text } = newField();
-  const patches = [...readIntended(), { name, text: text.replace(find, replace) }];
-  expect(() => buildBaseline(patches)).toThrow(`${name} ${message}`);
+  ['needs a reason', [{ ...NEW_FIELD, reason: ' ' }], COMMENT.commit],
+  ['must be named by its hash', [{ ...NEW_FIELD, commit: 'HEAD' }], 'HEAD'],
+  ['is not in the history of HEAD', [NEW_FIELD], 'HEAD'],
+  ["doesn't come after", [COMMENT, NEW_FIELD], COMMENT.commit],
+])('an entry is refused if it %s', (problem, changes, head) => {
+  expect(() => stretchesOf([...INTENDED, ...changes], head)).toThrow(problem);
 });
 
 test.each<[MutantName, ProgramName, RegExp]>([
@@ -130,6 +142,7 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['record-is-given-up-early', 'lateRecord', /[-+] .*(write|warning)/],
   ['claim-is-read-before-release', 'claims', /\+ .* get .*#claims#/],
   ['reservation-always-shortens', 'signUp', /\+ .* write .*#name/],
+  ['name-under-a-hold-is-read-twice', 'namesUnderHolds', /\+ .* (get|query) .*#name/],
   ['typed-insert-only-puts', 'typedTable', /\+ .* transactWrite .*order-/],
   ['each-fault-is-an-outage', 'throttledDeploy', /- .* returns .*"converged"/],
   ['first-outage-gets-no-grace', 'interruptedDeploy', /\+ .* returns .*"converged"/],
@@ -137,8 +150,8 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['timeout-waits-for-fewer-turns', 'blockedBatch', /blockMs=\d.*\+ \d/s],
   ['queued-call-gets-less-time', 'queuedInOutage', /sockets=[2-4].*\+ \d/s],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
-  const released = patchedBaseline();
-  const [changed, unchanged] = [await patchedToday(bug), await patchedToday()];
+  const released = await movedBaseline();
+  const [changed, unchanged] = [await changedToday(bug), await changedToday()];
   for (const id of SAMPLE.filter((each) => programOf(each) === program)) {
     const [difference] = (await compareLibraries([id], released, changed)).differences;
     if (difference === undefined) continue;

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { IS_SHORT_BUILD } from '../runner/short-build.ts';
+import { extract } from './commits.ts';
 
 /**
  * Commits of the releases that today's code stays compatible with, the oldest first. A new line here
@@ -35,14 +36,18 @@ export const LATEST_RELEASE = RELEASES.at(-1) as Release;
 /** The releases that the compatibility check compares today's package with. */
 export const COMPARED_RELEASES = IS_SHORT_BUILD ? [LATEST_RELEASE] : RELEASES;
 
+export function commitOf(release: Release | keyof typeof FORMAT_0_COMMITS): string {
+  return { ...COMMITS, ...FORMAT_0_COMMITS }[release];
+}
+
 /**
  * Builds a release from git history, and returns the folder with its sources and its `dist/`. That
  * is below `.build/`, so the release finds this repository's tools and peers.
  */
 export function buildRelease(release: Release | keyof typeof FORMAT_0_COMMITS): string {
-  const commit = { ...COMMITS, ...FORMAT_0_COMMITS }[release];
+  const commit = commitOf(release);
   return buildOnce(resolve('.build/releases', commit), (cwd) => {
-    execFileSync('tar', ['-x'], { cwd, input: archiveOf(commit) });
+    extract(commit, [':!biome.json'], cwd);
     execFileSync('npm', ['run', '--silent', 'build'], { cwd, stdio: ['ignore', 2, 2] });
   });
 }
@@ -60,14 +65,4 @@ export function buildOnce(folder: string, build: (emptyFolder: string) => void):
     rmSync(partial, { recursive: true, force: true });
   }
   return folder;
-}
-
-function archiveOf(commit: string): Buffer {
-  try {
-    return execFileSync('git', ['archive', commit, ':!biome.json'], { maxBuffer: 1 << 28 });
-  } catch (cause) {
-    throw new Error(`This clone has no commit ${commit}: run \`git fetch --unshallow\`.`, {
-      cause,
-    });
-  }
 }

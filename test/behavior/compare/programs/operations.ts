@@ -219,6 +219,24 @@ const RECORDS = {
     note('reserves', await users.claim(key, reservation));
     return users.release(key, own);
   }),
+  /** Servers have a name while they hold their lock. An operator ends every other lock. */
+  namesUnderHolds: visiting('1.0.0-rc.11', async (visit, options) => {
+    const { lib, holdfast, id, key, isSecond, note, work } = visit;
+    const hosts = lib.names(holdfast, 'hosts');
+    const lock = holdfast.lock(id);
+    const under = await lock.acquire({ ...options, leaseMs: 2_000 });
+    const own = { ...options, owner: id };
+    await holdDuring(under, visit, async () => {
+      note('finds', await hosts.resolve(key, options));
+      note('claims', await hosts.claim(key, { ...own, under }));
+      note('keeps', await hosts.claim(key, { ...own, leaseMs: 5_000, shorten: false }));
+      // Mostly past the entry's own lease, so that others have to check its session.
+      for (let step = 0; step < 12; step += 1) await work();
+      if (isSecond) await lock.end((await lock.explain(options)).holders[0]?.id ?? '', options);
+      note('lists', await hosts.list(options));
+    });
+    return hosts.resolve(key, options);
+  }),
   /** Work runs again after its record has been forgotten. */
   forget: visiting(
     '1.0.0-rc.3',
