@@ -105,7 +105,10 @@ async function compareAll(pair: Pair): Promise<boolean> {
 
 /** Returns true if no scenario is worse. */
 async function weighAll(pair: Pair): Promise<boolean> {
-  const results = await runAll(pair, ids.map((id): WeighJob => ({ kind: 'weigh', ids: [id], ...pair })));
+  const results = await runAll(
+    pair,
+    ids.map((id): WeighJob => ({ kind: 'weigh', ids: [id], ...pair })),
+  );
   const findings = results.flatMap((result) => result.findings);
   for (const finding of findings) console.log(describeFinding(finding));
   console.log(`${findings.length} scenarios are worse.`);

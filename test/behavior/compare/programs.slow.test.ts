@@ -52,7 +52,14 @@ test.each<[ProgramName, RegExp[]]>([
   ['signUp', [/confirms /, /name-taken/, /warning "HOLDFAST_NAME_SHORTENED"/]],
   [
     'namesUnderHolds',
-    [/claims .*"hold"/, /keeps .*"hold"/, /finds .*"hold"/, /lists .*"hold"/, /name-taken/, /"ended"/],
+    [
+      /claims .*"hold"/,
+      /keeps .*"hold"/,
+      /finds .*"hold"/,
+      /lists .*"hold"/,
+      /name-taken/,
+      /"ended"/,
+    ],
   ],
   [
     'typedTable',

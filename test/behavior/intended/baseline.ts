@@ -5,7 +5,13 @@
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { extract, findCommit, hasChanged, isAncestor } from '../../support/git/commits.ts';
-import { buildOnce, buildRelease, commitOf, LATEST_RELEASE, type Release } from '../../support/git/releases.ts';
+import {
+  buildOnce,
+  buildRelease,
+  commitOf,
+  LATEST_RELEASE,
+  type Release,
+} from '../../support/git/releases.ts';
 import { RECORD_PATH } from '../rows.ts';
 import { INTENDED, type IntendedChange } from './changes.ts';
 

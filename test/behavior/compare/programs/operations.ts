@@ -224,13 +224,13 @@ const RECORDS = {
     const { lib, holdfast, id, key, isSecond, note, work } = visit;
     const hosts = lib.names(holdfast, 'hosts');
     const lock = holdfast.lock(id);
-    const under = await lock.acquire({ ...options, leaseMs: 2_000 });
+    const under = await lock.acquire({ ...options, leaseMs: 3_000 });
     const own = { ...options, owner: id };
     await holdDuring(under, visit, async () => {
       note('finds', await hosts.resolve(key, options));
       note('claims', await hosts.claim(key, { ...own, under }));
       note('keeps', await hosts.claim(key, { ...own, leaseMs: 5_000, shorten: false }));
-      // Mostly past the entry's own lease, so that others have to check its session.
+      // Often past the entry's own lease, so that others have to check its session.
       for (let step = 0; step < 12; step += 1) await work();
       if (isSecond) await lock.end((await lock.explain(options)).holders[0]?.id ?? '', options);
       note('lists', await hosts.list(options));

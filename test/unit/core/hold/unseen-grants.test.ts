@@ -1,5 +1,6 @@
 /** A row that has both the tombstone of a grant that its caller never saw, and that caller's next one. */
 import { expect, test } from 'vitest';
+import type { Hold } from '../../../../lib/index.ts';
 import { endHold } from '../../../../tools/admin/inspect.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../mutation/load.ts';
@@ -29,7 +30,7 @@ guarantee(
     const { stage, worker, operator, hold } = await begin(library);
     const hosts = library.names(operator.holdfast, 'hosts');
     const own = library.names(worker.holdfast, 'hosts');
-    await stage.run(own.claim('db', { owner: 'worker', under: hold }));
+    await stage.run(own.claim('db', { owner: 'worker', under: hold as Hold }));
     await stage.advance(60_000);
     expect(hold.signal.aborted).toBe(false);
     const found = await stage.run(hosts.resolve('db'));
