@@ -9,13 +9,15 @@
  * @module
  */
 
-export { type OnceOptions, once } from '../extras/jobs/once.ts';
+export { type OnceHold, type OnceOptions, once } from '../extras/jobs/once.ts';
 export {
   type OnceControl,
+  type OnceForgetOptions,
   type OnceStatus,
   type OnceStatusOptions,
   onceControl,
 } from '../extras/jobs/once-control.ts';
+export type { EarlierRun } from '../extras/jobs/unfinished.ts';
 export * from './rate-limit.ts';
 export * from './schedule.ts';
 export * from './sharing.ts';

@@ -271,6 +271,7 @@ export class Acquisition {
     const { address } = row;
     const now = row.client.time.latest();
     const contender = this.#contender;
+    const { traces, tokenInDoubt } = contender;
     switch (step.kind) {
       case 'take':
         return this.#take();
@@ -280,10 +281,10 @@ export class Acquisition {
       }
       case 'clear': {
         const hold = { ...this.#propose(), id: contender.id };
-        return row.replace(step.row, { event: 'taken', gone: step.gone, hold }, step.gone);
+        return row.replace(step.row, { event: 'taken', gone: step.gone, hold, traces }, step.gone);
       }
       case 'complete': {
-        const change = { event: 'taken', hold: step.hold, tokenInDoubt: contender.tokenInDoubt };
+        const change = { event: 'taken', hold: step.hold, tokenInDoubt, traces };
         return row.write(amend(address, step.row, change, now));
       }
       case 'join': {

@@ -33,15 +33,19 @@ export class Cleanup {
     this.#retry = new Pacer(row.client, { isBackground: true });
   }
 
-  /** Removes a holder's entry or its tombstone. Retries while `mayBlock` says that it matters. */
+  /**
+   * Removes a holder's entry or its tombstone. Retries while `mayBlock` says that it matters.
+   *
+   * @param statement replaces the first release
+   * @param plain builds any other release, for the entry's present id
+   */
   async release(
     id: string,
     mayBlock: () => boolean,
     statement?: () => WriteStatement,
+    plain = (entry: string) => release(this.#row.address, entry, this.#row.client.time.latest()),
   ): Promise<Removal> {
-    const { address, client } = this.#row;
-    const remove = (entry: string) =>
-      this.#send(() => release(address, entry, client.time.latest()), mayBlock, true);
+    const remove = (entry: string) => this.#send(() => plain(entry), mayBlock, true);
     const removal = await (statement ? this.#send(statement, mayBlock, true) : remove(id));
     // The hold's entry may still be in the row after an operator has ended it: that renames the
     // entry, or marks it so that `statement` is refused. Remove the entry by its present id.

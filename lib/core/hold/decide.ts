@@ -4,6 +4,7 @@ import type { PlainValue } from '../table/codec.ts';
 import { CHECK_IN_MS, hasLapsed, lapsesAt } from './presence.ts';
 import { type Entry, type Holder, type Row, unitsOf, type Waiter } from './rows.ts';
 import { type Admission, admit, type Ticket } from './tickets.ts';
+import type { Traces } from './traces.ts';
 
 /** Most holders in one row, to keep it small. With that many, nothing counts as free. */
 export const HOLDERS_MAX = 64;
@@ -31,6 +32,8 @@ export interface HoldRequest {
   readonly value?: PlainValue | undefined;
   /** True if a take must show whether it has created the row. */
   readonly notesPrior?: boolean | undefined;
+  /** Set if the row keeps traces of its holders. */
+  readonly traces?: Traces | undefined;
   /** Stage of the first request in the queue for sockets. @default 'new' */
   readonly stage?: Stage | undefined;
   /** Fraction of a millisecond to add to the time in the token. @default 0 */

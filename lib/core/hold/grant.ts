@@ -107,6 +107,8 @@ export class Grant implements SessionListener {
   passes = 0;
   /** Id of the waiter to hand over to, regardless of the queue. */
   successor: string | undefined;
+  /** Replaces the plain release in a row that keeps traces. A tombstone has another `id`. */
+  parting: ((id: string) => UpdateStatement) | undefined;
   /** Called once, before another process can be granted the units. */
   onLoss: () => void = () => undefined;
   onDoubt: (isInDoubt: boolean) => void = () => undefined;
@@ -131,6 +133,11 @@ export class Grant implements SessionListener {
 
   get entry(): Entry {
     return this.#entry;
+  }
+
+  /** The first row that showed the entry. */
+  get firstRow(): Row | undefined {
+    return this.#firstRow;
   }
 
   /** True if the heartbeats of a session keep it alive. */
@@ -293,7 +300,11 @@ export class Grant implements SessionListener {
   /** The statement that releases the units, for a transaction that includes it. */
   releasing(): UpdateStatement {
     const special = this.loss === LOSSES.revoked ? undefined : this.#granted.releasing?.();
-    return special ?? release(this.row.address, this.id, this.row.client.time.latest());
+    return special ?? this.#releasingEntry(this.id);
+  }
+
+  #releasingEntry(id: string): UpdateStatement {
+    return this.parting?.(id) ?? release(this.row.address, id, this.row.client.time.latest());
   }
 
   /** Why the last attempt to renew it has failed, if it has. */
@@ -392,7 +403,9 @@ export class Grant implements SessionListener {
       // The bind computes the row's TTL from `now`, so use no time before that of the token. If the
       // row were deleted before that time, a new row could give out smaller tokens.
       const now = Math.max(row.client.time.latest(), timeOfToken(this.entry.token));
-      const statement = session && bind(row.address, { id: this.id, token }, session.id, now);
+      const keepMs = this.#granted.request.traces?.keepMs;
+      const statement =
+        session && bind(row.address, { id: this.id, token }, session.id, now, keepMs);
       // Detach the request from the invocation. Just before the invocation's deadline, each request
       // would otherwise time out at once, and this loop would spin.
       const reply = await row.runtime.detached(() =>
@@ -457,8 +470,12 @@ export class Grant implements SessionListener {
       this.#isRemoved = (await this.#handOver(heldMs)) || (await this.#yieldToSuccessor());
       if (this.#isRemoved) return { outcome: 'released' };
     }
-    const releasing = () => this.releasing();
-    const removal = await new Cleanup(this.row).release(this.id, () => this.#mayBlock(), releasing);
+    const removal = await new Cleanup(this.row).release(
+      this.id,
+      () => this.#mayBlock(),
+      () => this.releasing(),
+      (id) => this.#releasingEntry(id),
+    );
     this.#isRemoved = !('failure' in removal);
     const isOusted = this.loss === LOSSES.revoked || this.loss === LOSSES.gone;
     return isWorkOver && !isOusted ? this.#resultOf(removal) : { outcome: 'lost' };

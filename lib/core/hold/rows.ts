@@ -74,6 +74,8 @@ export interface UnitRequest {
   readonly limit: number;
   /** True if a take must show whether it has created the row: see {@link wasCreatedWith}. */
   readonly notesPrior?: boolean | undefined;
+  /** Set if the row keeps traces, and so may have to outlast a holder by more than a week. */
+  readonly traces?: { readonly keepMs: number } | undefined;
 }
 
 /** Prefixes of the attributes for holders and waiters. */

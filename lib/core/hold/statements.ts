@@ -14,6 +14,7 @@ import {
   HELD,
   type Holder,
   isWhole,
+  numberOf,
   type Row,
   sizesOf,
   type UnitRequest,
@@ -22,9 +23,10 @@ import {
   type Waiter,
 } from './rows.ts';
 import { SPARE_TOKENS, timeOfToken } from './tokens.ts';
+import type { Traces } from './traces.ts';
 
 /** DynamoDB may delete a row this long after its last hold was granted or bound. */
-const GARBAGE_AFTER_MS = 7 * 24 * 60 * 60 * 1_000;
+export const GARBAGE_AFTER_MS = 7 * 24 * 60 * 60 * 1_000;
 /** The year 9999, in seconds. */
 export const NEVER = 253_402_300_799;
 
@@ -56,7 +58,7 @@ export function take(
   now: number,
 ): WriteStatement {
   return updateOf(row, request.notesPrior ? TAKE_AND_NOTE : TAKE, namesOf(request), {
-    ...granting(entry, now),
+    ...granting(entry, now, request.traces?.keepMs),
     ':limit': request.limit,
     ':none': 0,
   });
@@ -75,12 +77,13 @@ const CANCEL_TAKES = updateText(
 
 export function cancelTakes(
   row: ItemAddress,
-  { limit }: UnitRequest,
+  { limit, traces }: UnitRequest,
   token: number,
   now: number,
 ): WriteStatement {
   const values = { ':token': token, ':limit': limit, ':none': 0, ':now': now, ':event': 'left' };
-  return updateOf(row, CANCEL_TAKES, {}, { ...values, ':ttl': garbageAfter(token, now) });
+  const ttl = garbageAfter(token, now, traces?.keepMs);
+  return updateOf(row, CANCEL_TAKES, {}, { ...values, ':ttl': ttl });
 }
 
 /**
@@ -134,11 +137,10 @@ export function takeFromQueue(
 }
 
 /** Releases units. A second copy finds no `#held`, and so can't free what others hold. */
-const RELEASE = updateText(
-  'SET #free = #free + #held.units, revision = revision + :one, changedAt = :now, ' +
-    'event = :event REMOVE #held',
-  'attribute_exists(#held)',
-);
+export const MAY_RELEASE = 'attribute_exists(#held)';
+export const RELEASING =
+  'SET #free = #free + #held.units, revision = revision + :one, changedAt = :now, event = :event';
+const RELEASE = updateText(`${RELEASING} REMOVE #held`, MAY_RELEASE);
 
 export function release(row: ItemAddress, id: string, now: number): UpdateStatement {
   return updateOf(row, RELEASE, { '#held': HELD + id }, { ...common(now), ':event': 'released' });
@@ -185,9 +187,10 @@ export function bind(
   { id, token }: Pick<Holder, 'id' | 'token'>,
   session: string,
   now: number,
+  keepMs?: number,
 ): WriteStatement {
-  const values = { ...common(now), ':token': token, ':session': session, ':event': 'bound' };
-  return updateOf(row, BIND, { '#held': HELD + id }, values);
+  const values = { ':token': token, ':session': session, ':event': 'bound' };
+  return updateOf(row, BIND, { '#held': HELD + id }, { ...common(now, keepMs), ...values });
 }
 
 /**
@@ -300,6 +303,8 @@ export interface Amendment {
   readonly growth?: number;
   /** New value of {@link Row.revoked}. */
   readonly revoked?: readonly string[];
+  /** Set if the row keeps traces. `whenBusy` leaves none, and is then not used. */
+  readonly traces?: Traces | undefined;
   /** Makes the same change without depending on the whole row. Used once that was refused. */
   readonly whenBusy?: (address: ItemAddress, row: Row, now: number) => WriteStatement | undefined;
 }
@@ -308,7 +313,7 @@ export interface Amendment {
 export function amend(
   address: ItemAddress,
   row: Row,
-  { event, gone = [], hold, tokenInDoubt = 0, first, growth = 0, revoked }: Amendment,
+  { event, gone = [], hold, tokenInDoubt = 0, first, growth = 0, revoked, traces }: Amendment,
   now: number,
 ): WriteStatement {
   const holders = row.holders.filter(({ id }) => !gone.includes(id) && id !== hold?.id);
@@ -321,9 +326,16 @@ export function amend(
   const isGrant = hold !== undefined && hold.token > row.revision;
   // Keep a resized row forever. If TTL deleted it, the new number of units would be lost.
   const isKept = growth !== 0 || row.item.keep !== undefined;
-  const others = Object.entries(row.item).filter(([name]) => !/^(held|wait):/.test(name));
+  // A hold that a tombstone replaces is still there: both have the same token.
+  const removed = row.holders.filter(({ id, token }) => gone.includes(id) && token !== hold?.token);
+  const traced = traces?.leave(row, removed, now) ?? {};
+  const isReplaced = (name: string) => /^(held|wait):/.test(name) || Object.hasOwn(traced, name);
+  const others = Object.entries(row.item).filter(([name]) => !isReplaced(name));
   const revision = Math.max(isGrant ? hold.token + SPARE_TOKENS : row.revision + 1, tokenInDoubt);
+  // An operator doesn't know how long the traces are to last, and must not shorten their row's TTL.
+  const leastTtl = traces ? numberOf(row.item.ttl) : 0;
   const changed = encodeItem({
+    ...traced,
     ...Object.fromEntries(holders.map((each) => [HELD + each.id, plainEntry(each)])),
     ...Object.fromEntries(queue.map((each) => [placeName(each), placeValue(each)])),
     free,
@@ -332,7 +344,7 @@ export function amend(
     epoch: row.epoch ?? row.revision,
     ...(revoked && { revoked }),
     changedAt: isTurn ? now : row.changedAt,
-    ttl: isKept ? NEVER : garbageAfter(revision, now),
+    ttl: isKept ? NEVER : Math.max(garbageAfter(revision, now, traces?.keepMs), leastTtl),
     ...(growth !== 0 && { sizes: earlierSizesOf(row) }),
     ...(event === 'resized' && { resizedAt: revision }),
     ...(isKept && { keep: NEVER, declared: row.declared }),
@@ -376,14 +388,14 @@ function namesOf(request: UnitRequest): Record<string, string> {
   return { '#held': HELD + request.id, '#wait': placeName(request) };
 }
 
-function common(now: number): PlainItem {
-  return { ':one': 1, ':now': now, ':ttl': garbageAt(now) };
+function common(now: number, keepMs?: number): PlainItem {
+  return { ':one': 1, ':now': now, ':ttl': garbageAt(now, keepMs) };
 }
 
-function granting(entry: Entry, now: number): PlainItem {
+function granting(entry: Entry, now: number, keepMs?: number): PlainItem {
   return {
     ...common(now),
-    ':ttl': garbageAfter(entry.token, now),
+    ':ttl': garbageAfter(entry.token, now, keepMs),
     ':entry': plainEntry(entry),
     ':units': entry.units,
     ':token': entry.token,
@@ -402,11 +414,11 @@ export function plainEntry(entry: Entry): PlainItem {
  * Returns a TTL that is also after the time of `token`. A row that was deleted earlier would
  * restart with smaller tokens.
  */
-function garbageAfter(token: number, now: number): number {
-  return garbageAt(Math.max(now, timeOfToken(token)));
+export function garbageAfter(token: number, now: number, keepMs?: number): number {
+  return garbageAt(Math.max(now, timeOfToken(token)), keepMs);
 }
 
-/** Returns the TTL of a row written now, in epoch seconds. */
-export function garbageAt(now: number): number {
-  return Math.ceil((now + GARBAGE_AFTER_MS) / 1_000);
+/** Returns the TTL of a row written now, in epoch seconds: after a week, or a longer `keepMs`. */
+export function garbageAt(now: number, keepMs = 0): number {
+  return Math.ceil((now + Math.max(GARBAGE_AFTER_MS, keepMs)) / 1_000);
 }

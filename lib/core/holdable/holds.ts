@@ -3,6 +3,7 @@ import { HeldRow } from '../hold/held-row.ts';
 import { Hold, type HoldParts } from '../hold/hold.ts';
 import { OtherSessions } from '../hold/other-sessions.ts';
 import { Session, type SessionOptions } from '../hold/session.ts';
+import type { Traces } from '../hold/traces.ts';
 import { InvocationHolds } from '../lambda/invocation-holds.ts';
 import { invocationsOf } from '../lambda/invocations.ts';
 import type { Stage } from '../request/admission.ts';
@@ -28,6 +29,8 @@ export interface HoldSpec<Made extends Hold = Hold> extends Resource {
   readonly value?: PlainValue | undefined;
   /** True if a take must show whether it has created the row. The same for all its callers. */
   readonly notesPrior?: boolean | undefined;
+  /** Set if the row keeps traces of its holders. Callers differ only in its `keepMs`. */
+  readonly traces?: Traces | undefined;
   /** `begun` if its callers have queued for a socket before. The same for all its callers. */
   readonly stage?: Stage | undefined;
   /** Keeps its tokens apart from those of another resource. The same for all its callers. */
@@ -75,9 +78,10 @@ export class Holds {
    */
   queue<Made extends Hold>(spec: HoldSpec<Made>): LocalQueue<Made> {
     const { row, queues } = this.#find(spec);
-    const { units, limit, leaseMs, value, notesPrior, stage, tokenOffsetMs, places } = spec;
+    const { units, limit, leaseMs, value, notesPrior, stage, tokenOffsetMs, places, traces } = spec;
     const { invocation } = invocationsOf(this.runtime);
-    const shared = JSON.stringify([units, limit, leaseMs, value, invocation?.number]);
+    const keepMs = traces?.keepMs;
+    const shared = JSON.stringify([units, limit, leaseMs, value, invocation?.number, keepMs]);
     const key = places ? choosePlace(queues, shared, places) : shared;
     const known = queues.get(key);
     if (known !== undefined) return known as unknown as LocalQueue<Made>;
@@ -99,6 +103,7 @@ export class Holds {
         value,
         isNeverRenewed: !renews,
         notesPrior,
+        traces,
         stage,
         tokenOffsetMs,
       }),

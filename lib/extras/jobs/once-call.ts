@@ -1,3 +1,4 @@
+import type { Grant } from '../../core/hold/grant.ts';
 import type { Hold } from '../../core/hold/hold.ts';
 import { NEVER } from '../../core/hold/statements.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
@@ -36,6 +37,8 @@ import {
   type Thrown,
 } from './rows.ts';
 import { restoreError } from './stored-error.ts';
+import { declareTraces } from './trace-rows.ts';
+import { chooseTraceMs, clearAtRelease, findUnfinished, traceAtRelease } from './unfinished.ts';
 
 export const KIND = 'once';
 const FIRST_POLL_MS = 20;
@@ -54,6 +57,8 @@ interface Arguments {
   /** Stands for the call in the callbacks around it. */
   readonly nested: Callback<Hold>;
   readonly keepMs?: number | undefined;
+  /** Time for which a run that doesn't succeed stays on record. @default keepMs */
+  readonly traceMs?: number | undefined;
   readonly leaseMs?: number | undefined;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -99,6 +104,7 @@ class OnceCall {
   readonly #resource: Resource;
   readonly #address: ItemAddress;
   readonly #beganMs: number;
+  readonly #traceMs: number;
   /** Token of the result that was recorded when this call began. */
   #since = 0;
   /**
@@ -121,6 +127,7 @@ class OnceCall {
     this.#resource = { kind: KIND, name: key, part: 'result' };
     this.#address = runtime.client.addressOf(this.#resource);
     this.#beganMs = runtime.client.clock.monotonicMs();
+    this.#traceMs = chooseTraceMs(given.traceMs ?? given.keepMs ?? DAY_MS);
   }
 
   async finish(): Promise<Answer> {
@@ -176,7 +183,8 @@ class OnceCall {
     const { runtime, key, leaseMs } = this.#given;
     const signal = this.#call.expired;
     const shared = this.#shared;
-    const lock = { kind: KIND, name: key, notesPrior: true, stage: 'begun' } as const;
+    const traces = declareTraces(this.#traceMs);
+    const lock = { kind: KIND, name: key, notesPrior: true, stage: 'begun', traces } as const;
     const runner = new JobRunner(holdsOf(runtime), lock, signal);
     const holds: Hold[] = [];
     let attempting: ReturnType<typeof runner.tryRun<Result | undefined>>;
@@ -211,13 +219,16 @@ class OnceCall {
 
   /** Runs the function under the lock, and returns the result that is recorded afterwards. */
   async #run(hold: Hold): Promise<Result | undefined> {
-    const { runtime, fn, nested, digest, signal, ignoreResult, keepMs = DAY_MS } = this.#given;
+    const { runtime, key, fn, nested, digest, signal, ignoreResult, keepMs = DAY_MS } = this.#given;
     const { time, label } = runtime.client;
-    const { token } = hold;
+    const { token, grant } = hold;
     this.#shared.noteRun();
     // Read the result again, because another run may have ended before this process got the lock.
     // The read is skipped only if no such run is possible.
     const before = this.#shared.isStillAbsent(hold) ? undefined : await this.#read();
+    const earlierRun = findUnfinished({ key, lock: grant.firstRow, result: before }, time.latest());
+    // This call may have evicted a holder that had stored its success, and so left a false trace.
+    if (before !== undefined && earlierRun === undefined) clearAtRelease(grant, this.#traceMs);
     if (this.#applies(before)) return before;
     signal?.throwIfAborted();
     // If reading the record took long, the lock may be lost and another process may run by now.
@@ -225,6 +236,10 @@ class OnceCall {
     // Keep the locks around this call until the function and its own calls have ended. Both can
     // outlive this call, after an abort or a throw.
     nested.extendUntil((hold.callback as Callback<Hold>).whenEnded());
+    if (earlierRun !== undefined) Object.assign(hold, { earlierRun });
+    // From here on the run counts as dead, unless it gets as far as to say otherwise.
+    const first = earlierRun?.state === 'died' ? { ...earlierRun } : undefined;
+    traceAtRelease(grant, { name: 'died', keepMs: this.#traceMs, first });
     const outcome = await outcomeOf(() => fn(hold), ignoreResult ? undefined : warnOfLoss);
     if (outcome.kind === 'threw') {
       if (hold.signal.aborted) {
@@ -233,6 +248,7 @@ class OnceCall {
         throw hold.signal.reason;
       }
       this.#shared.noteFailedRun(token, outcome.error);
+      traceAtRelease(grant, { name: 'failed', keepMs: this.#traceMs, errorName: outcome.name });
     } else {
       warnIfInterrupted(hold);
     }
@@ -243,13 +259,15 @@ class OnceCall {
     if (!time.isKnown) await this.#read(table);
     const isKept = outcome.kind !== 'threw' && keepMs > 0;
     const until = isKept ? Math.min(time.latest() + Math.ceil(keepMs), 1_000 * NEVER) : 0;
-    return this.#store({ token, until, outcome, fingerprint: digest, by: label }, before, table);
+    const own = { token, until, outcome, fingerprint: digest, by: label };
+    return this.#store(own, before, table, grant);
   }
 
   async #store(
     own: Result,
     before: Result | undefined,
     table: RetryingClient,
+    grant: Grant,
   ): Promise<Result | undefined> {
     const { time } = this.#given.runtime.client;
     const retry = table.loop();
@@ -262,6 +280,9 @@ class OnceCall {
       seen = this.#shared.learn(row) ?? (await this.#read(table));
       const isReplaceable = seen === undefined || supersedes(own, seen, time.now().earliest);
       if (kind === 'applied' || !isReplaceable) {
+        // The success may also be that of a run which had lost the lock.
+        const isDone = own.outcome.kind !== 'threw' || time.latest() < (seen?.until ?? 0);
+        if (isDone) clearAtRelease(grant, this.#traceMs);
         // If `forget()` has erased the result, return this run's own result. Otherwise the caller
         // would run its function a second time.
         return seen !== undefined && isForgotten(seen, this.#given.key) ? own : seen;

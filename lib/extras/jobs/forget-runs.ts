@@ -1,0 +1,38 @@
+import type { HeldRow } from '../../core/hold/held-row.ts';
+import { type Row, rowOf } from '../../core/hold/rows.ts';
+import type { Amendment } from '../../core/hold/statements.ts';
+import type { Traces } from '../../core/hold/traces.ts';
+import type { Call } from '../../core/scope/call.ts';
+import { declareTraces, findTrace, TRACE_NAMES, type TraceName } from './trace-rows.ts';
+
+/**
+ * Returns the token of the last run that has died or failed, or 0.
+ *
+ * @param live the lock's row without its dead holder
+ */
+export function findLastUnfinished(live: Row | undefined, now: number): number {
+  return live ? Math.max(...Object.values(findTokens(live, now))) : 0;
+}
+
+/** Removes a dead holder and the traces from the lock's row. Runs after `upTo` stay on record. */
+export async function forgetRuns(held: HeldRow, upTo: number, call: Call): Promise<void> {
+  const plan = (live: Row): Amendment | undefined => {
+    const tokens = findTokens(live, held.client.time.now().earliest);
+    const names = TRACE_NAMES.filter((name) => tokens[name] > 0 && tokens[name] <= upTo);
+    if (names.length === 0) return undefined;
+    const cleared = Object.fromEntries(names.map((name) => [name, undefined]));
+    const usual = declareTraces();
+    const leave: Traces['leave'] = (...given) => ({ ...usual.leave(...given), ...cleared });
+    return { event: 'released', traces: { ...usual, leave } };
+  };
+  await held.amend(plan, call.signal, call);
+}
+
+function findTokens(live: Row, now: number): Record<TraceName, number> {
+  // The item still has the entry of a dead holder.
+  const dead = live.holders.length === 0 ? rowOf(live.item).holders[0] : undefined;
+  return {
+    died: (dead ?? findTrace(live, 'died', now))?.token ?? 0,
+    failed: findTrace(live, 'failed', now)?.token ?? 0,
+  };
+}

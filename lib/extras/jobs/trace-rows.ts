@@ -1,0 +1,111 @@
+/**
+ * The lock's row of a key of `once` keeps traces of the runs that have not succeeded. This file has
+ * their format and their writes, and `unfinished.ts` their meaning.
+ */
+import { HELD, type Holder, labelOf, numberOf, type Row } from '../../core/hold/rows.ts';
+import {
+  GARBAGE_AFTER_MS,
+  garbageAfter,
+  MAY_RELEASE,
+  RELEASING,
+} from '../../core/hold/statements.ts';
+import { timeOfToken } from '../../core/hold/tokens.ts';
+import type { Traces } from '../../core/hold/traces.ts';
+import { decodeValue, defined, type PlainItem } from '../../core/table/codec.ts';
+import type { ItemAddress } from '../../core/table/engine.ts';
+import { type UpdateStatement, updateOf, updateText } from '../../core/table/statement.ts';
+
+/** Two attributes, so that a failed run doesn't replace the trace of a run that has died. */
+export const TRACE_NAMES = ['died', 'failed'] as const;
+export type TraceName = (typeof TRACE_NAMES)[number];
+
+/** Keeps a long name from raising the price of each write to the row. */
+const ERROR_NAME_MAX = 100;
+
+/** Runs that have ended in the same way. Has no error message, which may be personal data. */
+export interface Trace {
+  /** Token of the last of these runs. */
+  readonly token: number;
+  /** Start and label of the first run that has died, or of the last run that has failed. */
+  readonly since: number;
+  readonly by: string;
+  /** Time at which the last run's entry was removed. */
+  readonly at: number;
+  /** Time at which the trace expires. The row can outlast that time. */
+  readonly until: number;
+  readonly errorName?: string | undefined;
+}
+
+type Run = Pick<Holder, 'id' | 'token'>;
+
+/** How a run has ended. */
+export interface Ending {
+  readonly name: TraceName;
+  readonly keepMs: number;
+  /** An earlier death that is still on record. */
+  readonly first?: { readonly since: number; readonly by: string | undefined } | undefined;
+  readonly errorName?: string | undefined;
+}
+
+/** Returns a trace, unless it has expired. */
+export function findTrace(row: Row | undefined, name: TraceName, now: number): Trace | undefined {
+  const attribute = row?.item[name];
+  const trace = attribute && (decodeValue(attribute, Number) as unknown as Trace);
+  return trace && now < trace.until ? trace : undefined;
+}
+
+function buildTrace({ id, token }: Run, ending: Ending, now: number): PlainItem {
+  const { since = timeOfToken(token), by = labelOf(id) } = ending.first ?? {};
+  const at = Math.max(now, timeOfToken(token));
+  // The entry of a killed run lasts a week, and a run that was interrupted must look the same.
+  const leastMs = ending.name === 'died' ? GARBAGE_AFTER_MS : 0;
+  const until = at + Math.max(ending.keepMs, leastMs);
+  const errorName = ending.errorName?.slice(0, ERROR_NAME_MAX);
+  return defined({ token, since, by, at, until, errorName });
+}
+
+/**
+ * Declares the traces of a key's lock: a holder that another process removes has died.
+ *
+ * @param keepMs left out by an operator, who doesn't know it. The row's TTL then stands for it
+ */
+export function declareTraces(keepMs?: number): Traces {
+  return {
+    keepMs: keepMs ?? 0,
+    leave(row, [run], now) {
+      if (run === undefined) return {};
+      const leftMs = 1_000 * numberOf(row.item.ttl) - now;
+      const first = findTrace(row, 'died', now);
+      return { died: buildTrace(run, { name: 'died', keepMs: keepMs ?? leftMs, first }, now) };
+    },
+  };
+}
+
+/** No later run can have begun while `#held` exists, so a late copy changes no newer trace. */
+const RELEASING_RUN = `${RELEASING}, #ttl = :ttl`;
+const RELEASE_WITH_TRACE = updateText(
+  `${RELEASING_RUN}, #trace = :trace REMOVE #held`,
+  MAY_RELEASE,
+);
+const RELEASE_AND_CLEAR = updateText(`${RELEASING_RUN} REMOVE #held, #died, #failed`, MAY_RELEASE);
+
+/** Releases the lock of a run that has not succeeded. */
+export function releaseWithTrace(
+  row: ItemAddress,
+  run: Run,
+  ending: Ending,
+  now: number,
+): UpdateStatement {
+  const names = { '#held': HELD + run.id, '#trace': ending.name };
+  const values = { ...releasing(run, now, ending.keepMs), ':trace': buildTrace(run, ending, now) };
+  return updateOf(row, RELEASE_WITH_TRACE, names, values);
+}
+
+/** Releases the lock after a success, and gives the row its usual TTL. */
+export function releaseAndClear(row: ItemAddress, run: Run, now: number): UpdateStatement {
+  return updateOf(row, RELEASE_AND_CLEAR, { '#held': HELD + run.id }, releasing(run, now));
+}
+
+function releasing({ token }: Run, now: number, keepMs?: number): PlainItem {
+  return { ':one': 1, ':now': now, ':event': 'released', ':ttl': garbageAfter(token, now, keepMs) };
+}

@@ -1,0 +1,89 @@
+/**
+ * A run of `once` that began and didn't succeed shows as `died` or `failed`, until a run succeeds,
+ * an operator forgets the key, or its time is over.
+ */
+import type { Grant } from '../../core/hold/grant.ts';
+import type { Row } from '../../core/hold/rows.ts';
+import { GARBAGE_AFTER_MS } from '../../core/hold/statements.ts';
+import { timeOfToken } from '../../core/hold/tokens.ts';
+import { DAY_MS } from '../../core/util/clock.ts';
+import { isForgotten, type Result } from './rows.ts';
+import {
+  type Ending,
+  findTrace,
+  releaseAndClear,
+  releaseWithTrace,
+  TRACE_NAMES,
+  type TraceName,
+} from './trace-rows.ts';
+
+/** Keys that only ever fail must not stay forever, even if results do. */
+const TRACE_MS_MAX = 90 * DAY_MS;
+
+/** The earlier runs under a key of `once` that have not succeeded, and may have done the work. */
+export interface EarlierRun {
+  /** `died` if any of them has stored neither a result nor an error, and otherwise `failed`. */
+  readonly state: 'died' | 'failed';
+  /**
+   * For `died`, the start of the first run that has died. For `failed`, the end of the last run. In
+   * epoch milliseconds on the table's clock, accurate to about 2 s.
+   */
+  readonly since: number;
+  /** Label of that run's process, if it is known. */
+  readonly by: string | undefined;
+  /** Class of the last error, if a run has failed. */
+  readonly errorName?: string | undefined;
+}
+
+/** Returns the time for which a run that doesn't succeed stays on record. */
+export function chooseTraceMs(keepMs: number): number {
+  return Math.min(Math.ceil(keepMs), TRACE_MS_MAX);
+}
+
+/** Both rows of a key, as they were read. */
+export interface KeyRows {
+  readonly key: string;
+  readonly lock: Row | undefined;
+  readonly result: Result | undefined;
+}
+
+/** Finds the runs that neither a success nor an operator has settled. Ignores the lock's holder. */
+export function findUnfinished(
+  { key, lock, result }: KeyRows,
+  now: number,
+): EarlierRun | undefined {
+  if (result !== undefined && now < result.until) return undefined;
+  const error = result?.outcome.kind === 'threw' && !isForgotten(result, key) && result.outcome;
+  // A success whose release was lost has not cleared the traces, but its result outranks them.
+  const settled = result === undefined || error ? 0 : result.token;
+  const findOpen = (name: TraceName) => {
+    const trace = findTrace(lock, name, now);
+    return trace && trace.token > settled ? trace : undefined;
+  };
+  const died = findOpen('died');
+  const traced = findOpen('failed');
+  const failed =
+    error && result.token >= (traced?.token ?? 0)
+      ? { since: result.endedAt ?? timeOfToken(result.token), by: result.by, errorName: error.name }
+      : traced && { since: traced.at, by: traced.by, errorName: traced.errorName };
+  if (died === undefined) return failed && { state: 'failed', ...failed };
+  const lastError = failed && { errorName: failed.errorName };
+  return { state: 'died', since: died.since, by: died.by, ...lastError };
+}
+
+/** Makes the release of a run's lock leave a trace, no matter what causes that release. */
+export function traceAtRelease(grant: Grant, ending: Ending): void {
+  const { row, entry } = grant;
+  grant.parting = (id) =>
+    releaseWithTrace(row.address, { id, token: entry.token }, ending, row.client.time.latest());
+}
+
+/** After a success, the release is the plain one, unless there are traces or a long TTL to undo. */
+export function clearAtRelease(grant: Grant, traceMs: number): void {
+  const { row, entry, firstRow } = grant;
+  const hasTraces = TRACE_NAMES.some((name) => firstRow?.item[name] !== undefined);
+  grant.parting =
+    hasTraces || traceMs > GARBAGE_AFTER_MS
+      ? (id) => releaseAndClear(row.address, { id, token: entry.token }, row.client.time.latest())
+      : undefined;
+}
