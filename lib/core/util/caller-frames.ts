@@ -65,7 +65,8 @@ export function keepStack(error: unknown): void {
  */
 export function showCallers(error: unknown, startedAt: number, callId = nextMoment()): void {
   const origin = STATE.origins.get(error as Error);
-  if (origin === undefined) return;
+  // Bun finds no awaiting functions this way, so the stack would only lose its origin.
+  if (origin === undefined || isBun()) return;
   const restore = deepenStacks();
   try {
     if ((origin.shownFor ?? callId) !== callId) {
@@ -79,4 +80,9 @@ export function showCallers(error: unknown, startedAt: number, callId = nextMome
     // The program has frozen the error. The call must still fail with it, not with a `TypeError`.
   }
   restore();
+}
+
+/** Not in `host.ts`, because the console's page loads this file in a browser. */
+function isBun(): boolean {
+  return 'bun' in process.versions;
 }

@@ -227,3 +227,35 @@ describe("the program's settings", () => {
     expect(error.stack?.trim()).toBe(`AcquireTimeoutError: ${error.message}`);
   });
 });
+
+test('on Bun, which shows no awaiting functions, a stack keeps its origin', async () => {
+  const { errorOf, timeOut } = await start();
+  const isOrigin = (stack = '') => stack.includes('holdable/local-queue.ts');
+  expect(isOrigin((await errorOf(placeOrder(timeOut))).stack)).toBe(false);
+  Object.assign(process.versions, { bun: '1.5.0' });
+  onTestFinished(() => void Reflect.deleteProperty(process.versions, 'bun'));
+  expect(isOrigin((await errorOf(placeOrder(timeOut))).stack)).toBe(true);
+});
+
+describe('as the manual says, the stack lacks the awaiting function', () => {
+  test('if the promise has a second handler', async () => {
+    const { errorOf, timeOut } = await start();
+    const watched = () => {
+      const call = timeOut();
+      call.catch(() => {});
+      return call;
+    };
+    expect((await errorOf(placeOrder(watched))).stack).not.toContain('placeOrder');
+  });
+
+  test.each(['once', 'transact'])("if a callback of %s doesn't await its call", async (name) => {
+    const { holdfast, db, errorOf, timeOut } = await start();
+    const stackOf = async (callback: () => Promise<unknown>) => {
+      const call = () => (name === 'once' ? once(holdfast, 'it', callback) : db.transact(callback));
+      return (await errorOf(placeOrder(call))).stack;
+    };
+    expect(await stackOf(() => timeOut())).not.toMatch(/placeOrder|awaiting/);
+    const awaiting = async () => await timeOut();
+    expect(await stackOf(awaiting)).toContain('awaiting');
+  });
+});
