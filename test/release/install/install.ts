@@ -155,7 +155,13 @@ async function withRuntime(
 async function withDeno(folder: string, deno: string): Promise<void> {
   const endpoint = local.endpoint.replace('127.0.0.1', 'localhost');
   const config = `CLIENT_CONFIG=${JSON.stringify({ ...local.clientConfig, endpoint })}`;
-  const permissions = ['--allow-net=localhost', '--allow-env', '--allow-read', '--allow-sys'];
+  const documented =
+    readFileSync('docs/install.md', 'utf8').match(/(?<=^\| `)--allow-[^`]+/gm) ?? [];
+  const permissions = documented.map((flag) =>
+    flag
+      .replace(/^(--allow-net=).*/, '$1localhost')
+      .replace(/^--allow-env=/, '$&CLIENT_CONFIG,TABLE,'),
+  );
   await withRuntime(folder, 'env', config, deno, 'run', ...permissions);
 }
 

@@ -29,9 +29,9 @@ export class EnvironmentSender implements Sender {
   /** Returns `undefined` if the environment is not enough, and the SDK is needed. */
   static by(environment: Environment): EnvironmentSender | undefined {
     const { AWS_LAMBDA_FUNCTION_NAME: name, AWS_REGION: region = '' } = environment;
-    const isComplete = REGION.test(region) && credentialsIn(environment) !== undefined;
-    const isSimple = !Object.keys(environment).some((each) => OTHER_SETTINGS.test(each));
-    if (name === undefined || !isComplete || !isSimple) return undefined;
+    if (name === undefined || !REGION.test(region)) return undefined;
+    if (credentialsIn(environment) === undefined || mayHaveOtherSettings(environment))
+      return undefined;
     return new EnvironmentSender(environment, region);
   }
 
@@ -69,6 +69,15 @@ export class EnvironmentSender implements Sender {
         sent.end(body);
       }),
   };
+}
+
+function mayHaveOtherSettings(environment: Environment): boolean {
+  try {
+    return Object.keys(environment).some((each) => OTHER_SETTINGS.test(each));
+  } catch {
+    // Deno refuses to list the environment if only some variables are allowed.
+    return true;
+  }
 }
 
 function credentialsIn(environment: Environment): AwsCredentials | undefined {

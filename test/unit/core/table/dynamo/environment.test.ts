@@ -86,3 +86,13 @@ test.each([
 test('the id of the account does not load the SDK', () => {
   expect(EnvironmentSender.by({ ...FUNCTION, AWS_ACCOUNT_ID: '123456789012' })).toBeDefined();
 });
+
+test.each([FUNCTION, { AWS_REGION: 'eu-west-1' }])(
+  'the SDK sends the request if Deno refuses to list the environment: %#',
+  (variables) => {
+    const ownKeys = () => {
+      throw new Error('Requires env access');
+    };
+    expect(EnvironmentSender.by(new Proxy(variables, { ownKeys }))).toBeUndefined();
+  },
+);
