@@ -1,5 +1,6 @@
 import type { KeyObject } from 'node:crypto';
 import { createHmac, createSecretKey, hash } from 'node:crypto';
+import { posix } from 'node:path';
 
 /** AWS Signature Version 4, for the requests that this library signs itself. */
 
@@ -25,6 +26,22 @@ export function scopeOf(nowMs: number, region: string, service: string): Signatu
   const day = now.slice(0, 4) + now.slice(5, 7) + now.slice(8, 10);
   const time = now.slice(11, 13) + now.slice(14, 16) + now.slice(17, 19);
   return { time: `${day}T${time}Z`, text: `${day}/${region}/${service}/aws4_request` };
+}
+
+/** Encodes all but the unreserved characters of RFC 3986. `encodeURIComponent` spares five more. */
+export function encodeUriPart(text: string): string {
+  const escaped = (character: string) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`;
+  return encodeURIComponent(text).replace(/[!'()*]/g, escaped);
+}
+
+/** Returns a path as it is signed: normalized, and encoded once more than it is sent. */
+export function canonicalPath(path: string): string {
+  return path === '/' ? path : posix.normalize(path).split('/').map(encodeUriPart).join('/');
+}
+
+/** Returns a header's value as it is signed: trimmed, and with single spaces. */
+export function canonicalValue(value: string): string {
+  return value.replace(/[ \t\r\n]+/g, ' ').replace(/^ | $/g, '');
 }
 
 /** Signs a canonical request: method, path, query, headers, header names, hash of the body. */

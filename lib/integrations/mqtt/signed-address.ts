@@ -1,5 +1,11 @@
 import { hash } from 'node:crypto';
-import { ALGORITHM, type AwsCredentials, scopeOf, signatureOf } from '../../core/util/signature.ts';
+import {
+  ALGORITHM,
+  type AwsCredentials,
+  encodeUriPart,
+  scopeOf,
+  signatureOf,
+} from '../../core/util/signature.ts';
 
 /** Parameters of a signed address. */
 export interface SignedAddress {
@@ -27,7 +33,7 @@ export function signedAddress(
   const scope = scopeOf(nowMs, region, SERVICE);
   const query = [
     `X-Amz-Algorithm=${ALGORITHM}`,
-    `X-Amz-Credential=${encodeURIComponent(`${accessKeyId}/${scope.text}`)}`,
+    `X-Amz-Credential=${encodeUriPart(`${accessKeyId}/${scope.text}`)}`,
     `X-Amz-Date=${scope.time}`,
     `X-Amz-Expires=${VALID_SECONDS}`,
     'X-Amz-SignedHeaders=host',

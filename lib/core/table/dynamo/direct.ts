@@ -1,7 +1,14 @@
 import { hash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { systemClock } from '../../util/clock.ts';
-import { ALGORITHM, type AwsCredentials, scopeOf, signatureOf } from '../../util/signature.ts';
+import {
+  ALGORITHM,
+  type AwsCredentials,
+  canonicalPath,
+  canonicalValue,
+  scopeOf,
+  signatureOf,
+} from '../../util/signature.ts';
 import type { Attempt, HttpConnection, HttpRequest, HttpResponse } from './attempt.ts';
 import { type Request, WIRE_NAMES } from './request.ts';
 
@@ -84,10 +91,10 @@ function signedHeaders(
   const names = hasToken
     ? 'content-type;host;x-amz-date;x-amz-security-token;x-amz-target'
     : 'content-type;host;x-amz-date;x-amz-target';
-  const token = hasToken ? `x-amz-security-token:${sessionToken}\n` : '';
+  const token = hasToken ? `x-amz-security-token:${canonicalValue(sessionToken)}\n` : '';
   const canonical =
-    `POST\n${request.path}\n\ncontent-type:${type}\nhost:${host}\nx-amz-date:${scope.time}\n` +
-    `${token}x-amz-target:${target}\n\n${names}\n${hash('sha256', body)}`;
+    `POST\n${canonicalPath(request.path)}\n\ncontent-type:${type}\nhost:${canonicalValue(host)}\n` +
+    `x-amz-date:${scope.time}\n${token}x-amz-target:${target}\n\n${names}\n${hash('sha256', body)}`;
   const signature = signatureOf(canonical, scope, secretAccessKey);
   return {
     'content-type': type,

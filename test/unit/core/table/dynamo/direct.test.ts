@@ -6,7 +6,8 @@ import { DynamoDBClient, type DynamoDBClientConfig } from '@aws-sdk/client-dynam
 import { SignatureV4 } from '@smithy/signature-v4';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import type { HttpRequest } from '../../../../../lib/core/table/dynamo/attempt.ts';
+import { Attempt, type HttpRequest } from '../../../../../lib/core/table/dynamo/attempt.ts';
+import { DirectRequests } from '../../../../../lib/core/table/dynamo/direct.ts';
 import { DynamoEngine } from '../../../../../lib/core/table/dynamo/engine.ts';
 import { yieldToEventLoop } from '../../../../../lib/core/util/event-loop.ts';
 import { scopeOf, signatureOf } from '../../../../../lib/core/util/signature.ts';
@@ -35,6 +36,10 @@ function open(client: DynamoDBClient | DynamoDBClientConfig): DynamoEngine {
   const engine = new DynamoEngine({ client });
   onTestFinished(() => engine.close());
   return engine;
+}
+
+function signingDateOf({ headers }: HttpRequest): Date {
+  return new Date(String(headers['x-amz-date']).replace(/(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
 }
 
 test("a signature matches AWS's own test suite", () => {
@@ -73,11 +78,7 @@ test.each([undefined, '', 'a+token/='])(
         async handle(request: HttpRequest) {
           const { authorization, 'user-agent': _, ...headers } = request.headers;
           expect('x-amz-security-token' in headers).toBe(Boolean(sessionToken));
-          const time = String(headers['x-amz-date']).replace(
-            /(....)(..)(..T..)(..)/,
-            '$1-$2-$3:$4:',
-          );
-          const signingDate = new Date(time);
+          const signingDate = signingDateOf(request);
           const unsigned: HttpRequest = { ...request, headers };
           const signed = (await signer.sign(unsigned, { signingDate })) as HttpRequest;
           if (!('x-amz-content-sha256' in headers)) {
@@ -97,6 +98,34 @@ test.each([undefined, '', 'a+token/='])(
     expect(checked).toBe(100);
   },
 );
+
+test("any path and any header value are signed as the SDK's signer does", async () => {
+  const textOf = (...units: string[]) => fc.string({ unit: fc.constantFrom(...units) });
+  const paths = textOf(...`//..a~!*'():@+=,;&$é `, '%20', '%2F').map((path) => `/${path}`);
+  const values = textOf(...'  \t\n\u00a0a+/=');
+  const scope = { region: 'eu-west-1', service: 'dynamodb' };
+  const property = fc.asyncProperty(paths, values, values, async (path, host, sessionToken) => {
+    const credentials = { accessKeyId: 'id', secretAccessKey: 'secret', sessionToken };
+    const address = { method: 'POST', protocol: 'https:', hostname: 'table', path };
+    const route = { ...scope, request: { ...address, headers: { host } } as HttpRequest };
+    const sent: HttpRequest[] = [];
+    const handle = async (request: HttpRequest) => {
+      sent.push(request);
+      return { response: { statusCode: 200, headers: {}, body: new Blob(['{}']).stream() } };
+    };
+    const attempt = new Attempt(undefined);
+    await new DirectRequests().call('Get', {}, route, credentials, { handle }, attempt);
+    const [request] = sent as [HttpRequest];
+    const { authorization, ...headers } = request.headers;
+    const sha256 = Sha256 as never;
+    const signer = new SignatureV4({ ...scope, credentials, sha256, applyChecksum: false });
+    const signingDate = signingDateOf(request);
+    const unsigned: HttpRequest = { ...request, headers };
+    const signed = (await signer.sign(unsigned, { signingDate })) as HttpRequest;
+    expect(authorization).toBe(signed.headers.authorization);
+  });
+  await fc.assert(property, { seed: propertySeed(), numRuns: 200 });
+});
 
 test('values arrive unchanged: names, bytes and numbers of 38 digits', async () => {
   const item =
