@@ -21,7 +21,8 @@ export const handler = holdfast.handler(
       key: ({ id }) => id,
       keepMs: KEEP_MS,
     });
-    // After a failure, SQS also needs the later messages of that show back, to keep their order.
+    // Lambda's rule for FIFO queues is to also report the messages after a failed one. Those are
+    // already decided, and return as replays. So a failed booking gets only the seats that they leave.
     const stopped = new Set<string>();
     const failed = messages.filter(({ messageId, booking }, index) => {
       const result = results[index];

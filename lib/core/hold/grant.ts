@@ -56,7 +56,10 @@ interface Host {
 
 /** Result of releasing a hold. */
 export type ReleaseResult =
-  /** Others can acquire it now. Its lease may have expired before, as the hold's `ended` shows. */
+  /**
+   * Others can acquire it now. Its lease may have expired before, as the hold's `ended` shows. Inside
+   * the function of `once` or of a schedule, nothing is released until that function has ended.
+   */
   | { readonly outcome: 'released' }
   /**
    * It had already ended: it was lost, an operator ended it, or its row was deleted. Work done
