@@ -8,6 +8,9 @@ import { invocationsOf } from './invocations.ts';
 
 /** After a throw, work under a hold from `acquire()` gets this long to release it by itself. */
 const AFTER_THROW_MS = 1_000;
+const STOP_BEFORE_DEADLINE =
+  'The function has timed out, and hold.signal aborts only at the deadline. Give the work a ' +
+  "timeout below context.getRemainingTimeInMillis(), or raise the function's timeout";
 
 /**
  * The holds of one wrapped invocation. Its end frees none whose callback is under way. Nothing shows
@@ -47,9 +50,9 @@ export class InvocationHolds {
     onAbort([invocation.stopping], (reason) => {
       for (const hold of this.#holds.keys()) hold.close(reason);
     });
-    onAbort([invocation.abandoned], (reason) => {
+    onAbort([invocation.abandoned], () => {
       waits.dispose();
-      for (const hold of this.#holds.keys()) hold.leaveToLease(reason as Error);
+      for (const hold of this.#holds.keys()) this.#leaveToLease(hold);
     });
     invocation.onExit(() => Promise.all(this.holds.map((hold) => this.#releaseIfForgotten(hold))));
   }
@@ -64,13 +67,19 @@ export class InvocationHolds {
     invocation.track(new Promise<void>((resolve) => this.#holds.set(hold, resolve)));
     // Its request, or its conversion, was under way when the handler was done.
     if (stopping.aborted) hold.close(stopping.reason);
-    if (abandoned.aborted) queueMicrotask(() => hold.leaveToLease(abandoned.reason));
+    if (abandoned.aborted) queueMicrotask(() => this.#leaveToLease(hold));
     if (exit !== undefined) void this.#checkLateHold(hold);
   }
 
   delete(hold: Hold): void {
     this.#holds.get(hold)?.();
     this.#holds.delete(hold);
+  }
+
+  #leaveToLease(hold: Hold): void {
+    const { abandoned, exit } = this.#invocation;
+    // Only a timeout abandons an invocation whose handler is not done.
+    hold.leaveToLease(abandoned.reason, exit === undefined ? STOP_BEFORE_DEADLINE : undefined);
   }
 
   async #checkLateHold(hold: Hold): Promise<void> {
