@@ -107,8 +107,17 @@ export const FORGET_EFFECT = 'The next call with this key runs the work again.';
 
 /** Keeps an operator from taking a key without a record for work that was never done. */
 export const NO_RECORD_CAUTION =
-  'The key was never used, its record has expired, or its run was interrupted. An interrupted ' +
-  'run leaves no record, and may have done its work.';
+  'The key was never used, or its record has expired, so older work may have been done.';
+
+export const UNFINISHED_CAUTION =
+  'Each of these may have done its work. Forget a key only if its work was not done.';
+
+export const NOTHING_UNFINISHED = 'it has succeeded, or was forgotten already';
+
+/** The state of a key in the list of those that have died or failed. */
+export function describeUnfinished({ state, earlierRun }: OnceStatus): string {
+  return earlierRun === undefined ? state : `${earlierRun.state}, running again`;
+}
 
 export const RESET_EFFECT =
   'The key gets its whole burst again, and a pause ends. Processes notice within five seconds.';

@@ -1,5 +1,6 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { describeReason } from '../../lib/config/rollout-machine.ts';
+import { HoldfastError } from '../../lib/core/util/errors.ts';
 import type {
   DocumentView,
   HeldResource,
@@ -14,6 +15,7 @@ import { columns, duration, kindOf } from '../admin/text.ts';
 import { listClaims } from './claims.ts';
 import { listEndings } from './history.ts';
 import { ENDABLE_KINDS, parseKind } from './kinds.ts';
+import { listUnfinishedKeys } from './once.ts';
 import { describeRejections } from './rejections.ts';
 import type { CommandResult } from './result.ts';
 import { damageReport, explainEmpty, scan } from './scan.ts';
@@ -71,21 +73,37 @@ const FORMATS: Readonly<Record<OverviewList, Format>> = {
   }),
 };
 
+interface ListOptions {
+  readonly unfinished?: boolean | undefined;
+  readonly prefix?: string | undefined;
+}
+
 /** `ls`: lists everything that is held, or everything of one kind. */
-export async function list(holdfast: Holdfast, word: string | undefined): Promise<CommandResult> {
+export async function list(
+  holdfast: Holdfast,
+  word: string | undefined,
+  { unfinished, prefix }: ListOptions = {},
+): Promise<CommandResult> {
   const kind =
     word === undefined ? word : parseKind(word, [...ENDABLE_KINDS, ...Object.keys(LISTS)]);
+  if (unfinished && kind === 'once') return listUnfinishedKeys(holdfast, prefix);
+  if (unfinished || prefix !== undefined) {
+    const flag = unfinished ? '--unfinished' : '--prefix';
+    const command = formatCommand('ls once --unfinished');
+    throw new HoldfastError('invalid-argument', `${flag} is only for \`${command}\``);
+  }
   const only = LISTS[kind ?? ''] ?? 'held';
   const overview = await scan(holdfast, { only });
   const { data, text } = FORMATS[only](overview, kind);
   const isEmpty = Array.isArray(data) && data.length === 0;
   const damage = damageReport(overview.unreadable);
+  const hint = kind === 'once' ? `\n${adviseUnfinished()}` : '';
   if (kind === 'once' && overview.onceRecords > 0) {
     const running = isEmpty ? 'No once is running.' : text;
-    return { data, text: `${running}\n${describeOnceRecords(overview)}${damage}` };
+    return { data, text: `${running}\n${describeOnceRecords(overview)}${hint}${damage}` };
   }
   const place = isEmpty ? await explainEmpty(holdfast) : '';
-  return { data, text: text + place + damage };
+  return { data, text: text + place + hint + damage };
 }
 
 /** Keys are counted, not listed: there can be millions, and they may be secret. */
@@ -93,6 +111,10 @@ function describeOnceRecords({ onceRecords }: Overview): string {
   const keys = onceRecords === 1 ? '1 key has' : `${onceRecords} keys have`;
   const command = formatCommand('show once <key>');
   return `${keys} a stored record of a run that has ended. To see one: ${command}`;
+}
+
+function adviseUnfinished(): string {
+  return `To list the keys that have died or failed: ${formatCommand('ls once --unfinished')}`;
 }
 
 function listDocuments({ documents, at }: Overview): CommandResult {

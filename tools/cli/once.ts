@@ -7,15 +7,19 @@ import {
 } from '../../lib/transaction/key-status.ts';
 import { inspectResource } from '../admin/inspect.ts';
 import { formatCommand } from '../admin/shell-command.ts';
-import { formatFacts, isoTime, jsonLines, printable } from '../admin/text.ts';
+import { columns, formatFacts, isoTime, jsonLines, printable } from '../admin/text.ts';
+import { listUnfinished } from '../admin/unfinished.ts';
 import {
   describeNextCall,
   describeNextTransaction,
+  describeUnfinished,
   FORGET_EFFECT,
   NO_RECORD_CAUTION,
+  NOTHING_UNFINISHED,
+  UNFINISHED_CAUTION,
 } from '../admin/wording.ts';
 import { type CommandResult, confirm, EXIT, UNCHANGED } from './result.ts';
-import { describePlace } from './scan.ts';
+import { damageReport, describePlace, explainEmpty, withProgress } from './scan.ts';
 
 /** `show once`: says what has happened under a key of `once` or of a transaction. */
 export async function showOnce(
@@ -48,12 +52,13 @@ function describeRun(
   held: Awaited<ReturnType<typeof inspectResource>>,
   { content }: { readonly content: boolean },
 ): string {
-  const { state, since, by, errorName, errorMessage, result } = status;
+  const { state, since, by, errorName, errorMessage, result, earlierRun } = status;
   const facts = formatFacts({
     State: state,
     Since: isoTime(since),
     By: by === undefined ? 'unknown' : printable(by),
     ...describeEnd(status),
+    'Earlier run': earlierRun && `${earlierRun.state}, since ${isoTime(earlierRun.since)}`,
     Hold: held?.holders.map(({ id, token }) => `${printable(id)}, token ${token}`).join(),
     Error: errorName && printable(errorName),
     Message: errorMessage && printable(errorMessage),
@@ -78,11 +83,38 @@ function describeTransaction(
   return `${facts}\n\n${describeNextTransaction(status)}${isHidden ? CONTENT_HINT : ''}`;
 }
 
-/** `forget once`: erases the result of a key. */
+/** `ls once --unfinished`: lists the keys that have died or failed, without their messages. */
+export async function listUnfinishedKeys(
+  holdfast: Holdfast,
+  prefix: string | undefined,
+): Promise<CommandResult> {
+  const { keys: data, unreadable } = await withProgress('show once <key>', (progress) =>
+    listUnfinished(holdfast, { prefix, ...progress }),
+  );
+  const damage = damageReport(unreadable);
+  if (data.length === 0) {
+    const which = prefix ? `No key that begins with ${printable(prefix)}` : 'No key';
+    return { data, text: `${which} has died or failed.${await explainEmpty(holdfast)}${damage}` };
+  }
+  const rows = data.map((status) => {
+    const { since, by = '-', errorName = '-' } = status.earlierRun ?? status;
+    return [describeUnfinished(status), isoTime(since), by, errorName, status.key];
+  });
+  const lines = [
+    columns(['STATE', 'SINCE', 'BY', 'ERROR', 'KEY'], rows),
+    '',
+    UNFINISHED_CAUTION,
+    `If it was not done: ${formatCommand('forget once <key> --unfinished')}`,
+    "If it was done: call once() with the key, the known result, and your service's keepMs.",
+  ];
+  return { data, text: lines.join('\n') + damage };
+}
+
+/** `forget once`: erases the result of a key, or the record of its runs that have died or failed. */
 export async function forgetOnce(
   holdfast: Holdfast,
   key: string,
-  { yes = false } = {},
+  { yes = false, unfinished = false } = {},
 ): Promise<CommandResult> {
   const control = onceControl(holdfast, key);
   const { state } = (await control.status()) ?? {};
@@ -98,10 +130,19 @@ export async function forgetOnce(
     if (transaction?.state !== 'committed') return nothing;
     return refusal(`${title} is the key of a transaction, and can't be forgotten. Use a new key.`);
   }
-  if (!yes && !(await confirm(`Forget the result of ${title}? ${FORGET_EFFECT}`))) {
+  const isUnfinished = state !== 'succeeded';
+  const spared = refusal(`${title} is not unfinished: ${NOTHING_UNFINISHED}. ${UNCHANGED.text}`);
+  if (unfinished && !isUnfinished) return spared;
+  const question = isUnfinished
+    ? `Forget that ${title} has ${state}? It may have done its work.`
+    : `Forget the result of ${title}?`;
+  if (!yes && !(await confirm(`${question} ${FORGET_EFFECT}`))) {
     return { ...UNCHANGED, data: false };
   }
-  return (await control.forget()) ? { data: true, text: `Forgotten. ${FORGET_EFFECT}` } : nothing;
+  // Also without the flag: a retry may have succeeded while the operator was reading the question.
+  const isForgotten = await control.forget({ unfinished: isUnfinished });
+  if (isForgotten) return { data: true, text: `Forgotten. ${FORGET_EFFECT}` };
+  return isUnfinished ? spared : nothing;
 }
 
 function describeEnd({ state, until, runsAgain }: OnceStatus): Record<string, string | undefined> {

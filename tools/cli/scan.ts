@@ -22,19 +22,33 @@ const LOOKUPS: Readonly<Record<OverviewList, string>> = {
   endings: 'history lock <name>',
 };
 
-/** Scans the table. On a terminal, a scan of several pages shows its progress on standard error. */
-export async function scan(
+/** Scans the table for an overview. */
+export function scan(
   holdfast: Holdfast,
   options: InspectOptions & { readonly only: OverviewList },
 ): Promise<Overview> {
-  if (process.stderr.isTTY !== true) return inspect(holdfast, options);
-  let advice = `With a name, no scan is needed: ${formatCommand(LOOKUPS[options.only])}\n`;
+  return withProgress(LOOKUPS[options.only], (progress) =>
+    inspect(holdfast, { ...options, ...progress }),
+  );
+}
+
+/**
+ * Runs a scan. On a terminal, a scan of several pages shows its progress on standard error.
+ *
+ * @param lookup a command that finds one entry without a scan
+ */
+export async function withProgress<Result>(
+  lookup: string,
+  run: (options: Pick<InspectOptions, 'onProgress'>) => Promise<Result>,
+): Promise<Result> {
+  if (process.stderr.isTTY !== true) return run({});
+  let advice = `With a name, no scan is needed: ${formatCommand(lookup)}\n`;
   const onProgress = (progress: ScanProgress) => {
     process.stderr.write(CLEAR_LINE + (progress.isLong ? advice : '') + describeProgress(progress));
     if (progress.isLong) advice = '';
   };
   try {
-    return await inspect(holdfast, { ...options, onProgress });
+    return await run({ onProgress });
   } finally {
     process.stderr.write(CLEAR_LINE);
   }

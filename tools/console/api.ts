@@ -23,6 +23,7 @@ import { CLAIMS } from '../admin/overview.ts';
 import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../admin/rate-limits.ts';
 import { checkRollback } from '../admin/rollback.ts';
 import { getTarget } from '../admin/shell-command.ts';
+import { listUnfinished } from '../admin/unfinished.ts';
 import { usageOf } from '../admin/usage.ts';
 import type { EndOutcome } from '../admin/wording.ts';
 import { Scanner } from './scanner.ts';
@@ -63,6 +64,7 @@ export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
     schedule: ({ name }: { readonly name: string }) => scheduleControl(holdfast, name).status(),
     once: async ({ key, content }: { readonly key: string; readonly content?: boolean }) =>
       (await onceControl(holdfast, key).status({ content: content === true })) ?? null,
+    unfinished: () => listUnfinished(holdfast),
     transaction: async ({ key, content }: { readonly key: string; readonly content?: boolean }) =>
       (await inspectTransactionKey(runtime, key, { content: content === true })) ?? null,
     buckets: (target: RateLimitKey) => inspectRateLimit(holdfast, target),
@@ -111,11 +113,17 @@ export function mutationsOf(holdfast: Holdfast) {
       return wasReleased ? 'removed' : 'expired';
     },
     control: (request: ScheduleRequest) => controlSchedule(holdfast, request),
-    forget: async ({ key }: { readonly key: string }) => {
+    forget: async ({
+      key,
+      unfinished,
+    }: {
+      readonly key: string;
+      readonly unfinished?: boolean;
+    }) => {
       const control = onceControl(holdfast, key);
       // Don't forget the key if a run has begun since the page asked. That run will store a result,
       // so the function would not run again, although the operator expects it to.
-      return (await control.status())?.state !== 'running' && control.forget();
+      return (await control.status())?.state !== 'running' && control.forget({ unfinished });
     },
     reset: (target: RateLimitKey) => resetRateLimit(holdfast, target),
     publish: ({ name, value, ...options }: Publishing) => {

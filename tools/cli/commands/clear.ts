@@ -6,9 +6,10 @@ import { printing } from '../action.ts';
 export function addClearingCommands(program: Command): void {
   program
     .command('forget')
-    .description('erase the stored result of a once, so that its work runs again')
+    .description('erase the record of a once, so that its work runs again')
     .addArgument(new Argument('<kind>').choices(['once']))
     .argument('<key>')
+    .option('--unfinished', 'only if it has died or failed: never erase a success')
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', `\n${FORGET_EFFECT}`)
     .action(

@@ -14,9 +14,13 @@ export function addHoldCommands(program: Command): void {
       '[kind]',
       'such as lock, claims, session, group, config, schedule, rate-limit or ending',
     )
+    .option('--unfinished', 'with once: list the keys that have died or failed, oldest first')
+    .option('--prefix <text>', 'with --unfinished: only the keys that begin with this text')
     .option(...WATCH)
     .action(
-      printing(async (holdfast, [kind]) => (await import('../list.ts')).list(holdfast, kind)),
+      printing(async (holdfast, [kind], options) =>
+        (await import('../list.ts')).list(holdfast, kind, options),
+      ),
     );
 
   program

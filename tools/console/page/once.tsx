@@ -6,6 +6,7 @@ import {
   describeNextTransaction,
   FORGET_EFFECT,
   NO_RECORD_CAUTION,
+  NOTHING_UNFINISHED,
 } from '../../admin/wording.ts';
 import { mutate } from './client.ts';
 import { Json } from './json.tsx';
@@ -13,6 +14,7 @@ import { useLive } from './live.ts';
 import { Lookup } from './lookup.tsx';
 import { useOperator } from './operator.ts';
 import { Action, ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
+import { UnfinishedList } from './unfinished.tsx';
 import { Whereabouts } from './whereabouts.tsx';
 
 /** Short, because each poll takes at most four reads. */
@@ -26,7 +28,7 @@ const STYLES: Readonly<Record<OnceStatus['state'], string>> = {
   forgotten: '',
 };
 
-export function OnceView() {
+export function OnceView({ isScanShort }: { readonly isScanShort: boolean }) {
   return (
     <>
       <header class="headline">
@@ -37,6 +39,7 @@ export function OnceView() {
         </p>
       </header>
       <OnceLookup />
+      <UnfinishedList isScanShort={isScanShort} />
     </>
   );
 }
@@ -49,7 +52,7 @@ export function OnceLookup({ name }: { readonly name?: string }) {
 export function OnceOutcome({ name: key }: { readonly name: string }) {
   const { data: status, failure, refresh } = useLive('once', { key }, () => POLL_MS);
   const { data: transaction, failure: unread } = useLive('transaction', { key }, () => POLL_MS);
-  const isStored = status?.state === 'succeeded' || status?.state === 'failed';
+  const isStored = status?.state !== 'running' && status?.state !== 'forgotten';
   return (
     <>
       <Failure failure={failure ?? unread} />
@@ -63,7 +66,9 @@ export function OnceOutcome({ name: key }: { readonly name: string }) {
         <section class="panel">
           <OnceFacts status={status} />
           {/* The key hides the content and closes the dialog when another run has ended. */}
-          {isStored && <Stored key={status.since} status={status} refresh={refresh} />}
+          {isStored && (
+            <Stored key={`${status.state} ${status.since}`} status={status} refresh={refresh} />
+          )}
         </section>
       )}
       {transaction && (
@@ -109,7 +114,7 @@ function TransactionOutcome({ name, status }: TransactionProps) {
 }
 
 function OnceFacts({ status }: { readonly status: OnceStatus }) {
-  const { state, since, by, until, runsAgain, errorName } = status;
+  const { state, since, by, until, runsAgain, errorName, earlierRun } = status;
   const end = until && <Moment at={until} />;
   const kept = runsAgain ? { Expired: end } : { 'Kept until': end ?? 'forever' };
   return (
@@ -123,6 +128,11 @@ function OnceFacts({ status }: { readonly status: OnceStatus }) {
         Since: <Moment at={since} />,
         By: by === undefined ? <span class="soft">unknown</span> : <Name text={by} />,
         ...(state === 'running' || state === 'died' ? { 'Lease until': end } : kept),
+        'Earlier run': earlierRun && (
+          <>
+            {earlierRun.state}, since <Moment at={earlierRun.since} />
+          </>
+        ),
         Error: errorName && <Name text={errorName} />,
       }}
     />
@@ -134,15 +144,22 @@ interface StoredProps {
   readonly refresh: () => Promise<void>;
 }
 
-function Stored({ status: { key }, refresh }: StoredProps) {
+function Stored({ status: { key, state }, refresh }: StoredProps) {
   const { canWrite, notify } = useOperator();
   const [isShown, setShown] = useState(false);
+  // A retry may succeed while the dialog is open, and its result must stay.
+  const unfinished = state !== 'succeeded';
   const forget = async () => {
-    const isForgotten = await mutate('forget', { key });
-    notify(isForgotten ? `Forgotten. ${FORGET_EFFECT}` : 'Nothing changed: no result is stored.');
+    const isForgotten = await mutate('forget', { key, unfinished });
+    const why = unfinished ? `it is running, ${NOTHING_UNFINISHED}` : 'no result is stored';
+    notify(isForgotten ? `Forgotten. ${FORGET_EFFECT}` : `Nothing changed: ${why}.`);
     await refresh();
   };
-  const question = (
+  const question = unfinished ? (
+    <>
+      Forget that <Name text={key} /> has {state}?
+    </>
+  ) : (
     <>
       Forget the result of <Name text={key} />?
     </>
@@ -150,15 +167,21 @@ function Stored({ status: { key }, refresh }: StoredProps) {
   return (
     <>
       <div class="actions">
-        <button type="button" onClick={() => setShown(!isShown)}>
-          {isShown ? 'Hide content' : 'Show content'}
-        </button>
+        {state !== 'died' && (
+          <button type="button" onClick={() => setShown(!isShown)}>
+            {isShown ? 'Hide content' : 'Show content'}
+          </button>
+        )}
         {canWrite ? (
           <Action label="Forget" question={question} isHarmful run={forget}>
             <p>{FORGET_EFFECT} Check what the last run has done.</p>
           </Action>
         ) : (
-          <ByCommand label="Forget" command="forget" operands={['once', key]} />
+          <ByCommand
+            label="Forget"
+            command={unfinished ? 'forget --unfinished' : 'forget'}
+            operands={['once', key]}
+          />
         )}
       </div>
       {isShown && <Content route="once" name={key} />}
@@ -178,5 +201,6 @@ function Content({ route, name: key }: ContentProps) {
   const { result, errorMessage }: Pick<OnceStatus, 'result' | 'errorMessage'> = data;
   if (errorMessage !== undefined)
     return <Facts facts={{ Message: <Name text={errorMessage} /> }} />;
+  if (data.state === 'failed') return <p class="soft">The error’s message has expired.</p>;
   return result === undefined ? <p class="soft">It returned nothing.</p> : <Json value={result} />;
 }

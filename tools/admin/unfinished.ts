@@ -1,0 +1,85 @@
+import type { Holdfast } from '../../lib/api/holdfast.ts';
+import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
+import { encodeItem } from '../../lib/core/table/codec.ts';
+import { isHoldfastError } from '../../lib/core/util/errors.ts';
+import { KIND } from '../../lib/extras/jobs/once-call.ts';
+import { type OnceStatus, onceControl } from '../../lib/extras/jobs/once-control.ts';
+import type { ScanProgress } from './overview.ts';
+import { placeOf } from './row-views.ts';
+import { ScanMeter } from './scan-meter.ts';
+import { scanTable } from './scan-table.ts';
+
+const KEYS_AT_ONCE = 16;
+
+/** A lock's row with a trace or a holder, or the row of an error. */
+const MAY_BE_UNFINISHED =
+  'attribute_exists(#died) OR attribute_exists(#failed) OR #free = :none OR ' +
+  'attribute_exists(#message)';
+
+export interface UnfinishedOptions {
+  /** Lists only the keys that begin with this text. @default all keys */
+  readonly prefix?: string | undefined;
+  /** Called after each full page of the scan. */
+  readonly onProgress?: ((progress: ScanProgress) => void) | undefined;
+}
+
+export interface UnfinishedKeys {
+  /** Oldest first. */
+  readonly keys: readonly OnceStatus[];
+  /** Keys with a damaged row. */
+  readonly unreadable: readonly string[];
+}
+
+/**
+ * Lists the keys of `once` that have died or failed, or that run again after that. Scans the table,
+ * and reads the status of each key that it finds, so that the list agrees with `status()`.
+ *
+ * @throws as `inspect`
+ */
+export async function listUnfinished(
+  holdfast: Holdfast,
+  options: UnfinishedOptions = {},
+): Promise<UnfinishedKeys> {
+  const unread = (await findCandidates(holdfast, options)).values();
+  const keys: OnceStatus[] = [];
+  const unreadable: string[] = [];
+  const readAll = async () => {
+    for (const key of unread) {
+      try {
+        const status = await onceControl(holdfast, key).status();
+        if (status !== undefined && isUnfinished(status)) keys.push(status);
+      } catch (error) {
+        // A damaged row must not hide the other keys.
+        if (!isHoldfastError(error, 'row-invalid')) throw error;
+        unreadable.push(key);
+      }
+    }
+  };
+  await Promise.all(Array.from({ length: KEYS_AT_ONCE }, readAll));
+  const since = (status: OnceStatus) => (status.earlierRun ?? status).since;
+  keys.sort((one, other) => since(one) - since(other) || (one.key < other.key ? -1 : 1));
+  return { keys, unreadable: unreadable.sort() };
+}
+
+function isUnfinished({ state, earlierRun }: OnceStatus): boolean {
+  return state === 'died' || state === 'failed' || earlierRun !== undefined;
+}
+
+async function findCandidates(
+  holdfast: Holdfast,
+  { prefix = '', onProgress }: UnfinishedOptions,
+): Promise<ReadonlySet<string>> {
+  const runtime = runtimeOf(holdfast);
+  const filter = {
+    condition: `begins_with(pk, :prefix) AND (${MAY_BE_UNFINISHED})`,
+    names: { '#died': 'died', '#failed': 'failed', '#free': 'free', '#message': 'message' },
+    values: encodeItem({ ':prefix': `${runtime.client.namespace}#${KIND}#${prefix}`, ':none': 0 }),
+  };
+  using meter = new ScanMeter(runtime);
+  const keys = new Set<string>();
+  for await (const page of scanTable(runtime, { filter, projection: 'pk, sk', isParallel: true })) {
+    for (const item of page.items) keys.add(placeOf(item).name);
+    if (page.next !== undefined) onProgress?.(meter.count(page));
+  }
+  return keys;
+}
