@@ -16,6 +16,7 @@ import { WORK_MUTANTS } from './mutants/core/work.ts';
 import { ELECTION_MUTANTS } from './mutants/election.ts';
 import { BARRIER_MUTANTS } from './mutants/extras/barrier.ts';
 import { JOBS_SCHEDULE_MUTANTS } from './mutants/extras/jobs/schedule.ts';
+import { JOBS_UNFINISHED_MUTANTS } from './mutants/extras/jobs/unfinished.ts';
 import { JOBS_MUTANTS } from './mutants/extras/jobs.ts';
 import { RATE_LIMIT_MUTANTS } from './mutants/extras/rate-limit.ts';
 import { SHARING_MUTANTS } from './mutants/extras/sharing.ts';
@@ -62,6 +63,7 @@ export const MUTANTS = [
   ...BARRIER_MUTANTS,
   ...JOBS_MUTANTS,
   ...JOBS_SCHEDULE_MUTANTS,
+  ...JOBS_UNFINISHED_MUTANTS,
   ...RATE_LIMIT_MUTANTS,
   ...SHARING_MUTANTS,
   ...FREEZE_MUTANTS,

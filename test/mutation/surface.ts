@@ -22,6 +22,7 @@ export { IdleCache } from '../../lib/core/util/idle-cache.ts';
 export { systemRandom } from '../../lib/core/util/random.ts';
 export { SlidingMaximum } from '../../lib/core/util/sliding-maximum.ts';
 export { headPoller } from '../../lib/core/watch/head-poller.ts';
+export { declareTraces } from '../../lib/extras/jobs/trace-rows.ts';
 export { group } from '../../lib/group/index.ts';
 export * as groupRows from '../../lib/group/rows.ts';
 export * as groupSnapshot from '../../lib/group/snapshot.ts';

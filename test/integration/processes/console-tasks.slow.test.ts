@@ -260,7 +260,25 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
   it('warns that a payment without a record may have been made', async () => {
     const page = await openPhone('Idempotency keys');
     await lookUp(page, { Key: 'payment/unknown' });
-    await see(page, 'An interrupted run leaves no record, and may have done its work');
+    await see(page, 'its record has expired, so older work may have been done');
+  });
+
+  it('lists a payment that was interrupted, and forgets it in the safe form', async () => {
+    const process = join(MARKUP);
+    const paying = runOnce(process, `died ${HOSTILE}`, async (hold) => {
+      void process.close();
+      throw await hold.whenEnded();
+    });
+    await expect(paying).rejects.toMatchObject({ code: 'closed' });
+    const page = await openPhone('Idempotency keys');
+    await see(page, 'Forget a key only if its work was not done');
+    expect(await barriersOf(page)).toEqual([]);
+    await follow(page, 'died ');
+    await see(page, 'It may have done its work');
+    const request = page.waitForRequest('**/forget');
+    await confirm(page, 'Forget');
+    expect((await request).postDataJSON()).toMatchObject({ unfinished: true });
+    await see(page, /^forgotten$/);
   });
 
   it('finds the key of a transaction, and shows its result on request', async () => {

@@ -146,4 +146,18 @@ export const HOLDABLE_MUTANTS = [
     find: 'held.knownAsOf(row).time);',
     replace: 'held.known.time);',
   },
+  {
+    name: 'end-leaves-no-trace',
+    realBug: "an operator's immediate end erases the only evidence of a run",
+    file: 'lib/core/holdable/holdable.ts',
+    find: 'held.amend(planWithTraces,',
+    replace: 'held.amend(plan,',
+  },
+  {
+    name: 'callers-share-a-keep-time',
+    realBug: "a caller gets the TTL of an earlier caller's keepMs",
+    file: 'lib/core/holdable/holds.ts',
+    find: 'invocation?.number, keepMs]',
+    replace: 'invocation?.number]',
+  },
 ] as const satisfies readonly Mutant[];

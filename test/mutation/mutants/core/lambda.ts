@@ -40,8 +40,8 @@ export const LAMBDA_MUTANTS = [
     name: 'deadline-releases-under-work',
     realBug: 'the next holder starts beside the last write of a function that has timed out',
     file: 'lib/core/lambda/invocation-holds.ts',
-    find: 'hold.leaveToLease(reason as Error);',
-    replace: 'void hold.release();',
+    find: 'keys()) this.#leaveToLease(hold);',
+    replace: 'keys()) void hold.release();',
   },
   {
     name: 'returned-hold-taken-for-forgotten',
@@ -126,5 +126,19 @@ export const LAMBDA_MUTANTS = [
     file: 'lib/core/lambda/invocations.ts',
     find: 'if (this.#overlaps || this.hasHandlers) {',
     replace: 'if (false) {',
+  },
+  {
+    name: 'timeout-advises-the-signal',
+    realBug: 'a function that has timed out is told to pass the signal, which it does',
+    file: 'lib/core/lambda/invocation-holds.ts',
+    find: 'exit === undefined ? STOP_BEFORE_DEADLINE : undefined',
+    replace: 'undefined',
+  },
+  {
+    name: 'return-advises-a-timeout',
+    realBug: 'a handler that has returned in time is told that it has timed out',
+    file: 'lib/core/lambda/invocation-holds.ts',
+    find: 'exit === undefined ? STOP_BEFORE_DEADLINE : undefined',
+    replace: 'STOP_BEFORE_DEADLINE',
   },
 ] as const satisfies readonly Mutant[];

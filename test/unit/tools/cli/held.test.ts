@@ -64,15 +64,20 @@ test('ls once counts the keys that it does not list', async () => {
   for (const key of ['pay/1', 'pay/2']) await once(holdfast, key, async () => 'paid');
   const records =
     '2 keys have a stored record of a run that has ended. To see one: holdfast show once <key>';
+  const hint = 'To list the keys that have died or failed: holdfast ls once --unfinished';
   await vi.waitFor(async () =>
     expect(await list(holdfast, 'once')).toEqual({
       data: [],
-      text: `No once is running.\n${records}`,
+      text: `No once is running.\n${records}\n${hint}`,
     }),
   );
   await once(holdfast, 'pay/3', async () => {
     const { text } = await list(holdfast, 'once');
-    expect(text.split('\n').slice(1)).toEqual([expect.stringMatching(/^once .* pay\/3$/), records]);
+    expect(text.split('\n').slice(1)).toEqual([
+      expect.stringMatching(/^once .* pay\/3$/),
+      records,
+      hint,
+    ]);
   });
 });
 

@@ -101,7 +101,7 @@ test('was this request committed? The key of a transaction is found too', async 
   expect((await show()).text).toMatch(/^State +succeeded\n.*\nTransaction +committed\n/s);
 });
 
-test('a payment that was interrupted has no record, but may have been made', async () => {
+test('a payment that was interrupted has died, and may have been made', async () => {
   const server = new Holdfast({ clientConfig: local.clientConfig });
   const paying = once(server, 'interrupted', async (hold) => {
     void server.close();
@@ -110,10 +110,8 @@ test('a payment that was interrupted has no record, but may have been made', asy
   await expect(paying).rejects.toMatchObject({ code: 'closed' });
   await server.close();
   const { text, exitCode } = await ask('show once interrupted');
-  expect(text).toMatch(
-    /^No run of .*interrupted run leaves no record, and may have done its work/s,
-  );
-  expect(exitCode).toBe(1);
+  expect(text).toMatch(/^State +died\n.*It may have done its work/s);
+  expect(exitCode).toBe(0);
 });
 
 test('what happened to this payment? Its state is shown, and its content on request', async () => {
