@@ -53,6 +53,8 @@ const LATE_JOINS = only(
   { workload: WORKLOADS.group },
 );
 
+const ONCE: Search = { workload: WORKLOADS.once };
+
 /** Each planted bug, the check and the anomaly that must expose it, and where to search. */
 const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['lost-hold-left-behind', 'cleanup', 'orphan', only({}, untidy({ ...TRIES, memberships: 1 }))],
@@ -102,6 +104,11 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['sweep-for-every-key', 'footprints', 'superlinear', FOOTPRINT],
   ['idle-queues-kept', 'footprints', 'memory-grows', FOOTPRINT],
   ['listener-for-every-call', 'footprints', 'many-listeners', FOOTPRINT],
+  ['takeover-leaves-no-trace', 'traces', 'lost-trace', ONCE],
+  ['release-leaves-no-trace', 'traces', 'lost-trace', { ...ONCE, fleet: '1.0.0-rc.15' }],
+  ['takeover-replaces-the-first-death', 'traces', 'erased-trace', ONCE],
+  ['unstarted-run-traced', 'traces', 'false-trace', ONCE],
+  ['earlier-run-untold', 'traces', 'untold', ONCE],
   ['place-never-passed-on', 'sockets', 'place-lost', queueing('lock')],
   ['sent-commit-taken-for-unsent', 'lists', 'violation', queueing('transactions')],
 ];

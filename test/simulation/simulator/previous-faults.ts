@@ -21,6 +21,7 @@ const FAULTS_OF_RC_1 = {
   'silent-holders-limit': 'it does not warn when the limit of 64 holders keeps a caller out',
   'replaced-success': 'its slower second run of once() replaces a recorded success',
   'unstorable-result': 'it records work as failed if the result is no JSON',
+  'traces-dropped': 'its takeover drops the traces of runs of once() that have died or failed',
   'shutdown-counted': 'it counts a shutdown as an attempt of a scheduled run',
   'change-caught-up': 'after a change of the expression, it runs times that were never due',
   'overlap-confused': 'with overlap, it skips due times and mixes up runs that have equal tokens',
@@ -33,7 +34,12 @@ const FAULTS_OF_RC_3 = {
   'watch-ends-at-start': "an outage before its instance's first response ends a watch",
 } as const;
 
+const GAPS_OF_RC_15 = {
+  traces: 'its once() neither leaves nor reads the trace of a run that has died or failed',
+} as const;
+
 const GAPS_OF_RC_7 = {
+  ...GAPS_OF_RC_15,
   'kept-slots': 'its slots have no keep()',
   claims: 'it has no claims()',
 } as const;
@@ -89,6 +95,14 @@ const GAPS: ByRelease<Feature> = {
   '1.0.0-rc.5': GAPS_OF_RC_7,
   '1.0.0-rc.6': GAPS_OF_RC_7,
   '1.0.0-rc.7': GAPS_OF_RC_7,
+  '1.0.0-rc.8': GAPS_OF_RC_15,
+  '1.0.0-rc.9': GAPS_OF_RC_15,
+  '1.0.0-rc.10': GAPS_OF_RC_15,
+  '1.0.0-rc.11': GAPS_OF_RC_15,
+  '1.0.0-rc.12': GAPS_OF_RC_15,
+  '1.0.0-rc.13': GAPS_OF_RC_15,
+  '1.0.0-rc.14': GAPS_OF_RC_15,
+  '1.0.0-rc.15': GAPS_OF_RC_15,
 };
 
 /** What every second client of a run uses: today's code like the others, or an earlier release. */

@@ -1,3 +1,4 @@
+import type { OnceHold } from '../../../../lib/api/once.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../../../lib/core/util/errors.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
@@ -7,10 +8,9 @@ import { once } from '../releases.ts';
 import type { RowChange } from '../table.ts';
 import type { CheckResult, Workload } from '../workload.ts';
 import type { World } from '../world.ts';
+import { CLOCKS_APART_MS, TraceChecker } from './once-traces.ts';
 import { drawHabits, Endings, type Habits, repeat, runSession, type Thread } from './session.ts';
 
-/** Maximum difference between two processes' estimates of the table's time. */
-const CLOCKS_APART_MS = 2_500;
 /** Callers move on to a new key this often, so that results kept forever have races too. */
 const KEY_MS = 60_000;
 /** Maximum age of a response that a process still uses. */
@@ -46,6 +46,7 @@ export class OnceWorkload implements Workload {
   readonly #stored = new Set<string>();
   readonly #traffic = { results: 0, failures: 0, unstored: 0, mismatches: 0 };
   #world: World | undefined;
+  #traces: TraceChecker | undefined;
   #violation: Verdict | undefined;
 
   /** @param isTooStrict expects that a result never expires, which must fail */
@@ -62,6 +63,7 @@ export class OnceWorkload implements Workload {
 
   async program(client: SimulatedClient, world: World): Promise<void> {
     this.#world = world;
+    this.#traces ??= new TraceChecker(world, this.#keepMs);
     const habits = { ...this.#habits, thinkMsMax: 10_000 };
     const calls = (thread: Thread) =>
       repeat(thread, habits, this.#endings, () => this.#call(thread));
@@ -69,10 +71,12 @@ export class OnceWorkload implements Workload {
     await runSession(client, world, habits, (thread) => this.#call(thread));
   }
 
-  onChange({ pk, sk, after }: RowChange): void {
+  onChange(change: RowChange): void {
     const world = this.#world;
+    const key = `${change.pk.split('#').at(-1)}`;
+    this.#traces?.onChange(key, change);
+    const { sk, after } = change;
     if (sk !== 'result' || after === undefined || world === undefined) return;
-    const key = `${pk.split('#').at(-1)}`;
     const result = after as unknown as Recorded;
     const writer = this.#executions.findLast(({ token }) => token === result.token)?.client;
     if (this.#isKept(key, world) && !world.exempts('replaced-success', writer)) {
@@ -92,11 +96,19 @@ export class OnceWorkload implements Workload {
 
   check(): readonly CheckResult[] {
     const facts = this.#executions.length + this.#traffic.results;
-    return [{ name: 'results', verdict: this.#violation ?? passed(facts) }];
+    return [
+      { name: 'results', verdict: this.#violation ?? passed(facts) },
+      { name: 'traces', verdict: this.#traces?.verdict ?? passed(0) },
+    ];
   }
 
   traffic(): Readonly<Record<string, number>> {
-    return { ...this.#traffic, ...this.#endings.counts, runs: this.#executions.length };
+    return {
+      ...this.#traffic,
+      ...this.#traces?.traffic,
+      ...this.#endings.counts,
+      runs: this.#executions.length,
+    };
   }
 
   #isKept(key: string, world: World): boolean {
@@ -107,7 +119,9 @@ export class OnceWorkload implements Workload {
     const calledMs = world.clock.monotonicMs();
     const key = `${Math.floor(calledMs / KEY_MS)}`;
     const payload = client.lacks('payloads') ? undefined : random.pick([undefined, 1, 1, 1, 2]);
-    const work = async ({ token }: { readonly token: number }) => {
+    const work = async (hold: OnceHold) => {
+      const { token } = hold;
+      this.#traces?.noteStart(key, hold, client);
       // A success that is recorded during the last read can't be known yet.
       const isKnown =
         world.clock.monotonicMs() - (this.#recorded.get(key)?.atMs ?? Infinity) > RESPONSE_AGE_MS;
