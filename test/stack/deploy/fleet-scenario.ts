@@ -6,6 +6,7 @@ import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { ClientClock } from '../../../lib/testing/client-clock.ts';
 import type { DeployedStack } from './deployed-stack.ts';
+import { settlePayments } from './payments-scenario.ts';
 
 /** Makes every function of `app/fleet.ts` do its work, and every type of event arrive. */
 export async function runFleet(stack: DeployedStack): Promise<void> {
@@ -16,6 +17,7 @@ export async function runFleet(stack: DeployedStack): Promise<void> {
   await abortRollout(stack, table, 'errors');
   await sweepGarbage(stack, table);
   await readWithoutWriting(stack);
+  await settlePayments(stack, table);
 
   const { denied, allowed } = stack.gateway;
   assert.deepEqual(denied, []);

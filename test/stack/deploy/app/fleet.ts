@@ -1,4 +1,4 @@
-/** A stack with all four functions of the construct, a client, and a subscriber to every event. */
+/** A stack with all four functions of the construct, clients, an operator, and a subscriber. */
 import { App, Duration, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { Runtime } from 'aws-cdk-lib/aws-lambda';
 import { NodejsFunction } from 'aws-cdk-lib/aws-lambda-nodejs';
@@ -14,12 +14,14 @@ const coordination = new Holdfast(stack, 'Holdfast', {
   deletionProtection: false,
 });
 
-function createFunction(handler: string): NodejsFunction {
+function createFunction(handler: string, id = handler): NodejsFunction {
   const common = { runtime: Runtime.NODEJS_24_X, memorySize: 256, timeout: Duration.minutes(1) };
   const entry = handler === 'client' ? 'app/client.ts' : 'app/functions.ts';
-  return new NodejsFunction(stack, handler, { entry, handler, ...common });
+  return new NodejsFunction(stack, id, { entry, handler, ...common });
 }
 
 coordination.connect(createFunction('client'), { namespace: 'fleet' });
 coordination.connect(createFunction('reader'), { namespace: 'fleet', readOnly: true });
+// Never invoked: the check only uses its role.
+coordination.grantOperator(createFunction('reader', 'operator'));
 coordination.subscribe(createFunction('subscriber'));
