@@ -89,31 +89,36 @@ export const previous: Section = {
   },
 };
 
+const WARM_FUNCTIONS = {
+  'a free lock': 'bench/request/functions/lock.ts',
+  'a first once': 'bench/request/functions/once.ts',
+};
+
 export const warm: Section = {
   name: 'warm',
   async run(scale) {
     const packages = [buildRelease(LATEST_RELEASE), await buildThisRelease()];
-    const source = 'bench/request/functions/lock.ts';
-    const files = await Promise.all(packages.map((each) => bundleFunction(source, each)));
-    const command = [
-      'bench/request/warm-invocations.cjs',
-      scale === 'quick' ? '3' : '300',
-      ...files,
-    ];
-    const ratios: number[] = [];
-    for (const engine of WIRE_ENGINES.slice(0, 1)) {
-      await withEngine(engine, async ({ port }) => {
-        while (ratios.length < (scale === 'quick' ? 1 : 3)) {
-          ratios.push(await figureOf(command, { PORT: `${port}`, HOLDFAST_TABLE: TABLE }));
-        }
-      });
+    const figures: Figure[] = [];
+    for (const [name, source] of Object.entries(WARM_FUNCTIONS)) {
+      const files = await Promise.all(packages.map((each) => bundleFunction(source, each)));
+      const rounds = scale === 'quick' ? '3' : '300';
+      const command = ['bench/request/warm-invocations.cjs', rounds, ...files];
+      const ratios: number[] = [];
+      for (const engine of WIRE_ENGINES.slice(0, 1)) {
+        await withEngine(engine, async ({ port }) => {
+          while (ratios.length < (scale === 'quick' ? 1 : 3)) {
+            ratios.push(await figureOf(command, { PORT: `${port}`, HOLDFAST_TABLE: TABLE }));
+          }
+        });
+      }
+      const [value, spread] = [median(ratios), range(ratios, 3)];
+      const target = timed(atMost(value, 1.02));
+      figures.push({ name: `${name}: processor time`, value, unit: 'times', spread, target });
     }
-    const [value, spread] = [median(ratios), range(ratios, 3)];
-    const target = timed(atMost(value, 1.03));
     return {
-      title: `A free lock in a warm function, beside ${LATEST_RELEASE}`,
-      method: "the README's function without TLS, ten invocations in turns, median of the ratios",
-      figures: [{ name: 'processor time', value, unit: 'times', spread, target }],
+      title: `A warm function, beside ${LATEST_RELEASE}`,
+      method: 'a bundled function without TLS, ten invocations in turns, median of the ratios',
+      figures,
     };
   },
 };
