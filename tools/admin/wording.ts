@@ -141,6 +141,7 @@ export function describeBucket<Time>(bucket: BucketView, formatTime: (at: number
 export function describeNextCall({ state, runsAgain, errorName }: OnceStatus): string {
   if (state === 'running') return 'Other calls wait for this run.';
   if (state === 'died') return 'It may have done its work. The next call runs it again.';
+  if (state === 'failed') return `It may have done its work. ${FORGET_EFFECT}`;
   if (runsAgain) return FORGET_EFFECT;
   return errorName === undefined
     ? "Calls get the stored result, and don't run the work."
