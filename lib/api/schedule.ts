@@ -14,6 +14,7 @@ export {
   type ScheduledEvent,
 } from '../extras/jobs/adapters.ts';
 export {
+  type DeleteScheduleOptions,
   type PauseOptions,
   type ScheduleCommandOptions,
   type ScheduleControl,

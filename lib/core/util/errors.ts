@@ -77,7 +77,7 @@ export type HoldfastErrorCode =
   | 'fingerprint-mismatch'
   /** Every attempt of a scheduled run died or lost its lock. Passed to `onError`. */
   | 'attempts-exhausted'
-  /** No process has started a schedule with this name, or a scheduled function has the name. */
+  /** No process has started the schedule, it was deleted, or a scheduled function has the name. */
   | 'schedule-missing'
   /** The group has no member that can take work. */
   | 'no-member'
@@ -101,6 +101,8 @@ export type HoldfastErrorCode =
 type OtherErrorCode =
   /** `tx.claim` found no room for a claim. The error lists the holders. */
   | 'claims-full'
+  /** A schedule can't be deleted, because a process has it or a run has not ended. */
+  | 'schedule-in-use'
   /** Deprecated name of `hold-ended`. */
   | 'lease-lost';
 

@@ -6,6 +6,7 @@ import { type Runtime, runtimeOf } from '../../../core/runtime/runtime.ts';
 import { HoldfastError } from '../../../core/util/errors.ts';
 import { escapeName } from '../../../core/util/escape.ts';
 import {
+  checkBoolean,
   checkLength,
   checkNumber,
   checkWait,
@@ -14,8 +15,9 @@ import {
   warnUnknown,
 } from '../../../core/util/option-checks.ts';
 import { pendingRequest } from './decide.ts';
+import { deleteJob, deletionOf, describeDeletion } from './deletion.ts';
 import { functionResource } from './function-rows.ts';
-import type { Control, Run, Schedule } from './rows.ts';
+import type { Control, Run, Schedule, ScheduleCommand } from './rows.ts';
 import { functionStatus, type ScheduleStatus, scheduleStatusOf } from './status.ts';
 import { controlRow, functionRow, scheduleRow, tableNow } from './versioned-row.ts';
 
@@ -37,14 +39,26 @@ export interface PauseOptions extends ScheduleCommandOptions {
   readonly reason?: string | undefined;
 }
 
+/** Options of {@link ScheduleControl.delete}. */
+export interface DeleteScheduleOptions extends ScheduleCommandOptions {
+  /** Gives up runs that have not ended, so that they never start again. @default false */
+  readonly abandon?: boolean | undefined;
+}
+
 type Command = (control: Control, now: number, schedule: Schedule) => Control | undefined;
+
+/** What the history of a function with `onSchedule` shows. Has neither member for an unknown name. */
+interface FunctionState {
+  readonly status: ScheduleStatus | undefined;
+  readonly deleted: ScheduleCommand | undefined;
+}
 
 /**
  * Opens a schedule to monitor or control it, without running its job. Works in any process, also in
  * Lambda. Sends no request.
  *
- * @param name for a function with `onSchedule`, which can only be monitored: the name of its
- *   schedule, `group/name`, or the ARN
+ * @param name for a function with `onSchedule`, which can only be monitored and deleted: the name
+ *   of its schedule, `group/name`, or the ARN
  * @throws `invalid-argument`
  * @example
  * ```ts
@@ -69,8 +83,8 @@ export function scheduleControl(
 /**
  * Monitors and controls a schedule in all processes. Processes on 1.0.0-rc.1 ignore the commands.
  *
- * Each command costs two reads and a write, and returns the new status. All methods throw
- * `table-missing`, `access-denied`, `closed`, or `store-unavailable` after 30 seconds.
+ * `pause`, `resume`, and `runNow` cost two reads and a write, and return the new status. All methods
+ * throw `table-missing`, `access-denied`, `closed`, or `store-unavailable` after 30 seconds.
  */
 export class ScheduleControl {
   readonly #runtime: Runtime;
@@ -86,13 +100,14 @@ export class ScheduleControl {
 
   /**
    * Lists the last 20 runs of all processes, newest first, and all that are still running. Costs
-   * one read, or two for a function with `onSchedule`.
+   * one read, two for a function with `onSchedule`, and up to three after a deletion.
    */
   async history(options?: WaitOptions): Promise<readonly Run[]> {
     warnUnknown('history()', options, WAIT_OPTIONS);
     return this.#call('read', options, async (signal) => {
       const schedule = await scheduleRow(this.#runtime, this.#name, signal).read();
-      const { runs } = (schedule.revision === 0 && (await this.#readFunction(signal))) || schedule;
+      const isMissing = schedule.revision === 0 || (await this.#isDeleted(schedule, signal));
+      const { runs } = (isMissing && (await this.#readFunction(signal)).status) || schedule;
       return runs.toReversed();
     });
   }
@@ -101,7 +116,7 @@ export class ScheduleControl {
    * Tells when the job runs next, and if it is overdue or failing. Costs two reads, or three
    * for a function with `onSchedule`.
    *
-   * @throws `schedule-missing`; `invalid-argument`
+   * @throws `schedule-missing`, which names the author and time of a deletion; `invalid-argument`
    */
   async status(options: ScheduleStatusOptions = {}): Promise<ScheduleStatus> {
     checkWait(options, 'graceMs');
@@ -166,6 +181,23 @@ export class ScheduleControl {
     });
   }
 
+  /**
+   * Deletes a job that no process has, with its history. If a process starts the job again, it
+   * begins with the next due time, and a pause stays. Costs two reads and two writes, or three reads
+   * and a write for a function with `onSchedule`. After an error of the table, repeat the call.
+   *
+   * @returns false if there is no such job, or it was deleted already
+   * @throws `schedule-in-use` if the job is `attended`, even with `abandon`, or if a run has not
+   *   ended. Test for that code with `isHoldfastError`; `invalid-argument`
+   */
+  async delete(options: DeleteScheduleOptions = {}): Promise<boolean> {
+    checkWait(options, 'by', 'abandon');
+    const { abandon = false } = options;
+    checkBoolean('abandon', abandon);
+    const request = { runtime: this.#runtime, name: this.#name, by: this.#authorOf(options) };
+    return this.#call('write', options, (signal) => deleteJob({ ...request, abandon, signal }));
+  }
+
   #authorOf({ by = this.#runtime.client.label }: ScheduleCommandOptions): string {
     checkLength('by', by, 256);
     return by;
@@ -187,10 +219,27 @@ export class ScheduleControl {
     return this.#call('write', options, (signal) => this.#execute(signal, command));
   }
 
-  async #readFunction(signal: AbortSignal): Promise<ScheduleStatus | undefined> {
+  async #isDeleted(schedule: Schedule, signal: AbortSignal): Promise<boolean> {
+    // Only its first write and a deletion leave a schedule without runs.
+    if (schedule.runs.length > 0 || schedule.revision === 1) return false;
+    const control = await controlRow(this.#runtime, this.#name, signal).read();
+    return deletionOf(schedule, control) !== undefined;
+  }
+
+  async #readFunction(signal: AbortSignal): Promise<FunctionState> {
     const row = functionRow(this.#runtime, this.#name, signal);
-    await row.read();
-    return functionStatus(functionResource(this.#name).name, row.last, row.seenAt);
+    const { deleted } = await row.read();
+    const status = functionStatus(functionResource(this.#name).name, row.last, row.seenAt);
+    return { status, deleted };
+  }
+
+  /** @param control the schedule's row, whose pause outlasts a deletion */
+  #explainAbsence(deletion: ScheduleCommand | undefined, control: Control): string {
+    if (deletion !== undefined) return describeDeletion(deletion, control);
+    return (
+      `no process has started it in namespace '${this.#runtime.client.namespace}', and no function ` +
+      'has run for it in the last week. List the names with `npx holdfast schedule ls`'
+    );
   }
 
   async #execute(
@@ -202,13 +251,13 @@ export class ScheduleControl {
     const row = controlRow(runtime, name, signal);
     const runs = scheduleRow(runtime, name, signal);
     const [schedule] = await Promise.all([runs.read(), row.read()]);
-    if (schedule.revision === 0) {
-      const invoked = await this.#readFunction(signal);
+    const deletion = deletionOf(schedule, row.last);
+    if (schedule.revision === 0 || deletion !== undefined) {
+      const { status: invoked, deleted } = await this.#readFunction(signal);
       if (invoked !== undefined && command === undefined) return invoked;
       const why =
         invoked === undefined
-          ? `no process has started it in namespace '${runtime.client.namespace}', and no function ` +
-            'has run for it in the last week. List the names with `npx holdfast schedule ls`'
+          ? this.#explainAbsence(deletion ?? deleted, row.last)
           : 'EventBridge Scheduler invokes this function. Disable its schedule there, or invoke it';
       throw new HoldfastError('schedule-missing', `schedule '${escapeName(name)}': ${why}`);
     }

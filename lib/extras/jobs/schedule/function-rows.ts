@@ -4,7 +4,7 @@ import type { Resource } from '../../../core/request/client.ts';
 import type { Attributes } from '../../../core/table/attribute.ts';
 import { decodeItem } from '../../../core/table/codec.ts';
 import { isOpen, RUNS_MAX } from './decide.ts';
-import { KIND, type Run } from './rows.ts';
+import { KIND, type Run, type ScheduleCommand } from './rows.ts';
 
 /** A week, and a day more, so that a weekly function is always listed. */
 const KEEP_MS = 8 * 86_400_000;
@@ -24,6 +24,8 @@ export interface FunctionRow {
   /** In the order of their starts. */
   readonly runs: readonly FunctionRun[];
   readonly ttl: number;
+  /** Set by a deletion. The record of the next run drops it, in every release. */
+  readonly deleted?: ScheduleCommand | undefined;
 }
 
 /** Takes a schedule's ARN, `group/name`, or a name in the default group. */
@@ -34,8 +36,8 @@ export function functionResource(schedule: string): Resource {
 
 /** An empty item stands for a missing row. */
 export function parseFunctionRow(item: Attributes): FunctionRow {
-  const { revision = 0, scheduleArn = '', runs = [], ttl = 0 } = decodeItem(item, Number);
-  return { revision, scheduleArn, runs, ttl } as unknown as FunctionRow;
+  const { revision = 0, scheduleArn = '', runs = [], ttl = 0, deleted } = decodeItem(item, Number);
+  return { revision, scheduleArn, runs, ttl, deleted } as unknown as FunctionRow;
 }
 
 /** Returns the runs that are still kept. Those that have outlasted their invocation have died. */
@@ -64,8 +66,16 @@ export function recordRun(
     return isReplaced ? { ...each, outcome: 'died', error: 'it crashed or lost its lock' } : each;
   });
   if (own === undefined) runs.push({ ...run, attempt });
-  const ttl = Math.ceil((now + KEEP_MS) / 1_000);
-  return { revision: row.revision, scheduleArn, runs: prune(runs), ttl };
+  return { revision: row.revision, scheduleArn, runs: prune(runs), ttl: ttlAfter(now) };
+}
+
+/** Replaces the history with the record of its deletion. */
+export function eraseRuns(row: FunctionRow, deleted: ScheduleCommand): FunctionRow {
+  return { ...row, runs: [], deleted, ttl: ttlAfter(deleted.at) };
+}
+
+function ttlAfter(time: number): number {
+  return Math.ceil((time + KEEP_MS) / 1_000);
 }
 
 /** Failures have places of their own, or a frequent function would lose last night's by morning. */

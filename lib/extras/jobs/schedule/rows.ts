@@ -5,6 +5,12 @@ import type { Timing } from './cron.ts';
 
 export const KIND = 'schedule';
 
+/**
+ * Expression of a deleted schedule. No release can parse it, so nothing was ever due under it, and
+ * a process that starts has nothing to catch up.
+ */
+export const DELETED_CRON = '@deleted';
+
 /** A run of a schedule. Times are epoch milliseconds on the table's clock. */
 export interface Run {
   /** Time for which the run was scheduled. */
@@ -66,6 +72,8 @@ export interface Definition extends Timing {
   readonly catchUp: CatchUp;
   /** Times up to this one were never due under this definition. */
   readonly since: number;
+  /** Only with {@link DELETED_CRON}: who deleted the schedule, at `since`. */
+  readonly deletedBy?: string | undefined;
 }
 
 /** One of the few processes that poll for commands. See `pollers.ts`. */

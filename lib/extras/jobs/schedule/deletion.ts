@@ -1,0 +1,160 @@
+/**
+ * Deletes a schedule by overwriting its rows. The rows stay, so their revisions go on refusing late
+ * copies and the writes of paused processes.
+ *
+ * A deletion first stores a *mark* in place of the definition, and then erases the runs. A process
+ * that has the schedule replaces any stored definition with its own, which undoes the mark.
+ */
+
+import type { Runtime } from '../../../core/runtime/runtime.ts';
+import { HoldfastError, type HoldfastErrorCode } from '../../../core/util/errors.ts';
+import { escapeName } from '../../../core/util/escape.ts';
+import { isOpen } from './decide.ts';
+import { eraseRuns, recentRuns } from './function-rows.ts';
+import { livePollers } from './pollers.ts';
+import {
+  type Control,
+  DELETED_CRON,
+  type Definition,
+  type Run,
+  type Schedule,
+  type ScheduleCommand,
+} from './rows.ts';
+import { controlRow, functionRow, scheduleRow, type VersionedRow } from './versioned-row.ts';
+
+const MARK = { cron: DELETED_CRON, timeZone: 'UTC', dialect: 'standard', catchUp: 'none' } as const;
+
+const ABANDON = 'use the option abandon (--abandon on the command line)';
+
+/** Ends every message about a deleted schedule that was paused. */
+export const RETURNS_PAUSED =
+  'It would return paused: if a process starts it again, resume it to let it run';
+
+interface Request {
+  readonly runtime: Runtime;
+  readonly name: string;
+  readonly by: string;
+  readonly abandon: boolean;
+  readonly signal: AbortSignal;
+}
+
+/** Returns who deleted a schedule, unless that is unfinished or a process has come back since. */
+export function deletionOf(schedule: Schedule, control: Control): ScheduleCommand | undefined {
+  const mark = markOf(control);
+  if (mark === undefined || !isErased(schedule, mark)) return undefined;
+  return { at: mark.since, by: mark.deletedBy ?? 'an operator' };
+}
+
+/** Says why a deleted schedule is missing. */
+export function describeDeletion({ at, by }: ScheduleCommand, { paused }: Control): string {
+  const deletion = `it was deleted at ${iso(at)} by ${escapeName(by)}`;
+  return paused === undefined ? deletion : `${deletion}. ${RETURNS_PAUSED}`;
+}
+
+/** Returns false if there is nothing to delete. */
+export async function deleteJob(request: Request): Promise<boolean> {
+  const { runtime, name, signal } = request;
+  const schedule = scheduleRow(runtime, name, signal);
+  const control = controlRow(runtime, name, signal);
+  await control.read();
+  // The control row comes first: this write races with the start of a process, and a refusal must
+  // not have skipped a due time.
+  const marked = await control.amend(async (row) => {
+    const now = Math.floor(runtime.client.time.forVerdict().earliest);
+    const untils = livePollers(row, now, control.seenAt).map(({ until }) => until);
+    if (untils.length > 0) throw attended(name, Math.max(...untils));
+    // Read the runs after the pollers, or the last run of a process that has just left is missed.
+    return planMark(request, await schedule.read(), row, now);
+  });
+  // After a deletion, the name still means the schedule. A repeated call must not go on to a
+  // function that has taken over the job under the same name.
+  if (schedule.last.revision === 0) return deleteFunction(request);
+  const mark = markOf(control.last);
+  if (mark === undefined || isErased(schedule.last, mark)) return marked !== undefined;
+  await erase(name, schedule, mark);
+  return true;
+}
+
+function markOf({ definition }: Control): Definition | undefined {
+  return definition?.cron === DELETED_CRON ? definition : undefined;
+}
+
+function isErased({ upTo, runs }: Schedule, mark: Definition): boolean {
+  return runs.length === 0 && upTo >= mark.since;
+}
+
+/** Returns the control row with a mark, or `undefined` if the row needs no change. */
+function planMark(
+  { name, by, abandon }: Request,
+  schedule: Schedule,
+  control: Control,
+  now: number,
+): Control | undefined {
+  if (schedule.revision === 0 || deletionOf(schedule, control) !== undefined) return undefined;
+  const open = schedule.runs.find(isOpen);
+  if (open !== undefined && !abandon) throw unfinished(name, open, control);
+  const stored = markOf(control);
+  // An unfinished deletion keeps its mark, so that concurrent calls finish the same deletion.
+  const isUnderWay = stored !== undefined && stored.since > schedule.upTo;
+  if (isUnderWay && control.request === undefined) return undefined;
+  const own = { ...MARK, since: Math.max(now, schedule.upTo + 1), deletedBy: by };
+  // The pause stays, so that a deletion never lets a job run. The request goes, because the history
+  // may be the only proof that it was served.
+  return { ...control, definition: isUnderWay ? stored : own, request: undefined };
+}
+
+/** Erases the runs that were last read, and settles all due times up to the mark. */
+async function erase(name: string, schedule: VersionedRow<Schedule>, mark: Definition) {
+  const seen = schedule.last.runs;
+  const isNew = (run: Run) =>
+    !seen.some(({ dueAt, token }) => dueAt === run.dueAt && token === run.token);
+  await schedule.amend((row) => {
+    // A standby is not among the pollers, so only its run shows that it has the schedule.
+    if (row.runs.some(isNew)) throw attended(name);
+    if (isErased(row, mark)) return undefined;
+    // A process that was only paused or cut off ignores the stored definition, but not `upTo`.
+    return { revision: row.revision, upTo: Math.max(row.upTo, mark.since), runs: [] };
+  });
+}
+
+/** Erases the history of a function with `onSchedule`. Its results are kept by `once`, and stay. */
+async function deleteFunction({ runtime, name, by, abandon, signal }: Request): Promise<boolean> {
+  const history = functionRow(runtime, name, signal);
+  await history.read();
+  const written = await history.amend((row) => {
+    const runs = recentRuns(row, history.seenAt);
+    const deadlines = runs.filter(isOpen).map(({ deadline }) => deadline);
+    if (deadlines.length > 0 && !abandon) throw invoked(name, Math.max(...deadlines));
+    return runs.length === 0 ? undefined : eraseRuns(row, { at: history.seenAt, by });
+  });
+  return written !== undefined;
+}
+
+function attended(name: string, until?: number): HoldfastError {
+  const advice = 'Remove the job from your code, deploy that, and try again';
+  const crashed =
+    until === undefined ? '' : `. A process that ended without close() counts until ${iso(until)}`;
+  return inUse(name, `a process still has it. ${advice}${crashed}`);
+}
+
+function unfinished(name: string, { dueAt, by }: Run, { paused }: Control): HoldfastError {
+  const run = `its run that was due at ${iso(dueAt)} has not ended in ${escapeName(by)}`;
+  const restart = `start a process that has the job${paused ? ', and resume the job' : ''}`;
+  return inUse(name, `${run}. To finish the run, ${restart}. To give it up, ${ABANDON}`);
+}
+
+function invoked(name: string, deadline: number): HoldfastError {
+  // A handler that a unit test calls without a context has a deadline that is no date.
+  const end = Number.isNaN(new Date(deadline).getTime()) ? 'the run' : iso(deadline);
+  const advice = `Disable its schedule in EventBridge Scheduler, and try again after ${end}`;
+  return inUse(name, `its function is running. ${advice}. If the run has crashed, ${ABANDON}`);
+}
+
+function inUse(name: string, why: string): HoldfastError {
+  const message = `schedule '${escapeName(name)}' can't be deleted, because ${why}`;
+  return new HoldfastError('schedule-in-use' as HoldfastErrorCode, message);
+}
+
+function iso(time: number): string {
+  return new Date(time).toISOString();
+}
