@@ -19,6 +19,7 @@ import { counterOf, ticketsWaiting } from '../../lib/core/hold/tickets.ts';
 import { withoutLapsedWaiters } from '../../lib/core/holdable/holdable.ts';
 import type { Attributes } from '../../lib/core/table/attribute.ts';
 import { MEMBER, SHARD } from '../../lib/core/table/schema.ts';
+import { deletionOf } from '../../lib/extras/jobs/schedule/deletion.ts';
 import { FUNCTION_PART, parseFunctionRow } from '../../lib/extras/jobs/schedule/function-rows.ts';
 import { controlOf, scheduleOf } from '../../lib/extras/jobs/schedule/rows.ts';
 import {
@@ -108,7 +109,11 @@ export class OverviewBuilder {
 
   /** @param at time by which holders and waiters count as dead, and schedules as overdue */
   build(at: number): Overview {
-    const held = this.#listHeld(at);
+    const { schedules, deleted } = this.#listSchedules(at);
+    // No process is left to evict the dead holder of a run that a deletion has abandoned.
+    const isAbandoned = ({ kind, name, holders }: HeldResource) =>
+      kind === 'schedule' && deleted.has(name) && holders.every(({ endsAt }) => endsAt < at);
+    const held = this.#listHeld(at).filter((resource) => !isAbandoned(resource));
     const bound = boundResources(held);
     const documents = sorted(this.#heads).flatMap(([name, { key, head }]) =>
       this.#read({ key }, () => ({
@@ -116,7 +121,6 @@ export class OverviewBuilder {
         rejected: (this.#rejections.get(name) ?? []).filter((report) => isLive(report, at)),
       })),
     );
-    const schedules = this.#listSchedules(at);
     return {
       at,
       held: [...held, ...valuesOf(this.#claims)],
@@ -249,7 +253,7 @@ export class OverviewBuilder {
     );
   }
 
-  #listSchedules(at: number): ScheduleStatus[] {
+  #listSchedules(at: number): { schedules: ScheduleStatus[]; deleted: ReadonlySet<string> } {
     const { graceMs } = this.#options;
     const places = valuesOf(this.#scheduleRows);
     const read = <View>(part: string, view: (place: Place) => View): View[] =>
@@ -257,17 +261,20 @@ export class OverviewBuilder {
         place.sortKey === part ? this.#read(place, () => view(place)) : [],
       );
     const controls = new Map(read('control', ({ name, item }) => [name, controlOf(item)] as const));
+    const deleted = new Set<string>();
     const schedules = read('schedule', ({ name, item }) => {
       const schedule = scheduleOf(item);
       checkTimes(...schedule.runs.flatMap(({ dueAt, startedAt }) => [dueAt, startedAt]));
-      return scheduleStatusOf(name, schedule, controls.get(name) ?? controlOf({}), at, graceMs);
+      const control = controls.get(name) ?? controlOf({});
+      if (deletionOf(schedule, control) !== undefined) deleted.add(name);
+      return deleted.has(name) ? [] : scheduleStatusOf(name, schedule, control, at, graceMs);
     });
     const functions = read(FUNCTION_PART, ({ name, item }) => {
       const row = parseFunctionRow(item);
       checkTimes(...row.runs.flatMap(({ dueAt, startedAt }) => [dueAt, startedAt]));
       return functionStatus(name, row, at) ?? [];
     });
-    return [...schedules, ...functions.flat()];
+    return { schedules: [...schedules, ...functions].flat(), deleted };
   }
 }
 

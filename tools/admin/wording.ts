@@ -1,5 +1,6 @@
 import type { EvictionRecord } from '../../lib/core/hold/eviction-rows.ts';
 import type { OnceStatus } from '../../lib/extras/jobs/once-control.ts';
+import { DELETED_CRON } from '../../lib/extras/jobs/schedule/rows.ts';
 import type { ScheduleStatus } from '../../lib/extras/jobs/schedule/status.ts';
 import type { TransactionKeyStatus } from '../../lib/transaction/key-status.ts';
 import type { Whereabouts } from './namespaces.ts';
@@ -17,7 +18,8 @@ export type Health = ScheduleStatus['state'] | 'unknown';
 
 /** A schedule without a stored expression may be overdue, so it must not look healthy. */
 export function healthOf({ state, cron, scheduleArn }: ScheduleStatus): Health {
-  return (cron ?? scheduleArn) === undefined && state !== 'failing' ? 'unknown' : state;
+  const isUnknown = (cron ?? scheduleArn) === undefined || cron === DELETED_CRON;
+  return isUnknown && state !== 'failing' ? 'unknown' : state;
 }
 
 export function needsAttention(status: ScheduleStatus): boolean {
@@ -35,6 +37,9 @@ export function obstacleOf({ cron, attended, scheduleArn }: ScheduleStatus): str
       'and do not record when it is due: upgrade them.'
     );
   }
+  if (cron === DELETED_CRON) {
+    return 'Its deletion has not finished, or it has run since. If no process has it, delete it again.';
+  }
   return attended ? undefined : 'No process has this schedule. Nothing runs until one starts.';
 }
 
@@ -45,6 +50,17 @@ export const SCHEDULE_EFFECTS: Readonly<Record<ScheduleAction, string>> = {
   resume: "Times that passed during the pause are skipped, unless it has catchUp: 'all'.",
   run: 'One extra run starts within 30 seconds, or after the run in progress.',
 };
+
+export const DELETE_EFFECT =
+  'Its history is erased. If it returns, it begins with the next due time, and a pause stays.';
+
+/** Says what deleting this job does. */
+export function describeDeleteEffect({ scheduleArn, paused }: ScheduleStatus): string {
+  if (scheduleArn !== undefined) {
+    return 'Its history is erased. It is listed again if EventBridge Scheduler still invokes it.';
+  }
+  return paused === undefined ? DELETE_EFFECT : 'Its history is erased. It would return paused.';
+}
 
 export const OLD_PROCESSES = 'Processes on 1.0.0-rc.1 ignore pause, resume and run.';
 

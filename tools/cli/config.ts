@@ -165,13 +165,14 @@ export async function rollback(
   name: string,
   version: number | undefined,
   isSure: boolean,
+  note?: string,
 ): Promise<CommandResult> {
   const document = config(holdfast, name);
   // Fails if the document doesn't exist.
   await newestOf(document);
   // A script that pins a version gets the content it asked for, and needs no warning.
   if (isSure && version) {
-    return restored(version, await advising(name, document.rollback({ to: version })));
+    return restored(version, await advising(name, document.rollback({ to: version, note })));
   }
   const head = await chainOf(runtimeOf(holdfast), name).freshHead();
   const to = version ?? (await document.rollbackTarget(head));
@@ -186,7 +187,7 @@ export async function rollback(
   const mayUndo = version === undefined && warning === undefined;
   const undone = mayUndo ? await describeUndoneRollback(holdfast, name, head) : undefined;
   if (isSure) {
-    const publication = await advising(name, document.rollback({ to }));
+    const publication = await advising(name, document.rollback({ to, note }));
     if (undone !== undefined) warnOfTarget(`This undid a rollback: ${undone}`);
     return restored(to, publication);
   }
@@ -197,7 +198,10 @@ export async function rollback(
   if (!isWanted) return UNCHANGED;
   // Expect the version that was shown, or the rollback could overwrite a version that was
   // published while the question was open.
-  return restored(to, await advising(name, document.rollback({ to, expectedVersion: shown })));
+  return restored(
+    to,
+    await advising(name, document.rollback({ to, note, expectedVersion: shown })),
+  );
 }
 
 /** `config rollout`: pauses, resumes, aborts or finishes the rollout of the newest version. */

@@ -26,7 +26,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 const OWN_COMMANDS: Readonly<Record<string, readonly string[]>> = {
   config: ['config get <name>', 'config history <name>', 'config delete <name>'],
   group: ['group <name>'],
-  schedule: ['schedule show <name>', 'schedule pause <name>'],
+  schedule: ['schedule show <name>', 'schedule pause <name>', 'schedule delete <name>'],
   sequence: ['ls sequence'],
   session: ['ls session'],
   ending: ['ls ending', 'history <kind> <name>'],

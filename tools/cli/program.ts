@@ -6,6 +6,7 @@ import { addCompletionCommands } from './commands/completion.ts';
 import { addConfigCommands } from './commands/config.ts';
 import { addDiagnosticCommands } from './commands/diagnostics.ts';
 import { addDiscoveryCommands } from './commands/discovery.ts';
+import { addGuesses } from './commands/guesses.ts';
 import { addHoldCommands } from './commands/holds.ts';
 import { addRunCommands } from './commands/run.ts';
 import { addScheduleCommands } from './commands/schedule.ts';
@@ -70,5 +71,6 @@ export function createProgram(): Command {
   addTableCommands(program);
   addDiagnosticCommands(program);
   addCompletionCommands(program);
+  addGuesses(program);
   return program;
 }

@@ -5,11 +5,12 @@ import { escaped } from '../admin/text.ts';
 import { HandlerLoadError } from './handler-error.ts';
 import { EXIT } from './result.ts';
 
-const EXIT_CODES: Partial<Record<HoldfastErrorCode, number>> = {
+const EXIT_CODES: Partial<Record<HoldfastErrorCode | 'schedule-in-use', number>> = {
   'acquire-timeout': EXIT.late,
   'invalid-argument': EXIT.usage,
   'permits-held': EXIT.no,
   'schedule-missing': EXIT.no,
+  'schedule-in-use': EXIT.no,
   'config-missing': EXIT.no,
   'version-missing': EXIT.no,
   'config-conflict': EXIT.no,

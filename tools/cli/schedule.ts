@@ -4,15 +4,18 @@ import type { Run, ScheduleCommand } from '../../lib/extras/jobs/schedule/rows.t
 import type { ScheduleStatus } from '../../lib/extras/jobs/schedule/status.ts';
 import { controlSchedule } from '../admin/inspect.ts';
 import type { Overview } from '../admin/overview.ts';
+import { deleteSchedule } from '../admin/schedule-deletion.ts';
+import { formatCommand } from '../admin/shell-command.ts';
 import { columns, duration, formatFacts, isoTime, printable, relativeTime } from '../admin/text.ts';
 import {
   describeAction,
+  describeDeleteEffect,
   healthOf,
   needsAttention,
   obstacleOf,
   type ScheduleAction,
 } from '../admin/wording.ts';
-import { type CommandResult, EXIT, warnOfDroppedNote } from './result.ts';
+import { type CommandResult, confirm, EXIT, UNCHANGED, warnOfDroppedNote } from './result.ts';
 import { damageReport, explainEmpty, scan } from './scan.ts';
 
 /** A function that is no longer invoked passes the check, so its `ok` must not stand alone. */
@@ -92,14 +95,33 @@ export async function control(
   return { data: status, text: describeAction(action, status) };
 }
 
+/** `schedule delete`: deletes a job that no process has any more. */
+export async function remove(
+  holdfast: Holdfast,
+  name: string,
+  { abandon = false, yes = false } = {},
+): Promise<CommandResult> {
+  if (!yes) {
+    const effect = describeDeleteEffect(await scheduleControl(holdfast, name).status());
+    const loss = abandon ? ' Runs that have not ended are given up.' : '';
+    const isWanted = await confirm(`Delete schedule ${printable(name)}? ${effect}${loss}`);
+    if (!isWanted) return { ...UNCHANGED, data: false };
+  }
+  const { isDeleted, text } = await deleteSchedule(holdfast, { name, abandon });
+  return { data: isDeleted, text, exitCode: isDeleted ? 0 : EXIT.no };
+}
+
 function diagnose(status: ScheduleStatus): string {
   const { name, overdue, nextDueAt, failing, lastError, scheduleArn } = status;
   const last = status.runs.at(-1);
+  const isDropped = healthOf(status) === 'overdue' && !status.attended;
   const parts = [
     `${printable(name)}: ${healthOf(status)}.`,
     overdue && nextDueAt && `Due at ${isoTime(nextDueAt)}.`,
     scheduleArn && last && `Last started at ${isoTime(last.startedAt)}.`,
     scheduleArn === undefined ? obstacleOf(status) : MISSED_RUNS_UNSEEN,
+    isDropped &&
+      `If the job is gone for good, use \`${formatCommand('schedule delete', [name])}\`.`,
     failing && lastError && `Last error: ${printable(lastError.message)}`,
   ];
   return parts.filter(Boolean).join(' ');

@@ -22,6 +22,7 @@ import { inspectName } from '../admin/names.ts';
 import { CLAIMS } from '../admin/overview.ts';
 import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../admin/rate-limits.ts';
 import { checkRollback } from '../admin/rollback.ts';
+import { type DeletionRequest, deleteSchedule } from '../admin/schedule-deletion.ts';
 import { getTarget } from '../admin/shell-command.ts';
 import { listUnfinished } from '../admin/unfinished.ts';
 import { usageOf } from '../admin/usage.ts';
@@ -113,6 +114,7 @@ export function mutationsOf(holdfast: Holdfast) {
       return wasReleased ? 'removed' : 'expired';
     },
     control: (request: ScheduleRequest) => controlSchedule(holdfast, request),
+    deleteSchedule: (request: DeletionRequest) => deleteSchedule(holdfast, request),
     forget: async ({
       key,
       unfinished,

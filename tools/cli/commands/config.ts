@@ -121,10 +121,11 @@ function addWrites(documents: Command): void {
       'version to publish (default: the one that applied before the newest)',
       parseWhole,
     )
+    .option(...NOTE)
     .option('-y, --yes', 'do not ask')
     .action(
-      printing(async (holdfast, [name = ''], { to, yes }) =>
-        (await import('../config.ts')).rollback(holdfast, name, to, yes === true),
+      printing(async (holdfast, [name = ''], { to, yes, note }) =>
+        (await import('../config.ts')).rollback(holdfast, name, to, yes === true, note),
       ),
     );
 }

@@ -1,5 +1,10 @@
 import type { Command } from 'commander';
-import { OLD_PROCESSES, SCHEDULE_EFFECTS, type ScheduleAction } from '../../admin/wording.ts';
+import {
+  DELETE_EFFECT,
+  OLD_PROCESSES,
+  SCHEDULE_EFFECTS,
+  type ScheduleAction,
+} from '../../admin/wording.ts';
 import { printing, WATCH } from '../action.ts';
 import { parseDuration } from '../values.ts';
 
@@ -37,6 +42,18 @@ export function addScheduleCommands(program: Command): void {
     .option('--note <text>', 'reason, shown to other operators');
   addControl(schedules, 'resume').description('end a pause');
   addControl(schedules, 'run').description('run a job once now, also during a pause');
+  schedules
+    .command('delete <name>')
+    .alias('rm')
+    .description('delete a job that no process has any more')
+    .option('--abandon', 'give up runs that have not ended')
+    .option('-y, --yes', 'do not ask')
+    .addHelpText('after', `\n${DELETE_EFFECT}`)
+    .action(
+      printing(async (holdfast, [name = ''], options) =>
+        (await import('../schedule.ts')).remove(holdfast, name, options),
+      ),
+    );
 }
 
 function addControl(schedules: Command, action: ScheduleAction): Command {

@@ -4,6 +4,7 @@ import type { ScheduleStatus } from '../../../lib/extras/jobs/schedule/status.ts
 import { duration } from '../../admin/text.ts';
 import {
   describeAction,
+  describeDeleteEffect,
   OLD_PROCESSES,
   obstacleOf,
   SCHEDULE_EFFECTS,
@@ -22,7 +23,9 @@ const LABELS = { pause: 'Pause', resume: 'Resume', run: 'Run now' } as const;
 
 /** A schedule with its state, its controls and its latest runs. */
 export function ScheduleDetails({ name }: { readonly name: string }) {
-  const { data: status, failure, refresh } = useLive('schedule', { name }, () => POLL_MS);
+  const { data, failure, refresh } = useLive('schedule', { name }, () => POLL_MS);
+  // The last response stays through an outage, but must not outlast the job's deletion.
+  const status = failure?.code === 'schedule-missing' ? undefined : data;
   const isFunction = status?.scheduleArn !== undefined;
   const actions = ['run', status?.paused === undefined ? 'pause' : 'resume'] as const;
   return (
@@ -38,16 +41,16 @@ export function ScheduleDetails({ name }: { readonly name: string }) {
         <>
           <section class="panel">
             <ScheduleFacts status={status} />
-            {isFunction ? (
+            {isFunction && (
               <p class="soft">To pause it, disable its schedule in EventBridge Scheduler.</p>
-            ) : (
-              <div class="actions">
-                {/* The key closes an open dialog when another operator has done the same. */}
-                {actions.map((action) => (
-                  <Control key={action} name={name} action={action} refresh={refresh} />
-                ))}
-              </div>
             )}
+            <div class="actions">
+              {/* The key closes an open dialog when another operator has done the same. */}
+              {(isFunction ? [] : actions).map((action) => (
+                <Control key={action} name={name} action={action} refresh={refresh} />
+              ))}
+              <Delete status={status} refresh={refresh} />
+            </div>
           </section>
           {status.runs.length > 0 && <Runs runs={status.runs} />}
         </>
@@ -132,6 +135,47 @@ function Control({ name, action, refresh }: ControlProps) {
             maxLength={500}
             onInput={({ currentTarget }) => setNote(currentTarget.value)}
           />
+        </label>
+      )}
+    </Action>
+  );
+}
+
+interface DeleteProps {
+  readonly status: ScheduleStatus;
+  readonly refresh: () => Promise<void>;
+}
+
+function Delete({ status, refresh }: DeleteProps) {
+  const { canWrite, notify, rescan } = useOperator();
+  const { name, runs } = status;
+  // The choice is tied to the runs that it was made for, so that it never gives up a later run.
+  const open = runs.flatMap(({ outcome, token }) => (outcome === 'running' ? token : [])).join();
+  const [chosenFor, choose] = useState<string>();
+  const abandon = chosenFor === open;
+  if (!canWrite) return <ByCommand label="Delete" command="schedule delete" operands={[name]} />;
+  const run = async () => {
+    const { text } = await mutate('deleteSchedule', { name, abandon });
+    notify(text);
+    void rescan();
+    await refresh();
+  };
+  const question = (
+    <>
+      Delete <Name text={name} />?
+    </>
+  );
+  return (
+    <Action label="Delete" question={question} isHarmful run={run}>
+      <p>{describeDeleteEffect(status)}</p>
+      {open !== '' && (
+        <label class="choice">
+          <input
+            type="checkbox"
+            checked={abandon}
+            onChange={({ currentTarget }) => choose(currentTarget.checked ? open : undefined)}
+          />
+          Abandon the runs that have not ended.
         </label>
       )}
     </Action>
