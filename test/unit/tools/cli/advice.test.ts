@@ -211,6 +211,38 @@ test('an error of the library gets the target, and a command in a name stays as 
   expect(text).toMatch(/`npx holdfast schedule ls --namespace staging --region local \S+ \S+`$/);
 });
 
+test.each([
+  ['status', 'ls'],
+  ['status --help', 'ls'],
+  ['locks', 'ls lock'],
+  ['once show payment/7', 'show once payment/7'],
+  ['once show', 'show once <key>'],
+  ['schedule remove report --yes', 'schedule delete report'],
+  ['schedule remove report --tabel test', 'schedule delete <name>'],
+  ['schedule rename report settle', 'schedule delete report'],
+  ['forget schedule', 'schedule delete <name>'],
+  ['forget -y jobs report', 'schedule delete report'],
+])('the guess `%s` leads to `%s`, for the same table', async (guess, meant) => {
+  expect(await run([...guess.split(' '), '-t', 'shop'])).toEqual({
+    code: 2,
+    text: expect.stringContaining(`\`holdfast ${meant} --table shop --region local`),
+  });
+});
+
+test('a name that is spelled like a guess is only a name', async () => {
+  for (const line of ['schedule status remove', 'schedule rm rename -y', 'forget once schedule']) {
+    expect(await run(line.split(' ')), line).toMatchObject({ code: 1 });
+  }
+});
+
+test.each([[[]], [['--to', '1']]])('config rollback %j stores its note', async (target) => {
+  await using holdfast = connect('default');
+  const prices = config(holdfast, `prices${target.length}`);
+  for (const cents of [4_500, 45]) await prices.publish(cents);
+  await run(['config', 'rollback', prices.name, ...target, '--note', 'euros', '--yes']);
+  expect((await prices.history())[0]).toMatchObject({ value: 4_500, note: 'euros' });
+});
+
 test('config set says what it expects in place of a document', async () => {
   for (const argument of ['{"a":1}', JSON.stringify({ a: 'x'.repeat(300) }), 'absent.json']) {
     expect(await run(['config', 'set', 'inline', argument])).toEqual({
