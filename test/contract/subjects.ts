@@ -367,6 +367,7 @@ const JOBS: Subjects = {
   'ScheduleControl.pause': on(control, (it, options) => it.pause(options), TIMED),
   'ScheduleControl.resume': on(control, (it, options) => it.resume(options), TIMED),
   'ScheduleControl.runNow': on(control, (it, options) => it.runNow(options), TIMED),
+  'ScheduleControl.delete': on(control, (it, options) => it.delete(options), TIMED),
   'RunningSchedule.stop': onEach(
     async ({ lib, holdfast }, number) => lib.schedule(holdfast, `${number}`, HOURLY, () => {}),
     (it) => it.stop(),

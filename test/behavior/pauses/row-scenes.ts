@@ -1,5 +1,6 @@
 /** The calls that judge a time in any other row than that of a hold. */
 import type { SentinelMessage } from '../../../functions/sentinel/queue.ts';
+import type { ScheduleControl } from '../../../lib/api/schedule.ts';
 import type { Config } from '../../../lib/config/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
 import { inspectName } from '../../../tools/admin/names.ts';
@@ -27,6 +28,20 @@ function claimed(isAlive: (holdfast: Holdfast, cast: Cast) => Promise<boolean>):
         keepRenewing(cast, () => lib.claims(holder.holdfast, 'it').tryAcquire(LEASE)),
       );
       return () => isAlive(caller.holdfast, cast);
+    },
+  };
+}
+
+/** The holder runs a scheduled function, which ends 20 seconds before its time limit. */
+function invoked(isAlive: (control: ScheduleControl) => Promise<boolean>, workMs = 10_000): Scene {
+  return {
+    goneAfterMs: workMs + 30_000,
+    async prepare({ lib, stage, holder, caller }) {
+      const work = () => new Promise<void>((done) => holder.clock.startTimer(workMs, done));
+      const context = { getRemainingTimeInMillis: () => workMs + 20_000 };
+      void lib.onSchedule(holder.holdfast, work)({ schedule: 'it', time: 'noon' }, context);
+      await stage.advance(1_000);
+      return () => isAlive(lib.scheduleControl(caller.holdfast, 'it'));
     },
   };
 }
@@ -154,16 +169,19 @@ export const ROW_SCENES: Record<string, Scene> = {
       return async () => !(await control.status({ graceMs: 10_000 })).overdue;
     },
   },
-  'status of a scheduled function': {
-    goneAfterMs: 40_000,
+  'deletion of a schedule': {
+    goneAfterMs: 17 * 60_000,
     async prepare({ lib, stage, holder, caller }) {
-      const work = () => new Promise<void>((done) => holder.clock.startTimer(10_000, done));
-      const context = { getRemainingTimeInMillis: () => 30_000 };
-      void lib.onSchedule(holder.holdfast, work)({ schedule: 'it', time: 'noon' }, context);
-      await stage.advance(1_000);
-      return async () => !(await lib.scheduleControl(caller.holdfast, 'it').status()).failing;
+      await stage.run(lib.schedule(holder.holdfast, 'it', '@yearly', () => {}).status());
+      const control = lib.scheduleControl(caller.holdfast, 'it');
+      return () => failsWith('schedule-in-use', control.delete());
     },
   },
+  'status of a scheduled function': invoked(async (control) => !(await control.status()).failing),
+  'deletion of a scheduled function': invoked(
+    (control) => failsWith('schedule-in-use', control.delete()),
+    120_000,
+  ),
   'group.view': {
     goneAfterMs: 70_000,
     async prepare({ lib, stage, holder, caller }) {

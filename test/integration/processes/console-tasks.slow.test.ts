@@ -2,7 +2,13 @@ import { EventEmitter, once } from 'node:events';
 import { DynamoDBClient, type ScanInput } from '@aws-sdk/client-dynamodb';
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { onSchedule, rateLimit, once as runOnce, schedule } from '../../../lib/api/once.ts';
+import {
+  onSchedule,
+  rateLimit,
+  once as runOnce,
+  schedule,
+  scheduleControl,
+} from '../../../lib/api/once.ts';
 import { claims } from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
@@ -167,6 +173,46 @@ describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
     expect(await barriersOf(page)).toEqual([]);
   });
 
+  it('deletes a job once no process has it, and gives up its run only if asked', async () => {
+    await using web = new Holdfast({
+      ...PLACE,
+      label: 'web-3/4',
+      clientConfig: local.clientConfig,
+    });
+    await new Promise((started) => {
+      schedule(web, 'export', '* * * * * *', async (hold) => {
+        started(true);
+        await new Promise((stop) => hold.signal.addEventListener('abort', stop));
+        hold.signal.throwIfAborted();
+      });
+    });
+    await scheduleControl(operator, 'export').pause();
+    await using readOnly = await startConsole(operator);
+    const reader = await openConsole(browser, readOnly.url);
+    await follow(reader, 'Schedules', 'export');
+    await reader.getByText('Delete', { exact: true }).click();
+    await reader.getByText(/npx holdfast schedule delete .*export/).waitFor();
+    await reader.close();
+
+    const page = await openConsole(browser, url);
+    await follow(page, 'Schedules', 'export');
+    const dialog = page.getByRole('dialog');
+    await confirm(page, 'Delete');
+    await dialog.getByText('It would return paused').waitFor();
+    await dialog.getByText('a process still has it').waitFor();
+    await web.close();
+    await dialog.getByRole('button', { name: 'Delete' }).click();
+    await dialog.getByText('has not ended in web-3/4').waitFor();
+    expect(await barriersOf(page)).toEqual([]);
+    await dialog.getByLabel('Abandon the runs').check();
+    await dialog.getByRole('button', { name: 'Delete' }).click();
+    await page.getByText('Deleted. It would return paused').waitFor();
+    await page.getByText(/was deleted at \S+ by ada@laptop.1. It would return paused/).waitFor();
+    expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
+    await follow(page, 'Schedules');
+    await page.getByRole('main').getByRole('link', { name: 'export' }).waitFor({ state: 'hidden' });
+  });
+
   it('ends a hold gently or at once, and shows who lost it', async () => {
     const { token } = await join('ci-7/4711').lock('stuck').acquire({ leaseMs: 600_000 });
     const page = await openConsole(browser, url);
@@ -219,7 +265,7 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     expect(await page.getByRole('main').textContent()).not.toContain('\u202e');
   }
 
-  it('shows the failed run of a scheduled function, without controls', async () => {
+  it('shows the failed run of a scheduled function, which it can only delete', async () => {
     const process = join(MARKUP);
     const handler = onSchedule(process, () => Promise.reject(new Error(HOSTILE)));
     const event = { schedule: `arn:aws:scheduler:::schedule/mail/${HOSTILE}`, time: '2026-01-05' };
@@ -231,7 +277,9 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     await follow(page, 'mail/');
     await page.getByRole('row', { name: /failed.*onerror/ }).waitFor();
     await see(page, 'Invoked by');
-    expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
+    expect(await page.getByRole('main').getByRole('button').allTextContents()).toEqual(['Delete…']);
+    await confirm(page, 'Delete');
+    await see(page, /was deleted at \S+ by ada@laptop/);
   });
 
   it('shows what happened to a payment, its content on request, and forgets it', async () => {

@@ -26,6 +26,26 @@ describe.each(EARLIER)('an operator beside %s', (release, folder) => {
     expect(await pay('fourth')).toBe('third');
   });
 
+  test('deletes its job, which is seen again once it has returned', async () => {
+    const stage = new Stage();
+    const control = today.scheduleControl(stage.process('new').holdfast, 'it');
+    const hours: number[] = [];
+    const job = (_: unknown, dueAt: number) => hours.push(new Date(dueAt).getUTCHours());
+    const serveForAnHour = async (label: string) => {
+      const { holdfast } = stage.process(label, { library: earlier });
+      earlier.schedule(holdfast, 'it', '0 * * * *', job);
+      await stage.advance(3_600_000);
+      await stage.run(holdfast.close());
+    };
+    await serveForAnHour('old');
+    expect(await stage.run(control.delete())).toBe(true);
+    await stage.advance(2 * 3_600_000);
+    await serveForAnHour('rollback');
+    // A release without commands ignores the stored expression, and so makes up the last missed run.
+    expect(hours).toEqual(lacksFeature(release, 'schedule-commands') ? [18, 20, 21] : [18, 21]);
+    expect((await stage.run(control.status())).runs).toHaveLength(hours.length - 1);
+  });
+
   test('sees a scheduled function that it does not run again', async () => {
     const stage = new Stage();
     const old = stage.process('old', { library: earlier, mode: 'lambda' }).holdfast;

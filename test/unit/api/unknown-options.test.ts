@@ -183,6 +183,7 @@ describe('a misspelled option of a public call', () => {
     ['schedule.pause', 'reason', (h, o) => jobs.scheduleControl(h, 'a').pause(o)],
     ['schedule.resume', 'by', (h, o) => jobs.scheduleControl(h, 'a').resume(o)],
     ['schedule.runNow', 'by', (h, o) => jobs.scheduleControl(h, 'a').runNow(o)],
+    ['schedule.delete', 'abandon', (h, o) => jobs.scheduleControl(h, 'a').delete(o)],
     ['partitions', 'count', (h, o) => jobs.partitions(h, 'a', work, o)],
     ['quota', 'perMs', (h, o) => jobs.quota(h, 'a', o)],
     ['quota.use', 'signal', (h, o) => jobs.quota(h, 'a', RATE).use(1, work, o)],

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { onSchedule } from '../../../../lib/extras/jobs/adapters.ts';
-import { putRevision } from '../../../../lib/extras/jobs/schedule/rows.ts';
+import { DELETED_CRON, putRevision } from '../../../../lib/extras/jobs/schedule/rows.ts';
+import { controlRow } from '../../../../lib/extras/jobs/schedule/versioned-row.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
+import { OverviewBuilder } from '../../../../tools/admin/overview-builder.ts';
 import { list } from '../../../../tools/cli/list.ts';
-import { check, control, show } from '../../../../tools/cli/schedule.ts';
+import { check, control, remove, show } from '../../../../tools/cli/schedule.ts';
 import { abandonSchedule } from '../../../support/features/abandoned-schedule.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
@@ -71,4 +73,61 @@ test('a function that is no longer invoked passes the check, which says why', as
     exitCode: 0,
     text: expect.stringMatching(/nightly: ok. Last started at \S+ Missed runs aren't seen/),
   });
+});
+
+test('an operator deletes an overdue job as the check suggests, and no list has it', async () => {
+  await using holdfast = await localHoldfast();
+  await abandonSchedule(holdfast, 'report');
+  expect((await check(holdfast, [])).text).toContain('use `holdfast schedule delete report`');
+  await control(holdfast, 'report', 'pause');
+  expect((await check(holdfast, [])).text).not.toContain('delete');
+  await expect(remove(holdfast, 'report')).rejects.toThrow(/return paused. There is no terminal/);
+  expect(await remove(holdfast, 'report', { yes: true })).toMatchObject({
+    data: true,
+    exitCode: 0,
+    text: expect.stringContaining('Deleted. It would return paused'),
+  });
+  expect((await list(holdfast, 'schedules')).data).toEqual([]);
+  await expect(remove(holdfast, 'report', { yes: true })).rejects.toThrow(/deleted at.*paused/);
+  await expect(remove(holdfast, 'typo', { yes: true })).rejects.toThrow(/no process has started/);
+
+  const event = { schedule: 'arn:aws:scheduler:::schedule/default/report', time: 'noon' };
+  await onSchedule(holdfast, () => {})(event, { getRemainingTimeInMillis: () => 30_000 });
+  expect(await remove(holdfast, 'report', { yes: true })).toMatchObject({
+    exitCode: 1,
+    text: expect.stringContaining(`holdfast schedule delete ${event.schedule}`),
+  });
+  expect(await remove(holdfast, event.schedule, { yes: true })).toMatchObject({ text: 'Deleted.' });
+  expect((await list(holdfast, 'schedules')).data).toEqual([]);
+});
+
+test('a deletion that has not finished does not look healthy', async () => {
+  await using holdfast = await localHoldfast();
+  await abandonSchedule(holdfast, 'report');
+  const row = controlRow(runtimeOf(holdfast), 'report');
+  await row.read();
+  await row.amend(({ definition, ...rest }) => ({
+    ...rest,
+    definition: definition && { ...definition, cron: DELETED_CRON, since: Date.now() },
+  }));
+  expect(await check(holdfast, [])).toMatchObject({
+    exitCode: 3,
+    text: expect.stringContaining('Its deletion has not finished'),
+  });
+});
+
+test('the dead holder of an abandoned run is in no list after the deletion', async () => {
+  const fleet = new Fleet('0 * * * *', {}, HOUR_MS);
+  const { stage } = fleet;
+  const { process } = fleet.start('web');
+  await pass(fleet, HOUR_MS / 2);
+  process.die();
+  await pass(fleet, HOUR_MS);
+  const held = () => {
+    const now = stage.clock.wallMs();
+    return new OverviewBuilder().add(stage.tables.itemsOf('memory'), now).build(now).held;
+  };
+  expect(held()).toMatchObject([{ kind: 'schedule', name: 'it' }]);
+  await stage.run(remove(stage.process('ada').holdfast, 'it', { yes: true, abandon: true }));
+  expect(held()).toEqual([]);
 });
