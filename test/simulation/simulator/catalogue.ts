@@ -8,6 +8,7 @@ import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
 import { ClaimsWorkload } from './workloads/claims/workload.ts';
 import { ConfigWorkload } from './workloads/config.ts';
 import { CrowdWorkload } from './workloads/crowd.ts';
+import { DeletedScheduleWorkload } from './workloads/deleted-schedule.ts';
 import { ElectionWorkload } from './workloads/election.ts';
 import { FootprintWorkload } from './workloads/footprint/workload.ts';
 import { GroupWorkload } from './workloads/group.ts';
@@ -73,6 +74,7 @@ export const WORKLOADS = {
   footprint: (random) => new FootprintWorkload(random),
   crowd: (random) => new CrowdWorkload(random),
   schedule: (random) => new ScheduleWorkload(random),
+  'deleted-schedule': (random) => new DeletedScheduleWorkload(random),
   claims: (random) => new ClaimsWorkload(random),
   'slow-table': (random) => {
     const Chosen = random.pick([

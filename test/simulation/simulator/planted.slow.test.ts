@@ -46,6 +46,7 @@ const IDLE = only(
 );
 const TURNS = untidy({ leasesMs: [30_000] }, quickTurns);
 const FOOTPRINT = { workload: WORKLOADS.footprint };
+const DELETING = { workload: WORKLOADS['deleted-schedule'] };
 const RESIZING = { workload: WORKLOADS.resizing };
 const UNSWEPT: Search = { workload: (random) => new GroupWorkload(random, { isUnswept: true }) };
 const LATE_JOINS = only(
@@ -101,6 +102,11 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ],
   ['layout-unchecked', 'permits', '', { workload: WORKLOADS.shards }],
   ['holders-limit-silent', 'warnings', 'silent-limit', RESIZING],
+  ['schedule-deletion-starts-over', 'deletions', 'repeated', DELETING],
+  ['schedule-mark-never-replaced', 'deletions', 'hidden', DELETING],
+  ['schedule-deleted-in-use', 'deletions', 'deleted-in-use', DELETING],
+  ['schedule-abandoned-unasked', 'deletions', 'open-run-erased', DELETING],
+  ['schedule-deletion-ends-pause', 'deletions', 'pause-lost', DELETING],
   ['sweep-for-every-key', 'footprints', 'superlinear', FOOTPRINT],
   ['idle-queues-kept', 'footprints', 'memory-grows', FOOTPRINT],
   ['listener-for-every-call', 'footprints', 'many-listeners', FOOTPRINT],

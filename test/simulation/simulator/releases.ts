@@ -111,6 +111,7 @@ export const readWriteLock = dispatch('readWriteLock');
 export const releaseExport = dispatch('releaseExport');
 export const runtimeOf = dispatch('runtimeOf');
 export const schedule = dispatch('schedule');
+export const scheduleControl = dispatch('scheduleControl');
 export const semaphore = dispatch('semaphore');
 export const sequence = dispatch('sequence');
 export const slots = dispatch('slots');

@@ -64,6 +64,10 @@ const PLANS: Readonly<Record<string, Plan>> = {
     traffic: { grants: 50, refusals: 30, releases: 12, steps: 60, guards: 6, groupCommits: 6 },
   },
   schedule: { seeds: 4, operations: 600, traffic: { runs: 10, ended: 10, manual: 1 } },
+  'deleted-schedule': {
+    ...{ seeds: 4, operations: 600 },
+    traffic: { runs: 5, erased: 1, returns: 1, refusals: 1 },
+  },
 };
 
 /** Runs seeds, the last one twice, and throws the reports of failures. */
