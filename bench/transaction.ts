@@ -1,6 +1,6 @@
 /**
  * Compares the cost of transactions with hand-written ones, with and without contention, and group
- * commit with single transactions:
+ * commit with single transactions. Also measures what the check of a schema adds:
  *
  *   npm run bench -- transaction                  all sections
  *   npm run bench -- transaction contention       one of them
@@ -13,6 +13,7 @@ import { atFullSize } from './common/report.ts';
 import { runBenchmark } from './common/run-benchmark.ts';
 import { contention } from './transaction/contention.ts';
 import { groupCommit } from './transaction/group-commit.ts';
+import { schema } from './transaction/schema.ts';
 import { transfer } from './transaction/transfer.ts';
 
-await runBenchmark('transaction', [transfer, atFullSize(contention), groupCommit]);
+await runBenchmark('transaction', [transfer, atFullSize(contention), groupCommit, schema]);

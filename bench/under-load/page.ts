@@ -22,6 +22,7 @@ const ITEM: Rows = {
   'only reads the item': 'price, transact, 100/s',
   'checks the same lock with `tx.guard`': 'guard, transact, 100/s, one service',
   'changes a counter with `add`': 'stock, add, 100/s',
+  'uses `add` on a table with a schema': 'stock, checked add, 100/s',
   'changes a counter without Holdfast': 'stock, by hand, 100/s',
   'uses group commit, in batches of 10': 'queue, group commit, 1 at a time, 10 records',
   'uses group commit, in batches of 100': 'queue, group commit, 1 at a time, 100 records',

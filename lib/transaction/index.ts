@@ -23,6 +23,7 @@ export type {
   StepHost,
 } from '../core/runtime/joining.ts';
 export { ExactNumber, type PlainItem, type PlainValue } from '../core/table/codec.ts';
+export type { SchemaIssue, SchemaResult, StandardSchema } from '../core/util/standard-schema.ts';
 export type { Changes } from './arguments.ts';
 export {
   type Fence,
@@ -39,6 +40,7 @@ export {
 } from './errors.ts';
 export type { Committed } from './marker-rows.ts';
 export type { NumberValueLike } from './number-value.ts';
+export { ItemInvalidError } from './schema/item-invalid.ts';
 export type { KeyNames } from './tables.ts';
 export type { TransactInput, TransactItem } from './transact-item.ts';
 export type { ClaimSteps, ItemKey, Transaction } from './transaction.ts';

@@ -101,7 +101,8 @@ export function applyAdded(row: ItemRow): void {
   row.change = changeOf(statement);
 }
 
-function changeOf(statement: Statement): Change | undefined {
+/** Returns the change of a put or a delete. */
+export function changeOf(statement: Statement): Change | undefined {
   if (statement.kind === 'put') return { kind: 'put', item: statement.item };
   return statement.kind === 'delete' ? { kind: 'delete' } : undefined;
 }
@@ -128,7 +129,7 @@ function updated(item: Attributes | undefined, update: Update, address: ItemAddr
 }
 
 /** Adds as DynamoDB does: exactly, and from 0. @throws `invalid-argument` where it would refuse */
-function sum(
+export function sum(
   before: Attribute | undefined,
   amount: Attribute,
   name: string,

@@ -1,7 +1,10 @@
-/** Types for the items of a table. At run time, each method only adds the table's name to a step. */
+/** Types for the items of a table. Without a schema, a method only adds the table's name to a step. */
 import type { ExactNumber } from '../core/table/codec.ts';
 import { InvalidArgumentError } from '../core/util/errors.ts';
+import { warnUnknown } from '../core/util/option-checks.ts';
+import type { StandardSchema } from '../core/util/standard-schema.ts';
 import type { NumberValueLike } from './number-value.ts';
+import { callWithSchema } from './schema/checked-run.ts';
 import type { KeyNames } from './tables.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -50,26 +53,31 @@ type RemovedName<Item, Key> = NamesOr<
   'no attribute is optional'
 >;
 
+// Removing an attribute that has a default resets it.
+type DefaultedName<Input, Key> = Exclude<OptionalNames<Input>, Key> & string;
+
 /** The key attributes of an item. For a union, all of them must fit the same member. */
 export type TypedKey<Item, Key extends keyof Item> = {
   readonly [Name in keyof Item as Name & Key]: Item[Name & Key];
 };
 
 /** Changes for {@link TypedTable.update}. They work like those of `tx.update`. */
-export interface TypedChanges<Item, Key extends keyof Item = never> {
+export interface TypedChanges<Item, Key extends keyof Item = never, Input = never> {
   /** Attributes to set. May repeat the item's key. Those that are `undefined` are left alone. */
-  readonly set?: SomeOf<Item> | undefined;
+  readonly set?: SomeOf<Item> | SomeOf<Input> | undefined;
   /** Names of attributes to remove. They must be optional, or absent from a member of a union. */
-  readonly remove?: readonly RemovedName<Item, Key>[] | undefined;
+  readonly remove?: readonly (RemovedName<Item, Key> | DefaultedName<Input, Key>)[] | undefined;
   /** Numbers to add to numeric attributes other than the key. */
   readonly add?: Amounts<AddableNames<Item, Key>> | undefined;
 }
 
 /**
  * One kind of item in one of your tables. Create it with {@link typedTable}. Each method calls the
- * method of `tx` that has the same name, and has its costs, results, and errors.
+ * method of `tx` that has the same name. Without a schema, it has that method's costs, results, and
+ * errors. Reads return `Item`. Writes also take `Input`, a schema's input, which may lack attributes
+ * that have a default.
  */
-export interface TypedTable<Item extends object, Key extends keyof Item> {
+export interface TypedTable<Item extends object, Key extends keyof Item, Input = never> {
   /** The table's name in DynamoDB. Reading it throws `invalid-argument` if the name is missing. */
   readonly name: string;
   /**
@@ -77,7 +85,7 @@ export interface TypedTable<Item extends object, Key extends keyof Item> {
    * `VirtualTable`. It is empty if the name is missing.
    */
   readonly definition: Readonly<Record<string, KeyNames>>;
-  /** Reads an item, or returns `undefined`. The stored item is not checked against the type. */
+  /** Reads an item, or returns `undefined`. Only a schema checks the stored item. */
   get(tx: Pick<Transaction, 'get'>, key: TypedKey<Item, Key>): Promise<Item | undefined>;
   /** Reads several items of this table in parallel. */
   getAll(
@@ -85,14 +93,17 @@ export interface TypedTable<Item extends object, Key extends keyof Item> {
     keys: readonly TypedKey<Item, Key>[],
   ): Promise<(Item | undefined)[]>;
   /** Creates an item, or replaces it. */
-  put(tx: Pick<Transaction, 'put'>, item: Item): void;
+  put(tx: Pick<Transaction, 'put'>, item: Item | Input): void;
   /** Creates an item, and throws `check-failed` if the item exists. */
-  insert(tx: Pick<Transaction, 'insert'>, item: Item): Promise<void>;
-  /** Changes some attributes. A missing item is created, with only its key and these attributes. */
+  insert(tx: Pick<Transaction, 'insert'>, item: Item | Input): Promise<void>;
+  /**
+   * Changes some attributes. A missing item is created, with only its key and these attributes.
+   * With a schema, the transaction reads the item, and commits only if the result fits.
+   */
   update(
     tx: Pick<Transaction, 'update'>,
     key: TypedKey<Item, Key>,
-    changes: TypedChanges<Item, Key>,
+    changes: TypedChanges<Item, Key, Input>,
   ): void;
   /** Deletes an item, if it exists. */
   delete(tx: Pick<Transaction, 'delete'>, key: TypedKey<Item, Key>): void;
@@ -105,6 +116,64 @@ export interface TypedTable<Item extends object, Key extends keyof Item> {
   ): Promise<void>;
 }
 
+// The input of `z.ZodType<Item>` is `unknown`, which would swallow the other members of a union.
+type Known<Value> = unknown extends Value ? never : Value;
+
+type Members<Value> = Value extends string | Amount | boolean | Uint8Array | null | undefined
+  ? never
+  : Value extends Iterable<infer Member>
+    ? Known<Member>
+    : { [Name in keyof Value]-?: Known<Value[Name]> }[keyof Value];
+
+// A fixed depth also ends the search in a recursive type.
+type TwoLevels<Value> = Value | Members<Value>;
+type FiveLevels<Value> = TwoLevels<TwoLevels<TwoLevels<TwoLevels<Known<Value>>>>>;
+
+type DateNames<Item> = Item extends unknown
+  ? keyof { [Name in keyof Item as NameIfDate<Name, FiveLevels<Item[Name]>>]: true }
+  : never;
+
+type NameIfDate<Name, Value> = Value extends Date ? Name : never;
+
+type NeverWithout<Names> = [Names] extends [never] ? never : unknown;
+
+/**
+ * Refuses a schema with a `Date`. This is an overload, and no constraint, so that a helper with a
+ * type parameter still compiles.
+ */
+export function typedTable<Item extends object, Input = unknown>(
+  name: string | undefined,
+  options: { readonly schema: StandardSchema<Input, Item> } & NeverWithout<
+    DateNames<Item> | DateNames<Input>
+  >,
+): `DynamoDB can't store the Date in ${(DateNames<Item> | DateNames<Input>) & string}: use a string or a number`;
+/**
+ * Declares a table's items with a [Standard Schema](https://standardschema.dev), such as one of
+ * zod, valibot or ArkType. Reads return only items that fit it, and a transaction commits only
+ * such items, so `update` reads its item. A missing attribute has its default: reads show it, `add`
+ * starts from it, and a write stores it. A value that the schema would transform is refused, and so
+ * is a new attribute that it would strip. The error is `item-invalid`. The methods of `tx` stay
+ * unchecked. Sends no requests.
+ *
+ * @param name the table's name in DynamoDB. If it is missing, the methods of the table throw.
+ * @throws `invalid-argument` if `schema` is no Standard Schema
+ * @example
+ * ```ts
+ * const schema = z.object({ sku: z.string(), left: z.number().int().min(0) });
+ * const stock = typedTable(process.env.STOCK_TABLE, { schema }).keyedBy('sku');
+ * await shop.transact((tx) => stock.update(tx, { sku }, { add: { left: -1 } })); // never below 0
+ * ```
+ */
+export function typedTable<Item extends object, Input = unknown>(
+  name: string | undefined,
+  options: { readonly schema: StandardSchema<Input, Item> },
+): {
+  /** Names the table's partition key and, if it has one, its sort key. */
+  keyedBy<Key extends keyof Item & string>(
+    partition: Key,
+    sort?: Key,
+  ): TypedTable<Item, Key, Known<Input>>;
+};
 /**
  * Declares the type of a table's items, so that the compiler checks keys and writes, and types
  * reads. Stored items are not checked. If a table has several kinds of item, call this for each.
@@ -125,14 +194,27 @@ export function typedTable<Item extends object>(
 ): {
   /** Names the table's partition key and, if it has one, its sort key. */
   keyedBy<Key extends keyof Item & string>(partition: Key, sort?: Key): TypedTable<Item, Key>;
-} {
+};
+export function typedTable(name: string | undefined, options?: unknown): unknown {
+  const schema = schemaOf(options);
   // A second call, because TypeScript can't infer `Key` in a call that states `Item`.
-  return { keyedBy: (...keyNames: readonly unknown[]) => createTypedTable(name, keyNames) };
+  return { keyedBy: (...keyNames: readonly unknown[]) => createTypedTable(name, keyNames, schema) };
+}
+
+/** Refuses a schema that would be ignored, and check nothing. The index that `map` adds passes. */
+function schemaOf(options: unknown): StandardSchema | undefined {
+  const given: { schema?: StandardSchema } = Object(options);
+  if ('~standard' in given) throw new InvalidArgumentError('options', '{ schema }', options);
+  warnUnknown('typedTable()', options, ['schema']);
+  const { schema } = given;
+  if (!('schema' in given) || typeof schema?.['~standard']?.validate === 'function') return schema;
+  throw new InvalidArgumentError('schema', 'a Standard Schema, such as one of zod', schema);
 }
 
 function createTypedTable<Item extends object, Key extends keyof Item>(
   name: string | undefined,
   givenKeyNames: readonly unknown[],
+  schema: StandardSchema | undefined,
 ): TypedTable<Item, Key> {
   // Whatever receives the definition checks these names.
   const keyNames = givenKeyNames.filter((each, index) => index === 0 || each !== undefined);
@@ -144,10 +226,15 @@ function createTypedTable<Item extends object, Key extends keyof Item>(
     throw new InvalidArgumentError('typedTable(name)', expected, name);
   }
 
+  function call(tx: Partial<Transaction>, method: keyof Transaction, given: readonly unknown[]) {
+    const run = () => callStep(tx, method, given);
+    return schema ? callWithSchema(tx, schema, run) : run();
+  }
+
   // Passes on all arguments, so that `tx` still refuses one too many, such as a condition.
   function step(method: keyof Transaction) {
     return (tx: Partial<Transaction>, ...rest: unknown[]) =>
-      callStep(tx, method, [checkedName(), ...rest]);
+      call(tx, method, [checkedName(), ...rest]);
   }
 
   return {
@@ -161,7 +248,7 @@ function createTypedTable<Item extends object, Key extends keyof Item>(
       if (!Array.isArray(keys)) {
         throw new InvalidArgumentError('keys', 'an array, as in table.getAll(tx, [key])', keys);
       }
-      return callStep(tx, 'getAll', [keys.map((key) => [table, key])]);
+      return call(tx, 'getAll', [keys.map((key) => [table, key])]);
     },
     put: step('put'),
     insert: step('insert'),

@@ -1,5 +1,6 @@
 /** The transactions of the guide, each beside hand-written code. */
-import type { Transaction } from '../../../lib/transaction/index.ts';
+import { z } from 'zod';
+import { type Transaction, typedTable } from '../../../lib/transaction/index.ts';
 import { rateLimit } from '../../../test/simulation/simulator/releases.ts';
 import { DATA } from '../world.ts';
 import { add, advance, batchedByHand, byHand, check, create } from './by-hand.ts';
@@ -47,6 +48,9 @@ const payerOf = (id: string): string => `payer/${Number(id) % PAYERS}`;
 const linesOf = (id: string): string[] =>
   Array.from({ length: 24 }, (_, line) => `line/${id}/${line}`);
 
+const schema = z.object({ id: z.string(), n: z.int().min(0) });
+const checked = typedTable(DATA, { schema }).keyedBy('id');
+
 const sell = withOrder((tx) => readAndSet(tx, HOT, -1));
 
 export const stock = {
@@ -55,6 +59,7 @@ export const stock = {
   ways: {
     transact: keyed(sell),
     add: keyed(withOrder((tx) => tx.update(DATA, { id: HOT }, { add: { n: -1 } }))),
+    'checked add': keyed(withOrder((tx) => checked.update(tx, { id: HOT }, { add: { n: -1 } }))),
     'group commit': grouped(sell),
     'group commit in a service': collected(sell),
     'tx.add': keyed(withOrder((tx) => takeByExpression(tx, HOT))),

@@ -52,7 +52,7 @@ const curves = sectionOf(
 export const TRANSACTION_SECTIONS: readonly Section[] = [
   curves,
   section('stock', 'Each sale lowers one stock', stock, [
-    [[...BOTH, 'tx.add', 'shards'], BUSY],
+    [[...BOTH, 'tx.add', 'checked add', 'shards'], BUSY],
     // Nine tenths of what the hand-written code serves.
     [['add'], BUSY, { served: 64 }],
     [['transact'], { rate: 10, seconds: 20, afterRate: 100, timeoutMs: 3_000 }, { errors: 0 }],

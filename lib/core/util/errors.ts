@@ -103,6 +103,8 @@ type OtherErrorCode =
   | 'claims-full'
   /** A schedule can't be deleted, because a process has it or a run has not ended. */
   | 'schedule-in-use'
+  /** An item doesn't fit the schema of its typed table. The error lists the issues. */
+  | 'item-invalid'
   /** Deprecated name of `hold-ended`. */
   | 'lease-lost';
 

@@ -58,6 +58,7 @@ export async function compileExamples(
 /** Tables that the documents speak of, with their keys. */
 const TABLES: Readonly<Record<string, readonly [name: string, type: 'S' | 'N']>> = {
   albums: ['id', 'S'],
+  products: ['sku', 'S'],
   stock: ['sku', 'S'],
   orders: ['number', 'N'],
 };

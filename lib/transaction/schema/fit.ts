@@ -1,0 +1,148 @@
+/** Decides whether one item fits a schema, by comparing the item with the schema's output. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Attribute, Attributes } from '../../core/table/attribute.ts';
+import {
+  DEPTH_MAX,
+  decodeItem,
+  decodeValue,
+  encodeValue,
+  exactNumber,
+} from '../../core/table/codec.ts';
+import { isPlainObject } from '../../core/table/value.ts';
+import { type StandardSchema, validate } from '../../core/util/standard-schema.ts';
+import { contentOf } from '../rows.ts';
+import { type Path, pathOf, setAt, valueAt } from './paths.ts';
+import { misfit, refuseAny, type Subject } from './refusals.ts';
+
+/** A value of the item that the schema's output lacks. */
+export interface Stripped {
+  readonly path: Path;
+  readonly value: Attribute;
+}
+
+/** A value of the schema's output that the item lacks. */
+interface Added {
+  readonly path: Path;
+  readonly output: unknown;
+}
+
+interface Differences {
+  readonly stripped: Stripped[];
+  readonly added: Added[];
+  readonly transformed: { readonly path: Path }[];
+}
+
+const NO_TRANSFORMS =
+  'Holdfast applies no transforms: parse a value before you write it, and read an older item ' +
+  'with tx.get()';
+
+/**
+ * Returns the item with its defaults, and what the schema strips from it.
+ *
+ * @param choose gets each attribute that has gained defaults, and returns the value to use
+ * @throws `item-invalid`
+ */
+export async function fitItem(
+  subject: Subject,
+  schema: StandardSchema,
+  given: Attributes,
+  choose: (name: string, filled: Attribute) => Attribute,
+): Promise<{ item: Attributes; stripped: Stripped[] }> {
+  const { address } = subject;
+  const item = { ...given };
+  // Libraries neither validate a default nor fill in the defaults inside it. The next round does.
+  for (let round = 0; ; round += 1) {
+    const content = asStored(item);
+    const { stripped, added, transformed } = await compare(subject, schema, content);
+    refuseAny(address, transformed, 'the schema would transform a value', NO_TRANSFORMS);
+    if (added.length === 0) return { item, stripped };
+    const derived = round < DEPTH_MAX ? await findDerived(schema, content, added) : added;
+    refuseAny(address, derived, 'the schema would derive an attribute', NO_TRANSFORMS);
+    const plain = decodeItem(content);
+    for (const { path, output } of added) setAt(plain, path, output);
+    for (const name of new Set(added.map(({ path }) => path[0] as string))) {
+      const filled = encodeDefault(subject, name, plain[name]);
+      item[name] = round === 0 ? choose(name, filled) : filled;
+    }
+  }
+}
+
+/** Leaves out the version. The clone turns a `Buffer` into plain bytes, as DynamoDB does. */
+export function asStored(item: Attributes): Attributes {
+  return structuredClone(contentOf(item));
+}
+
+/** @throws `item-invalid` */
+export function encodeDefault({ address }: Subject, name: string, value: unknown): Attribute {
+  const attribute = encodeIfStorable(value);
+  const unstorable = attribute ? [] : [{ path: [name] }];
+  refuseAny(address, unstorable, "DynamoDB can't store a default", 'Make the attribute optional');
+  return attribute as Attribute;
+}
+
+export function encodeIfStorable(value: unknown): Attribute | undefined {
+  try {
+    return encodeValue(value, '');
+  } catch {
+    return undefined;
+  }
+}
+
+/** @throws `item-invalid` if the schema finds issues */
+async function compare(
+  subject: Subject,
+  schema: StandardSchema,
+  item: Attributes,
+): Promise<Differences> {
+  // The output is compared with the attributes, because a schema may change its input.
+  const result = await validate(schema, decodeItem(item));
+  if (result.issues) throw misfit(subject, schema, result.issues, decodeItem(item));
+  const found: Differences = { stripped: [], added: [], transformed: [] };
+  collect({ M: item }, result.value, [], found);
+  return found;
+}
+
+function collect(value: Attribute, output: unknown, path: Path, found: Differences): void {
+  if ('M' in value && isPlainObject(output)) {
+    for (const [name, member] of Object.entries(value.M)) {
+      if (Object.hasOwn(output, name)) collect(member, output[name], [...path, name], found);
+      else found.stripped.push({ path: [...path, name], value: member });
+    }
+    for (const [name, member] of Object.entries(output)) {
+      if (member === undefined || Object.hasOwn(value.M, name)) continue;
+      found.added.push({ path: [...path, name], output: member });
+    }
+  } else if ('L' in value && Array.isArray(output) && value.L.length === output.length) {
+    for (const [at, member] of value.L.entries()) collect(member, output[at], [...path, at], found);
+  } else if (!isDeepStrictEqual(decodeValue(value, exactNumber), output)) {
+    // Reads promise the output's type, so even a bigint for the same number is a transform.
+    found.transformed.push({ path });
+  }
+}
+
+/**
+ * Tells defaults from values that a transform derives, by putting an odd value in each place. An
+ * attribute with a default keeps that value or refuses it. A transform overwrites it.
+ */
+async function findDerived(
+  schema: StandardSchema,
+  item: Attributes,
+  added: readonly Added[],
+): Promise<readonly Added[]> {
+  // A schema that coerces to a boolean would turn NaN into false.
+  const oddFor = (output: unknown) => (typeof output === 'boolean' ? !output : Number.NaN);
+  // All places at once, because a list or a record can have thousands.
+  const probe = decodeItem(item);
+  for (const { path, output } of added) setAt(probe, path, oddFor(output));
+  const result = await validate(schema, probe);
+  if (!result.issues) {
+    // A schema may also coerce the value to a string.
+    const isKept = ({ path, output }: Added) =>
+      [oddFor(output), `${oddFor(output)}`].includes(valueAt(result.value, path) as string);
+    return added.filter((each) => !isKept(each));
+  }
+  // Issues keep transforms from running, so ask again without the places that have refused.
+  const refusing = new Set(Array.from(result.issues, (issue) => pathOf(issue).map(String).join()));
+  const others = added.filter(({ path }) => !refusing.has(path.join()));
+  return others.length > 0 && others.length < added.length ? findDerived(schema, item, others) : [];
+}

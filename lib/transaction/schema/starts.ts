@@ -1,0 +1,54 @@
+/**
+ * Finds the defaults that `add` starts from. A Standard Schema doesn't list its defaults. It shows
+ * them only in its output for a valid item that lacks the attributes.
+ */
+import type { Attributes } from '../../core/table/attribute.ts';
+import { decodeItem, type PlainItem } from '../../core/table/codec.ts';
+import { type StandardSchema, validate } from '../../core/util/standard-schema.ts';
+import { partitionKeyOf } from '../rows.ts';
+import { asStored } from './fit.ts';
+import { pathOf, valueAt } from './paths.ts';
+import { misfit, type Subject } from './refusals.ts';
+
+/**
+ * Returns the defaults of the attributes `names`, for those that have one.
+ *
+ * @param earlier states of the item before the additions. A rule across attributes, such as a
+ *   constant total, can refuse the present item without them.
+ * @throws `item-invalid` if the schema shows no defaults, so that the sums are unknown
+ */
+export async function findStarts(
+  subject: Subject,
+  schema: StandardSchema,
+  names: readonly string[],
+  item: Attributes,
+  earlier: readonly Attributes[],
+): Promise<[string, unknown][]> {
+  for (const each of [item, ...earlier]) {
+    const result = await validate(schema, without(each, names));
+    if (!result.issues) return valuesIn(result.value, names);
+  }
+  // A new item may lack a required attribute, which has no default. The invalid key keeps rules
+  // across attributes from running, whose issues could name an attribute that has one.
+  const probe = { ...without(item, names), [partitionKeyOf(subject.address.key)]: null };
+  const { issues = [] } = await validate(schema, probe);
+  const required = new Set(Array.from(issues, (issue) => pathOf(issue)[0]));
+  const others = names.filter((name) => !required.has(name));
+  if (others.length === 0) return [];
+  const rest = without(item, others);
+  const result = await validate(schema, rest);
+  if (!result.issues) return valuesIn(result.value, others);
+  const name = `${subject.name}, before its \`add\`,`;
+  throw misfit({ ...subject, name }, schema, result.issues, rest);
+}
+
+function without(item: Attributes, names: readonly string[]): PlainItem {
+  const rest = { ...item };
+  for (const name of names) delete rest[name];
+  return decodeItem(asStored(rest));
+}
+
+function valuesIn(output: unknown, names: readonly string[]): [string, unknown][] {
+  const values = names.map((name): [string, unknown] => [name, valueAt(output, [name])]);
+  return values.filter(([, value]) => value !== undefined);
+}
