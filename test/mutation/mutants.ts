@@ -37,6 +37,7 @@ import { LOCKS_MUTANTS } from './mutants/locks.ts';
 import { NAMING_MUTANTS } from './mutants/naming.ts';
 import { TESTING_MUTANTS } from './mutants/testing.ts';
 import { TRANSACTION_GROUP_COMMIT_MUTANTS } from './mutants/transaction/group-commit.ts';
+import { TRANSACTION_SCHEMA_MUTANTS } from './mutants/transaction/schema.ts';
 import { TRANSACTION_MUTANTS } from './mutants/transaction.ts';
 
 /**
@@ -84,6 +85,7 @@ export const MUTANTS = [
   ...TESTING_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...TRANSACTION_GROUP_COMMIT_MUTANTS,
+  ...TRANSACTION_SCHEMA_MUTANTS,
 ] as const;
 
 export type MutantName = (typeof MUTANTS)[number]['name'];

@@ -6,7 +6,7 @@ import {
   listMembers,
   readEntryPoints,
 } from './declarations.ts';
-import { buildHelpers, TRANSACTION_HELPERS, TYPED_TABLES } from './typed-helpers.ts';
+import { buildHelpers, SCHEMA_TABLES, TRANSACTION_HELPERS, TYPED_TABLES } from './typed-helpers.ts';
 
 /**
  * Classes that another entry point names than the one that exports them. A second export would
@@ -88,6 +88,7 @@ export function describeDeclarations(consumer: () => Consumer): void {
       const programs = [
         TRANSACTION_HELPERS,
         TYPED_TABLES,
+        SCHEMA_TABLES,
         FAKE_ERRORS,
         ...entries.map(buildHelpers),
       ];

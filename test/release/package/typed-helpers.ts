@@ -6,6 +6,9 @@ import { type EntryPoint, hasTag } from './declarations.ts';
 /** Right and wrong uses of `typedTable`. The program compiles only if each wrong use is refused. */
 export const TYPED_TABLES = readFileSync('test/release/package/typed-tables-program.ts', 'utf8');
 
+/** The same for tables with a schema. */
+export const SCHEMA_TABLES = readFileSync('test/release/package/schema-tables-program.ts', 'utf8');
+
 /** Helpers and fakes around a transaction, as users write them. */
 export const TRANSACTION_HELPERS = `
   import type { Hold } from 'holdfast';

@@ -22,6 +22,7 @@ export const WALL_OFFSET_MS = 10 * 60_000;
 /** A process with its own clock, network and instance. */
 export interface Client {
   readonly name: string;
+  readonly release: Fleet;
   readonly clock: ClientClock;
   readonly random: SeededRandom;
   readonly engine: Engine;
@@ -75,6 +76,7 @@ export function startProcess(options: ProcessOptions): Client {
   const engine = limit(new ProcessEngine(network));
   return {
     name,
+    release,
     clock,
     random,
     engine,

@@ -11,6 +11,7 @@ import { Lists, type ListsOptions } from './lists.ts';
 import { Orders } from './orders.ts';
 import type { Client } from './process.ts';
 import { Sales } from './sales.ts';
+import { Stock } from './stock.ts';
 
 export const CLIENT_NAMES = Array.from({ length: 5 }, (_, index) => `client-${index + 1}`);
 
@@ -41,6 +42,7 @@ export class Scenario {
   readonly #orders = new Orders();
   readonly #albums = new Albums();
   readonly #sales = new Sales();
+  readonly #stock = new Stock();
   readonly #steps = new Map<object, number>();
   #restsUntilMs = 0;
 
@@ -63,6 +65,7 @@ export class Scenario {
       this.#orders,
       this.#albums,
       this.#sales,
+      this.#stock,
     ];
     const work = client.random.pick(works);
     this.#steps.set(work, (this.#steps.get(work) ?? 0) + 1);
@@ -91,6 +94,7 @@ export class Scenario {
       orders: this.#orders,
       albums: this.#albums,
       sales: this.#sales,
+      stock: this.#stock,
     };
     const results: CheckResult[] = [];
     for (const [name, work] of Object.entries(works)) {

@@ -20,6 +20,8 @@ const FOUND: readonly (readonly [bug: MutantName, violation: RegExp])[] = [
   ['transaction-erases-fence', /^albums: violation: \d+ wrote the album after/],
   ['batch-has-one-marker', /^sales: violation: .* announced twice/],
   ['batch-keeps-writes-of-an-error', /^sales: violation: .* missing or declined/],
+  ['schema-update-stays-blind', /^stock: violation: .* breaks the schema/],
+  ['schema-skips-writes', /^stock: violation: .* breaks the schema/],
 ];
 
 describe('runs with random faults', { timeout: 120_000 }, () => {
