@@ -138,11 +138,32 @@ jobs:
           path: .build/step-durations
           include-hidden-files: true
 
+  # Refuses a tag that isn't the version in package.json, or whose commit isn't on main.
+  tag:
+    if: github.ref_type == 'tag'
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      channel: ${{ steps.check.outputs.channel }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          # Also fetches origin/main, whose history the check searches.
+          fetch-depth: 0
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with:
+          node-version: 24
+      - id: check
+        run: |
+          channel=$(node scripts/check-tag.mjs "$GITHUB_REF_NAME")
+          echo "channel=$channel" >> "$GITHUB_OUTPUT"
+
   # A tag such as v1.2.0 publishes that version. npm knows this file as the package's trusted
   # publisher, so no token is stored anywhere.
   publish:
     if: github.ref_type == 'tag'
-    needs: [test, checks, release]
+    needs: [tag, test, checks, release]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:
@@ -161,4 +182,4 @@ jobs:
       - run: npm ci
       - run: npm publish --provenance --tag "$CHANNEL"
         env:
-          CHANNEL: ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}
+          CHANNEL: ${{ needs.tag.outputs.channel }}
