@@ -12,6 +12,7 @@ const programs = new Map<string, string>();
 mkdirSync('.build', { recursive: true });
 const scratch = mkdtempSync('.build/commands-');
 mkdirSync(join(scratch, 'contributing/proof'), { recursive: true });
+const PUBLISHED = join(scratch, 'contributing/proof/simulations.json');
 afterAll(() => rmSync(scratch, { recursive: true }));
 
 async function run(script: string, ...words: readonly string[]) {
@@ -32,8 +33,7 @@ test('the proof fails and publishes nothing while a planned part is empty', asyn
   const small = ['--scale=0.00001', '--processes=1', '--part=explore latch'];
   expect(await run('proof', ...small)).toMatchObject({ status: 0 });
 
-  const path = join(scratch, 'contributing/proof/simulations.json');
-  const published = readFileSync(path, 'utf8');
+  const published = readFileSync(PUBLISHED, 'utf8');
   const { status, output } = await run(
     'proof',
     ...small,
@@ -44,7 +44,25 @@ test('the proof fails and publishes nothing while a planned part is empty', asyn
   expect(status).toBe(1);
   expect(output).toMatch(/explore names .* '0 of 0' +│ 0 +│ [1-9]/);
   expect(output).toContain('Nothing was checked in: explore names\n');
-  expect(readFileSync(path, 'utf8')).toBe(published);
+  expect(readFileSync(PUBLISHED, 'utf8')).toBe(published);
+});
+
+test('the proof replaces the total of what has run, and keeps the other totals', async () => {
+  const small = ['--scale=0.00001', '--processes=1'];
+  const read = () => JSON.parse(readFileSync(PUBLISHED, 'utf8'));
+  await run('proof', ...small, '--part=explore latch');
+  const latch = read()['explore latch'];
+  expect(latch.commands).toEqual([`npm run proof -- ${small.join(' ')} '--part=explore latch'`]);
+
+  // The second run replaces the first, and isn't added to it.
+  for (const seed of [1, 2]) {
+    const words = [...small, '--part=simulate lock', `--first-seed=${seed}`];
+    expect(await run('proof', ...words)).toMatchObject({ status: 0 });
+  }
+  expect(read()).toMatchObject({
+    'explore latch': latch,
+    'simulate lock': { commands: [expect.stringContaining('seed=2')], counts: { seeds: 1 } },
+  });
 });
 
 test.each([

@@ -4,9 +4,10 @@ import type { ResultOf } from './jobs.ts';
 import type { ProofJob } from './plan.ts';
 import type { Delivery } from './worker.ts';
 
-/** A finished job with the commit of its run. */
+/** A finished job with the commit and the command of its run. */
 export interface Entry extends Delivery<ResultOf<ProofJob>> {
   readonly commit: string;
+  readonly command: string;
   readonly date: string;
 }
 

@@ -66,6 +66,11 @@ export function partOfJob(job: ProofJob): string {
   return `simulate ${workload}${fleet === 'current' ? '' : `, beside ${fleet}`}`;
 }
 
+/** Returns the name of a part without the release that ran beside it. */
+export function subjectOfPart(part: string): string {
+  return part.replace(/, beside .*/, '');
+}
+
 function exploreJobs(primitive: ExploredName, limit: number): ExploreJob[] {
   return worldsOf(primitive).map((_, world) => ({ kind: 'explore', primitive, world, limit }));
 }

@@ -6,7 +6,8 @@ import { emptyTally } from '../simulator/tally.ts';
 import { runJob, type SimulateJob } from './jobs.ts';
 import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
 import { nextJob, partOfJob, planProof } from './plan.ts';
-import { addResult, jsonOf, type PartReport, totalsOf } from './report.ts';
+import { commandOf, jsonOf, publishedOf } from './published.ts';
+import { addResult, type PartReport, totalsOf } from './report.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'proof-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -19,7 +20,8 @@ const [one, other] = planProof(1).filter((job) => partOfJob(job) === 'simulate l
 function entryOf(job: SimulateJob, failures: readonly string[] = [], commit = 'aaaaaaa'): Entry {
   const tally = { ...emptyTally(), seeds: 25, operations: 70_000, operationsUnderFaults: 50_000 };
   const result = { kind: 'simulate', job, tally, repeated: 2, failures } as const;
-  return { result, cpuSeconds: 60, peakMegabytes: 100, commit, date: '2026-11-22' };
+  const circumstances = { commit, command: 'npm run proof', date: '2026-11-22' };
+  return { result, cpuSeconds: 60, peakMegabytes: 100, ...circumstances };
 }
 
 describe('the long proof', () => {
@@ -95,11 +97,26 @@ describe('the long proof', () => {
     expect(totals.faultsNotHit).not.toEqual([]);
   });
 
-  it('is saved whole, with one line for each part', () => {
+  it('is published as one line for each workload, with its commits and commands', () => {
     const parts = new Map<string, PartReport>();
-    for (const name of ['first', 'second']) addResult(parts, name, entryOf(one));
-    const proof = { parts: Object.fromEntries(parts) };
-    expect(JSON.parse(jsonOf(proof))).toEqual({ totals: totalsOf(proof), ...proof });
-    expect(jsonOf(proof).match(/^ +"(first|second)": \{.*\},?$/gm)).toHaveLength(2);
+    const beside = partOfJob({ ...one, fleet: '1.0.0-rc.1' });
+    const command = commandOf(['--resume', '--part', beside]);
+    addResult(parts, partOfJob(one), entryOf(one));
+    addResult(parts, beside, { ...entryOf(one, ['a failure']), command, date: '2026-11-23' });
+    addResult(parts, 'simulate once', entryOf(other, [], 'bbbbbbb'));
+    const json = jsonOf(publishedOf({ parts: Object.fromEntries(parts) }));
+    expect(JSON.parse(json)).toEqual({
+      'simulate lock': {
+        commits: ['aaaaaaa'],
+        commands: [
+          'npm run proof',
+          "npm run proof -- --resume --part 'simulate lock, beside 1.0.0-rc.1'",
+        ],
+        date: '2026-11-23',
+        counts: expect.objectContaining({ seeds: 50, operations: 140_000, failures: 1 }),
+      },
+      'simulate once': expect.objectContaining({ commits: ['bbbbbbb'] }),
+    });
+    expect(json.match(/^ +"simulate \w+": \{.*\},?$/gm)).toHaveLength(2);
   });
 });

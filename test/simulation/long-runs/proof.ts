@@ -8,22 +8,15 @@ import type { ResultOf } from './jobs.ts';
 import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
 import { EXECUTIONS_PER_WORLD, nextJob, type ProofJob, partOfJob, planProof } from './plan.ts';
 import { runJobs } from './pool.ts';
-import {
-  addJobLeft,
-  addResult,
-  isEmpty,
-  jsonOf,
-  type PartReport,
-  type Proof,
-  tableOf,
-  totalsOf,
-} from './report.ts';
+import { commandOf, jsonOf, type Published, publishedOf } from './published.ts';
+import { addJobLeft, addResult, isEmpty, type PartReport, tableOf, totalsOf } from './report.ts';
 import type { Delivery } from './worker.ts';
 
 /**
- * Runs many seeds of the simulator and all executions of small scenarios. Prints a table and writes
- * it to `contributing/proof/simulations.json`. Parts can be run separately, which keeps the results
- * of the others.
+ * Runs many seeds of the simulator and all executions of small scenarios. Prints a table of the
+ * parts. In `contributing/proof/simulations.json`, replaces the total of each workload and
+ * primitive that has run, and keeps the others. With `--resume`, parts of separate runs meet in the
+ * journal.
  */
 const USAGE = `npm run proof -- [--part NAME]... [--scale N] [--minutes N] [--processes N]
                  [--executions N] [--first-seed N] [--resume] [--no-write]
@@ -34,7 +27,7 @@ const USAGE = `npm run proof -- [--part NAME]... [--scale N] [--minutes N] [--pr
 --first-seed where the seeds of each workload begin (1)
 --minutes    begins nothing new after this time (90), and fails if a part has not begun
 --processes  how many to run at once (one a core)
---resume     goes on with the proof that was run last, and leaves out what it has done
+--resume     adds to the proof that was run last, and leaves out what it has done
 --no-write   leaves contributing/proof/simulations.json as it is`;
 
 const PROOF_PATH = 'contributing/proof/simulations.json';
@@ -74,7 +67,11 @@ if (values.help || !(scale > 0 && executions > 0 && minutesMax >= 0) || jobs.len
 }
 
 async function prove(): Promise<ReadonlyMap<string, PartReport>> {
-  const circumstances = { commit: currentCommit(), date: new Date().toISOString().slice(0, 10) };
+  const circumstances = {
+    commit: currentCommit(),
+    command: commandOf(process.argv.slice(2)),
+    date: new Date().toISOString().slice(0, 10),
+  };
   const parts = new Map<string, PartReport>();
   const add = (entry: Entry) => addResult(parts, partOfJob(entry.result.job), entry);
   const journal = new Journal(JOURNAL_PATH);
@@ -104,15 +101,10 @@ async function prove(): Promise<ReadonlyMap<string, PartReport>> {
 
 /**
  * Prints and saves the proof. False if anything failed, a planned part is empty, or a kind of fault
- * never happened.
+ * never happened in a run of all parts.
  */
 function report(parts: ReadonlyMap<string, PartReport>): boolean {
-  // Without saving, only report this run.
-  const isKept = !values['no-write'] && existsSync(PROOF_PATH);
-  const known: Proof = isKept
-    ? (JSON.parse(readFileSync(PROOF_PATH, 'utf8')) as Proof)
-    : { parts: {} };
-  const proof: Proof = { parts: { ...known.parts, ...Object.fromEntries(parts) } };
+  const proof = { parts: Object.fromEntries(parts) };
   const totals = totalsOf(proof);
   console.log('');
   console.table(tableOf(proof));
@@ -127,6 +119,15 @@ function report(parts: ReadonlyMap<string, PartReport>): boolean {
     console.error('Go on with --resume, allow more --minutes, or choose a smaller --scale.');
     return false;
   }
-  if (!values['no-write']) writeFileSync(PROOF_PATH, jsonOf(proof));
-  return totals.failures === 0 && totals.faultsNotHit.length === 0;
+  if (!values['no-write']) publish(publishedOf(proof));
+  // One workload can't meet every fault. For example, some send no read that can be stale.
+  const lacksFault = values.part === undefined && totals.faultsNotHit.length > 0;
+  return totals.failures === 0 && !lacksFault;
+}
+
+function publish(totals: Published): void {
+  const known: Published = existsSync(PROOF_PATH)
+    ? JSON.parse(readFileSync(PROOF_PATH, 'utf8'))
+    : {};
+  writeFileSync(PROOF_PATH, jsonOf({ ...known, ...totals }));
 }

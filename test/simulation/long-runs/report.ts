@@ -1,5 +1,5 @@
 import { emptyTally, idleAdversities, merge, type Tally } from '../simulator/tally.ts';
-import type { ExploreResult, SimulateResult } from './jobs.ts';
+import type { ExploreResult } from './jobs.ts';
 import type { Entry } from './journal.ts';
 import { type ProofJob, partOfJob } from './plan.ts';
 
@@ -9,12 +9,13 @@ export type PartReport = SimulationReport | ExplorationReport;
 interface Circumstances {
   /** Commits at which its jobs were run, in order. */
   readonly commits: string[];
+  /** Commands by which its jobs were run, in order. */
+  readonly commands: string[];
   date: string;
   /** Processor time of one core. */
   cpuSeconds: number;
   /** Peak memory of a process that ran its jobs. */
   peakMegabytes: number;
-  jobsDone: number;
   /** Number of jobs that were not run for lack of time. */
   jobsLeft: number;
   failures: number;
@@ -23,7 +24,6 @@ interface Circumstances {
 export interface SimulationReport extends Circumstances {
   readonly kind: 'simulation';
   readonly tally: Tally;
-  repeated: number;
 }
 
 export interface ExplorationReport extends Circumstances {
@@ -33,10 +33,9 @@ export interface ExplorationReport extends Circumstances {
   /** Number of completely explored scenarios. */
   completeWorlds: number;
   worlds: number;
-  decisionsMax: number;
 }
 
-/** Latest results of all parts, which may be from different runs. */
+/** Results of the parts of a run, and of the runs that it has resumed. */
 export interface Proof {
   readonly parts: Record<string, PartReport>;
 }
@@ -45,17 +44,17 @@ export interface Proof {
 export function addResult(
   parts: Map<string, PartReport>,
   name: string,
-  { result, commit, date, cpuSeconds, peakMegabytes }: Entry,
+  { result, commit, command, date, cpuSeconds, peakMegabytes }: Entry,
 ): void {
   const part = parts.get(name) ?? emptyPart(result.kind);
   parts.set(name, part);
   if (!part.commits.includes(commit)) part.commits.push(commit);
+  if (!part.commands.includes(command)) part.commands.push(command);
   part.date = date;
   part.cpuSeconds = Math.round((part.cpuSeconds + cpuSeconds) * 10) / 10;
   part.peakMegabytes = Math.max(part.peakMegabytes, peakMegabytes);
-  part.jobsDone += 1;
   part.failures += result.failures.length;
-  if (part.kind === 'simulation' && result.kind === 'simulate') addSimulation(part, result);
+  if (part.kind === 'simulation' && result.kind === 'simulate') merge(part.tally, result.tally);
   if (part.kind === 'exploration' && result.kind === 'explore') addExploration(part, result);
 }
 
@@ -130,7 +129,7 @@ export function totalsOf(proof: Proof): Totals {
     failures,
     cpuSeconds: Math.round(cpuSeconds),
     minutesOnTwoCores: Math.round(cpuSeconds / 12) / 10,
-    peakMegabytes: Math.max(0, ...parts.map((part) => part.peakMegabytes ?? 0)),
+    peakMegabytes: Math.max(0, ...parts.map((part) => part.peakMegabytes)),
   };
 }
 
@@ -149,18 +148,11 @@ function rowOf(part: PartReport): Record<string, number | string> {
 }
 
 function emptyPart(kind: ProofJob['kind']): PartReport {
-  const counts = { cpuSeconds: 0, peakMegabytes: 0, jobsDone: 0, jobsLeft: 0, failures: 0 };
-  const beginning = { commits: [], date: '', ...counts };
-  if (kind === 'simulate') {
-    return { kind: 'simulation', ...beginning, tally: emptyTally(), repeated: 0 };
-  }
-  const nothing = { executions: 0, operations: 0, completeWorlds: 0, worlds: 0, decisionsMax: 0 };
+  const counts = { cpuSeconds: 0, peakMegabytes: 0, jobsLeft: 0, failures: 0 };
+  const beginning = { commits: [], commands: [], date: '', ...counts };
+  if (kind === 'simulate') return { kind: 'simulation', ...beginning, tally: emptyTally() };
+  const nothing = { executions: 0, operations: 0, completeWorlds: 0, worlds: 0 };
   return { kind: 'exploration', ...beginning, ...nothing };
-}
-
-function addSimulation(part: SimulationReport, result: SimulateResult): void {
-  merge(part.tally, result.tally);
-  part.repeated += result.repeated;
 }
 
 function addExploration(part: ExplorationReport, result: ExploreResult): void {
@@ -168,14 +160,4 @@ function addExploration(part: ExplorationReport, result: ExploreResult): void {
   part.operations += result.operations;
   part.worlds += 1;
   if (result.complete) part.completeWorlds += 1;
-  part.decisionsMax = Math.max(part.decisionsMax, result.decisionsMax);
-}
-
-/** The saved form of a proof: its totals, and then one line for each part. */
-export function jsonOf(proof: Proof): string {
-  const totals = JSON.stringify(totalsOf(proof), undefined, 2).replaceAll('\n', '\n  ');
-  const parts = Object.entries(proof.parts).map(
-    ([name, part]) => `    ${JSON.stringify(name)}: ${JSON.stringify(part)}`,
-  );
-  return `{\n  "totals": ${totals},\n  "parts": {\n${parts.join(',\n')}\n  }\n}\n`;
 }
