@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { RELEASES } from '../../support/git/releases.ts';
 import { brokenLinks, pagesIn, programs, readDocuments, readIfAny } from './markdown.ts';
 
 const packed = [...readDocuments(), 'CHANGELOG.md', 'UPGRADING.md'];
@@ -20,9 +21,9 @@ const PRINTED_ADDRESSES = [
   ...['schedules', 'share-work', 'transactions', 'verify/README'],
 ].map((page) => `docs/${page}.md`);
 
-/** Sections that have moved from the upgrade page to `UPGRADING.md`. Add, never remove. */
+/** Sections of `UPGRADING.md` that a release had on the upgrade page. Never remove one. */
 const UPGRADE_ANCHORS = [
-  ...Array.from({ length: 13 }, (_, index) => `from-100-rc${index + 1}`),
+  ...Array.from({ length: 14 }, (_, index) => `from-100-rc${index + 1}`),
   ...['if-you-copied-an-example', 'switch-while-work-is-in-flight', 'if-you-see-a-new-message'],
   ...['from-010', 'removed', 'deprecated'],
 ];
@@ -91,6 +92,7 @@ describe('addresses that a release has printed', () => {
     const links = [
       ...UPGRADE_ANCHORS.flatMap((id) => [`docs/upgrade.md#${id}`, `UPGRADING.md#${id}`]),
       ...['CHANGELOG.md#added', 'CHANGELOG.md#five-limits', 'UPGRADING.md#format-0'],
+      ...['docs/upgrade.md#from-earlier-releases', 'UPGRADING.md#rows-in-earlier-releases'],
     ].map((address) => `[a](${address})`);
     expect(brokenLinks('README.md', links.join('\n'), readIfAny)).toEqual([]);
   });
@@ -103,6 +105,15 @@ describe('addresses that a release has printed', () => {
     );
     expect(named).toContain('docs/operations.md');
     expect(named.filter((path) => !PRINTED_ADDRESSES.includes(path))).toEqual([]);
+  });
+});
+
+describe('the upgrade steps', () => {
+  it('are all in one file, with a section for each release', () => {
+    const sectionsOf = (path: string) =>
+      Array.from(readText(path).matchAll(/^## From (\d.*)$/gm), ([, release]) => release);
+    expect(sectionsOf('UPGRADING.md')).toEqual(expect.arrayContaining([...RELEASES, '0.1.0']));
+    expect(sectionsOf('docs/upgrade.md')).toEqual([]);
   });
 });
 
@@ -126,23 +137,6 @@ describe('the manual', () => {
     expect(pages.length).toBeGreaterThan(20);
     expect(pages.filter((path) => !index.includes(`(${path})`))).toEqual([STUB]);
     expect(brokenLinks('llms.txt', index, readIfAny)).toEqual([]);
-  });
-
-  it('names a release only on the upgrade page', () => {
-    const changelog = readText('CHANGELOG.md');
-    const manual = documents.filter((path) => path.startsWith('docs/'));
-    const naming = manual.filter((path) => namesRelease(readText(path), changelog));
-    expect(naming).toEqual(['docs/upgrade.md']);
-  });
-
-  it.each([
-    ['Since rc.12, it waits.', true],
-    ['In 1.0.0-rc.5, it waited.', true],
-    ['It has waited since 1.2.0.', true],
-    ['npm install other@1.2.0', false],
-    ['Powertools 1.3.0 listens on 10.1.2.0', false],
-  ])('has its mention of a release recognized: %s', (text, expected) => {
-    expect(namesRelease(text, '## Unreleased\n\n## 1.2.0 (2027-01-01)\n')).toBe(expected);
   });
 
   it('has examples that take their table from the environment', () => {
@@ -207,14 +201,6 @@ describe('a program in a document', () => {
     expect(programs('```json\n{}\n```\n')).toEqual([]);
   });
 });
-
-/** Tells whether a text names a candidate, a version of the changelog, or 0.1.0, its predecessor. */
-function namesRelease(text: string, changelog: string): boolean {
-  const versions = text.match(/(?<![@.\d])\d+\.\d+\.\d+[\w-]*/g) ?? [];
-  const isRelease = (version: string) =>
-    version === '0.1.0' || changelog.includes(`\n## ${version} `);
-  return /\brc\.\d/.test(text) || versions.some(isRelease);
-}
 
 function readText(path: string): string {
   return readFileSync(path, 'utf8');
