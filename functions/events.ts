@@ -63,8 +63,7 @@ export interface MemberDetail extends ChangeDetail {
 /** Detail of `group.member-left`. */
 export interface MemberLeftDetail extends MemberDetail {
   /**
-   * Why the member is gone, in the words of `watch()`. Absent if the row doesn't show that, or if
-   * the stack was deployed with an earlier release.
+   * Why the member is gone, in the words of `watch()`. Absent if the row doesn't show that.
    *
    * - `left`: it left, or another process took its id.
    * - `expired`: it died, or was cut off from the table.

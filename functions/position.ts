@@ -4,9 +4,10 @@ import type { DetailByType, DetailType } from './events.ts';
 /** A detail, with the type of its event. */
 type Typed = { [Type in DetailType]: DetailByType[Type] & { readonly type: Type } }[DetailType];
 
+// A stack of 1.0.0-rc.2 sends neither field.
 /**
- * Gives a detail `sequence` and `changedAt` if it has none: 1.0.0-rc.2 sent none, and a test may
- * leave them out. They are not enumerable, so the detail still equals the one that was sent.
+ * Gives a detail `sequence` and `changedAt` if it has none, because a test may leave them out.
+ * They are not enumerable, so the detail still equals the one that was sent.
  */
 export function withPosition(
   event: { readonly 'detail-type': string; readonly time?: string },

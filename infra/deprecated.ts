@@ -14,9 +14,10 @@ export type AlarmProps = AlarmSettings;
 /** @deprecated Use `PushSettings`. */
 export type PushProps = PushSettings;
 
+// These are the properties and defaults of version 0.1.0, so that an upgrade removes no resource.
 /**
- * Properties of version 0.1.0. Any of them also selects its defaults, so that a deployment removes
- * nothing: the fan-out, the sentinel, alarms and the dashboard are on.
+ * Deprecated properties. Any of them also changes the defaults: the fan-out, the sentinel, alarms
+ * and the dashboard are on.
  *
  * @deprecated Use `HoldfastProps`, with settings inside `fanOut` and `multiRegion`.
  */

@@ -47,11 +47,12 @@ export interface Head extends VersionRef {
   readonly rollout?: Rollout | undefined;
   /** Label of the process that finished the rollout of this version. */
   readonly finishedBy?: string | undefined;
-  /** How the rollout of this version was ended. Earlier releases don't write it. */
+  // 1.0.0-rc.2 and earlier don't write `outcome`.
+  /** How the rollout of this version was ended. */
   readonly outcome?: RolloutOutcome | undefined;
 }
 
-/** How a rollout ended. Fields are absent where an earlier release has not recorded them. */
+/** How a rollout ended. A field is absent if it doesn't apply, or wasn't recorded. */
 export interface RolloutOutcome {
   /**
    * - `finished`: every process is to run the new version.
@@ -232,8 +233,9 @@ export function oldestNeeded({ version, rollout }: Head, keep: number): number {
   return Math.min(version - keep + 1, rollout?.from.version ?? version);
 }
 
-/** The row with the number of versions to keep. Earlier releases would drop it from the head. */
+/** The row with the number of versions to keep. */
 export function retentionAddress(head: ItemAddress): ItemAddress {
+  // Earlier releases would drop the number from the head.
   return beside(head, RETENTION);
 }
 

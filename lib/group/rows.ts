@@ -22,7 +22,8 @@ export interface MemberRow extends SessionRow {
   readonly incarnation: string;
   /** `undefined` once the end of this incarnation has been announced. */
   readonly member: GroupMember | undefined;
-  /** Start of the numbers of its events, see `sequence.ts`. 1.0.0-rc.2 sets none. */
+  // 1.0.0-rc.2 sets no `sequenceBase`.
+  /** Start of the numbers of its events, see `sequence.ts`. */
   readonly sequenceBase?: number | undefined;
   /** True if the join was the last write. */
   readonly isNew: boolean;

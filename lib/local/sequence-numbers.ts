@@ -13,9 +13,10 @@ export class SequenceNumbers {
 
   /**
    * Goes on from the stored number or the time in microseconds, whichever is greater. Tests set
-   * the clock back, and the data of an older release has no stored number.
+   * the clock back.
    */
   static async open({ store }: Dynalite, clock: Clock): Promise<SequenceNumbers> {
+    // The data of an older release has no stored number.
     const stored = BigInt(`${(await store.db.get(KEY))?.last?.N ?? 0}`);
     const time = BigInt(Math.floor(clock.wallMs())) * 1_000n;
     return new SequenceNumbers(stored > time ? stored : time);

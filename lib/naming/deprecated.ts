@@ -23,11 +23,12 @@ export interface IdLayout extends IdBits {
   readonly epochMs: number;
 }
 
-/** With either option, string ids are in base 32, so they sort after those of version 0.1.0. */
+// Version 0.1.0 issued string ids in base 32, and new ids must sort after those.
+/** With either option, string ids are in base 32. */
 export interface DeprecatedIdOptions {
-  /** @deprecated Only for names that version 0.1.0 has used. Otherwise, use `slotBits`. */
+  /** @deprecated Only for names that already have ids of this layout. Otherwise, use `slotBits`. */
   readonly bits?: IdBits | undefined;
-  /** @deprecated Only for names that version 0.1.0 has used. Start of the timestamps. */
+  /** @deprecated Only for names that already have ids of this layout. Start of the timestamps. */
   readonly epochMs?: number | undefined;
 }
 

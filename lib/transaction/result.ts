@@ -5,7 +5,8 @@ import { isNumberValue, ReplayedNumber } from './number-value.ts';
 
 /** The return value of a transaction with a key, as its marker keeps it for repeated calls. */
 export interface StoredResult {
-  /** Plain JSON, which is all that 1.0.0-rc.1 reads. */
+  // 1.0.0-rc.1 reads only `json`.
+  /** Plain JSON. */
   readonly json: string | undefined;
   /** Present if plain JSON loses something: JSON in which every array is `[type, content]`. */
   readonly exact: string | undefined;

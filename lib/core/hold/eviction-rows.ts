@@ -28,9 +28,10 @@ export interface EvictionRecord {
 
 export const ENDING = 'ending';
 
+// The separate partition also keeps endings from older releases, which don't know them.
 /**
- * Endings have a partition of their own, so the row of a hold does not grow, and older releases
- * never meet them. Tokens have the same number of digits, so the newest hold sorts last.
+ * Endings have a partition of their own, so the row of a hold does not grow. Tokens have the same
+ * number of digits, so the newest hold sorts last.
  */
 export function placeOfEviction({
   kind,

@@ -2,9 +2,10 @@
  * A waiter's presence: when it was last alive, and the lease that it wants from a hand-over.
  *
  * It is stored in the decimals of the queue entry: `<order>.<seconds:11><leaseMs:5><isNeverRenewed:1>`.
- * 1.0.0-rc.1 rounds them away when it reads the order, and deletes them with the entry. It would
- * leave a separate attribute in the row forever.
  */
+
+// 1.0.0-rc.1 rounds the decimals away when it reads the order, and deletes them with the entry. It
+// would leave a separate attribute in the row forever.
 
 import type { TableTime } from '../request/table-clock.ts';
 import { ExactNumber } from '../table/codec.ts';
@@ -37,7 +38,8 @@ export function encodePresence(
   return new ExactNumber(`${order}.${decimals}`);
 }
 
-/** Returns `undefined` for an entry that 1.0.0-rc.1 has written or rewritten. */
+// An entry that 1.0.0-rc.1 has written or rewritten has no decimals.
+/** Returns `undefined` for an entry without decimals. */
 export function decodePresence(text: string): Presence | undefined {
   // DynamoDB trims trailing zeros.
   const decimals = text.split('.')[1]?.padEnd(17, '0');

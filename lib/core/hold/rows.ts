@@ -18,7 +18,8 @@ export interface Row {
   readonly holders: readonly Holder[];
   /** Waiters in the order in which they joined. */
   readonly queue: readonly Waiter[];
-  /** Never changes, so it tells the row from one created after its deletion. rc.1 sets none. */
+  // 1.0.0-rc.1 sets no epoch.
+  /** Never changes, so it tells the row from one created after its deletion. */
   readonly epoch?: number | undefined;
   /** Marks of the last few holds that an operator has ended. */
   readonly revoked?: readonly string[] | undefined;
@@ -63,7 +64,7 @@ export interface Waiter {
   readonly units: number;
   /** Revision at which it joined, so no client's clock decides who is first. */
   readonly order: number;
-  /** Unknown for a waiter of 1.0.0-rc.1. */
+  // A waiter of 1.0.0-rc.1 has no presence.
   readonly presence?: Presence | undefined;
 }
 
@@ -140,11 +141,9 @@ function digitsOf(attribute: Attribute | undefined): string {
   return attribute !== undefined && 'N' in attribute ? attribute.N : '';
 }
 
-/**
- * True if the take with this token has created the row: any other finds a smaller revision. `epoch`
- * can't tell, because a take also sets it in a row that 1.0.0-rc.1 has created.
- */
+/** True if the take with this token has created the row: any other finds a smaller revision. */
 export function wasCreatedWith(row: Row | undefined, token: number): boolean {
+  // `epoch` can't tell, because a take also sets it in a row that 1.0.0-rc.1 has created.
   return numberOf(row?.item.prior) === token;
 }
 

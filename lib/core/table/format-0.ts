@@ -15,7 +15,8 @@ export function rowKeyOf({ pk, sk }: Attributes): RowKey {
   return { namespace, kind, name: name.join('#'), sortKey: stringOf(sk) };
 }
 
-/** True for a row that version 0.1.0 wrote, unless it means the same today. */
+// Version 0.1.0 wrote format 0.
+/** True for a row of format 0, unless it means the same in format 1. */
 export function isFormat0(item: Attributes): boolean {
   const { kind, sortKey } = rowKeyOf(item);
   const has = (key: RegExp, ...attributes: readonly string[]) =>

@@ -23,7 +23,8 @@ export interface Result {
   /** Time until which later callers get the result, too, on the table's clock. 0 for an error. */
   readonly until: number;
   readonly outcome: Outcome;
-  /** Hash of the payload. Unknown if the caller passed none, or ran 1.0.0-rc.1. */
+  // 1.0.0-rc.1 stores no fingerprint.
+  /** Hash of the payload. Unknown if the caller passed none. */
   readonly fingerprint: string | undefined;
   /** Label of the process that recorded it, and the time of that. */
   readonly by?: string | undefined;
@@ -58,7 +59,8 @@ export function resultOf(item: Attributes): Result {
   };
 }
 
-/** Replaces an erased result. Earlier releases read it as an error, and so never as a value. */
+// Earlier releases read the replacement as an error, and so never as a value.
+/** Replaces an erased result. */
 export function buildForgotten(key: string): Thrown {
   const message = `once '${escapeName(key)}': its result was forgotten while this call waited. Call again`;
   return { kind: 'threw', name: 'ResultForgottenError', message };

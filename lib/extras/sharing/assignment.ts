@@ -11,21 +11,20 @@ interface Member {
  */
 const COUNT_UNIT = 80_313_433_200;
 
-/** Returns the value of a member. To 1.0.0-rc.5 and earlier, the whole number is a rotation. */
+/** Returns the value of a member. */
 export function proposalOf(count: number, rotation: number): number {
+  // To 1.0.0-rc.5 and earlier, the whole number is a rotation.
   return count * COUNT_UNIT + (rotation % COUNT_UNIT);
 }
 
-/** Returns the number of partitions that a member divides, unless its release doesn't say. */
+/** Returns the number of partitions that a member divides, unless its value doesn't say. */
 export function countOf({ value }: Member): number | undefined {
   return Math.floor(Number(value) / COUNT_UNIT) || undefined;
 }
 
-/**
- * Returns the rotation that all members of a set use: the proposal of the first one. Members that
- * run 1.0.0-rc.1 propose nothing and never rotate, so beside one of them no member does.
- */
+/** Returns the rotation that all members of a set use: the proposal of the first one. */
 export function rotationOf(members: readonly Member[]): number {
+  // Members of 1.0.0-rc.1 propose nothing and never rotate, so beside one of them no member does.
   if (!members.every(({ value }) => Number.isSafeInteger(value))) return 0;
   const value = Number(members.reduce((first, next) => (next.id < first.id ? next : first)).value);
   // A member that publishes no count rotates by the whole number, and all must agree with it.

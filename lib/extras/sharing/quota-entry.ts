@@ -29,11 +29,9 @@ const CREATE = updateText(
 /** An unchanged entry is rewritten this often, so that TTL doesn't delete a row in use. */
 const REWRITE_MS = 24 * 60 * 60 * 1_000;
 
-/**
- * Reads an entry. A reservation is a demand written as text, with its ticket in `token`, because
- * 1.0.0-rc.1 drops other fields. It reads the text as an ordinary demand.
- */
+/** Reads an entry. A reservation is a demand written as text, with its ticket in `token`. */
 export function peerOf({ id, units, value, token }: Holder): Peer {
+  // 1.0.0-rc.1 would drop other fields. It reads the text as an ordinary demand.
   const ticket = typeof value === 'string' ? token : undefined;
   return { id, units, demand: Number(value ?? units), ticket };
 }

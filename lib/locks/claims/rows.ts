@@ -51,10 +51,8 @@ export interface Row {
 const DAY_MS = 86_400_000;
 
 export const NO_ROW: Row = { revision: 0, count: 0, entries: [] };
-/**
- * Part of the row format. Every write resets the row's `ttl` from this number, so beside an earlier
- * release, DynamoDB could delete a row with a longer claim.
- */
+// If this limit rose, DynamoDB could delete a longer claim after a write of an earlier release.
+/** Part of the row format, because every write resets the row's `ttl` from this number. */
 export const LEASE_MS_MAX = 30 * DAY_MS;
 /** An end that is later than its lease allows by more than this comes from a wrong clock. */
 const TOLERANCE_MS = 5_000;

@@ -1,10 +1,5 @@
 import type { Command } from 'commander';
-import {
-  DELETE_EFFECT,
-  OLD_PROCESSES,
-  SCHEDULE_EFFECTS,
-  type ScheduleAction,
-} from '../../admin/wording.ts';
+import { DELETE_EFFECT, SCHEDULE_EFFECTS, type ScheduleAction } from '../../admin/wording.ts';
 import { printing, WATCH } from '../action.ts';
 import { parseDuration } from '../values.ts';
 
@@ -59,7 +54,7 @@ export function addScheduleCommands(program: Command): void {
 function addControl(schedules: Command, action: ScheduleAction): Command {
   return schedules
     .command(`${action} <name>`)
-    .addHelpText('after', `\n${SCHEDULE_EFFECTS[action]}\n${OLD_PROCESSES}`)
+    .addHelpText('after', `\n${SCHEDULE_EFFECTS[action]}`)
     .action(
       printing(async (holdfast, [name = ''], { note }) =>
         (await import('../schedule.ts')).control(holdfast, name, action, note),

@@ -22,7 +22,7 @@ export function addTableCommands(program: Command): void {
     );
   tables
     .command('migrate')
-    .description('convert the rows of version 0.1.0, in all namespaces; stop its processes first')
+    .description('convert rows of an old format, in all namespaces; first stop their writers')
     .option('--dry-run', 'only report what would change')
     .action(
       printing(async (holdfast, _, { dryRun }) =>

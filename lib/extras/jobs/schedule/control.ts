@@ -81,7 +81,7 @@ export function scheduleControl(
 }
 
 /**
- * Monitors and controls a schedule in all processes. Processes on 1.0.0-rc.1 ignore the commands.
+ * Monitors and controls a schedule in all processes.
  *
  * `pause`, `resume`, and `runNow` cost two reads and a write, and return the new status. All methods
  * throw `table-missing`, `access-denied`, `closed`, or `store-unavailable` after 30 seconds.

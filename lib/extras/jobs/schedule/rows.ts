@@ -42,10 +42,8 @@ export interface Run {
   readonly requestedBy?: string | undefined;
 }
 
-/**
- * Progress of a schedule, shared by all processes. 1.0.0-rc.1 rewrites this row: it keeps unknown
- * fields of runs, but drops unknown attributes.
- */
+// 1.0.0-rc.1 rewrites this row: it keeps unknown fields of runs, but drops unknown attributes.
+/** Progress of a schedule, shared by all processes. */
 export interface Schedule {
   readonly revision: number;
   /** All due times up to this one were started or skipped. */
@@ -87,7 +85,8 @@ export interface Poller {
   readonly until: number;
 }
 
-/** Definition of a schedule, and operators' commands. 1.0.0-rc.1 never touches this row. */
+// 1.0.0-rc.1 never touches this row.
+/** Definition of a schedule, and operators' commands. */
 export interface Control {
   readonly revision: number;
   readonly definition?: Definition | undefined;

@@ -21,7 +21,7 @@ export interface ScheduleStatus {
   readonly state: 'paused' | 'overdue' | 'failing' | 'running' | 'ok';
   /**
    * Cron expression, normally that of the process that started last. Unknown, like the due times,
-   * if only 1.0.0-rc.1 has run the schedule. `@deleted` while a deletion is unfinished.
+   * if no process has stored it. `@deleted` while a deletion is unfinished.
    */
   readonly cron: string | undefined;
   /** Time zone of the expression. */
