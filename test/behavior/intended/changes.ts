@@ -19,4 +19,10 @@ export const INTENDED: readonly IntendedChange[] = [
     commit: '8ede7d5f',
     reason: 'A long group commit on a shared item never committed beside a pool of workers.',
   },
+  {
+    commit: 'ebc98fc2',
+    reason:
+      'A run of `once` that is interrupted left no record. Its release or its takeover now leaves ' +
+      'a trace, a `keepMs` above a week sets the TTL, and `status()` and `forget()` see traces.',
+  },
 ];
