@@ -156,7 +156,7 @@ export interface AllErrorTypes extends HoldfastErrorTypes {}
  * may come from another copy of the package, or from another process.
  */
 export type HoldfastErrorWith<Code> = Code extends keyof AllErrorTypes
-  ? HoldfastError & Omit<AllErrorTypes[Code], 'code'>
+  ? HoldfastError & Omit<NonNullable<AllErrorTypes[Code]>, 'code'>
   : HoldfastError & WithoutFields;
 
 /**

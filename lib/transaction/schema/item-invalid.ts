@@ -6,8 +6,9 @@ import { nameOf } from '../errors.ts';
 
 declare module '../../core/util/errors.ts' {
   interface AllErrorTypes {
+    // Optional, because a required member would break a program that builds this type.
     /** Names the item, and lists the issues. */
-    'item-invalid': ItemInvalidError;
+    'item-invalid'?: ItemInvalidError;
   }
 }
 
