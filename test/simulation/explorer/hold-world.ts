@@ -23,9 +23,10 @@ import { Network, type NetworkOptions } from './network.ts';
 
 export const LEASE_MS = 6_000;
 const TIMEOUT_MS = 1_000;
-/** Time at which all jobs have ended and all late requests have arrived. */
+/** Time at which all late requests have arrived, and all jobs have ended unless they plan more. */
 const PROBE_MS = 150_000;
-const END_MS = 200_000;
+/** A world ends this long after its probe. */
+const AFTER_PROBE_MS = 50_000;
 
 export interface WorldOptions extends NetworkOptions {
   /** Number of units. @default 1 */
@@ -134,10 +135,12 @@ export class HoldWorld {
       this.#work(process, job).then(done, (error) => this.#fail(`unexpected: ${error}`));
     }
     const last = this.#process('last', {});
+    const plannedMs = jobs.reduce((sum, job) => sum + plannedMsOf(job), 0);
+    const probeMs = Math.max(PROBE_MS, plannedMs);
     for (const name of new Set(jobs.map((job) => job.name ?? 'it'))) {
-      this.#probe(last, name).catch((error) => this.#fail(`unexpected: ${error}`));
+      this.#probe(last, name, probeMs).catch((error) => this.#fail(`unexpected: ${error}`));
     }
-    while (this.#violation === undefined && this.#clock.monotonicMs() < END_MS) {
+    while (this.#violation === undefined && this.#clock.monotonicMs() < probeMs + AFTER_PROBE_MS) {
       if (!(await this.#clock.step())) break;
       this.#checkBeliefs();
     }
@@ -260,8 +263,8 @@ export class HoldWorld {
   }
 
   /** Checks at the end that the resource is free. */
-  async #probe(process: Process, name: string): Promise<void> {
-    await sleep(process.clock, PROBE_MS);
+  async #probe(process: Process, name: string, afterMs: number): Promise<void> {
+    await sleep(process.clock, afterMs);
     // A process may have died after it shrank the pool.
     const result = await this.#resource(process, name, Math.min(...this.#totals)).tryAcquire();
     if (!result.acquired && this.#beliefs.size === 0) this.#fail(`'${name}' is held by nobody`);
@@ -334,4 +337,10 @@ export class HoldWorld {
 
 function isAlive({ clock }: Process): boolean {
   return clock.state !== 'stopped';
+}
+
+/** Returns the time for which a job works and rests, without its waits. */
+function plannedMsOf(job: Job): number {
+  const { rounds = 1, restMs = 10, workMs = 50, changes = 0, changeAfterMs = workMs } = job;
+  return rounds * (changes * changeAfterMs + workMs + restMs);
 }
