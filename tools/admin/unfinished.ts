@@ -1,6 +1,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { encodeItem } from '../../lib/core/table/codec.ts';
+import { sleep } from '../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../lib/core/util/errors.ts';
 import { KIND } from '../../lib/extras/jobs/once-call.ts';
 import { type OnceStatus, onceControl } from '../../lib/extras/jobs/once-control.ts';
@@ -10,6 +11,10 @@ import { ScanMeter } from './scan-meter.ts';
 import { scanTable } from './scan-table.ts';
 
 const KEYS_AT_ONCE = 16;
+/** More than the uncertainty of the table's time after a single quick response. */
+const DOUBT_MS_MAX = 3_000;
+/** For the drift of the local clock during that wait. */
+const MARGIN_MS = 20;
 
 /** A lock's row with a trace or a holder, or the row of an error. */
 const MAY_BE_UNFINISHED =
@@ -46,7 +51,7 @@ export async function listUnfinished(
   const readAll = async () => {
     for (const key of unread) {
       try {
-        const status = await onceControl(holdfast, key).status();
+        const status = await readSettledStatus(holdfast, key);
         if (status !== undefined && isUnfinished(status)) keys.push(status);
       } catch (error) {
         // A damaged row must not hide the other keys.
@@ -59,6 +64,25 @@ export async function listUnfinished(
   const since = (status: OnceStatus) => (status.earlierRun ?? status).since;
   keys.sort((one, other) => since(one) - since(other) || (one.key < other.key ? -1 : 1));
   return { keys, unreadable: unreadable.sort() };
+}
+
+/**
+ * Reads a key's status, and again after a short wait if the lease of its run may be over. A new
+ * process knows the table's time less exactly than the service, and would take a run for alive that
+ * the service already reports as dead.
+ */
+export async function readSettledStatus(
+  holdfast: Holdfast,
+  key: string,
+): Promise<OnceStatus | undefined> {
+  const { clock, time } = runtimeOf(holdfast).client;
+  const control = onceControl(holdfast, key);
+  const status = await control.status();
+  const until = status?.state === 'running' ? status.until : undefined;
+  if (until === undefined || until > time.latest()) return status;
+  const doubtMs = Math.min(Math.max(0, until - time.now().earliest), DOUBT_MS_MAX);
+  await sleep(clock, doubtMs + MARGIN_MS);
+  return control.status();
 }
 
 function isUnfinished({ state, earlierRun }: OnceStatus): boolean {
