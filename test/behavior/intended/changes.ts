@@ -25,4 +25,10 @@ export const INTENDED: readonly IntendedChange[] = [
       'A run of `once` that is interrupted left no record. Its release or its takeover now leaves ' +
       'a trace, a `keepMs` above a week sets the TTL, and `status()` and `forget()` see traces.',
   },
+  {
+    commit: '64c046d7',
+    reason:
+      'A function that timed out got advice that could not help. Its warning now has its own text, ' +
+      'so a process that has already warned of work that outlived a handler warns once more.',
+  },
 ];
