@@ -76,11 +76,13 @@ function moveChecked(tx: Transaction, { id, add }: Move): void {
   loadRelease('current').typedTable(ITEMS, { schema }).keyedBy('id').update(tx, { id }, { add });
 }
 
+/** Sums by itself, because `tx.update` of the earliest releases has no `add`. */
 async function moveByHand(tx: Transaction, { id, add }: Move): Promise<void> {
-  const isNew = (await tx.get(ITEMS, { id })) === undefined;
-  if (isNew) tx.put(ITEMS, { id, left: UNITS, sold: 0, reserved: 0 });
-  tx.update(ITEMS, { id }, { add });
-  if (!isSound(await tx.get(ITEMS, { id }))) throw new Refused();
+  const item = (await tx.get(ITEMS, { id })) ?? { left: UNITS, sold: 0, reserved: 0 };
+  const sum = (name: keyof Move['add']) => Number(item[name]) + (add[name] ?? 0);
+  const moved = { id, left: sum('left'), sold: sum('sold'), reserved: sum('reserved') };
+  if (!isSound(moved)) throw new Refused();
+  tx.put(ITEMS, moved);
 }
 
 function isRefusal(error: unknown): boolean {
