@@ -24,6 +24,7 @@ const COMMITS = {
   '1.0.0-rc.13': 'e8721acf',
   '1.0.0-rc.14': '28f32c69',
   '1.0.0-rc.15': 'ee9fb634',
+  '1.0.0-rc.16': 'c53aba5c',
 } as const;
 
 /** Has row format 0, so it can't share a table with the others. Its tables are migrated. */
