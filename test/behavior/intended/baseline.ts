@@ -4,7 +4,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
-import { extract, findCommit, hasChanged, isAncestor } from '../../support/git/commits.ts';
+import { extract, findCommit, hasChanged } from '../../support/git/commits.ts';
 import {
   buildOnce,
   buildRelease,
@@ -13,7 +13,7 @@ import {
   type Release,
 } from '../../support/git/releases.ts';
 import { RECORD_PATH } from '../rows.ts';
-import { INTENDED, type IntendedChange } from './changes.ts';
+import { checkDeclarations, type Division, divideHistory } from './declarations.ts';
 
 /** A commit as a version, such as `@1a2b3c4d`. */
 export type Commit = `@${string}`;
@@ -40,34 +40,27 @@ export function hashOf(version: Release | Commit): string {
   return findCommit(isCommit(version) ? version.slice(1) : commitOf(version));
 }
 
-/** Returns the version that the working tree must behave like. */
-export function baselineOf(changes: readonly IntendedChange[] = INTENDED): Release | Commit {
-  const last = changes.at(-1);
-  return last === undefined ? LATEST_RELEASE : `@${last.commit}`;
+/** Returns the version that `head` must behave like, which is the working tree if it is left out. */
+export function baselineOf(head?: string): Release | Commit {
+  return versionOf(divisionOf(head).baseline);
 }
 
-/**
- * Returns the stretches from each baseline to the parent of the next intended change.
- *
- * @param head the commit whose history must have the changes
- * @throws for a change without a reason, out of order, or outside that history
- */
-export function stretchesOf(
-  changes: readonly IntendedChange[] = INTENDED,
-  head = 'HEAD',
-): Stretch[] {
-  return changes.flatMap(({ commit, reason }, index): Stretch[] => {
-    const refuse = (problem: string) =>
-      new Error(`The intended change ${commit} ${problem}: see test/behavior/intended/README.md.`);
-    if (reason.trim() === '') throw refuse('needs a reason');
-    // A branch or a tag would move, and take every later change along.
-    if (!/^[0-9a-f]{8,40}$/.test(commit)) throw refuse('must be named by its hash');
-    if (!isAncestor(commit, head)) throw refuse(`is not in the history of ${head}`);
-    const from = baselineOf(changes.slice(0, index));
-    const parent = findCommit(`${commit}^`);
-    if (!isAncestor(hashOf(from), parent)) throw refuse(`doesn't come after ${from}`);
-    return hasChanged(hashOf(from), parent, LIBRARY) ? [{ from, to: `@${parent}` }] : [];
-  });
+/** Returns the stretches that end before an intended change in the history of `head`. */
+export function stretchesOf(head?: string): Stretch[] {
+  const changed = divisionOf(head).spans.filter(({ from, to }) => hasChanged(from, to, LIBRARY));
+  // Branches that have merged each other share a stretch.
+  const distinct = new Map(changed.map((span) => [`${span.from}..${span.to}`, span]));
+  return Array.from(distinct.values(), ({ from, to }) => ({ from: versionOf(from), to: `@${to}` }));
+}
+
+function divisionOf(head: string | undefined): Division {
+  const division = divideHistory(commitOf(LATEST_RELEASE), head ?? 'HEAD');
+  if (head === undefined) checkDeclarations(division);
+  return division;
+}
+
+function versionOf(commit: string): Release | Commit {
+  return commit === hashOf(LATEST_RELEASE) ? LATEST_RELEASE : `@${commit}`;
 }
 
 /** Builds a version unless it is built already, and returns its folder. */

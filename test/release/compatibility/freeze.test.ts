@@ -11,7 +11,7 @@ import {
 } from '../../behavior/compare/scenario.ts';
 import { libraryOf } from '../../behavior/compare/versions.ts';
 import { baselineOf, hashOf, stretchesOf } from '../../behavior/intended/baseline.ts';
-import { INTENDED } from '../../behavior/intended/changes.ts';
+import { DECLARATIONS } from '../../behavior/intended/declarations.ts';
 import { forgetOtherCopies } from '../../behavior/recorder.ts';
 import { expectFound } from '../../mutation/control.ts';
 import { loadChanged, loadLibrary } from '../../mutation/load.ts';
@@ -80,18 +80,18 @@ test.each<[string, string, RegExp, ProgramName]>([
 // The controls run on top of an intended change: a new field of every error.
 const addField = (source: string) => source.replace('this.code = code;', '$& this.sorry = true;');
 
-const NEW_FIELD = {
-  commit: scratchCommit(hashOf(baselineOf()), ERRORS, addField),
-  reason: 'Errors apologize.',
-};
-/** A later change, whose entry must not excuse the new field. */
+const NEW_FIELD = scratchCommit(hashOf(baselineOf()), {
+  [ERRORS]: addField,
+  [`${DECLARATIONS}/apology.md`]: 'Errors apologize.',
+});
+/** A later change, whose declaration must not excuse the new field. */
 const COMMENT = {
-  commit: scratchCommit(NEW_FIELD.commit, WARN, (source) => `${source}// The end.\n`),
-  reason: 'A file says where it ends.',
+  [WARN]: (source: string) => `${source}// The end.\n`,
+  [`${DECLARATIONS}/end.md`]: 'A file says where it ends.',
 };
 const WITH_ERRORS = ['lock', 'semaphore'];
 
-const movedBaseline = () => libraryOf(baselineOf([...INTENDED, NEW_FIELD]));
+const movedBaseline = () => libraryOf(baselineOf(NEW_FIELD));
 
 function changedToday(bug?: MutantName) {
   forgetOtherCopies();
@@ -99,7 +99,7 @@ function changedToday(bug?: MutantName) {
 }
 
 test.each([48_611, 902_113])(
-  'a change passes with its entry, and neither alone: seed %i',
+  'a change passes with its declaration, and neither alone: seed %i',
   LONG,
   async (seed) => {
     const [released, moved] = [await libraryOf('baseline'), await movedBaseline()];
@@ -116,22 +116,14 @@ test.each([48_611, 902_113])(
   },
 );
 
-test('an entry excuses no change of an earlier commit', LONG, async () => {
+test('a declaration excuses no undeclared change of an earlier commit', LONG, async () => {
   const known = stretchesOf();
-  expect(stretchesOf([...INTENDED, NEW_FIELD, COMMENT], COMMENT.commit)).toEqual(known);
-  const added = stretchesOf([...INTENDED, COMMENT], COMMENT.commit).slice(known.length);
+  expect(stretchesOf(scratchCommit(NEW_FIELD, COMMENT))).toEqual(known);
+  const undeclared = scratchCommit(hashOf(baselineOf()), { [ERRORS]: addField });
+  const added = stretchesOf(scratchCommit(undeclared, COMMENT)).slice(known.length);
   const ids = scenarioIds(48_611, 40, WITH_ERRORS);
   const [result] = await runQuickJobs(added.map((pair) => ({ kind: 'compare', ids, ...pair })));
   expect(result?.differences[0]?.after).toContain('"sorry":true');
-});
-
-test.each([
-  ['needs a reason', [{ ...NEW_FIELD, reason: ' ' }], COMMENT.commit],
-  ['must be named by its hash', [{ ...NEW_FIELD, commit: 'HEAD' }], 'HEAD'],
-  ['is not in the history of HEAD', [NEW_FIELD], 'HEAD'],
-  ["doesn't come after", [COMMENT, NEW_FIELD], COMMENT.commit],
-])('an entry is refused if it %s', (problem, changes, head) => {
-  expect(() => stretchesOf([...INTENDED, ...changes], head)).toThrow(problem);
 });
 
 test.each<[MutantName, ProgramName, RegExp]>([

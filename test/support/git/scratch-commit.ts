@@ -7,13 +7,14 @@ import { join } from 'node:path';
 const IDENTITY = { NAME: 'test', EMAIL: 'test@example.com', DATE: '2026-01-01T00:00:00Z' };
 
 /**
- * Returns the hash of a new commit that changes one file of `parent`. No branch has that commit, and
- * neither the index nor the working tree is touched.
+ * Returns the hash of a new commit on top of `parent`. No branch has that commit, and neither the
+ * index nor the working tree is touched.
+ *
+ * @param files by its path, the text of a new file, or a function that changes an existing one
  */
 export function scratchCommit(
   parent: string,
-  path: string,
-  change: (source: string) => string,
+  files: Readonly<Record<string, string | ((source: string) => string)>>,
 ): string {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-index-'));
   const env: NodeJS.ProcessEnv = { ...process.env, GIT_INDEX_FILE: join(folder, 'index') };
@@ -24,10 +25,12 @@ export function scratchCommit(
   const git = (words: string[], input?: string) =>
     execFileSync('git', words, { env, input, encoding: 'utf8' });
   try {
-    const source = change(git(['show', `${parent}:${path}`]));
-    const blob = git(['hash-object', '-w', '--stdin'], source).trim();
     git(['read-tree', parent]);
-    git(['update-index', '--cacheinfo', `100644,${blob},${path}`]);
+    for (const [path, change] of Object.entries(files)) {
+      const text = typeof change === 'string' ? change : change(git(['show', `${parent}:${path}`]));
+      const blob = git(['hash-object', '-w', '--stdin'], text).trim();
+      git(['update-index', '--add', '--cacheinfo', `100644,${blob},${path}`]);
+    }
     const tree = git(['write-tree']).trim();
     return git(['commit-tree', '--no-gpg-sign', '-p', parent, '-m', 'A control', tree]).trim();
   } finally {
