@@ -71,6 +71,12 @@ test.each<[ProgramName, RegExp[]]>([
       /check-failed/,
     ],
   ],
+  ['checkedTable', [/finds .*"left":2/, /returns .*"left":0/, /item-invalid/]],
+  [
+    'unfinished',
+    [/follows .*"failed"/, /follows .*"died"/, /clears true/, /follows undefined/, /returns false/],
+  ],
+  ['deletedSchedule', [/tries .*schedule-in-use/, /deletes true/, /deletes false/]],
   ['onReplay', [/ replays /, /throws .*the callback has failed/]],
 ])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {
   let missing = outcomes;

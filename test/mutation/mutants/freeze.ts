@@ -87,4 +87,25 @@ export const FREEZE_MUTANTS = [
     find: 'isOutdated ? await readClaims()',
     replace: 'isOutdated || holds.length > 0 ? await readClaims()',
   },
+  {
+    name: 'death-is-on-record-longer',
+    realBug: 'A rule is tuned, and the trace of an interrupted run of `once` stays twice as long',
+    file: 'lib/extras/jobs/trace-rows.ts',
+    find: "ending.name === 'died' ? GARBAGE_AFTER_MS : 0;",
+    replace: "ending.name === 'died' ? 2 * GARBAGE_AFTER_MS : 0;",
+  },
+  {
+    name: 'deletion-reads-the-runs-early',
+    realBug: 'The deletion of a job reads its runs once more, even if it is refused',
+    file: 'lib/extras/jobs/schedule/deletion.ts',
+    find: '  await control.read();',
+    replace: '  await control.read();\n  await schedule.read();',
+  },
+  {
+    name: 'checked-add-starts-higher',
+    realBug: "An `add` to a missing attribute no longer starts from the schema's default",
+    file: 'lib/transaction/schema/starts.ts',
+    find: '[name, valueAt(output, [name])]',
+    replace: '[name, 1 + Number(valueAt(output, [name]))]',
+  },
 ] as const satisfies readonly Mutant[];

@@ -153,6 +153,30 @@ export const BACKGROUND = {
       },
     }),
   }),
+  /** Each process stops the schedule after a while, and each arrival deletes it, first too early. */
+  deletedSchedule: program({
+    ...LIMITS,
+    since: '1.0.0-rc.16',
+    spanMaxMs: 30_000,
+    callsMax: 3,
+    draw: (dice) => ({ lifeMs: dice.logUniform(2_000, 20_000), abandon: dice.chance(0.5) }),
+    deploy: ({ lib, trace }, { lifeMs, abandon }) => ({
+      start({ holdfast, clock }) {
+        const job = (_: Hold, dueAt: number) => trace.note('runs', dueAt);
+        const report = lib.schedule(holdfast, 'report', '@every 5s', job);
+        const stopped = sleep(clock, lifeMs).then(() => report.stop());
+        const control = lib.scheduleControl(holdfast, 'report');
+        return async ({ id }, options) => {
+          await sleep(clock, 1_000);
+          const early = await control.delete({ ...options, abandon }).catch((error) => error);
+          trace.note(`${id} tries`, early);
+          await stopped;
+          trace.note(`${id} deletes`, await control.delete({ ...options, abandon }));
+          return control.status(options);
+        };
+      },
+    }),
+  }),
   failingSchedule: program({
     ...LIMITS,
     spanMaxMs: 240_000,

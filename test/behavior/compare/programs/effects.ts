@@ -83,6 +83,39 @@ export const EFFECTS = {
         },
     }),
   }),
+  /** A run fails or crashes in another process. Every other key is cleared before its retry. */
+  unfinished: program({
+    since: '1.0.0-rc.16',
+    spanMaxMs: 10_000,
+    callsMax: 4,
+    draw: (dice) => ({ crashes: dice.chance(0.5) }),
+    deploy: (world, { crashes }) => ({
+      start:
+        ({ holdfast, clock }) =>
+        async ({ id }, options) => {
+          const { lib, trace } = world;
+          const other = world.startService(`first/${id}`);
+          const pay = async () => {
+            if (crashes) other.kill();
+            await sleep(other.clock, 10);
+            throw new Error('the provider is down');
+          };
+          lib.once(other.holdfast, id, pay, { leaseMs: 3_000 }).catch(() => undefined);
+          await sleep(clock, 5_000);
+          const control = lib.onceControl(holdfast, id);
+          const clear = () => control.forget({ ...options, unfinished: true });
+          trace.note(`${id} sees`, await control.status(options));
+          if (world.count('retries') % 2 === 0) trace.note(`${id} clears`, await clear());
+          await lib.once(
+            holdfast,
+            id,
+            (run) => trace.note(`${id} follows`, run.earlierRun),
+            options,
+          );
+          return clear();
+        },
+    }),
+  }),
   transact: transacting({ isKeyed: false }),
   keyedTransact: transacting({ isKeyed: true }),
   groupCommit: program({

@@ -1,4 +1,5 @@
 /** Programs that look at what they use, and sometimes intervene, as an operator's script does. */
+import { z } from 'zod';
 import type { SharedHold } from '../../../../lib/core/hold/hold.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { WaitOptions } from '../../../../lib/core/util/option-checks.ts';
@@ -147,6 +148,8 @@ interface Order {
   readonly sku: string;
 }
 
+const CHECKED_STOCK = z.object({ id: z.string(), left: z.number().min(0).default(3) });
+
 const RECORDS = {
   /** An order uses each step of a transaction, and then reads what has been committed. */
   outcome: visiting('1.0.0-rc.5', async (visit, options) => {
@@ -194,6 +197,17 @@ const RECORDS = {
     note('places', await shop.transact(place, options));
     note('lists', await shop.transact((tx) => orders.getAll(tx, [order, draft]), options));
     return isSecond ? shop.transact(place, options) : undefined;
+  }),
+  /** Sales count down from a schema's default, until the schema refuses them. */
+  checkedTable: visiting('1.0.0-rc.16', async ({ lib, holdfast, key, isSecond, note }, options) => {
+    const stock = lib.typedTable('items', { schema: CHECKED_STOCK }).keyedBy('id');
+    const shop = lib.transactions(holdfast, { tables: stock.definition });
+    const sell = async (tx: Transaction) => {
+      if (isSecond) note('finds', await stock.get(tx, { id: key }));
+      stock.update(tx, { id: key }, { add: { left: -1 } });
+    };
+    note('sells', await shop.transact(sell, options));
+    return shop.transact((tx) => stock.get(tx, { id: key }), options);
   }),
   /** An import takes its numbers at once, and keeps a name while it runs. */
   importing: visiting(
