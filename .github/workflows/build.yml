@@ -104,8 +104,9 @@ jobs:
       - run: npm ci
       # Any job's `npm ci` can leave out an optional engine, whose tests would then be skipped.
       - run: .ci/checks/engines
-      - run: .ci/release --seed "$SEED" "$PART"
+      - run: .ci/release --seed "$SEED" ${ALL_RELEASES:+--all-releases} "$PART"
         env:
+          ALL_RELEASES: ${{ github.event_name == 'schedule' && 'true' || '' }}
           SEED: ${{ matrix.seed }}
           PART: ${{ matrix.part }}
       - if: always()

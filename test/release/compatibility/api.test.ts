@@ -2,19 +2,19 @@ import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { apiSurface, findBreaks } from './api-surface.ts';
-import { EARLIER, load, TODAY } from './releases.ts';
+import { ALL_EARLIER, load, TODAY } from './releases.ts';
 
 /** What is deprecated on purpose since the latest release. Each needs a public replacement. */
 const NEWLY_DEPRECATED: readonly string[] = [];
 
-describe.each(EARLIER)('the API of %s', { timeout: 200_000 }, (release, released) => {
+describe.each(ALL_EARLIER)('the API of %s', { timeout: 200_000 }, (release, released) => {
   const surface = apiSurface(released);
 
   it('keeps every export, method, option, field and error code', () => {
     const { removed, required, deprecated } = findBreaks(TODAY, surface);
     expect(removed).toEqual([]);
     // Members that an earlier step has made required or deprecated are released, and stay so.
-    if (release !== EARLIER.at(-1)?.[0]) return;
+    if (release !== ALL_EARLIER.at(-1)?.[0]) return;
     expect(required).toEqual([]);
     expect(deprecated).toEqual(NEWLY_DEPRECATED);
   });

@@ -2,15 +2,18 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { LocalTable } from '../../../lib/local/index.ts';
+import { releasesOfBuild } from '../../support/git/release-sample.ts';
 import { buildRelease, COMPARED_RELEASES } from '../../support/git/releases.ts';
 import { type ProcessResult, runProcess } from '../../support/system/processes.ts';
 
 /** Folder of today's built package. */
 export const TODAY = resolve('.');
-/** Name and folder of each earlier release. */
-export const EARLIER = COMPARED_RELEASES.map(
+/** Name and folder of each earlier release, for the API and the stored rows. */
+export const ALL_EARLIER = COMPARED_RELEASES.map(
   (release) => [release, buildRelease(release)] as const,
 );
+/** Those that the other subjects run beside in this build. */
+export const EARLIER = ALL_EARLIER.filter(([release]) => releasesOfBuild().includes(release));
 
 /** Loads entry points of a built package, such as `/config`, into one object without types. */
 export function load(folder: string, ...entries: readonly string[]) {

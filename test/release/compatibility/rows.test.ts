@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
 import { lacksFeature } from '../../simulation/simulator/previous-faults.ts';
-import { EARLIER, load, TODAY } from './releases.ts';
+import { ALL_EARLIER, load, TODAY } from './releases.ts';
 
 const ENTRIES = ['', '/config', '/group', '/naming', '/once', '/recipes', '/transaction'];
 const HOUR_MS = 3_600_000;
@@ -273,7 +273,7 @@ function play(kind: string, writer: string, reader: string, readerNamespace = 'd
   return clock.run(Promise.resolve(playing), HOUR_MS);
 }
 
-describe.each(EARLIER)('beside %s', (name, released) => {
+describe.each(ALL_EARLIER)('beside %s', (name, released) => {
   const kinds = Object.keys(KINDS).filter((kind) => {
     const feature = FEATURES[kind];
     return feature === undefined || !lacksFeature(name, feature);

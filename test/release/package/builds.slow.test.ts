@@ -27,7 +27,7 @@ const STAND_INS = [
 /** Logs its call, writes the report that the real command would, and fails if `FAIL` names it. */
 const STAND_IN = `#!/bin/sh
 call="\${0##*/}\${1:+ $*}"
-echo "$call|$HOLDFAST_SHORT_BUILD|$HOLDFAST_SEED$HOLDFAST_SEEDS|$HOLDFAST_PACKAGE$PUBLISH$SEEDS" >> calls
+echo "$call|$HOLDFAST_SHORT_BUILD|$HOLDFAST_SEED$HOLDFAST_SEEDS|$HOLDFAST_PACKAGE$PUBLISH$SEEDS|$HOLDFAST_ALL_RELEASES" >> calls
 case $call in
   "$FAIL") ;;
   # The parent of a step is timeout, whose parent is the lane.
@@ -90,6 +90,7 @@ function build(command: string, variables: Record<string, string> = {}) {
     /** The package's path, and what would change a benchmark. */
     settings: [...new Set(rows.map(([, , , setting]) => setting))],
     seeds: [...new Set(rows.map(([, , seed]) => seed))],
+    besideAllReleases: rows.filter(([, , , , flag]) => flag === 'true').map(([call]) => call),
   };
 }
 
@@ -247,6 +248,13 @@ describe('the release build', () => {
     expect(besideBenchmarks()).toContain(SLOW);
   });
 
+  it('runs beside all releases only with its option, which a repetition keeps', () => {
+    const inherited = build('.ci/release proof', { HOLDFAST_ALL_RELEASES: 'true' });
+    expect(inherited).toMatchObject({ calls: ['proof'], besideAllReleases: [] });
+    const { commandForFailed = '' } = build('.ci/release --all-releases proof', { FAIL: 'proof' });
+    expect(build(commandForFailed).besideAllReleases).toEqual(['proof']);
+  });
+
   it('lists its parts', () => {
     const { output, calls } = build('.ci/release --list');
     expect(output.split('\n')).toEqual(expect.arrayContaining(['slow-node-20', ...CHECKS]));
@@ -316,6 +324,14 @@ describe('the workflow', () => {
     const needed = ['publish', ...jobs.publish.needs, jobs.release.needs];
     const optional = Object.keys(jobs).filter((name) => !needed.includes(name));
     expect(optional).toEqual(['macos', 'old-releases']);
+  });
+
+  it('runs beside all releases at night, and beside a sample for a tag', () => {
+    const proof = { PART: 'proof', SEED: '7' };
+    expect(runJob('release', { ...proof, ALL_RELEASES: 'true' }).besideAllReleases).toEqual([
+      'proof',
+    ]);
+    expect(runJob('release', { ...proof, ALL_RELEASES: '' }).besideAllReleases).toEqual([]);
   });
 
   it('compares old releases at night, and demands the report', () => {

@@ -24,13 +24,13 @@ const REPEAT_EVERY = 25;
 /** All jobs of the proof. A `scale` below 1 makes it smaller. */
 export function planProof(
   scale: number,
-  { executionsPerWorld = EXECUTIONS_PER_WORLD, firstSeed = 1 } = {},
+  { executionsPerWorld = EXECUTIONS_PER_WORLD, firstSeed = 1, releases = RELEASES } = {},
 ): readonly ProofJob[] {
   // A smaller proof has fewer scenarios, and fewer executions of each.
   const limit = Math.ceil(executionsPerWorld * Math.sqrt(scale));
   const simulations = WORKLOAD_NAMES.flatMap((workload) => [
     ...simulateJobs(workload, 'current', scale, firstSeed),
-    ...RELEASES.flatMap((release) => simulateJobs(workload, release, scale, firstSeed)),
+    ...releases.flatMap((release) => simulateJobs(workload, release, scale, firstSeed)),
   ]);
   return [
     // If time runs out, every workload has had its share.

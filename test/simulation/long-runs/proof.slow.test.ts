@@ -32,6 +32,13 @@ describe('the long proof', () => {
     expect(seeds.reduce((sum, each) => sum + each)).toBeGreaterThanOrEqual(10_000);
   });
 
+  it('runs alone, and beside the releases that it is given', () => {
+    const fleets = planProof(0.025, { releases: ['1.0.0-rc.7'] }).flatMap((job) =>
+      job.kind === 'simulate' && job.workload === 'lock' ? [job.fleet] : [],
+    );
+    expect(fleets).toEqual(['current', '1.0.0-rc.7']);
+  });
+
   it('has as many seeds from another first seed', () => {
     const rangesFrom = (firstSeed: number) =>
       planProof(0.1, { firstSeed }).flatMap((job) =>

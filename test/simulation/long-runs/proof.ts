@@ -2,6 +2,8 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { currentCommit } from '../../support/git/commit.ts';
+import { releasesOfBuild } from '../../support/git/release-sample.ts';
+import { RELEASES } from '../../support/git/releases.ts';
 import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { quickBundle } from '../fast-platform/quick-bundle.ts';
 import type { ResultOf } from './jobs.ts';
@@ -19,12 +21,13 @@ import type { Delivery } from './worker.ts';
  * journal.
  */
 const USAGE = `npm run proof -- [--part NAME]... [--scale N] [--minutes N] [--processes N]
-                 [--executions N] [--first-seed N] [--resume] [--no-write]
+                 [--executions N] [--first-seed N] [--sample] [--resume] [--no-write]
 
 --part       runs only this part, such as "simulate lock" or "explore election"
 --scale      how much of the full size to run (1)
 --executions most executions of each small scenario (${EXECUTIONS_PER_WORLD})
 --first-seed where the seeds of each workload begin (1)
+--sample     runs beside the releases that .ci/release chooses for the first seed (beside all)
 --minutes    begins nothing new after this time (90), and fails if a part has not begun
 --processes  how many to run at once (one a core)
 --resume     adds to the proof that was run last, and leaves out what it has done
@@ -41,6 +44,7 @@ const { values } = parseArgs({
     'first-seed': { type: 'string', default: '1' },
     minutes: { type: 'string', default: '90' },
     processes: { type: 'string', default: String(availableParallelism()) },
+    sample: { type: 'boolean', default: false },
     resume: { type: 'boolean', default: false },
     'no-write': { type: 'boolean', default: false },
     help: { type: 'boolean', default: false },
@@ -51,7 +55,8 @@ const executions = Number(values.executions);
 const firstSeed = wholeNumber('--first-seed', values['first-seed']);
 const processes = wholeNumber('--processes', values.processes);
 const minutesMax = Number(values.minutes);
-const jobs = planProof(scale, { executionsPerWorld: executions, firstSeed }).filter(
+const releases = values.sample ? releasesOfBuild(firstSeed) : RELEASES;
+const jobs = planProof(scale, { executionsPerWorld: executions, firstSeed, releases }).filter(
   (job) => values.part?.includes(partOfJob(job)) ?? true,
 );
 const planned = new Set(jobs.map(partOfJob));
