@@ -35,7 +35,11 @@ export function findBlock<Declared>({ path, has }: Place, edit?: Edit): Recipe<P
   if (block === undefined || found.length > 1) {
     throw new Error(`${found.length} blocks of ${path} have the text: ${has}`);
   }
-  const text = applyEdit(block.code, edit);
+  return pasteBlock(applyEdit(block.code, edit));
+}
+
+/** Like {@link findBlock}, for a block whose text is known. */
+export function pasteBlock<Declared>(text: string): Recipe<Promise<Declared>> {
   let code: string | undefined;
   return (provided = {}, modules = {}) => {
     code ??= compile(text, Object.keys(provided));

@@ -7,10 +7,10 @@ import { type Edit, findRecipe, type Recipe } from './load.ts';
 import { World, type WorldOptions } from './world.ts';
 
 /** `HOLDFAST_SEED=500 HOLDFAST_SEEDS=1 npx vitest run test/recipes` repeats one run. */
-const FIRST_SEED = propertySeed();
-const SEEDS = wholeNumber('HOLDFAST_SEEDS', process.env.HOLDFAST_SEEDS || 6);
+export const FIRST_SEED = propertySeed();
+export const SEEDS = wholeNumber('HOLDFAST_SEEDS', process.env.HOLDFAST_SEEDS || 6);
 /** A negative control stops at its first violation. Its seeds never change. */
-const CONTROL_SEEDS_MAX = 60;
+export const CONTROL_SEEDS_MAX = 60;
 const RUN_MS_MAX = 7 * 86_400_000;
 
 /** A `console` for recipes that log the faults which they survive. */
@@ -36,12 +36,9 @@ export function promise<Value>(
     ('block' in terms
       ? findBlock(terms.block, edit)
       : findRecipe(terms.names, edit)) as Recipe<Value>;
-  const run = async (seed: number, recipe: Recipe<Value>) => {
+  const run = (seed: number, recipe: Recipe<Value>) => {
     const world = new World(seed, terms);
-    await world.table.clock.run(scenario(world, recipe), RUN_MS_MAX).catch((cause: unknown) => {
-      throw new Error(`seed ${seed} has not run to its end`, { cause });
-    });
-    return world;
+    return playOut(seed, world, scenario(world, recipe));
   };
 
   describe(title, () => {
@@ -49,7 +46,7 @@ export function promise<Value>(
       captureWarnings();
       const recipe = find();
       for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
-        expect([...(await run(seed, recipe)).violations], `seed ${seed}`).toEqual([]);
+        expect(await run(seed, recipe), `seed ${seed}`).toEqual([]);
       }
     });
 
@@ -58,9 +55,17 @@ export function promise<Value>(
       const recipe = find(control);
       let violations: string[] = [];
       for (let seed = 1; seed <= CONTROL_SEEDS_MAX && violations.length === 0; seed += 1) {
-        violations = [...(await run(seed, recipe)).violations];
+        violations = await run(seed, recipe);
       }
       expect(violations).toContain(control.violation);
     });
   });
+}
+
+/** Lets time pass until a scenario has ended, and returns its violations. */
+export async function playOut(seed: number, world: World, end: Promise<void>): Promise<string[]> {
+  await world.table.clock.run(end, RUN_MS_MAX).catch((cause: unknown) => {
+    throw new Error(`seed ${seed} has not run to its end`, { cause });
+  });
+  return [...world.violations];
 }
