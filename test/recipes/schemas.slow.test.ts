@@ -12,10 +12,9 @@ promise<(tx: Transaction, sku: string) => Promise<{ cents: number } | undefined>
     names: ['getProduct'],
     tables,
     controls: [
-      { find: "{ remove: ['price'] }", replace: '{}', violation: 'a later change is lost' },
       {
-        find: 'products.update(tx, { sku }, { set: { cents: Math.round(stored.price * 100) } });',
-        replace: 'products.put(tx, { sku, cents: Math.round(stored.price * 100) });',
+        find: "products.update(tx, { sku }, { set: { cents }, remove: ['price'] });",
+        replace: 'products.put(tx, { sku, cents });',
         violation: 'an attribute is lost',
       },
     ],
