@@ -6,6 +6,7 @@ procedure(
   {
     sections: ['docs/operations.md#Release a claim'],
     faults: {},
+    slowMs: 15_000,
     controls: [
       {
         edits: [

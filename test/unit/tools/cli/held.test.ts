@@ -47,7 +47,7 @@ test('end says if the lock is free yet, and history says who lost it', async () 
   expect((await history(holdfast, 'lock', 'stuck', 20)).data).toEqual([]);
   const target = { kind: 'lock', name: 'stuck', id: undefined };
   const told = await end(holdfast, target, true);
-  expect(told.text).toMatch(/still held.* dead.* for (9|10) min more.\n.*with --immediate/);
+  expect(told.text).toMatch(/still held.* dead.* for (9|10) min more.\n.*stuck \S+ --immediate/);
   expect(told).toEqual({ text: told.text, data: [expect.any(String)] });
   expect((await list(holdfast, 'locks')).text).toMatch(/\(ending\) .* stuck/);
   const { text: freed } = await end(holdfast, { ...target, immediate: true }, true);
