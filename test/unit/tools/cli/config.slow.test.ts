@@ -286,18 +286,20 @@ test('the advice of a failed --expect works, also after an aborted rollout', asy
   expect((await erase(await advised(erase(1)))).data).toEqual({ version: 4 });
 });
 
-test('an edit that comes too late names the command that publishes it', async () => {
+test('an edit that comes too late keeps its file, and advises another edit', async () => {
   const stage = new Stage();
   const { holdfast: operator } = stage.process('ada');
   const document = config(stage.process('bob').holdfast, 'raced');
   await stage.run(document.publish(1));
   vi.stubEnv('VISUAL', 'sed -i.before s/1/3/');
+  using errors = vi.spyOn(console, 'error').mockReturnValue();
   const refusal = refusalOf(edit(operator, 'raced'));
   await stage.run(document.publish(2));
   // The edited file is read in real time, and the virtual clock has nothing to do until then.
   const message = await vi.waitFor(() => stage.run(refusal), 10_000);
   vi.unstubAllEnvs();
-  const [, file = ''] = /config set raced (\S+) --expect 2`$/.exec(message) ?? [];
+  expect(message).toMatch(/again with `holdfast config edit raced`$/);
+  const [, file = ''] = /still in (\S+)$/.exec(errors.mock.lastCall?.[0]) ?? [];
   expect(readFileSync(file, 'utf8')).toBe('3\n');
   rmSync(dirname(file), { recursive: true });
 });
