@@ -94,7 +94,8 @@ export class IdIssuer {
     const { slot: slotBits, sequence: sequenceBits, epochMs } = this.#layout;
     // Tests may run the default layout at any virtual time.
     if ((time < epochMs && epochMs !== EPOCH_MS) || time - epochMs >= 2 ** this.#layout.time) {
-      const message = `${this.#title}: the layout has no timestamp for this time; start a new name`;
+      const advice = 'start a new name, and store its ids apart, because they can repeat these';
+      const message = `${this.#title}: the layout has no timestamp for this time; ${advice}`;
       throw new HoldfastError('ids-exhausted', message);
     }
     this.#time = time;

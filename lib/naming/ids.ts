@@ -39,6 +39,7 @@ export type IdKind = keyof IdKinds;
 
 /**
  * Options of ids. The first ids of a name fix `slotBits`, and whether `as` is `number`, forever.
+ * Two names that are in use at the same time can make the same ids.
  */
 export interface IdOptions<Kind extends IdKind = IdKind> extends DeprecatedIdOptions {
   /**

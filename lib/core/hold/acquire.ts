@@ -381,6 +381,7 @@ function checkSize(name: string, row: Row, { id, units, limit }: Contender): voi
   const message = `${name}: permits are free, but it admits only ${HOLDERS_MAX} holders at a time`;
   warn(
     'HOLDFAST_HOLDERS_LIMIT',
-    `${message}. For more, use the option 'shards' under a new name, or slots()`,
+    `${message}. For more, use the option 'shards' under a new name, or slots(). ` +
+      'While both are in use, their permits add up',
   );
 }

@@ -1,0 +1,70 @@
+import { once } from '../../../lib/api/once.ts';
+import { isHoldfastError } from '../../../lib/index.ts';
+import { procedure } from './procedure.ts';
+
+const KEEP = 'keep the key, and treat this error as success.';
+
+procedure(
+  'the answer to `result-not-stored` charges each card once',
+  {
+    sections: ['docs/errors.md'],
+    faults: {},
+    slowMs: 10_000,
+    controls: [
+      {
+        edits: [{ find: `| ${KEEP}`, replace: '| use a new key.' }],
+        violation: 'a card is charged twice',
+      },
+      {
+        edits: [{ find: `The work is done, so ${KEEP}`, replace: 'Return JSON under a new key.' }],
+        violation: 'a card is charged twice',
+      },
+      {
+        edits: [{ find: ', and treat this error as success', replace: '' }],
+        violation: 'a sender retries forever',
+      },
+    ],
+  },
+  async ({ world, text, person, traffic }) => {
+    const { holdfast } = world.process('shop');
+    const charged = new Set<number>();
+    /** Like an SDK's response, the result has a cycle. */
+    const charge = (order: number) => {
+      world.check(!charged.has(order), 'a card is charged twice');
+      charged.add(order);
+      const response = { id: `charge-${order}` };
+      return Object.assign(response, { request: { response } });
+    };
+    const broken = (order: number): Promise<unknown> =>
+      once(holdfast, `charge/${order}`, () => charge(order));
+    const message = text.read(await broken(-1).then(String, String));
+    const advice = [message, text.line('| `result-not-stored` |')];
+    const prefix = advice.some((each) => each.includes('new key')) ? 'charge-2' : 'charge';
+    const repaired = (order: number) =>
+      once(holdfast, `${prefix}/${order}`, () => charge(order).id).catch((error: unknown) => {
+        const isSuccess = advice.every((each) => each.includes('treat this error as success'));
+        if (!isSuccess || !isHoldfastError(error, 'result-not-stored')) throw error;
+      });
+
+    let fleet = [broken];
+    const unanswered = new Set([-1]);
+    const send = (order: number) =>
+      world.random
+        .pick(fleet)(order)
+        .then(
+          () => unanswered.delete(order),
+          () => unanswered.add(order),
+        );
+    const stop = traffic(3_000, (order) =>
+      Promise.all([send(order), send(world.random.pick([-1, ...unanswered]))]),
+    );
+    await person.follow([
+      { run: () => (fleet = [broken, repaired]), undo: () => (fleet = [broken]) },
+      { run: () => (fleet = [repaired]), undo: () => (fleet = [broken, repaired]) },
+    ]);
+    await stop();
+    fleet = [repaired];
+    await Promise.all(Array.from(unanswered, send));
+    world.check(unanswered.size === 0, 'a sender retries forever');
+  },
+);
