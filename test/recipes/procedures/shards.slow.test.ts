@@ -1,5 +1,4 @@
 import { semaphore } from '../../../lib/api/recipes.ts';
-import type { Hold } from '../../../lib/index.ts';
 import { procedure } from './procedure.ts';
 
 const PERMITS = 2;
@@ -47,7 +46,7 @@ procedure(
     const stop = traffic(2_000, () => current?.invoke({}).catch(() => {}));
 
     const old = semaphore(world.observer(), 'partner', { permits: PERMITS });
-    let block: Hold | undefined;
+    let block: { release(): Promise<unknown> } | undefined;
     const release = async () => {
       await block?.release();
       block = undefined;
