@@ -293,12 +293,12 @@ test('an edit that comes too late keeps its file, and advises another edit', asy
   await stage.run(document.publish(1));
   vi.stubEnv('VISUAL', 'sed -i.before s/1/3/');
   using errors = vi.spyOn(console, 'error').mockReturnValue();
-  const refusal = refusalOf(edit(operator, 'raced'));
+  const refusal = refusalOf(edit(operator, 'raced', 'for Eve'));
   await stage.run(document.publish(2));
   // The edited file is read in real time, and the virtual clock has nothing to do until then.
   const message = await vi.waitFor(() => stage.run(refusal), 10_000);
   vi.unstubAllEnvs();
-  expect(message).toMatch(/again with `holdfast config edit raced`$/);
+  expect(message).toMatch(/again with `holdfast config edit raced --note 'for Eve'`$/);
   const [, file = ''] = /still in (\S+)$/.exec(errors.mock.lastCall?.[0]) ?? [];
   expect(readFileSync(file, 'utf8')).toBe('3\n');
   rmSync(dirname(file), { recursive: true });
