@@ -60,8 +60,8 @@ export function checkLayout(title: string, row: Row, declared: Layout): void {
   if (stored.permits === declared.permits && stored.shards === declared.shards) return;
   const difference = `declared with ${describe(stored)}, not ${describe(declared)}`;
   const advice =
-    'Declare the same in every process, or use another name: resize() works only without ' +
-    "shards. For a limit that varies, use claims() from 'holdfast/recipes'";
+    'Declare the same in every process, or stop them all and use another name: resize() works ' +
+    "only without shards. For a limit that varies, use claims() from 'holdfast/recipes'";
   throw new HoldfastError('count-mismatch', `${title}: ${difference}. ${advice}`);
 }
 

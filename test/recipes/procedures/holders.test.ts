@@ -1,0 +1,218 @@
+import { claims, semaphore } from '../../../lib/api/recipes.ts';
+import { type Hold, type Holdfast, isHoldfastError } from '../../../lib/index.ts';
+import { slots } from '../../../lib/naming/index.ts';
+import type { HeldResource } from '../../../tools/admin/overview.ts';
+import { procedure } from './procedure.ts';
+import { Servers } from './servers.ts';
+
+procedure(
+  'taking a lock back spares the next holder',
+  {
+    sections: ['docs/operations.md#Take a lock back'],
+    faults: {},
+    controls: [
+      {
+        edits: [{ find: '<id> # tells that holder', replace: '# tells the holder' }],
+        violation: 'two deployments run',
+      },
+    ],
+  },
+  async ({ world, text, person }) => {
+    const lockOf = (label: string) => world.process(label).holdfast.lock('deploy');
+    await lockOf('stuck').acquire();
+    let [running, finished] = [0, 0];
+    // A step of a deployment can't be interrupted.
+    const deploy = async () => {
+      running += 1;
+      world.check(running === 1, 'two deployments run');
+      await world.sleep(60_000);
+      running -= 1;
+      finished += 1;
+    };
+    const waiting = Promise.allSettled(['a', 'b'].map((label) => lockOf(label).using(deploy)));
+
+    const { data } = await person.type(text.command('show lock'));
+    const id = (data as HeldResource).holders[0]?.id;
+    const [command = ''] = text.line('# tells').replace('npx ', '').split('#');
+    await person.follow([() => person.type(command.replace('<id>', `'${id}'`))]);
+    await Promise.race([waiting, world.sleep(180_000)]);
+    world.check(finished === 2, 'the lock stays');
+  },
+);
+
+procedure(
+  'handing over a leadership leaves one leader at work',
+  {
+    sections: ['docs/reference/holds.md#Hand over a leadership'],
+    faults: {},
+    slowMs: 10_000,
+    controls: [
+      {
+        edits: [{ find: 'Stop your work before', replace: 'Stop your work after' }],
+        violation: 'two leaders work',
+      },
+    ],
+  },
+  async ({ world, text, person }) => {
+    let working = 0;
+    let isOver = false;
+    let leader: { label: string; transferTo(label: string): Promise<unknown> } | undefined;
+    const lead = async (label: string) => {
+      const election = world.process(label).holdfast.election('indexer');
+      // After a transfer, `lead` doesn't campaign again.
+      while (!isOver) {
+        await election.lead(label, async (leadership) => {
+          let mayWork = true;
+          let transfer: Promise<unknown> = Promise.resolve();
+          const work = (async () => {
+            while (mayWork && !isOver && !leadership.signal.aborted) {
+              working += 1;
+              world.check(working === 1, 'two leaders work');
+              await world.sleep(8_000);
+              working -= 1;
+            }
+          })();
+          const transferTo = (next: string) => {
+            mayWork = false;
+            const stopped = text.says('Stop your work before') ? work : Promise.resolve();
+            transfer = stopped.then(() => leadership.transferTo(next));
+            return transfer;
+          };
+          leader = { label, transferTo };
+          await work;
+          await transfer;
+        });
+      }
+    };
+    const blue = lead('blue');
+    await world.sleep(1_000);
+    const green = lead('green');
+    const handTo = async (label: string) => {
+      await world.sleep(10_000);
+      if (leader?.label !== label) await leader?.transferTo(label);
+      await world.sleep(10_000);
+      world.check(leader?.label === label, 'another process leads');
+    };
+    await person.follow([{ run: () => handTo('green'), undo: () => handTo('blue') }]);
+    isOver = true;
+    await Promise.all([blue, green]);
+  },
+);
+
+procedure(
+  'raising the size of slots gives no number two holders',
+  {
+    sections: ['docs/errors.md#Naming and groups'],
+    faults: {},
+    slowMs: 10_000,
+    controls: [
+      { edits: [{ find: 'raise `size`', replace: 'use a new name' }], violation: 'two holders' },
+    ],
+  },
+  async ({ world, text, person, traffic }) => {
+    const old = { name: 'workers', size: 2 };
+    const servers = new Servers(world, old);
+    const used = new Set<number>();
+    const work = async ({ number }: { number: number }) => {
+      world.check(!used.has(number), 'two holders');
+      used.add(number);
+      await world.sleep(8_000);
+      used.delete(number);
+    };
+    const stop = traffic(3_000, () =>
+      servers
+        .serve((holdfast, { name, size }) => slots(holdfast, name, { size }).using(work))
+        .catch((error: unknown) => {
+          if (!isHoldfastError(error, 'slots-full')) throw error;
+        }),
+    );
+    const name = text.line('`slots-full`').includes('raise `size`') ? 'workers' : 'more-workers';
+    const run = () => servers.deploy({ name, size: 4 });
+    await person.follow([{ run, undo: () => servers.deploy(old) }]);
+    await stop();
+  },
+);
+
+procedure(
+  'the advice of count-mismatch for shards keeps the limit',
+  {
+    sections: [],
+    faults: {},
+    slowMs: 10_000,
+    controls: [
+      { edits: [{ find: 'stop them all and', replace: '' }], violation: 'over the limit' },
+    ],
+  },
+  async ({ world, text, person, traffic }) => {
+    const [old, renamed] = [
+      { name: 'partner', permits: 4 },
+      { name: 'partner-2', permits: 2 },
+    ];
+    const open = (holdfast: Holdfast, { name, permits }: typeof old) =>
+      semaphore(holdfast, name, { permits, shards: 2 });
+    const servers = new Servers(world, old);
+    let calls = 0;
+    const call = async (hold: Pick<Hold, 'release'>) => {
+      calls += 1;
+      world.check(calls <= old.permits, 'over the limit');
+      await world.sleep(12_000);
+      calls -= 1;
+      await hold.release();
+    };
+    const stop = traffic(2_000, () =>
+      servers.serve(async (holdfast, version) => {
+        const result = await open(holdfast, version).tryAcquire();
+        if (result.acquired) await call(result.hold);
+      }),
+    );
+    await world.sleep(10_000);
+    const advice = await open(world.observer(), { ...old, permits: 2 })
+      .tryAcquire()
+      .then(String, ({ message }: Error) => text.read(message));
+    world.check(advice.includes('use another name'), 'no advice');
+    const deploy = async (version: typeof old) => {
+      if (advice.includes('stop them all')) await servers.stop();
+      await servers.deploy(version);
+    };
+    await person.follow([{ run: () => deploy(renamed), undo: () => deploy(old) }]);
+    await stop();
+  },
+);
+
+procedure(
+  "changing a claim's limit and removing expired claims ends no running job",
+  {
+    sections: ['docs/claims.md#See it work', 'docs/reference/claims.md'],
+    faults: { duplicated: 0.2, 'answer-lost': 0.05 },
+    slowMs: 10_000,
+    controls: [
+      {
+        edits: [{ find: "an owner id that you don't use", replace: "an expired claim's owner" }],
+        violation: 'over the limit',
+      },
+    ],
+  },
+  async ({ world, text, person, traffic }) => {
+    const servers = new Servers(world, 2);
+    const leaseMs = 20_000;
+    // Each job crashes, and comes again under its id.
+    const untilMs = new Map<string, number>();
+    const stop = traffic(2_000, (index) =>
+      servers.serve(async (holdfast, limit) => {
+        const [owner, sentMs] = [`job-${index % 5}`, world.nowMs];
+        const result = await claims(holdfast, 'jobs', { limit }).tryAcquire({ owner, leaseMs });
+        if (result.acquired) untilMs.set(owner, sentMs + leaseMs);
+        const running = [...untilMs.values()].filter((ms) => ms > world.nowMs);
+        world.check(running.length <= 2, 'over the limit');
+      }),
+    );
+    const jobs = claims(world.observer(), 'jobs');
+    const owner = text.says("an owner id that you don't use") ? 'nobody' : 'job-0';
+    await world.sleep(leaseMs);
+    await person.follow([
+      () => jobs.release({ owner }),
+      { run: () => servers.deploy(1), undo: () => servers.deploy(2) },
+    ]);
+    await stop();
+  },
+);

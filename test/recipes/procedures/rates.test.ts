@@ -1,0 +1,123 @@
+import { rateLimit } from '../../../lib/api/rate-limit.ts';
+import { quota } from '../../../lib/api/sharing.ts';
+import { isHoldfastError } from '../../../lib/index.ts';
+import { procedure } from './procedure.ts';
+import { Servers } from './servers.ts';
+
+/** So long that no unit returns during a play. */
+const DAY_MS = 86_400_000;
+
+procedure(
+  'each reset of a rate limit gives one key one bucket',
+  {
+    sections: ['docs/operations.md'],
+    faults: { duplicated: 0.2, 'answer-lost': 0.05 },
+    slowMs: 20_000,
+    controls: [
+      {
+        edits: [{ find: 'reset rate-limit logins user/7', replace: 'reset rate-limit logins' }],
+        violation: 'the user stays blocked',
+      },
+    ],
+  },
+  async ({ world, text, person, traffic }) => {
+    const servers = new Servers(world, { limit: 3, perMs: DAY_MS });
+    const allowed: string[] = [];
+    const countOf = (key: string) => allowed.filter((each) => each === key).length;
+    const stop = traffic(1_000, (index) =>
+      servers.serve(async (holdfast, options) => {
+        const key = `user/${7 + (index % 2)}`;
+        if ((await rateLimit(holdfast, 'logins', options).tryTake(key)).allowed) allowed.push(key);
+      }),
+    );
+    await world.sleep(20_000);
+    const before = countOf('user/7');
+    const command = /`(reset rate-limit[^`]*)`/.exec(text.line('is rate limited'))?.[1];
+    let resets = 0;
+    await person.follow([
+      async () => {
+        resets += 1;
+        await person.type(`holdfast ${command}`);
+      },
+    ]);
+    await world.sleep(20_000);
+    await stop();
+    world.check(countOf('user/7') > before, 'the user stays blocked');
+    world.check(countOf('user/7') <= 3 * (1 + resets) && countOf('user/8') <= 3, 'too many calls');
+  },
+);
+
+procedure(
+  'a new limit with the same refill time gives no key a second bucket',
+  {
+    sections: ['docs/reference/rate-limits.md#Options'],
+    faults: {},
+    slowMs: 10_000,
+    controls: [
+      {
+        edits: [{ find: 'change only `limit`', replace: 'change only `perMs`' }],
+        violation: 'a second bucket',
+      },
+    ],
+  },
+  async ({ world, text, person, traffic }) => {
+    const old = { limit: 4, perMs: DAY_MS };
+    const servers = new Servers(world, old);
+    let allowed = 0;
+    const stop = traffic(2_000, () =>
+      servers.serve(async (holdfast, options) => {
+        if ((await rateLimit(holdfast, 'mails', options).tryTake('user/7')).allowed) allowed += 1;
+      }),
+    );
+    const changed = text.says('change only `limit`') ? { limit: 2 } : { perMs: 2 * DAY_MS };
+    const run = () => servers.deploy({ ...old, ...changed });
+    await person.follow([{ run, undo: () => servers.deploy(old) }]);
+    await stop();
+    world.check(allowed <= old.limit, 'a second bucket');
+  },
+);
+
+procedure(
+  'a new quota keeps the calls below the higher limit',
+  {
+    sections: ['docs/share-work.md#Quotas'],
+    faults: {},
+    slowMs: 5_000,
+    controls: [
+      {
+        edits: [{ find: 'first stop the old processes', replace: '' }],
+        violation: 'too many calls',
+      },
+      { edits: [{ find: ', and wait for `perMs`', replace: '' }], violation: 'too many calls' },
+    ],
+  },
+  async ({ world, text, person, traffic }) => {
+    const perMs = 20_000;
+    const servers = new Servers(world, 12);
+    const quotas = new WeakMap<object, ReturnType<typeof quota>>();
+    const startsMs: number[] = [];
+    const call = async () => {
+      startsMs.push(world.nowMs);
+      world.check(startsMs.filter((ms) => ms > world.nowMs - perMs).length <= 12, 'too many calls');
+    };
+    const stop = traffic(1_000, () =>
+      servers.serve(async (holdfast, limit) => {
+        const model = quotas.get(holdfast) ?? quota(holdfast, 'model', { limit, perMs });
+        quotas.set(holdfast, model);
+        await model.use(1, call, { timeoutMs: 1_000 }).catch((error: unknown) => {
+          if (!isHoldfastError(error, 'acquire-timeout')) throw error;
+        });
+      }),
+    );
+    const deploy = async (limit: number) => {
+      await world.sleep(10_000);
+      if (text.says('first stop the old processes')) await servers.stop();
+      if (text.says('wait for `perMs`')) await world.sleep(perMs);
+      await servers.deploy(limit);
+    };
+    await person.follow([{ run: () => deploy(9), undo: () => deploy(12) }]);
+    await world.sleep(10_000);
+    await stop();
+    world.check(startsMs.length > 9, 'no calls');
+  },
+);
