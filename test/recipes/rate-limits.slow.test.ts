@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type RateLimit, rateLimit } from '../../lib/api/rate-limit.ts';
-import { type Clock, sleep } from '../../lib/core/util/clock.ts';
+import { sleep } from '../../lib/core/util/clock.ts';
 import type { Holdfast } from '../../lib/index.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
 import { findRecipe } from './load.ts';
@@ -10,40 +10,26 @@ const DAY_MS = 86_400_000;
 /** The most refill that a caller gets early, by the reference for rate limits. */
 const EARLY_MS = 14_000;
 
-/** `AbortSignal.timeout` in virtual time. */
-function timeoutSignals(clock: Clock) {
-  const timeout = (delayMs: number) => {
-    const controller = new AbortController();
-    clock.startTimer(delayMs, () => controller.abort(new DOMException('late', 'TimeoutError')));
-    return controller.signal;
-  };
-  return { timeout };
-}
-
 promise<(event: object) => Promise<{ statusCode: number }>>(
-  'a handler answers 429 beyond the limit, and lets a request through after 1.5 seconds',
+  'a handler answers 429 beyond the limit',
   {
     names: ['handler', 'perAddress'],
-    controls: [
-      { find: ', { signal });', replace: ');', violation: 'slow response' },
-      { find: '!result.allowed', replace: 'false', violation: 'limit exceeded' },
-    ],
+    controls: [{ find: '!result.allowed', replace: 'false', violation: 'limit exceeded' }],
   },
   async (world, recipe) => {
     // Leaves three requests, so that a short run reaches the limit.
     const requests = rateLimit(world.observer(), 'requests', { limit: 100, perMs: 60_000 });
     await requests.tryTake('client', { units: 97 });
     let checked = 0;
-    const invoke = world.functions<object, void>(({ holdfast, clock }) => {
+    const invoke = world.functions<object, void>(({ holdfast }) => {
       let warnings = 0;
       const console = { warn: () => (warnings += 1) };
-      const handler = recipe({ holdfast, console, AbortSignal: timeoutSignals(clock) });
+      const handler = recipe({ holdfast, console });
       return async (...invocation) => {
-        const [startMs, before] = [world.nowMs, warnings];
+        const before = warnings;
         const { statusCode } = await Reflect.apply(handler, undefined, invocation);
         if (statusCode === 200 && warnings === before) checked += 1;
         world.check(checked <= 3 + Math.ceil((world.nowMs + 2_000) / 600), 'limit exceeded');
-        world.check(world.nowMs - startMs < 1_600, 'slow response');
       };
     });
     const event = { requestContext: { http: { sourceIp: 'client' } } };

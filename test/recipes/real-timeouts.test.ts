@@ -1,0 +1,56 @@
+/**
+ * The recipes' time limits on Node's own timers, with a garbage collection while they wait. A
+ * virtual timer keeps its signal alive, and so would hide a timeout that Node collects.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { describe, expect, test } from 'vitest';
+import { VirtualTable } from '../../lib/testing/index.ts';
+import { collectGarbage } from '../support/garbage.ts';
+import { type Edit, findRecipe } from './load.ts';
+import { QUIET } from './promise.ts';
+
+const LIMIT_MS = 200;
+
+/**
+ * Returns what `start` ends with, or `'waiting'` if it goes on after its time limit. Timers fire in
+ * order, so a busy machine changes no outcome.
+ */
+async function afterLimit(start: () => Promise<unknown>): Promise<unknown> {
+  const ending = start().catch(String);
+  await collectGarbage();
+  return Promise.race([ending, sleep(LIMIT_MS + 50, 'waiting')]);
+}
+
+describe('a call that never gets an answer', () => {
+  type Work = (signal: AbortSignal) => Promise<never>;
+  const call: Work = (signal) =>
+    new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  const { signal } = new AbortController();
+
+  test('ends within withTimeLimit', async () => {
+    const withTimeLimit = findRecipe<(...given: [AbortSignal, number, Work]) => Promise<never>>([
+      'withTimeLimit',
+    ])();
+    expect(await afterLimit(() => withTimeLimit(signal, LIMIT_MS, call))).toMatch(/took more than/);
+  });
+
+  test("loses rc.16's timeout inside AbortSignal.any", async (context) => {
+    if (!process.version.startsWith('v20.'))
+      context.skip('the manual names this fault only for Node 20');
+    const start = () => call(AbortSignal.any([signal, AbortSignal.timeout(LIMIT_MS)]));
+    expect(await afterLimit(start)).toBe('waiting');
+  });
+});
+
+test("a rate limit's handler lets a request through when the table doesn't answer", async () => {
+  const ask = (edit: Edit) => {
+    // The virtual clock stands still, so no request gets a response.
+    const { holdfast } = new VirtualTable().process('api');
+    const recipe = findRecipe<(event: object) => Promise<unknown>>(['handler', 'perAddress'], edit);
+    const handler = recipe({ holdfast, console: QUIET });
+    return afterLimit(() => handler({ requestContext: { http: { sourceIp: 'client' } } }));
+  };
+  expect(await ask({ find: '1_500', replace: `${LIMIT_MS}` })).toEqual({ statusCode: 200 });
+  const find = 'AbortSignal.timeout(1_500)';
+  expect(await ask({ find, replace: 'new AbortController().signal' })).toBe('waiting');
+});
