@@ -1,0 +1,168 @@
+/** Checks the manual's table of what stays about a person against a scan of Holdfast's table. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { once, onceControl } from '../../lib/api/once.ts';
+import { rateLimit } from '../../lib/api/rate-limit.ts';
+import { claims } from '../../lib/api/recipes.ts';
+import { schedule, scheduleControl } from '../../lib/api/schedule.ts';
+import { config } from '../../lib/config/index.ts';
+import { DAY_MS } from '../../lib/core/util/clock.ts';
+import { group } from '../../lib/group/index.ts';
+import type { Holdfast } from '../../lib/index.ts';
+import { names } from '../../lib/naming/index.ts';
+import { VirtualTable } from '../../lib/testing/index.ts';
+import { transactions } from '../../lib/transaction/index.ts';
+
+const PERSON = 'zoe';
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+const tables = { orders: ['id'] } as const;
+
+const fail = () => Promise.reject(new Error(`${PERSON} has no account`));
+
+type Call = (holdfast: Holdfast) => Promise<unknown>;
+
+/** One process on a table whose TTL deletes without delay. */
+class Scene {
+  readonly table = new VirtualTable({ tables, ttlDelayMs: 0 });
+  readonly holdfast = this.table.process('shop').holdfast;
+
+  async do(call: Call): Promise<this> {
+    await this.table.clock.run(call(this.holdfast));
+    return this;
+  }
+
+  get knowsPerson(): boolean {
+    return JSON.stringify(this.table.engine.tables.itemsOf('memory')).includes(PERSON);
+  }
+
+  /** Returns the first full hour at which a scan no longer finds the person, up to 40 days. */
+  async countHours(): Promise<number> {
+    await this.table.clock.run(this.holdfast.close());
+    if (!this.knowsPerson) return 0;
+    await this.table.clock.advance(MINUTE_MS);
+    for (let hours = 1; hours <= 40 * 24; hours += 1) {
+      await this.table.clock.advance(HOUR_MS);
+      if (!this.knowsPerson) return hours;
+    }
+    return Infinity;
+  }
+}
+
+async function hoursAfter(...calls: readonly Call[]): Promise<number> {
+  const scene = new Scene();
+  for (const call of calls) await scene.do(call);
+  return scene.countHours();
+}
+
+const forget: Call = (holdfast) => onceControl(holdfast, 'it').forget();
+const order =
+  (key: string, result: string, keepMs: number): Call =>
+  (holdfast) =>
+    transactions(holdfast, { tables }).transact(
+      (tx) => {
+        tx.put('orders', { id: '7' });
+        return result;
+      },
+      { key, keepMs },
+    );
+
+/** The check of each row of the table, by that row's text. */
+const ROWS: Readonly<Record<string, () => Promise<void>>> = {
+  async "a key, a unique name, a lock's name, or a member's id | up to a week after it has expired, been released, or left | not possible"() {
+    const owner = { owner: 'user-7' };
+    const hours = [
+      await hoursAfter((it) => once(it, PERSON, () => 1, { keepMs: 0 })),
+      await hoursAfter(
+        (it) => once(it, PERSON, () => 1, { keepMs: 30 * DAY_MS }),
+        (it) => onceControl(it, PERSON).forget(),
+      ),
+      await hoursAfter(order(PERSON, 'done', 1_000)),
+      await hoursAfter((it) => rateLimit(it, 'logins', { limit: 1, perMs: 1_000 }).tryTake(PERSON)),
+      await hoursAfter(
+        (it) => names(it, 'users').claim(PERSON, owner),
+        (it) => names(it, 'users').release(PERSON, owner),
+      ),
+      await hoursAfter((it) => it.lock(PERSON).using(() => {})),
+      await hoursAfter(async (it) => (await group(it, 'all').join({ id: PERSON })).leave()),
+    ];
+    expect(hours).toEqual([168, 168, 24, 1, 24, 168, 168]);
+  },
+
+  async 'an `owner` or `meta` | with its claim, name, or member | `leave()`, or `release()` without `holdMs`'() {
+    const owner = { owner: PERSON };
+    const name: Call = (it) => names(it, 'users').claim('a', { ...owner, meta: PERSON });
+    const release =
+      (holdMs?: number): Call =>
+      (it) =>
+        names(it, 'users').release('a', { ...owner, holdMs });
+    expect(await hoursAfter(name)).toBe(Infinity);
+    expect(await hoursAfter(name, release())).toBe(0);
+    expect(await hoursAfter(name, release(DAY_MS))).toBe(48);
+
+    const claim: Call = (it) => claims(it, 'jobs').tryAcquire({ ...owner, leaseMs: HOUR_MS });
+    expect(await hoursAfter(claim)).toBe(37 * 24);
+    expect(await hoursAfter(claim, (it) => claims(it, 'jobs').release(owner))).toBe(0);
+
+    const scene = new Scene();
+    const join = group(scene.holdfast, 'all').join({ meta: { name: PERSON } });
+    const member = await scene.table.clock.run(join);
+    expect(scene.knowsPerson).toBe(true);
+    expect((await scene.do(() => member.leave())).knowsPerson).toBe(false);
+  },
+
+  async 'the result of `once`, even with `ignoreResult` | for `keepMs` and an hour | `forget once`, after which a retry runs the work again'() {
+    const work: Call = (it) => once(it, 'it', () => PERSON, { ignoreResult: true });
+    expect(await hoursAfter(work)).toBe(25);
+    expect(await hoursAfter(work, forget)).toBe(0);
+  },
+
+  async 'the message of an error in `once` | for an hour | `forget once`'() {
+    const work: Call = (it) => once(it, 'it', fail, { keepMs: 30 * DAY_MS }).catch(String);
+    expect(await hoursAfter(work)).toBe(1);
+    expect(await hoursAfter(work, forget)).toBe(0);
+  },
+
+  async 'the result of a transaction with a `key` | for `keepMs`, and at least a day | not possible'() {
+    expect(await hoursAfter(order('it', PERSON, 1_000))).toBe(24);
+    expect(await hoursAfter(order('it', PERSON, 3 * DAY_MS), forget)).toBe(72);
+  },
+
+  async "the message of a schedule's error | for at least 20 runs | `schedule delete`"() {
+    const failFirstOf = async (count: number) => {
+      const scene = new Scene();
+      let runs = 0;
+      const work = () => (++runs === 1 ? fail() : undefined);
+      const job = schedule(scene.holdfast, 'it', '* * * * *', work, { onError() {} });
+      while (runs < count) await scene.table.clock.advance(10_000);
+      await scene.do(() => job.stop());
+      return scene;
+    };
+    expect(await (await failFirstOf(20)).countHours()).toBe(Infinity);
+    expect((await failFirstOf(21)).knowsPerson).toBe(false);
+    const retired = await failFirstOf(1);
+    await retired.table.clock.advance(HOUR_MS);
+    expect((await retired.do((it) => scheduleControl(it, 'it').delete())).knowsPerson).toBe(false);
+  },
+
+  async "a configuration's values | for at least 100 `versions` by default, even after `config delete` | not possible"() {
+    const publish =
+      (value: object): Call =>
+      (it) =>
+        config(it, 'it').publish(value);
+    const first = publish({ admin: PERSON });
+    expect(await hoursAfter(first, (it) => config(it, 'it').delete())).toBe(Infinity);
+    const scene = await new Scene().do(first);
+    let versions = 1;
+    while (scene.knowsPerson && versions < 200) await scene.do(publish({ at: ++versions }));
+    expect(versions).toBe(111);
+  },
+};
+
+test('each row of the table of personal data has a check', () => {
+  const [, section = ''] = readFileSync('docs/operations.md', 'utf8').split(/^## Keep personal.*/m);
+  const rows = section.split('\n## ')[0]?.match(/(?<=^\| ).*(?= \|$)/gm) ?? [];
+  expect(rows.slice(1)).toEqual(Object.keys(ROWS));
+});
+
+test.each(Object.entries(ROWS))('a scan confirms: %s', (_, check) => check());
