@@ -115,6 +115,10 @@ describe('the upgrade steps', () => {
     expect(sectionsOf('UPGRADING.md')).toEqual(expect.arrayContaining([...RELEASES, '0.1.0']));
     expect(sectionsOf('docs/upgrade.md')).toEqual([]);
   });
+
+  it('promise no unchanged application above their lists of changes', () => {
+    expect(readText('UPGRADING.md')).not.toMatch(/runs\sunchanged/);
+  });
 });
 
 describe('commands in the documents', () => {
@@ -151,7 +155,7 @@ describe('the manual', () => {
     expect(shown?.language).toBe('js');
     // A reader has no table yet, so the program brings its own.
     expect(shown?.text).toMatch(/from 'holdfast\/(local|testing)'/);
-    expect(page).toMatch(/npm install (\.\/holdfast-\*\.tgz|holdfast)[ `]/);
+    expect(page).toMatch(/\[install\sHoldfast\]\(install\.md\)/);
     expect(page).toMatch(/`node [\w-]+\.mjs` prints/);
   });
 
