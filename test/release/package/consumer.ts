@@ -16,7 +16,7 @@ const INSTALLED = [
   ...['@aws-sdk/lib-dynamodb', '@types/node', 'node-cron', 'reflect-metadata', 'zod'],
   ...['@nestjs/common', '@nestjs/core', '@nestjs/schedule'],
   ...['@middy/core', '@aws-lambda-powertools/logger', '@types/aws-lambda'],
-  ...['arktype', 'valibot', 'vitest'],
+  ...['arktype', 'arktype-2', 'valibot', 'vitest'],
 ];
 
 /** A project in a folder of its own that has installed the package as npm would publish it. */

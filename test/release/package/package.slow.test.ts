@@ -9,6 +9,7 @@ import { type Consumer, installPackage } from './consumer.ts';
 import { describeDeclarations } from './declarations-cases.ts';
 import { describeAnnoyances, describeExamples, describeOutputs } from './examples-cases.ts';
 import { brokenLinks, readIfAny } from './markdown.ts';
+import { describeSchemaLibraries } from './schema-libraries-cases.ts';
 import { describeSellASeat } from './sell-a-seat-cases.ts';
 
 /**
@@ -178,6 +179,7 @@ describe('the package', () => {
   });
 
   describeDeclarations(() => consumer);
+  describeSchemaLibraries(() => consumer);
   describeExamples(() => consumer);
   describeSellASeat(() => consumer);
   describeAnnoyances(() => consumer);
