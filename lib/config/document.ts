@@ -2,7 +2,7 @@ import { checkJson, isPlainObject } from '../core/table/value.ts';
 import { HoldfastError } from '../core/util/errors.ts';
 import { escapeName } from '../core/util/escape.ts';
 import { isRecord } from '../core/util/record.ts';
-import { describeIssues, type SchemaIssue } from '../core/util/standard-schema.ts';
+import { joinIssues, type SchemaIssue } from '../core/util/standard-schema.ts';
 
 /** Thrown with code `config-invalid` when the schema refuses a document. Nothing was written. */
 export class ConfigInvalidError extends HoldfastError {
@@ -11,7 +11,7 @@ export class ConfigInvalidError extends HoldfastError {
 
   /** @internal */
   constructor(name: string, issues: readonly SchemaIssue[]) {
-    super('config-invalid', `config '${escapeName(name)}': ${describeIssues(issues).join('; ')}`);
+    super('config-invalid', `config '${escapeName(name)}': ${joinIssues(issues)}`);
     this.issues = issues;
   }
 }

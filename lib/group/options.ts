@@ -4,7 +4,7 @@ import { hasTag, type ValueInput, type ValueMap } from '../core/table/value.ts';
 import { withoutDeprecated } from '../core/util/deprecated.ts';
 import { InvalidArgumentError } from '../core/util/errors.ts';
 import { checkKnown, checkNumber, checkSignal, checkWait } from '../core/util/option-checks.ts';
-import { describeIssues, type StandardSchema, validate } from '../core/util/standard-schema.ts';
+import { joinIssues, type StandardSchema, validate } from '../core/util/standard-schema.ts';
 
 /** Options of a group. */
 export interface GroupOptions<Meta extends object = ValueMap> {
@@ -189,7 +189,7 @@ export async function checkMeta<Meta extends object>(
 ): Promise<ValueMap> {
   const result = await validate(schema, meta);
   if (result.issues !== undefined) {
-    const issues = describeIssues(result.issues).join('; ');
+    const issues = joinIssues(result.issues);
     throw new InvalidArgumentError('meta', `a value that the schema accepts (${issues})`, meta);
   }
   checkMetaValue(result.value);

@@ -1,4 +1,8 @@
 import { escapeName } from './escape.ts';
+import { shorten } from './shorten.ts';
+
+/** Characters of all issues in a message. A single issue can list thousands of unknown names. */
+const ISSUES_TEXT_MAX = 4_000;
 
 /**
  * A schema of zod, valibot, ArkType or any other library that implements
@@ -42,6 +46,11 @@ export function describeIssues(issues: readonly SchemaIssue[]): readonly string[
     const where = path.map((part) => String(typeof part === 'object' ? part.key : part)).join('.');
     return where === '' ? message : `${escapeName(where)}: ${message}`;
   });
+}
+
+/** The issues as one text for a message. */
+export function joinIssues(issues: readonly SchemaIssue[]): string {
+  return shorten(describeIssues(issues).join('; '), ISSUES_TEXT_MAX);
 }
 
 /** Validates a value. A schema that throws counts as one that found an issue. */

@@ -243,6 +243,15 @@ describe('a membership', () => {
     expect(members[0]?.meta).toEqual({ disk: 1, checked: true });
   });
 
+  test('is refused in a short message, however long the issue is', async () => {
+    const stage = new GroupStage();
+    const [a] = await stage.processes('a');
+    const validate = () => ({ issues: [{ message: 'unknown name, '.repeat(30_000) }] });
+    const schema = { '~standard': { version: 1, vendor: 'test', validate } } as const;
+    const joining = stage.run(stage.group(a, { schema }).join());
+    await expect(joining).rejects.toThrow(/^meta: .{0,50}\(unknown name.{0,4000}…\)/);
+  });
+
   test('refuses metadata if the schema throws', async () => {
     const stage = new GroupStage();
     const [a] = await stage.processes('a');
