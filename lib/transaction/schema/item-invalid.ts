@@ -2,6 +2,7 @@ import { decodeItem, type PlainItem } from '../../core/table/codec.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
 import { HoldfastError, type HoldfastErrorCode } from '../../core/util/errors.ts';
 import { escapeName } from '../../core/util/escape.ts';
+import { shorten } from '../../core/util/shorten.ts';
 import { nameOf } from '../errors.ts';
 
 declare module '../../core/util/errors.ts' {
@@ -11,6 +12,9 @@ declare module '../../core/util/errors.ts' {
     'item-invalid'?: ItemInvalidError;
   }
 }
+
+/** Characters of the table and the key in a message. DynamoDB hasn't checked their size yet. */
+const NAME_MAX = 500;
 
 /**
  * Thrown with code `item-invalid` when an item doesn't fit the schema of its typed table. If
@@ -32,7 +36,8 @@ export class ItemInvalidError extends HoldfastError {
 
   /** @internal */
   constructor(item: ItemAddress, statement: string, issues: ItemInvalidError['issues']) {
-    super('item-invalid' as HoldfastErrorCode, escapeName(`${nameOf(item)}: ${statement}`));
+    const name = shorten(escapeName(nameOf(item)), NAME_MAX);
+    super('item-invalid' as HoldfastErrorCode, `${name}: ${escapeName(statement)}`);
     this.table = item.table;
     this.key = decodeItem(item.key);
     Object.defineProperty(this, 'issues', { value: issues });

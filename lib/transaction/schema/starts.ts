@@ -8,6 +8,7 @@ import { type StandardSchema, validate } from '../../core/util/standard-schema.t
 import { partitionKeyOf } from '../rows.ts';
 import { asStored } from './fit.ts';
 import { pathOf, valueAt } from './paths.ts';
+import { probeWithInvalidKey } from './probes.ts';
 import { misfit, type Subject } from './refusals.ts';
 
 /**
@@ -28,10 +29,9 @@ export async function findStarts(
     const result = await validate(schema, without(each, names));
     if (!result.issues) return valuesIn(result.value, names);
   }
-  // A new item may lack a required attribute, which has no default. The invalid key keeps rules
-  // across attributes from running, whose issues could name an attribute that has one.
-  const probe = { ...without(item, names), [partitionKeyOf(subject.address.key)]: null };
-  const { issues = [] } = await validate(schema, probe);
+  // A new item may lack a required attribute, which has no default.
+  const keyName = partitionKeyOf(subject.address.key);
+  const { issues = [] } = await probeWithInvalidKey(schema, without(item, names), keyName);
   const required = new Set(Array.from(issues, (issue) => pathOf(issue)[0]));
   const others = names.filter((name) => !required.has(name));
   if (others.length === 0) return [];

@@ -200,3 +200,32 @@ test('the steps still refuse a further argument, and a predicate that is no func
   expect(await call('put', { ...KEY, left: 1 }, { if: 'absent' })).toBe('invalid-argument');
   expect(await call('check', KEY, true)).toBe('invalid-argument');
 });
+
+const HUGE = 'x'.repeat(500_000);
+
+guarantee(
+  'an item that is too large is refused before its schema runs',
+  { without: 'schema-checks-oversized-items' },
+  async (library) => {
+    let runs = 0;
+    const schema = z.looseObject({ id }).refine(() => ++runs);
+    const { items, run } = withSchema(schema, {}, library);
+    const endings = [
+      await run((tx) => items.put(tx, { ...KEY, text: HUGE })),
+      await run((tx) => items.insert(tx, { id: 'b', text: HUGE })),
+      await run((tx) => items.update(tx, KEY, { set: { text: HUGE }, add: { edits: 1 } })),
+    ];
+    expect(endings).toEqual(endings.map(() => 'transaction-too-large'));
+    return runs === 0;
+  },
+);
+
+test('only the final item of a transaction has to be small enough', async () => {
+  const { items, transact, stored } = withSchema(z.object({ id, text: z.string() }));
+  await transact(async (tx) => {
+    items.put(tx, { ...KEY, text: HUGE });
+    const item = await items.get(tx, KEY);
+    items.update(tx, KEY, { set: { text: `${item?.text}`.slice(0, 409_000) } });
+  });
+  expect(stored()?.text).toHaveLength(409_000);
+});

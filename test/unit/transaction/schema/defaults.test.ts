@@ -209,3 +209,65 @@ test('the number of validations does not grow with the places that lack a defaul
   };
   expect([await countFor(1), await countFor(100)]).toEqual([3, 3]);
 });
+
+guarantee(
+  'a write stores the random default inside a default that a read has shown',
+  { without: 'schema-draws-inner-defaults-again' },
+  async (library) => {
+    const api = withToken().pick({ token: true });
+    const inner = z.object({
+      api: api.default({} as never),
+      list: z.array(api).default([{} as never]),
+    });
+    const schema = z.object({ id, inner: inner.default({} as never) });
+    const { items, run, stored } = withSchema(schema, undefined, library);
+    const shown = await run(async (tx) => {
+      await items.insert(tx, KEY);
+      return Promise.all([items.get(tx, KEY), items.get(tx, KEY)]);
+    });
+    return same(shown, [stored(), stored()]);
+  },
+);
+
+guarantee(
+  'two schemas store the random defaults that their reads have shown in one map',
+  { without: 'schema-forgets-the-defaults-of-the-next' },
+  async (library) => {
+    let count = 0;
+    const schemaWith = (name: string) =>
+      z.object({ id, api: z.object({ [name]: z.number().default(() => ++count) }) });
+    const { items, tableOf, run, stored } = withSchema(schemaWith('key'), { api: {} }, library);
+    const other = tableOf(schemaWith('token'));
+    const shown = await run(async (tx) => {
+      for (const each of [items, other]) each.update(tx, KEY, {});
+      await items.get(tx, KEY);
+      return other.get(tx, KEY);
+    });
+    return same(shown, stored());
+  },
+);
+
+guarantee(
+  "a second schema's default must fit the first",
+  { without: 'schema-misses-later-defaults' },
+  async (library) => {
+    const limited = z.object({ id, credits: z.number().max(50).optional() });
+    const { items, tableOf, run } = withSchema(limited, { name: 'Ada' }, library);
+    const ending = await run((tx) => {
+      items.update(tx, KEY, {});
+      tableOf(user).update(tx, KEY, { set: { name: 'Eve' } });
+    });
+    return ending === 'item-invalid';
+  },
+);
+
+test("a second schema's default may be unknown to the first", async () => {
+  const prefs = z.object({ theme: z.string() });
+  const newer = z.object({ id, prefs: prefs.extend({ language: z.string().default('en') }) });
+  const { items, tableOf, transact, stored } = withSchema(z.object({ id, prefs }));
+  await transact((tx) => {
+    items.put(tx, { ...KEY, prefs: { theme: 'dark' } });
+    tableOf(newer).update(tx, KEY, {});
+  });
+  expect(stored()?.prefs).toEqual({ theme: 'dark', language: 'en' });
+});

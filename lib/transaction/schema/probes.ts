@@ -1,0 +1,194 @@
+/**
+ * All probes of a schema. Standard Schema doesn't tell where a value of the output has come from,
+ * so a probe validates an altered copy of the item. Each rests on how libraries behave inside, and
+ * says what it assumes. No probe's output is stored.
+ */
+import type { Attributes } from '../../core/table/attribute.ts';
+import { decodeItem, type PlainItem } from '../../core/table/codec.ts';
+import {
+  type SchemaIssue,
+  type StandardSchema,
+  validate,
+} from '../../core/util/standard-schema.ts';
+import { type Path, pathOf, setAt, valueAt } from './paths.ts';
+
+interface Place {
+  readonly path: Path;
+}
+
+/** A value of the schema's output that the item lacks. */
+export interface Added extends Place {
+  readonly output: unknown;
+}
+
+/** Each map takes several runs of the schema, and an item can have thousands. */
+const MAPS_MAX = 5;
+
+/**
+ * Validates an item with an invalid key, so that the issues name only required attributes.
+ *
+ * Assumes that a library reports all invalid attributes, and then skips the rules across
+ * attributes, whose issues could name one that has a default.
+ */
+export function probeWithInvalidKey(schema: StandardSchema, item: PlainItem, keyName: string) {
+  return validate(schema, { ...item, [keyName]: null });
+}
+
+/**
+ * Tells defaults from values that a transform derives, by putting an odd value in each place.
+ *
+ * Assumes that an attribute with a default keeps that value or refuses it, that a transform
+ * overwrites it, and that an issue keeps transforms from running.
+ *
+ * @param stripped what the output lacks, which may have the stored keys of added entries
+ */
+export async function findDerived(
+  schema: StandardSchema,
+  item: Attributes,
+  added: readonly Added[],
+  stripped: readonly Place[] = [],
+): Promise<readonly Added[]> {
+  // All places at once, because a list or a record can have thousands.
+  const result = await validate(schema, itemWith(item, added, oddFor));
+  if (!result.issues) {
+    const changed = added.filter((each) => !isKept(each, valueAt(result.value, each.path)));
+    const areGone = changed.every(({ path }) => valueAt(result.value, path) === undefined);
+    if (changed.length === 0 || !areGone) return changed;
+    // A union also falls back for the odd entry of a record, and then reports no issue.
+    const renamed = await findRenamedAmong(schema, item, listReplaced(stripped, changed));
+    return renamed.length > 0 ? changed : findDerivedInUnion(schema, item, changed, added);
+  }
+  const others = added.filter(hasNoneOf(result.issues));
+  return others.length > 0 && others.length < added.length
+    ? findDerived(schema, item, others, stripped)
+    : [];
+}
+
+/**
+ * Judges the places whose odd values are gone from the output.
+ *
+ * Assumes that a union refuses an odd value by falling back to a member that lacks the attribute.
+ * That also takes away what a transform derives, so each name needs a probe of its own.
+ */
+async function findDerivedInUnion(
+  schema: StandardSchema,
+  item: Attributes,
+  gone: readonly Added[],
+  probed: readonly Added[],
+): Promise<readonly Added[]> {
+  const namesOf = (places: readonly Added[]) => new Set(places.map(({ path }) => path.at(-1)));
+  if (namesOf(probed).size > 1) {
+    for (const name of namesOf(gone)) {
+      const places = gone.filter(({ path }) => path.at(-1) === name);
+      const derived = await findDerived(schema, item, places);
+      if (derived.length > 0) return derived;
+    }
+    return [];
+  }
+  // A strict member falls back for any value of an attribute that it doesn't declare.
+  const probe = itemWith(item, gone, ({ output }) => output);
+  const result = await validate(schema, probe);
+  return gone.filter(({ path }) => result.issues || valueAt(result.value, path) === undefined);
+}
+
+/** Returns the stripped members of the maps that have gained one. Only those can be renamed. */
+export function listReplaced(stripped: readonly Place[], added: readonly Place[]): Place[] {
+  const grown = new Set(added.map(({ path }) => textOf(path.slice(0, -1))));
+  return stripped.filter(({ path }) => grown.has(textOf(path.slice(0, -1))));
+}
+
+/**
+ * Returns an entry of a record whose key the schema changes, if it finds one. The new key would
+ * pass for a default.
+ *
+ * Assumes that a record refuses NaN under the stored key of an entry. A schema reports no such
+ * issue for an unknown attribute beside a default, nor for an old one that a preprocess migrates.
+ */
+export async function findRenamed(
+  schema: StandardSchema,
+  item: Attributes,
+  replaced: readonly Place[],
+): Promise<Place[]> {
+  const probe = itemWith(item, replaced, () => Number.NaN);
+  const { issues = [] } = await validate(schema, probe);
+  const isAccepted = hasNoneOf(issues);
+  const validated = replaced.filter((each) => !isAccepted(each));
+  return validated.length > 0 ? findRenamedAmong(schema, item, validated) : [];
+}
+
+async function findRenamedAmong(
+  schema: StandardSchema,
+  item: Attributes,
+  suspects: readonly Place[],
+): Promise<Place[]> {
+  // One member for each map, and one map for each list.
+  const kindOf = (path: Path) => textOf(path.slice(0, -1).filter((at) => typeof at !== 'number'));
+  const samples = new Map(suspects.map((each) => [kindOf(each.path), each]));
+  for (const each of [...samples.values()].slice(0, MAPS_MAX))
+    if (await renamesOtherSpelling(schema, item, each.path)) return [each];
+  return [];
+}
+
+/**
+ * Moves a member to other spellings of its name.
+ *
+ * Assumes that a record renames one of them too, while a transform that migrates a declared
+ * attribute knows only that attribute's name.
+ */
+async function renamesOtherSpelling(
+  schema: StandardSchema,
+  item: Attributes,
+  path: Path,
+): Promise<boolean> {
+  const [outer, name] = [path.slice(0, -1), String(path.at(-1))];
+  const namesAfterMove = async (to?: string) => {
+    const probe = decodeItem(item);
+    if (to !== undefined) setAt(probe, [...outer, to], valueAt(probe, path));
+    delete Object(valueAt(probe, outer))[name];
+    const result = await validate(schema, probe);
+    return result.issues ? [] : Object.keys(Object(valueAt(result.value, outer)));
+  };
+  const without = await namesAfterMove();
+  // Keys have rules, so no single change suits all.
+  const cases = [/\p{L}/u, /\p{L}/gu].map((letters) => name.replace(letters, swapCase));
+  for (const spelling of [`x${name}`, ...cases, `${name} `, `${name}0`]) {
+    const names = spelling === name ? [] : await namesAfterMove(spelling);
+    if (names.length > without.length && !names.includes(spelling)) return true;
+  }
+  return false;
+}
+
+function itemWith<Each extends Place>(
+  item: Attributes,
+  places: readonly Each[],
+  valueFor: (place: Each) => unknown,
+): PlainItem {
+  const probe = decodeItem(item);
+  for (const place of places) setAt(probe, place.path, valueFor(place));
+  return probe;
+}
+
+/** A schema that coerces to a boolean would turn NaN into false. */
+function oddFor({ output }: Added): unknown {
+  return typeof output === 'boolean' ? !output : Number.NaN;
+}
+
+/** A schema may also coerce the odd value to a string, and change its case. */
+function isKept(place: Added, value: unknown): boolean {
+  const odd = oddFor(place);
+  if (typeof value !== 'string') return Object.is(value, odd);
+  return value.toLowerCase() === `${odd}`.toLowerCase();
+}
+
+function hasNoneOf(issues: readonly SchemaIssue[]): (place: Place) => boolean {
+  const refusing = new Set(Array.from(issues, (issue) => textOf(pathOf(issue))));
+  return ({ path }) => !refusing.has(textOf(path));
+}
+
+function swapCase(letter: string): string {
+  return letter === letter.toLowerCase() ? letter.toUpperCase() : letter.toLowerCase();
+}
+
+function textOf(path: Path): string {
+  return JSON.stringify(path.map(String));
+}
