@@ -4,7 +4,7 @@ import { InvalidArgumentError } from '../core/util/errors.ts';
 import { warnUnknown } from '../core/util/option-checks.ts';
 import type { StandardSchema } from '../core/util/standard-schema.ts';
 import type { NumberValueLike } from './number-value.ts';
-import { applySchema } from './schema/checked-run.ts';
+import { callWithSchema } from './schema/checked-run.ts';
 import type { KeyNames } from './tables.ts';
 import type { Transaction } from './transaction.ts';
 
@@ -72,8 +72,8 @@ export interface TypedChanges<Item, Key extends keyof Item = never, Input = neve
 }
 
 /**
- * One kind of item in one of your tables. Create it with {@link typedTable}. Each method runs the
- * step of `tx` that has the same name. Without a schema, it has that step's costs, results, and
+ * One kind of item in one of your tables. Create it with {@link typedTable}. Each method calls the
+ * method of `tx` that has the same name. Without a schema, it has that method's costs, results, and
  * errors. Reads return `Item`. Writes also take `Input`, a schema's input, which may lack attributes
  * that have a default.
  */
@@ -227,7 +227,8 @@ function createTypedTable<Item extends object, Key extends keyof Item>(
   }
 
   function call(tx: Partial<Transaction>, method: keyof Transaction, given: readonly unknown[]) {
-    return callStep(schema ? applySchema(tx, schema) : tx, method, given);
+    const run = (steps: Partial<Transaction>) => callStep(steps, method, given);
+    return schema ? callWithSchema(tx, schema, run) : run(tx);
   }
 
   // Passes on all arguments, so that `tx` still refuses one too many, such as a condition.
