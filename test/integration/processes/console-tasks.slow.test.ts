@@ -319,12 +319,16 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     });
     await expect(paying).rejects.toMatchObject({ code: 'closed' });
     const page = await openPhone('Idempotency keys');
-    await see(page, 'Forget a key only if its work was not done');
+    await see(page, /run its work again, if .* Otherwise cancel it/);
     expect(await barriersOf(page)).toEqual([]);
     await follow(page, 'died ');
     await see(page, 'It may have done its work');
     const request = page.waitForRequest('**/forget');
-    await confirm(page, 'Forget');
+    await page.getByRole('button', { name: 'Forget' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText(/run its work again, .* only when no retry can arrive/).waitFor();
+    await see(page, 'Forget that');
+    await dialog.getByRole('button', { name: 'Forget' }).click();
     expect((await request).postDataJSON()).toMatchObject({ unfinished: true });
     await see(page, /^forgotten$/);
   });

@@ -15,7 +15,7 @@ const STUB = 'docs/once.md';
 
 /** Released messages, alarms, and doc comments name these pages. Add to the list, never remove. */
 const PRINTED_ADDRESSES = [
-  ...['claims', 'guarantees'],
+  ...['claims', 'guarantees', 'reference/idempotency'],
   ...['calls', 'command-line', 'configuration', 'durable-functions', 'errors', 'idempotency'],
   ...['membership', 'naming', 'once', 'operations', 'protocol', 'provisioning', 'rate-limits'],
   ...['schedules', 'share-work', 'transactions', 'verify/README'],

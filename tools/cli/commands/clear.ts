@@ -1,6 +1,8 @@
 import { Argument, type Command } from 'commander';
-import { FORGET_EFFECT, RESET_EFFECT } from '../../admin/wording.ts';
+import { FORGET_CAUTION, FORGET_EFFECT, RESET_EFFECT, SETTLE_ADVICE } from '../../admin/wording.ts';
 import { printing } from '../action.ts';
+
+const HELP_COLUMNS = 80;
 
 /** Declares `forget` and `reset`. */
 export function addClearingCommands(program: Command): void {
@@ -11,7 +13,10 @@ export function addClearingCommands(program: Command): void {
     .argument('<key>')
     .option('--unfinished', 'only if it has died or failed: never erase a success')
     .option('-y, --yes', 'do not ask')
-    .addHelpText('after', `\n${FORGET_EFFECT}`)
+    .addHelpText('after', ({ command }) => {
+      const text = `\n${FORGET_EFFECT}\n\n${SETTLE_ADVICE} ${FORGET_CAUTION}`;
+      return command.createHelp().boxWrap(text, HELP_COLUMNS);
+    })
     .action(
       printing(async (holdfast, [, key = ''], options) =>
         (await import('../once.ts')).forgetOnce(holdfast, key, options),

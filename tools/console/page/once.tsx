@@ -4,9 +4,11 @@ import type { TransactionKeyStatus } from '../../../lib/transaction/key-status.t
 import {
   describeNextCall,
   describeNextTransaction,
+  FORGET_CAUTION,
   FORGET_EFFECT,
   NO_RECORD_CAUTION,
   NOTHING_UNFINISHED,
+  SETTLE_ADVICE,
 } from '../../admin/wording.ts';
 import { mutate } from './client.ts';
 import { Json } from './json.tsx';
@@ -149,6 +151,7 @@ function Stored({ status: { key, state }, refresh }: StoredProps) {
   const [isShown, setShown] = useState(false);
   // A retry may succeed while the dialog is open, and its result must stay.
   const unfinished = state !== 'succeeded';
+  const advice = `${SETTLE_ADVICE} ${FORGET_CAUTION}`;
   const forget = async () => {
     const isForgotten = await mutate('forget', { key, unfinished });
     const why = unfinished ? `it is running, ${NOTHING_UNFINISHED}` : 'no result is stored';
@@ -166,6 +169,7 @@ function Stored({ status: { key, state }, refresh }: StoredProps) {
   );
   return (
     <>
+      {unfinished && <p class="soft">{advice}</p>}
       <div class="actions">
         {state !== 'died' && (
           <button type="button" onClick={() => setShown(!isShown)}>
@@ -174,7 +178,7 @@ function Stored({ status: { key, state }, refresh }: StoredProps) {
         )}
         {canWrite ? (
           <Action label="Forget" question={question} isHarmful run={forget}>
-            <p>{FORGET_EFFECT} Check what the last run has done.</p>
+            <p>{unfinished ? `It may have done its work. ${advice}` : FORGET_EFFECT}</p>
           </Action>
         ) : (
           <ByCommand

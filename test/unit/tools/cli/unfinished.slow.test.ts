@@ -7,6 +7,7 @@ import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts
 import { end } from '../../../../tools/cli/held.ts';
 import { list } from '../../../../tools/cli/list.ts';
 import { forgetOnce, showOnce } from '../../../../tools/cli/once.ts';
+import { createProgram } from '../../../../tools/cli/program.ts';
 import { mutationsOf, queriesOf } from '../../../../tools/console/api.ts';
 
 let local: LocalTable;
@@ -73,11 +74,28 @@ test('ls once --unfinished lists the keys in doubt, oldest first, and no message
   expect(keysOf(payments).sort()).toEqual(['pay/ended', 'pay/z']);
   expect(all.text).toMatch(/^died, running again +\S+ +web +- +pay\/z$/m);
   expect(all.text).toMatch(/^failed .* RangeError +"mail/m);
-  expect(all.text).toContain('If it was not done: holdfast forget once <key> --unfinished');
+  expect(all.text).toContain('When none can: holdfast forget once <key> --unfinished');
   expect(JSON.stringify(all)).not.toContain('zoe');
   expect(all.text).not.toContain('\u001b');
   expect(shown.text).toMatch(/^Earlier run +died, since/m);
   expect((await queriesOf(holdfast, false).unfinished()).keys).toHaveLength(2);
+});
+
+test('the list, the question, and the help advise forget only when no retry can arrive', async () => {
+  await fail('pay/7');
+  let help = '';
+  const forget = createProgram().commands.find((command) => command.name() === 'forget');
+  forget?.configureOutput({ writeOut: (text) => (help += text) }).outputHelp();
+  const question = await forgetOnce(holdfast, 'pay/7').catch(String);
+  const settle = /run its work again, if .* Otherwise cancel it .* "Cancel a payment in doubt"/;
+  for (const text of [(await unfinished()).text, `${question}`, help.replaceAll('\n', ' ')]) {
+    expect(text).toMatch(settle);
+    expect(text).toContain('only when no retry can arrive');
+    expect(text).not.toMatch(/not done|known result/);
+  }
+  expect((await showOnce(holdfast, 'pay/7')).text).toMatch(settle);
+  await once(holdfast, 'pay/7', () => 'paid');
+  expect((await showOnce(holdfast, 'pay/7')).text).not.toMatch(settle);
 });
 
 test("a failure is listed after its error's row has expired, also beside a damaged row", async () => {
