@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { columns, duration, printable } from '../../../../tools/admin/text.ts';
+import { columns, duration, formatFacts, printable } from '../../../../tools/admin/text.ts';
 
 describe('a printed name', () => {
   it.each([`Anna's "album" #7`, 'C:\\photos', 'אלבום 7', '相册', 'x'.repeat(1_024)])(
@@ -48,4 +48,15 @@ it.each([
   [49 * 3_600_000, '2 d'],
 ])('formats %i ms as %s', (ms, text) => {
   expect(duration(ms)).toBe(text);
+});
+
+describe('facts', () => {
+  it('begin in the same column, which a long title moves', () => {
+    const long = 'Deleted as a function';
+    expect(formatFacts({ State: 'ok', [long]: undefined })).toBe('State          ok');
+    expect(formatFacts({ State: 'ok', [long]: 'yes' }).split('\n')).toEqual([
+      'State                 ok',
+      'Deleted as a function yes',
+    ]);
+  });
 });
