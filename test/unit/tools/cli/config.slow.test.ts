@@ -199,9 +199,40 @@ test('set says when it creates a document, and warns of a changed type', async (
   await set(holdfast, 'quotas', fileOf('{ "a": { "max": "two" }, "c": ["new"] }'), {});
   expect(said.mock.calls.flat()).toEqual([
     'holdfast: created the new document quotas',
+    'holdfast: added c',
+    'holdfast: removed b',
     'holdfast: warning: a.max was a number, and is now a string',
     'holdfast: warning: c was a string, and is now an array',
   ]);
+  vi.restoreAllMocks();
+});
+
+test('set and edit name the keys that they add and remove, and no value', async () => {
+  const said = vi.spyOn(console, 'error').mockImplementation(() => {});
+  const publish = async (value: unknown) => {
+    said.mockClear();
+    await set(holdfast, 'switches', fileOf(JSON.stringify(value)), {});
+    return said.mock.calls.flat();
+  };
+  await publish({ eu: { checkout: true }, salesOpen: true, zones: ['a'] });
+  const next = { eu: { 'check\u001bout': 'secret' }, salesopen: false, zones: ['b', 'c'] };
+  expect(await publish(next)).toEqual([
+    'holdfast: added salesopen, eu."check\\u001bout"',
+    'holdfast: removed salesOpen, eu.checkout',
+  ]);
+  expect(await publish({ ...next, salesopen: true, zones: [] })).toEqual([]);
+  const many = Object.fromEntries(Array.from({ length: 30 }, (_, index) => [`k${index}`, 1]));
+  expect(await publish({ ...next, eu: { ...next.eu, ...many }, last: 1 })).toEqual([
+    expect.stringMatching(/^holdfast: added last, eu.k0, .* eu.k18, and 11 more$/),
+  ]);
+  said.mockClear();
+  vi.stubEnv('VISUAL', 'sed -i.before s/salesopen/salesOpen/');
+  await edit(holdfast, 'switches');
+  expect(said.mock.calls.flat()).toEqual([
+    'holdfast: added salesOpen',
+    'holdfast: removed salesopen',
+  ]);
+  vi.unstubAllEnvs();
   vi.restoreAllMocks();
 });
 
