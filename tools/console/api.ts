@@ -24,7 +24,6 @@ import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../admin/ra
 import { checkRollback } from '../admin/rollback.ts';
 import { type DeletionRequest, deleteSchedule } from '../admin/schedule-deletion.ts';
 import { getTarget } from '../admin/shell-command.ts';
-import { listUnfinished } from '../admin/unfinished.ts';
 import { usageOf } from '../admin/usage.ts';
 import type { EndOutcome } from '../admin/wording.ts';
 import { Scanner } from './scanner.ts';
@@ -65,7 +64,7 @@ export function queriesOf(holdfast: Holdfast, canWrite: boolean) {
     schedule: ({ name }: { readonly name: string }) => scheduleControl(holdfast, name).status(),
     once: async ({ key, content }: { readonly key: string; readonly content?: boolean }) =>
       (await onceControl(holdfast, key).status({ content: content === true })) ?? null,
-    unfinished: () => listUnfinished(holdfast),
+    unfinished: () => scanner.unfinished(),
     transaction: async ({ key, content }: { readonly key: string; readonly content?: boolean }) =>
       (await inspectTransactionKey(runtime, key, { content: content === true })) ?? null,
     buckets: (target: RateLimitKey) => inspectRateLimit(holdfast, target),

@@ -6,6 +6,7 @@ import { priceOfUnits } from '../../lib/core/table/prices.ts';
 import { inspect } from '../admin/inspect.ts';
 import { findNamespaces, type Whereabouts } from '../admin/namespaces.ts';
 import type { Overview, ScanProgress } from '../admin/overview.ts';
+import { listUnfinished, type UnfinishedKeys } from '../admin/unfinished.ts';
 import { type Change, changesBetween } from './changes.ts';
 
 /** One scan of the whole table, and the changes since the first one. */
@@ -45,6 +46,25 @@ const NAMESPACES_AGE_MS_MAX = 60_000;
 export function intervalFor(cost: number, tookMs: number): number {
   const affordableMs = (HOUR_MS * cost) / DOLLARS_PER_HOUR;
   return Math.max(INTERVAL_MS_MIN, tookMs / BUSY_PART, affordableMs);
+}
+
+/**
+ * Returns the result of `work`, and the price in dollars of this process's requests meanwhile.
+ *
+ * @param only operation to count. @default all
+ */
+async function priceReads<Result>(
+  work: () => Promise<Result>,
+  only?: RequestMessage['operation'],
+): Promise<{ readonly result: Result; readonly cost: number }> {
+  let units = 0;
+  const count = (message: unknown) => {
+    const { operation, capacityUnits = 0 } = message as RequestMessage;
+    if (operation === (only ?? operation)) units += capacityUnits;
+  };
+  subscribe('holdfast:request', count);
+  const result = await work().finally(() => unsubscribe('holdfast:request', count));
+  return { result, cost: priceOfUnits({ writes: 0, reads: units }) };
 }
 
 interface Scan {
@@ -102,6 +122,15 @@ export class Scanner {
     return found;
   }
 
+  /** Lists the keys that have died or failed, and says how often a page can afford that. */
+  async unfinished(): Promise<UnfinishedKeys & { readonly intervalMs: number }> {
+    const { clock } = runtimeOf(this.#holdfast).client;
+    const atMs = clock.monotonicMs();
+    // The reads of many keys can cost more than the scan.
+    const { result, cost } = await priceReads(() => listUnfinished(this.#holdfast));
+    return { ...result, intervalMs: intervalFor(cost, clock.monotonicMs() - atMs) };
+  }
+
   async #choose(isFresh: boolean): Promise<Scan> {
     if (!isFresh) {
       const nowMs = runtimeOf(this.#holdfast).client.clock.monotonicMs();
@@ -124,22 +153,15 @@ export class Scanner {
     const { clock } = runtimeOf(this.#holdfast).client;
     const atMs = clock.monotonicMs();
     this.#long = undefined;
-    let units = 0;
-    const count = (message: unknown) => {
-      const { operation, capacityUnits = 0 } = message as RequestMessage;
-      if (operation === 'scan') units += capacityUnits;
-    };
-    subscribe('holdfast:request', count);
     const onProgress = (progress: ScanProgress) => {
       this.progress = progress;
       if (progress.isLong) this.#long = this.#next;
     };
-    const overview = await inspect(this.#holdfast, { onProgress }).finally(() => {
+    const scan = () => inspect(this.#holdfast, { onProgress });
+    const { result: overview, cost } = await priceReads(scan, 'scan').finally(() => {
       this.progress = undefined;
-      unsubscribe('holdfast:request', count);
     });
     if (this.#last !== undefined) this.#compare(this.#last.overview, overview);
-    const cost = priceOfUnits({ writes: 0, reads: units });
     const tookMs = clock.monotonicMs() - atMs;
     this.#last = { overview, cost, atMs, intervalMs: intervalFor(cost, tookMs) };
     return this.#last;

@@ -209,6 +209,11 @@ describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
     await page.getByText('Deleted. It would return paused').waitFor();
     await page.getByText(/was deleted at \S+ by ada@laptop.1. It would return paused/).waitFor();
     expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
+    expect(await page.getByRole('alert').count()).toBe(0);
+    await page.reload();
+    await page.getByRole('status').getByText('was deleted at').waitFor();
+    await page.goto(page.url().replace('export', 'exprot'));
+    await page.getByRole('alert').getByText('no process has started it').waitFor();
     await follow(page, 'Schedules');
     await page.getByRole('main').getByRole('link', { name: 'export' }).waitFor({ state: 'hidden' });
   });
@@ -280,6 +285,7 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     expect(await page.getByRole('main').getByRole('button').allTextContents()).toEqual(['Delete…']);
     await confirm(page, 'Delete');
     await see(page, /was deleted at \S+ by ada@laptop/);
+    expect(await page.getByRole('alert').count()).toBe(0);
   });
 
   it('shows what happened to a payment, its content on request, and forgets it', async () => {
@@ -331,6 +337,33 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     await dialog.getByRole('button', { name: 'Forget' }).click();
     expect((await request).postDataJSON()).toMatchObject({ unfinished: true });
     await see(page, /^forgotten$/);
+  });
+
+  const fail = (key: string) =>
+    runOnce(join('web/1'), key, () => Promise.reject(new Error('declined'))).catch(String);
+
+  it('lists a key that fails while the list is open, and shows the age of the list', async () => {
+    const page = await openPhone('Idempotency keys');
+    await see(page, /^As of .* ago\)$/);
+    await fail('payment/later');
+    await see(page, 'payment/later');
+  });
+
+  it('repeats a costly list only when the user refreshes the page', async () => {
+    const page = await openConsole(browser, url);
+    let listings = 0;
+    await page.route('**/unfinished?*', async (route) => {
+      listings += 1;
+      const { at, answer } = await (await route.fetch()).json();
+      await route.fulfill({ json: { at, answer: { ...answer, intervalMs: 3_600_000 } } });
+    });
+    await follow(page, 'Idempotency keys');
+    await see(page, 'As of');
+    await fail('payment/costly');
+    for (let scans = 0; scans < 2; scans += 1) await page.waitForResponse('**/look?*');
+    expect(listings).toBe(1);
+    await page.getByRole('button', { name: 'Refreshed' }).click();
+    await see(page, 'payment/costly');
   });
 
   it('finds the key of a transaction, and shows its result on request', async () => {
@@ -516,5 +549,8 @@ describe('orientation in the console', { timeout: TIME_LIMIT_MS }, () => {
     await page.getByRole('heading', { name: 'deploy' }).waitFor();
     gate.emit('open');
     await page.getByRole('button', { name: 'Scan again' }).waitFor();
+    await follow(page, 'Idempotency keys');
+    await page.getByRole('button', { name: 'Scan for unfinished keys' }).click({ trial: true });
+    expect(await page.getByText('As of').count()).toBe(0);
   });
 });

@@ -7,6 +7,8 @@ import { startTimer } from './time.ts';
 export interface Live<Result> {
   readonly data: Result | undefined;
   readonly failure: ApiError | undefined;
+  /** True if the last response was ordered by `refresh(true)`, and not by a poll. */
+  readonly isFresh: boolean;
   /** True while a request is pending. */
   readonly isLoading: boolean;
   /** Asks again immediately. */
@@ -27,7 +29,7 @@ export function useLive<Name extends keyof Queries>(
   input: Parameters<Queries[Name]>[0],
   pauseMs: (data: Result<Name>) => number,
 ): Live<Result<Name>> {
-  const [state, setState] = useState<Pick<Live<Result<Name>>, 'data' | 'failure'>>();
+  const [state, setState] = useState<Pick<Live<Result<Name>>, 'data' | 'failure' | 'isFresh'>>();
   const [isLoading, setLoading] = useState(true);
   const cancel = useRef(() => {});
   const key = JSON.stringify(input ?? {});
@@ -44,11 +46,11 @@ export function useLive<Name extends keyof Queries>(
       try {
         const data = await query(name, { ...JSON.parse(key), isFresh });
         if (!isCurrent) return;
-        setState({ data, failure: undefined });
+        setState({ data, failure: undefined, isFresh });
         nextInMs = pauseMs(data);
       } catch (error) {
         if (!isCurrent) return;
-        setState((last) => ({ data: last?.data, failure: error as ApiError }));
+        setState((last) => ({ data: last?.data, failure: error as ApiError, isFresh: false }));
       }
       setLoading(false);
       cancel.current = startTimer(nextInMs, () => {
@@ -70,5 +72,5 @@ export function useLive<Name extends keyof Queries>(
     };
   }, [refresh]);
 
-  return { data: state?.data, failure: state?.failure, isLoading, refresh };
+  return { data: undefined, failure: undefined, isFresh: false, ...state, isLoading, refresh };
 }

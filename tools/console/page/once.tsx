@@ -10,9 +10,10 @@ import {
   NOTHING_UNFINISHED,
   SETTLE_ADVICE,
 } from '../../admin/wording.ts';
+import type { Snapshot } from '../scanner.ts';
 import { mutate } from './client.ts';
 import { Json } from './json.tsx';
-import { useLive } from './live.ts';
+import { type Live, useLive } from './live.ts';
 import { Lookup } from './lookup.tsx';
 import { useOperator } from './operator.ts';
 import { Action, ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
@@ -30,7 +31,7 @@ const STYLES: Readonly<Record<OnceStatus['state'], string>> = {
   forgotten: '',
 };
 
-export function OnceView({ isScanShort }: { readonly isScanShort: boolean }) {
+export function OnceView({ scan }: { readonly scan: Live<Snapshot> }) {
   return (
     <>
       <header class="headline">
@@ -41,7 +42,7 @@ export function OnceView({ isScanShort }: { readonly isScanShort: boolean }) {
         </p>
       </header>
       <OnceLookup />
-      <UnfinishedList isScanShort={isScanShort} />
+      <UnfinishedList scan={scan} />
     </>
   );
 }

@@ -158,7 +158,7 @@ function View({ route, live }: ViewProps) {
     return <ResourceView kind={kind} name={name} part={part} changeSets={changeSets} />;
   }
   if (view === 'once') {
-    if (kind === '') return <OnceView isScanShort={snapshot?.isLong === false} />;
+    if (kind === '') return <OnceView scan={live} />;
     return <ResourceView kind="once" name={kind} part={undefined} changeSets={changeSets} />;
   }
   if (view === 'rate-limits')
