@@ -100,10 +100,9 @@ export class Payments extends Stage {
 
   /** Ends the run as the command line does. */
   async end({ immediate }: { readonly immediate: boolean }): Promise<void> {
-    const { declareTraces, Holdable, holdsOf, runtimeOf } = this.#library;
-    const traces = declareTraces();
-    const spec = { kind: 'once', name: KEY, units: 1, limit: 1, traces };
-    const lock = new Holdable(holdsOf(runtimeOf(this.ada.holdfast)), spec);
+    const { holdsOf, openForOperator, runtimeOf } = this.#library;
+    const holds = holdsOf(runtimeOf(this.ada.holdfast));
+    const lock = openForOperator(holds, { kind: 'once', name: KEY });
     const { holders } = await lock.explain();
     await lock.end(holders[0]?.id ?? '', { immediate });
   }

@@ -1,0 +1,27 @@
+import type { HeldKind } from '../../lib/core/hold/kinds.ts';
+import { Holdable } from '../../lib/core/holdable/holdable.ts';
+import type { HoldSpec, Holds } from '../../lib/core/holdable/holds.ts';
+import type { Resource } from '../../lib/core/request/client.ts';
+import { declareOnceLock } from '../../lib/extras/jobs/once-lock.ts';
+
+/** What each kind declares about its rows. A new kind doesn't compile until it has an entry. */
+const DECLARATIONS: Readonly<Record<HeldKind, Pick<HoldSpec, 'traces'>>> = {
+  lock: {},
+  election: {},
+  semaphore: {},
+  'read-write-lock': {},
+  slots: {},
+  once: declareOnceLock(),
+  partitions: {},
+  quota: {},
+  schedule: {},
+};
+
+/** Opens a resource of any kind for an operator, whose writes follow what that kind declares. */
+export function openForOperator(
+  holds: Holds,
+  resource: Resource,
+): Pick<Holdable, 'end' | 'explain'> {
+  const declared = DECLARATIONS[resource.kind as HeldKind];
+  return new Holdable(holds, { ...resource, units: 1, limit: 1, ...declared });
+}
