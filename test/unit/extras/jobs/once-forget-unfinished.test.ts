@@ -4,6 +4,7 @@ import type { Interceptor } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { loadLibrary } from '../../../mutation/load.ts';
 import { nameOfCall, type RequestName } from '../../../support/stage/request-name.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 import { HOUR_MS, KEY, Payments } from './payments.ts';
 
 const UNFINISHED = { unfinished: true };
@@ -127,3 +128,37 @@ test('forgetting a success takes two round trips', async () => {
   expect(stage.clock.monotonicMs() - beganMs).toBe(4 * stage.travelMs);
   expect(stage.ledger.names('ada')).toEqual(['read', 'read', 'other']);
 });
+
+guarantee(
+  'a misspelled `unfinished` erases no success',
+  { without: 'misspelled-forget-erases-a-success' },
+  async (library) => {
+    allowWarning(/did you mean 'unfinished'/);
+    const stage = new Payments(library);
+    await stage.fail('first');
+    await stage.pay('second');
+    const codes = [];
+    for (const options of [{ unfinshed: true }, { onlyUnfinished: 1 }, { Unfinished: 'true' }]) {
+      const forgetting = stage.control.forget(options as never);
+      codes.push(await stage.run(forgetting.catch(({ code }) => code)));
+    }
+    const seen = [...new Set(codes), await stage.pay('third')];
+    return seen.join() === 'invalid-argument,second';
+  },
+);
+
+test.each([
+  ['fail', { unfinshed: true }],
+  ['pay', { unfinshed: false }],
+  ['pay', { unfinshed: true, unfinished: false }],
+  ['pay', { force: true }],
+] as const)(
+  'after a run that would %s, forget(%o) ignores the unknown option',
+  async (ending, options) => {
+    allowWarning(/forget\(\)/);
+    const stage = new Payments(await loadLibrary());
+    await stage[ending]('first');
+    expect(await stage.run(stage.control.forget(options as never))).toBe(true);
+    expect(await stage.state()).toBe('forgotten');
+  },
+);

@@ -222,4 +222,11 @@ export const JOBS_UNFINISHED_MUTANTS = [
     find: ' && tokens[name] <= upTo',
     replace: '',
   },
+  {
+    name: 'misspelled-forget-erases-a-success',
+    realBug: 'a typing mistake has the card charged again',
+    file: 'lib/extras/jobs/once-control.ts',
+    find: 'refuseMisspelled(options);',
+    replace: 'void refuseMisspelled;',
+  },
 ] as const satisfies readonly Mutant[];
