@@ -1,19 +1,24 @@
 import { expect, test } from 'vitest';
 import { sleep } from '../../../../lib/core/util/clock.ts';
+import { createDeferred } from '../../../../lib/core/util/deferred.ts';
 import type { Interceptor } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { loadLibrary } from '../../../mutation/load.ts';
 import { nameOfCall, type RequestName } from '../../../support/stage/request-name.ts';
+import type { Process } from '../../../support/stage/simulated-process.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
-import { HOUR_MS, KEY, Payments } from './payments.ts';
+import { decline, HOUR_MS, KEY, Payments, untilAborted, type Work } from './payments.ts';
 
 const UNFINISHED = { unfinished: true };
 
-/** Holds back the first request of this name, until `meanwhile` has ended. */
-function before(name: RequestName, meanwhile: () => Promise<unknown>): Interceptor {
+/** Lets `passing` requests of this name pass, and holds back the next until `meanwhile` has ended. */
+function before(name: RequestName, meanwhile: () => Promise<unknown>, passing = 0): Interceptor {
   let work: Promise<unknown> | undefined;
+  let count = 0;
   return async (call, next) => {
     if (nameOfCall(call) !== name) return next();
+    count += 1;
+    if (count <= passing) return next();
     work ??= meanwhile();
     await work;
     return next();
@@ -94,7 +99,7 @@ guarantee(
   async (library) => {
     const stage = new Payments(library);
     await stage.interrupt('first');
-    const atTable = before('released', () => {
+    const dieAgain = () => {
       const second = stage.process('second');
       return stage
         .call(second, async (hold) => {
@@ -102,7 +107,9 @@ guarantee(
           throw await hold.whenEnded();
         })
         .then(() => second.holdfast.close());
-    });
+    };
+    // After the two reads that choose the runs to forget, and before the read for the write.
+    const atTable = before('read', dieAgain, 2);
     const control = library.onceControl(stage.process('bob', { atTable }).holdfast, KEY);
     await stage.run(control.forget());
     expect(stage.told).toHaveLength(2);
@@ -160,5 +167,75 @@ test.each([
     await stage[ending]('first');
     expect(await stage.run(stage.control.forget(options as never))).toBe(true);
     expect(await stage.state()).toBe('forgotten');
+  },
+);
+
+/** An operator whose first writes of the lock's row each wait for one of these steps. */
+function overtakenBy(stage: Payments, steps: (() => Promise<unknown>)[]): Process {
+  const atTable: Interceptor = async (call, next) => {
+    if (nameOfCall(call) === 'released') await steps.shift()?.();
+    return next();
+  };
+  return stage.process('bob', { atTable });
+}
+
+guarantee(
+  'a busy key that has died is forgotten in a few requests',
+  { without: ['forget-starves-on-a-busy-key', 'busy-forget-keeps-traces'] },
+  async (library) => {
+    const stage = new Payments(library);
+    await stage.kill('first');
+    const service = stage.process('service');
+    const retries = Array(10).fill(() => stage.call(service, decline));
+    const bob = overtakenBy(stage, retries);
+    await stage.run(library.onceControl(bob.holdfast, KEY).forget());
+    return [bob.count('released'), await stage.state()].join() === '2,failed';
+  },
+);
+
+guarantee(
+  'a retry that dies while a busy key is forgotten stays on record',
+  { without: 'busy-forget-erases-a-newer-death' },
+  async (library) => {
+    const stage = new Payments(library);
+    await stage.interrupt('first');
+    const [second, third] = [stage.process('second'), stage.process('third')];
+    const shutDown: Work = async (hold) => {
+      void third.holdfast.close();
+      throw await hold.whenEnded();
+    };
+    const bob = overtakenBy(stage, [
+      () => stage.call(second, decline),
+      () => stage.call(third, shutDown).then(() => third.holdfast.close()),
+    ]);
+    await stage.run(library.onceControl(bob.holdfast, KEY).forget());
+    expect(stage.told).toHaveLength(3);
+    return (await stage.state()) === 'died';
+  },
+);
+
+guarantee(
+  'a write of the whole row that is under way brings no forgotten trace back',
+  { without: 'busy-forget-keeps-the-revision' },
+  async (library) => {
+    const stage = new Payments(library);
+    await stage.interrupt('first');
+    const second = stage.process('second');
+    const retry = async () => {
+      const started = createDeferred<void>();
+      void stage.call(second, (hold) => {
+        started.resolve();
+        return untilAborted(hold);
+      });
+      await started.promise;
+    };
+    const holds = library.holdsOf(library.runtimeOf(stage.ada.holdfast));
+    const held = holds.row({ kind: 'once', name: KEY });
+    const bob = overtakenBy(stage, [retry, () => held.load()]);
+    await stage.run(library.onceControl(bob.holdfast, KEY).forget());
+    const stale = held.last;
+    if (stale?.item.died === undefined) throw new Error('the row was not read before the removal');
+    await stage.run(held.replace(stale, { event: 'released' }, []));
+    return stage.row?.died === undefined;
   },
 );

@@ -177,7 +177,7 @@ export const JOBS_UNFINISHED_MUTANTS = [
     name: 'forget-keeps-traces',
     realBug: 'a forgotten key comes back as died after an hour',
     file: 'lib/extras/jobs/once-control.ts',
-    find: 'if (upTo > 0) await forgetRuns(held, upTo, call);',
+    find: 'if (upTo > 0) await forgetRuns(held, table, upTo, call);',
     replace: '',
   },
   {
@@ -228,5 +228,33 @@ export const JOBS_UNFINISHED_MUTANTS = [
     file: 'lib/extras/jobs/once-control.ts',
     find: 'refuseMisspelled(options);',
     replace: 'void refuseMisspelled;',
+  },
+  {
+    name: 'forget-starves-on-a-busy-key',
+    realBug: 'forget() repeats a write of the whole row that each run refuses',
+    file: 'lib/extras/jobs/forget-runs.ts',
+    find: 'if (isBusy && ',
+    replace: 'if (false && ',
+  },
+  {
+    name: 'busy-forget-keeps-traces',
+    realBug: 'a busy key that was forgotten still shows as died',
+    file: 'lib/extras/jobs/forget-runs.ts',
+    find: 'left = names;',
+    replace: '',
+  },
+  {
+    name: 'busy-forget-erases-a-newer-death',
+    realBug: 'the second write of forget(), or its late copy, erases a later run',
+    file: 'lib/extras/jobs/trace-rows.ts',
+    find: "'#trace.#token <= :upTo'",
+    replace: "'attribute_exists(#trace) OR revision > :upTo'",
+  },
+  {
+    name: 'busy-forget-keeps-the-revision',
+    realBug: 'a takeover that is under way brings a forgotten trace back',
+    file: 'lib/extras/jobs/trace-rows.ts',
+    find: "'SET revision = revision + :one, event = :event REMOVE #trace'",
+    replace: "'SET spare = :one, event = :event REMOVE #trace'",
   },
 ] as const satisfies readonly Mutant[];
