@@ -345,3 +345,20 @@ test.each([undefined, MONTH_MS])(
     expect(bills).toEqual([whole, whole, { requests: 3, readUnits: 1, writeUnits: 2 }]);
   },
 );
+
+guarantee(
+  'a failure whose error could not be stored stays on record for an hour',
+  { without: 'unstored-failure-expires-early' },
+  async (library) => {
+    const stage = new Payments(library, { keepMs: 10_000 });
+    const first = stage.process('first');
+    const throttled = { kind: 'reject', reason: 'throttled' } as const;
+    first.network.onEvery(throttled, (call) => nameOfCall(call) === 'other');
+    await stage.run(stage.call(first, decline));
+    expect(stage.ledger.count('other', 'first')).toBe(0);
+    await stage.advance(HOUR_MS - 60_000);
+    const within = await stage.state();
+    await stage.advance(120_000);
+    return [within, await stage.state()].join() === 'failed,';
+  },
+);

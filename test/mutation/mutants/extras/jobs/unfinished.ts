@@ -257,4 +257,11 @@ export const JOBS_UNFINISHED_MUTANTS = [
     find: "'SET revision = revision + :one, event = :event REMOVE #trace'",
     replace: "'SET spare = :one, event = :event REMOVE #trace'",
   },
+  {
+    name: 'unstored-failure-expires-early',
+    realBug: 'a failure in an outage is off the record after a short keepMs',
+    file: 'lib/extras/jobs/once-call.ts',
+    find: 'Math.max(this.#traceMs, COPIES_MS)',
+    replace: 'this.#traceMs',
+  },
 ] as const satisfies readonly Mutant[];
