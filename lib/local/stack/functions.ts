@@ -9,7 +9,7 @@ import { Holdfast } from '../../api/holdfast.ts';
 import { DEFAULT_NAMESPACE } from '../../core/runtime/options.ts';
 import { type Runtime, runtimeOf } from '../../core/runtime/runtime.ts';
 import { sleep, systemClock } from '../../core/util/clock.ts';
-import { host } from '../../core/util/host.ts';
+import { warnWithReason } from '../../core/util/reason.ts';
 import type { LocalTable } from '../local-table.ts';
 import { StreamBridge } from '../stream-bridge/stream-bridge.ts';
 import type { StreamSource } from '../stream-bridge/stream-source.ts';
@@ -145,7 +145,7 @@ export class LocalFunctions {
         await call(number);
         return;
       } catch (error) {
-        if (!signal.aborted) host.warn(error);
+        if (!signal.aborted) warnWithReason(error);
         await sleep(systemClock, RETRY_MS, signal);
       }
     }

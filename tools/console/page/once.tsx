@@ -204,6 +204,7 @@ function Content({ route, name: key }: ContentProps) {
   const { data, failure } = useLive(route, { key, content: true }, () => Number.POSITIVE_INFINITY);
   if (!data) return <Failure failure={failure} />;
   const { result, errorMessage }: Pick<OnceStatus, 'result' | 'errorMessage'> = data;
+  if (errorMessage === '') return <p class="soft">The error has no message.</p>;
   if (errorMessage !== undefined)
     return <Facts facts={{ Message: <Name text={errorMessage} /> }} />;
   if (data.state === 'failed') return <p class="soft">The error’s message has expired.</p>;

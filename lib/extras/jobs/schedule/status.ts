@@ -7,7 +7,7 @@ import { type Control, controlOf, type Run, type Schedule, type ScheduleCommand 
 
 /** A run that threw, or whose attempts were used up. */
 export interface ScheduleFailure extends Pick<Run, 'dueAt' | 'by'> {
-  /** First 500 characters of the error's message. */
+  /** First 500 characters of the error's message, or else of its inner errors, cause, or code. */
   readonly message: string;
   /** End of the run, or its start if its process died. */
   readonly at: number;
