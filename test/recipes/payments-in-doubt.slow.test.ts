@@ -23,6 +23,7 @@ const HTTP = ['handler', 'charge'];
 const HTTP_OF_RC16 = ['handler', 'findCharge'];
 
 const printedCancel = findRecipe<Cancel>(CANCEL);
+const cancelKey = (key: string, answer: unknown) => `${key}/cancel/${JSON.stringify(answer)}`;
 const httpKey = (order: string) => JSON.stringify(['charge', 'zoe', order]);
 const httpEvent = (order: string, cents: number) => ({
   headers: { 'idempotency-key': order },
@@ -33,7 +34,7 @@ const httpEvent = (order: string, cents: number) => ({
 /** Returns the reference's `cancel`, whose ten minutes pass on the clock of its process. */
 function cancelIn(process: Process, payments: Payments, edit?: Edit): Cancel {
   const provided = { holdfast: process.holdfast, undo: payments.standIns(process).undo };
-  const modules = { 'node:timers/promises': { setTimeout: process.sleep }, 'node:util': util };
+  const modules = { 'node:timers/promises': { setTimeout: process.sleep } };
   return (edit ? findRecipe<Cancel>(CANCEL, edit) : printedCancel)(provided, modules);
 }
 
@@ -69,14 +70,14 @@ class Order {
     return this.table.clock.run(pay('7', CENTS).catch(String));
   }
 
-  cancel(edit?: Edit): Promise<string> {
+  cancel(edit?: Edit, answer: unknown = 'cancelled'): Promise<string> {
     const cancel = cancelIn(this.process('ada'), this.payments, edit);
-    return this.table.clock.run(cancel(this.key, 'cancelled'));
+    return this.table.clock.run(cancel(this.key, answer));
   }
 
   unfinished(): Promise<string[]> {
     const { holdfast } = this.process('ada');
-    return this.table.clock.run(unfinished(holdfast, [this.key, `cancel/${this.key}`]));
+    return this.table.clock.run(unfinished(holdfast, [this.key, cancelKey(this.key, 'cancelled')]));
   }
 
   /** `kept` counts the charges that were not refunded. */
@@ -174,23 +175,42 @@ describe('cancel', () => {
       return { cancel: await order.cancel(edit), answer: await order.pay(), ...order.outcome };
     };
     expect(await play()).toEqual({ cancel: 'too late', answer: 'paid', ...PAID });
-    const blind = { find: '!isDeepStrictEqual(result, answer)', replace: 'false' };
+    const blind = { find: 'JSON.stringify(result) !== json', replace: 'false' };
     expect(await play(blind)).toMatchObject({ answer: 'paid', kept: 0 });
   });
 
-  test('shows on the list if it is killed, stops retries meanwhile, and can be repeated', async () => {
-    const killHalfway = async (edit?: Edit) => {
-      const order = new Order();
-      await order.pay('lost');
-      const ada = order.process('ada');
-      void cancelIn(ada, order.payments, edit)(order.key, 'cancelled');
-      await order.table.clock.advance(30_000);
-      ada.clock.stop();
-      await order.table.clock.advance(60_000);
-      return order;
+  test('refunds with an answer that JSON changes', async () => {
+    const order = new Order();
+    await order.pay('lost');
+    expect(await order.cancel(undefined, { statusCode: 410, body: undefined })).toBe('cancelled');
+    expect(order.outcome).toEqual(REFUNDED);
+  });
+
+  async function killHalfway(edit?: Edit) {
+    const order = new Order();
+    await order.pay('lost');
+    const ada = order.process('ada');
+    void cancelIn(ada, order.payments, edit)(order.key, 'cancelled');
+    await order.table.clock.advance(30_000);
+    ada.clock.stop();
+    await order.table.clock.advance(60_000);
+    return order;
+  }
+
+  test('can still be finished after a colleague has repeated it with another answer', async () => {
+    const play = async (edit?: Edit) => {
+      const order = await killHalfway(edit);
+      expect(await order.cancel(edit, { statusCode: 410 })).toBe('too late');
+      await order.cancel(edit);
+      return order.outcome;
     };
+    expect(await play()).toEqual(REFUNDED);
+    expect(await play({ find: `/\${json}`, replace: '' })).toMatchObject({ kept: 1 });
+  });
+
+  test('shows on the list if it is killed, stops retries meanwhile, and can be repeated', async () => {
     const order = await killHalfway();
-    expect(await order.unfinished()).toEqual(['cancel/payment/7']);
+    expect(await order.unfinished()).toEqual(['payment/7/cancel/"cancelled"']);
     expect(await order.pay()).toBe('cancelled');
     expect(await order.cancel()).toBe('cancelled');
     expect(order.outcome).toEqual(REFUNDED);
@@ -289,8 +309,8 @@ async function settleBesideRetries(world: World, payments: Payments, service: Se
   const { random } = world;
   payments.luck = () => random.pick<Luck>(['fine', 'fine', 'fine', 'lost', 'lost', 'dropped']);
   const cancel = world.services<string, string>((process) => {
-    const cancelKey = cancelIn(process, payments);
-    return (key) => cancelKey(key, service.cancelled);
+    const cancelHere = cancelIn(process, payments);
+    return (key) => cancelHere(key, service.cancelled);
   });
   const observer = world.observer();
   await world.callers(4, 5_000, async (index) => {
@@ -315,7 +335,7 @@ async function settleBesideRetries(world: World, payments: Payments, service: Se
     let reruns = service.asksFirst && index > 0 ? 10 : 0;
     const settle = async () => {
       await world.sleep(random.between(1_000, 40_000));
-      while ((await unfinished(observer, [key, `cancel/${key}`])).length > 0) {
+      while ((await unfinished(observer, [key, cancelKey(key, service.cancelled)])).length > 0) {
         await world.sleep(random.between(0, 10_000));
         reruns -= 1;
         await (reruns >= 0 ? send(CENTS) : cancel(key).catch(String));
