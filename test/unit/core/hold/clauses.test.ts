@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { Entry, UnitRequest } from '../../../../lib/core/hold/rows.ts';
-import { guarantee } from '../../../mutation/control.ts';
+import { type Control, guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
 import { ROW, RowTable, SESSION_ROW } from './row-table.ts';
 
@@ -39,7 +39,7 @@ function statementsOf({ holdStatements: rows }: Library) {
 /** Declares a test that sends statements to a new table. */
 function clause(
   title: string,
-  without: Parameters<typeof guarantee>[1]['without'],
+  without: Control['without'],
   isKept: (table: RowTable, send: ReturnType<typeof statementsOf>, library: Library) => boolean,
 ): void {
   guarantee(title, { without }, (library) =>
