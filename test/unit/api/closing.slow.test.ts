@@ -71,25 +71,30 @@ async function closeUnder(library: Library, kind: string, workMs: number): Promi
 describe.each(Object.keys(KINDS))('closing while %s works', (kind) => {
   guarantee(
     'lets nobody else in before the work has ended',
-    { without: ['closing-releases-under-work', 'closing-lets-go-under-work'] },
+    {
+      without: {
+        'closing-releases-under-work': 'keepsOthersOut',
+        'closing-lets-go-under-work': 'keepsOthersOut',
+      },
+    },
     async (library) => {
       const { result, workEndedAtMs, nextAtMs } = await closeUnder(library, kind, 9_000);
-      return result === 'done' && nextAtMs >= workEndedAtMs;
+      return { workFinishes: result === 'done', keepsOthersOut: nextAtMs >= workEndedAtMs };
     },
   );
 
   guarantee(
     'lets the lease expire if the work takes too long',
-    { without: 'closing-releases-when-it-stops-waiting' },
+    { without: { 'closing-releases-when-it-stops-waiting': 'waitsForLease' } },
     async (library) => {
       const { remainingMs, closedAtMs, nextAtMs } = await closeUnder(library, kind, 60_000);
-      return remainingMs === 0 && nextAtMs > closedAtMs + 3_000;
+      return { endsHold: remainingMs === 0, waitsForLease: nextAtMs > closedAtMs + 3_000 };
     },
   );
 
   guarantee(
     'aborts the signal of the work, which then ends in its own way',
-    { without: 'closing-without-a-word' },
+    { without: { 'closing-without-a-word': 'isTold' } },
     async (library) => {
       const stage = new Stage(library);
       const { clock, holdfast } = stage.process('a');
@@ -102,7 +107,11 @@ describe.each(Object.keys(KINDS))('closing while %s works', (kind) => {
       await stage.advance(CLOSES_AT_MS);
       const { unreleased } = await stage.run(holdfast.close());
       const isTold = reason instanceof library.ClosedError;
-      return isTold && unreleased.length === 0 && (await stage.run(working)) === 'done';
+      return {
+        isTold,
+        releasesAll: unreleased.length === 0,
+        endsInItsOwnWay: (await stage.run(working)) === 'done',
+      };
     },
   );
 });

@@ -31,7 +31,7 @@ async function end(stage: HoldStage, held: Pick<recipes.Semaphore, 'end' | 'expl
 describe('a write that arrives after its call has failed', () => {
   guarantee(
     'does not downgrade a later writer',
-    { without: 'upgrade-without-a-write' },
+    { without: { 'upgrade-without-a-write': 'keepsReadersOut' } },
     async (library) => {
       const stage = new HoldStage(library);
       const a = stage.process('a');
@@ -42,7 +42,10 @@ describe('a write that arrives after its call has failed', () => {
       await stage.clock.advance(LATE_MS);
       expect(second?.remainingMs()).toBeGreaterThan(0);
       const { read } = library.readWriteLock(stage.process('b').holdfast, 'it');
-      return !(await stage.run(read.tryAcquire())).acquired && second?.token !== first.token;
+      return {
+        keepsReadersOut: !(await stage.run(read.tryAcquire())).acquired,
+        hasNewToken: second?.token !== first.token,
+      };
     },
   );
 
@@ -186,7 +189,7 @@ describe('after a failed conversion', () => {
   describe.each(['downgrade', 'tryUpgrade'])('by %s', (call) => {
     guarantee(
       'the reader can guard its writes again, and lets others read',
-      { without: 'conversion-never-repaired' },
+      { without: { 'conversion-never-repaired': 'guardsAgain' } },
       async (library) => {
         const stage = new HoldStage(library);
         const a = stage.process('a');
@@ -201,7 +204,10 @@ describe('after a failed conversion', () => {
         );
         await stage.clock.advance(20_000);
         const { kind } = stage.tables.transactWrite([reading.check()]);
-        return kind === 'applied' && (await stage.run(lock.read.explain())).free === 63;
+        return {
+          guardsAgain: kind === 'applied',
+          letsOthersRead: (await stage.run(lock.read.explain())).free === 63,
+        };
       },
     );
   });
@@ -318,6 +324,7 @@ guarantee(
     if (writing === undefined) return false;
     expect(await stage.run(writing.release())).toEqual({ outcome: 'released' });
     const next = library.readWriteLock(stage.process('next').holdfast, 'it').write.tryAcquire();
-    return (await stage.run(next)).acquired;
+    expect(await stage.run(next)).toMatchObject({ acquired: true });
+    return true;
   },
 );

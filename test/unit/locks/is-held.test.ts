@@ -26,7 +26,7 @@ describe('isHeld()', () => {
 
   guarantee(
     'is false a lease after the holder has died, and writes nothing',
-    { without: ['is-held-by-the-dead', 'is-held-ends-sessions'] },
+    { without: { 'is-held-by-the-dead': 'isFalse', 'is-held-ends-sessions': 'writesNothing' } },
     async (library) => {
       const { clock, worker, lock, writes, acquire, isHeld } = setUp(library);
       await acquire();
@@ -35,7 +35,7 @@ describe('isHeld()', () => {
       await clock.advance(20_000);
       const answer = await isHeld();
       expect((await clock.run(lock.explain())).holders).toHaveLength(1);
-      return !answer && !writes.hit;
+      return { isFalse: !answer, writesNothing: !writes.hit };
     },
   );
 

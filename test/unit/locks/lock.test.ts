@@ -167,7 +167,7 @@ describe('in Lambda', () => {
 
   guarantee(
     'a call that fails for want of a lease leaves nothing behind, and the next one succeeds',
-    { without: 'failed-call-keeps-listening' },
+    { without: { 'failed-call-keeps-listening': 'stopsListening' } },
     async (library) => {
       const stage = new Stage(library);
       const { holdfast } = stage.process('a', { mode: 'lambda' });
@@ -176,10 +176,10 @@ describe('in Lambda', () => {
         .lock('it')
         .acquire({ signal })
         .catch(() => undefined);
-      if (getEventListeners(signal, 'abort').length > 0) return false;
+      const stopsListening = getEventListeners(signal, 'abort').length === 0;
       holdfast.beginInvocation(invocation(60_000));
       const next = holdfast.lock('it').acquire({ timeoutMs: 1_000 });
-      return stage.run(next.then(Boolean, () => false));
+      return { stopsListening, nextSucceeds: await stage.run(next.then(Boolean, () => false)) };
     },
   );
 });

@@ -265,7 +265,7 @@ guarantee(
 
 guarantee(
   'several locks: a deadlock with a caller that takes single locks is resolved',
-  { without: 'locks-never-back-out' },
+  { without: { 'locks-never-back-out': 'singleIsServed' } },
   async (library) => {
     const stage = new HoldStage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
@@ -274,10 +274,10 @@ guarantee(
     await stage.next(a, 'joined');
     const first = new Call(lockOf(b, 'x'));
     await stage.advance(20_000);
-    if (first.result === undefined) return false;
-    await stage.run(Promise.all([first.result.release(), second.release()]));
+    const singleIsServed = first.result !== undefined;
+    await stage.run(Promise.all([first.result?.release(), second.release()]));
     await stage.advance(5_000);
-    return all.result !== undefined;
+    return { singleIsServed, severalAreServed: all.result !== undefined };
   },
 );
 

@@ -257,7 +257,7 @@ guarantee(
 
 guarantee(
   'adopters of different permits do not refuse each other',
-  { without: 'adoption-depends-on-the-whole-row' },
+  { without: { 'adoption-depends-on-the-whole-row': 'adoptWithoutRefusal' } },
   async (library) => {
     const stage = new HoldStage(library);
     const steps = Array.from({ length: 16 }, (_, number) => stage.process(`step ${number}`));
@@ -268,6 +268,9 @@ guarantee(
       await library.adopt(holdfast, exported);
     });
     await stage.run(Promise.all(work));
-    return steps.every((step) => step.count('exported') === 2 && step.count('adopted') === 2);
+    return {
+      exportWithoutRefusal: steps.every((step) => step.count('exported') === 2),
+      adoptWithoutRefusal: steps.every((step) => step.count('adopted') === 2),
+    };
   },
 );

@@ -42,7 +42,7 @@ const WAYS: Record<string, (scene: Scene) => Promise<unknown>> = {
 
 const RETURNING = ['a timer wins a race', 'a finally block aborts it'];
 
-for (const [name, call, without] of [
+for (const [name, call, bug] of [
   ['once()', callOnce, 'once-outlives-the-lock-around-it'],
   ['a transaction', transact, 'transaction-outlives-the-lock-around-it'],
 ] as const) {
@@ -52,7 +52,12 @@ for (const [name, call, without] of [
     guarantee(
       `a lock stays under the function of ${name}, if ${title}`,
       // Only a signal ends a call before its function.
-      { without: title === 'a timer wins a race' ? 'nested-call-outlives-the-lock' : without },
+      {
+        without: {
+          [title === 'a timer wins a race' ? 'nested-call-outlives-the-lock' : bug]:
+            'losesNoDeposit',
+        },
+      },
       async (library) => {
         if (title === 'close() aborts it') allowWarning('HOLDFAST_RETURNED_AFTER_ABORT');
         const stage = new Stage(library);
@@ -73,7 +78,11 @@ for (const [name, call, without] of [
         await stage.advance(200);
         await stage.run(Promise.all([b.lock('account').using(deposit), ended]));
         const { unreleased } = await stage.run(a.close());
-        return balance === 2 && unreleased.length === 0 && stage.clock.monotonicMs() < 6_000;
+        return {
+          losesNoDeposit: balance === 2,
+          releasesAll: unreleased.length === 0,
+          endsInTime: stage.clock.monotonicMs() < 6_000,
+        };
       },
     );
   }

@@ -57,16 +57,16 @@ guarantee(
 
 guarantee(
   'a holder can write an item repeatedly',
-  { without: 'fence-compare-strict' },
+  { without: { 'fence-compare-strict': 'updatesAgain' } },
   async (library) => {
     const [, current] = await successiveHolds(library);
     const input = setTitle('title');
     const Item = { ...input.Key, title: 'other' };
-    return (
-      (await table.update(current.fence(input))) &&
-      (await table.update(current.fence(input))) &&
-      (await table.replace(current.fence({ TableName: table.TableName, Item })))
-    );
+    return {
+      updatesOnce: await table.update(current.fence(input)),
+      updatesAgain: await table.update(current.fence(input)),
+      replaces: await table.replace(current.fence({ TableName: table.TableName, Item })),
+    };
   },
 );
 

@@ -16,15 +16,28 @@ async function use(process: HoldProcess, leaseMs: number, workMs: number): Promi
 
 guarantee(
   'a hand-over grants each waiter its own lease, without another write',
-  { without: 'hand-over-with-a-fixed-lease' },
+  { without: { 'hand-over-with-a-fixed-lease': 'grantsOwnLease' } },
   async (library) => {
     const stage = new HoldStage(library);
     const processes = ['a', 'b', 'c', 'd'].map((label) => stage.process(label));
-    const parts = await stage.run(
-      Promise.all(processes.map((each, at) => use(each, 15_000 * (at + 1), 20))),
-    );
-    // The last waiter has sent only its first take, which was refused.
-    return parts.every((part) => part > 0.9 && part < 1.1) && processes[3]?.count('taken') === 1;
+    const leaseOf = (label: string) => 15_000 * ('abcd'.indexOf(label) + 1);
+    const handedOver: number[] = [];
+    const takeTurn = async (process: HoldProcess) => {
+      const part = await use(process, leaseOf(process.label), 20);
+      // Look at the row at once, because a waiter extends a lease that is too short.
+      const [[next], [label = '']] = [stage.row().holders, stage.holders()];
+      if (next) handedOver.push((next.until - stage.clock.wallMs()) / leaseOf(label));
+      return part;
+    };
+    const parts = await stage.run(Promise.all(processes.map(takeTurn)));
+    expect(handedOver.length).toBeGreaterThan(1);
+    const isFull = (part: number) => part > 0.9 && part < 1.1;
+    return {
+      grantsOwnLease: handedOver.every(isFull),
+      holdsBeginWithIt: parts.every(isFull),
+      // The last waiter has sent only its first take, which was refused.
+      needsNoOtherWrite: processes[3]?.count('taken') === 1,
+    };
   },
 );
 

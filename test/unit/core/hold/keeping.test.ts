@@ -212,7 +212,12 @@ guarantee(
 
 guarantee(
   'a holder ends its hold by the clock that runs out first',
-  { without: ['wall-clock-ignored', 'monotonic-clock-ignored'] },
+  {
+    without: {
+      'wall-clock-ignored': 'heedsWallClock',
+      'monotonic-clock-ignored': 'heedsMonotonicClock',
+    },
+  },
   async (library) => {
     const stage = new HoldStage(library);
     const [slept, setBack] = [stage.process('a'), stage.process('b')];
@@ -223,6 +228,9 @@ guarantee(
     setBack.isCutOff = () => true;
     await stage.advance(2 * LEASE_MS);
     slept.clock.resume();
-    return one?.remainingMs() === 0 && other?.remainingMs() === 0;
+    return {
+      heedsWallClock: one?.remainingMs() === 0,
+      heedsMonotonicClock: other?.remainingMs() === 0,
+    };
   },
 );

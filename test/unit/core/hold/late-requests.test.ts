@@ -29,7 +29,7 @@ for (const kind of ['lock', 'semaphore'] as const) {
 
 guarantee(
   "a reader's late take doesn't block writers, and costs no third write",
-  { without: 'late-take-follows-a-share' },
+  { without: { 'late-take-follows-a-share': 'costsNoThirdWrite' } },
   async (lib) => {
     const stage = new Stage(lib);
     const [writer, reader] = await stage.processes('writer', 'reader');
@@ -40,6 +40,9 @@ guarantee(
     await stage.advance(1_200);
     await stage.run(Promise.all([hold.release(), served]), 1_000);
     await stage.advance(1_500);
-    return (await stage.run(write.tryAcquire())).acquired && reader.count('taken') === 2;
+    return {
+      admitsWriter: (await stage.run(write.tryAcquire())).acquired,
+      costsNoThirdWrite: reader.count('taken') === 2,
+    };
   },
 );

@@ -156,13 +156,14 @@ guarantee(
     a.isCutOff = (name) => name === 'bound';
     const { signal } = await stage.run(a.queue().acquire());
     await stage.clock.advance(8_000);
-    return signal.aborted && stage.holders().length === 0;
+    expect(signal.aborted).toBe(true);
+    return stage.holders().length === 0;
   },
 );
 
 guarantee(
   'a holder hears of a deleted row within 10 minutes, for two reads',
-  { without: 'row-never-verified' },
+  { without: { 'row-never-verified': 'isTold' } },
   async (library) => {
     const stage = new HoldStage(library);
     const a = stage.process('a');
@@ -170,7 +171,7 @@ guarantee(
     await stage.clock.advance(600_000);
     deleteRow(stage);
     await stage.clock.advance(600_000);
-    return signal.aborted && a.count('read') === 2;
+    return { isTold: signal.aborted, costsTwoReads: a.count('read') === 2 };
   },
 );
 

@@ -40,7 +40,12 @@ function openStage(library: Library) {
 for (const [name, call] of Object.entries(CALLS)) {
   guarantee(
     `after a throw, using rejects at once, and its lock stays under a call with ${name}`,
-    { without: ['nested-call-outlives-the-lock', 'throw-waits-for-its-calls'] },
+    {
+      without: {
+        'nested-call-outlives-the-lock': 'losesNoDeposit',
+        'throw-waits-for-its-calls': 'rejectsAtOnce',
+      },
+    },
     async (library) => {
       const { stage, a, b } = openStage(library);
       let balance = 0;
@@ -54,13 +59,13 @@ for (const [name, call] of Object.entries(CALLS)) {
       const rejectedMs = stage.clock.monotonicMs();
       await stage.run(b.lock('account').using(deposit));
       await stage.advance(5_000);
-      return balance === 2 && rejectedMs < 100;
+      return { losesNoDeposit: balance === 2, rejectsAtOnce: rejectedMs < 100 };
     },
   );
 
   guarantee(
     `after a throw, a call with ${name} can take the lock around it`,
-    { without: 'nested-call-keeps-what-it-asks-for' },
+    { without: { 'nested-call-keeps-what-it-asks-for': 'doesNotWait' } },
     async (library) => {
       const { stage, a } = openStage(library);
       const lock = a.lock('account');
@@ -73,7 +78,7 @@ for (const [name, call] of Object.entries(CALLS)) {
       };
       await stage.run(lock.using(branches).catch(String));
       await stage.run(Promise.all(later));
-      return hasRun && stage.clock.monotonicMs() < 500;
+      return { takesLock: hasRun, doesNotWait: stage.clock.monotonicMs() < 500 };
     },
   );
 }
@@ -92,7 +97,7 @@ for (const [outerName, outer] of Object.entries(OUTER)) {
   for (const [name, call] of Object.entries(BACKGROUND)) {
     guarantee(
       `${outerName} ends when its function returns, although a call with ${name} goes on`,
-      { without: 'background-call-keeps-the-lock' },
+      { without: { 'background-call-keeps-the-lock': 'endsAtOnce' } },
       async (library) => {
         const warnings = captureWarnings();
         const { stage, a, b } = openStage(library);
@@ -104,7 +109,7 @@ for (const [outerName, outer] of Object.entries(OUTER)) {
         await stage.run(outer(library, b, async () => undefined));
         const tookMs = stage.clock.monotonicMs();
         await stage.advance(70_000);
-        return tookMs < 400 && warnings.length === 0;
+        return { endsAtOnce: tookMs < 400, warnsOfNothing: warnings.length === 0 };
       },
     );
   }
@@ -151,7 +156,7 @@ for (const [title, starter] of Object.entries(STARTERS)) {
 
 guarantee(
   'the transaction of a background job does not keep the lock of its starter',
-  { without: 'background-transaction-keeps-the-lock' },
+  { without: { 'background-transaction-keeps-the-lock': 'endsAtOnce' } },
   async (library) => {
     const { stage, a } = openStage(library);
     const { state, start } = slowTransaction(library, stage, a);
@@ -162,7 +167,7 @@ guarantee(
     await stage.run(a.lock('account').using(request));
     const tookMs = stage.clock.monotonicMs();
     await stage.advance(4_000);
-    return tookMs < 400 && state.isCommitted;
+    return { endsAtOnce: tookMs < 400, jobCommits: state.isCommitted };
   },
 );
 

@@ -35,7 +35,7 @@ async function abandonQueue(stage: HoldStage, count: number) {
 
 guarantee(
   'waiters that died a minute ago delay a live one by less than a second',
-  { without: 'lapsed-waiters-respected' },
+  { without: { 'lapsed-waiters-respected': 'delaysLittle' } },
   async (library) => {
     const stage = new HoldStage(library);
     const hold = await abandonQueue(stage, 14);
@@ -43,7 +43,10 @@ guarantee(
     await stage.clock.advance(70_000);
     const freedMs = stage.clock.monotonicMs();
     await stage.run(Promise.all([hold.release(), next]));
-    return stage.clock.monotonicMs() - freedMs < 1_000 && stage.row().queue.length === 0;
+    return {
+      delaysLittle: stage.clock.monotonicMs() - freedMs < 1_000,
+      emptiesQueue: stage.row().queue.length === 0,
+    };
   },
 );
 

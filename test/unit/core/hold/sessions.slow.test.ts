@@ -142,7 +142,7 @@ guarantee(
 
 guarantee(
   'a holder gives up a lock that an operator has ended, by its next heartbeat',
-  { without: 'deaf-to-operators' },
+  { without: { 'deaf-to-operators': 'holderIsTold' } },
   async (library) => {
     const stage = new HoldStage(library);
     const a = stage.process('a');
@@ -152,7 +152,10 @@ guarantee(
     const address = a.holds.client.sessionAddressOf(session);
     stage.tables.write(library.sessionRows.revoke(address, id, stage.clock.wallMs()));
     await stage.advance(2_100);
-    return hold.ended?.reason === 'ended-by-force' && stage.row().free === 1;
+    return {
+      holderIsTold: hold.ended?.reason === 'ended-by-force',
+      isFreed: stage.row().free === 1,
+    };
   },
 );
 
@@ -173,6 +176,7 @@ guarantee(
     const other = a.queue({ name: 'other' });
     await stage.run(other.tryAcquire());
     await stage.advance(2_100);
-    return (await stage.run(next)).remainingMs() > 0 && hold.remainingMs() === 0;
+    expect((await stage.run(next)).remainingMs()).toBeGreaterThan(0);
+    return hold.remainingMs() === 0;
   },
 );

@@ -29,11 +29,11 @@ async function crowd(stage: HoldStage, size: number, apartMs = 8, lagMs = 0) {
 
 guarantee(
   'a crowd is served nearly in order, from a short queue',
-  { without: ['tickets-ignored', 'queue-unbounded'] },
+  { without: { 'tickets-ignored': 'isNearlyInOrder', 'queue-unbounded': 'queueIsShort' } },
   async (library) => {
     const stage = new HoldStage(library);
     const { longestQueue, placesLost } = await stage.run(crowd(stage, 70));
-    return longestQueue <= 12 && placesLost <= 10;
+    return { queueIsShort: longestQueue <= 12, isNearlyInOrder: placesLost <= 10 };
   },
 );
 

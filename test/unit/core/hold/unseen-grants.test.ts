@@ -25,7 +25,7 @@ async function begin(library: Library) {
 
 guarantee(
   'a name under a permit outlasts the tombstone of an earlier grant with its id',
-  { without: 'tombstone-hides-the-entry' },
+  { without: { 'tombstone-hides-the-entry': 'refusesRival' } },
   async (library) => {
     const { stage, worker, operator, hold } = await begin(library);
     const hosts = library.names(operator.holdfast, 'hosts');
@@ -35,20 +35,20 @@ guarantee(
     expect(hold.signal.aborted).toBe(false);
     const found = await stage.run(hosts.resolve('db'));
     const rival = await stage.run(hosts.claim('db', { owner: 'rival' }).catch(({ code }) => code));
-    return found?.owner === 'worker' && rival === 'name-taken';
+    return { isResolved: found?.owner === 'worker', refusesRival: rival === 'name-taken' };
   },
 );
 
 for (const ageMs of [0, 6_000]) {
   guarantee(
     `end() reaches a permit of ${ageMs} ms beside the tombstone of an earlier grant`,
-    { without: 'tombstone-hides-the-entry' },
+    { without: { 'tombstone-hides-the-entry': 'holderIsTold' } },
     async (library) => {
       const { stage, pool, id, hold, free } = await begin(library);
       await stage.advance(ageMs);
       await stage.run(pool.end(id));
       await stage.advance(7_000);
-      return hold.signal.aborted && (await free()) === 3;
+      return { holderIsTold: hold.signal.aborted, isFreed: (await free()) === 3 };
     },
   );
 }

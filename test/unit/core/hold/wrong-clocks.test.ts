@@ -1,3 +1,4 @@
+import { expect } from 'vitest';
 import { guarantee } from '../../../mutation/control.ts';
 import { HoldStage, LEASE_MS } from '../../../support/features/holds.ts';
 
@@ -15,7 +16,8 @@ guarantee(
     a.die();
     const first = await stage.run(stage.process('b').queue().tryAcquire());
     await stage.clock.advance(LEASE_MS + 3_000);
-    return !first.acquired && (await stage.run(stage.process('c').queue().tryAcquire())).acquired;
+    expect(first.acquired).toBe(false);
+    return (await stage.run(stage.process('c').queue().tryAcquire())).acquired;
   },
 );
 
@@ -54,7 +56,8 @@ guarantee(
     const promisedMs = hold.remainingMs();
     a.clock.stepWall(WRONG_MS);
     await stage.clock.advance(promisedMs);
-    return hold.signal.aborted && stage.holders().length === 1;
+    expect(hold.signal.aborted).toBe(true);
+    return stage.holders().length === 1;
   },
 );
 

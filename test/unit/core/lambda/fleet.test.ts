@@ -99,7 +99,7 @@ test.each([false, true])('a warm environment takes turns, snapshot: %s', async (
 // A virtual function injects numbers of its own into each copy, so these copies are made by hand.
 guarantee(
   'copies of a snapshot choose different servers and slots, although they share Math.random',
-  { without: 'copies-share-their-numbers' },
+  { without: { 'copies-share-their-numbers': 'chooseDifferentServers' } },
   async ({ Holdfast, VirtualTable, group, ids }) => {
     const table = new VirtualTable();
     const { clock } = table;
@@ -119,8 +119,9 @@ guarantee(
     }
     // Copies that compete for one slot end up in its neighbors.
     const slots = chosen.map(([, slot]) => slot);
-    return (
-      new Set(chosen.map(([id]) => id)).size > 1 && Math.max(...slots) - Math.min(...slots) > 99
-    );
+    return {
+      chooseDifferentServers: new Set(chosen.map(([id]) => id)).size > 1,
+      chooseDistantSlots: Math.max(...slots) - Math.min(...slots) > 99,
+    };
   },
 );

@@ -124,7 +124,8 @@ guarantee(
       ),
     );
     await table.clock.run(fn.invoke({ body: 'large' }));
-    return invocations[0] !== undefined && invocations[0].event === undefined;
+    expect(invocations[0]).toBeDefined();
+    return invocations[0]?.event === undefined;
   },
 );
 

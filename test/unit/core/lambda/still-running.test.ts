@@ -4,7 +4,12 @@ import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 guarantee(
   'work that outlasts its invocation is advised a timeout only if the function has timed out',
-  { without: ['timeout-advises-the-signal', 'return-advises-a-timeout'] },
+  {
+    without: {
+      'timeout-advises-the-signal': 'advisesTimeout',
+      'return-advises-a-timeout': 'advisesSignal',
+    },
+  },
   async (library) => {
     const warnings = captureWarnings();
     const table = new library.VirtualTable();
@@ -28,6 +33,9 @@ guarantee(
     }
     expect(warnings).toHaveLength(2);
     const [timedOut = '', returned = ''] = warnings;
-    return /timeout below .*getRemainingTime/.test(timedOut) && /Pass hold\.signal/.test(returned);
+    return {
+      advisesTimeout: /timeout below .*getRemainingTime/.test(timedOut),
+      advisesSignal: /Pass hold\.signal/.test(returned),
+    };
   },
 );

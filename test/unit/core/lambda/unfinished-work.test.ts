@@ -23,39 +23,43 @@ const WAYS = {
     holdfast.lock('outer').using(() => WAYS.acquire(holdfast, work)),
 };
 
-for (const [way, workMs, without] of [
+for (const [way, workMs, bug] of [
   ['using', 8_000, 'exit-releases-under-work'],
   ['acquire', 900, 'throw-releases-at-once'],
   ['acquire within using', 8_000, 'exit-releases-under-work'],
 ] as const) {
-  guarantee(`work under ${way} keeps its lock when a sibling throws`, { without }, async (lib) => {
-    const table = new lib.VirtualTable();
-    let endedMs = Number.POSITIVE_INFINITY;
-    const fn = table.function(
-      'fn',
-      ({ holdfast, sleep }) =>
-        holdfast.handler(() => {
-          const work = async () => {
-            await sleep(workMs);
-            endedMs = table.clock.monotonicMs();
-          };
-          const bad = sleep(100).then(() => Promise.reject(new Error('bad record')));
-          return Promise.all([WAYS[way](holdfast, work), bad]);
-        }),
-      LONG,
-    );
-    const failure = expect(fn.invoke({})).rejects.toThrow('bad record');
-    await table.clock.advance(90);
-    const nextMs = await table.clock.run(takenAtMs(table));
-    await table.clock.run(failure);
-    return endedMs < nextMs && nextMs < endedMs + 2_000;
-  });
+  guarantee(
+    `work under ${way} keeps its lock when a sibling throws`,
+    { without: { [bug]: 'keepsLock' } },
+    async (lib) => {
+      const table = new lib.VirtualTable();
+      let endedMs = Number.POSITIVE_INFINITY;
+      const fn = table.function(
+        'fn',
+        ({ holdfast, sleep }) =>
+          holdfast.handler(() => {
+            const work = async () => {
+              await sleep(workMs);
+              endedMs = table.clock.monotonicMs();
+            };
+            const bad = sleep(100).then(() => Promise.reject(new Error('bad record')));
+            return Promise.all([WAYS[way](holdfast, work), bad]);
+          }),
+        LONG,
+      );
+      const failure = expect(fn.invoke({})).rejects.toThrow('bad record');
+      await table.clock.advance(90);
+      const nextMs = await table.clock.run(takenAtMs(table));
+      await table.clock.run(failure);
+      return { keepsLock: endedMs < nextMs, releasesSoonAfter: nextMs < endedMs + 2_000 };
+    },
+  );
 }
 
 for (const way of ['using', 'acquire'] as const) {
   guarantee(
     `a timeout leaves a hold from ${way} to its lease`,
-    { without: 'deadline-releases-under-work' },
+    { without: { 'deadline-releases-under-work': 'waitsForLease' } },
     async (library) => {
       captureWarnings();
       const table = new library.VirtualTable();
@@ -64,7 +68,7 @@ for (const way of ['using', 'acquire'] as const) {
       );
       await expect(table.clock.run(fn.invoke({}))).rejects.toMatchObject({ reason: 'timed-out' });
       const nextMs = await table.clock.run(takenAtMs(table));
-      return nextMs > 15_000 && nextMs < 23_000;
+      return { waitsForLease: nextMs > 15_000, endsWithLease: nextMs < 23_000 };
     },
   );
 }

@@ -93,10 +93,13 @@ describe.each(KINDS)('a burst of %s', (kind) => {
 
 guarantee(
   'a wait for a socket is no timeout',
-  { without: 'burst-floods-the-sockets' },
+  { without: { 'burst-floods-the-sockets': 'noCallFails' } },
   async (library) => {
     const { stage, around, burst } = await start(library);
-    return (await stage.run(burst('claim', 160))).length === 0 && !around.signal.aborted;
+    return {
+      noCallFails: (await stage.run(burst('claim', 160))).length === 0,
+      keepsLockAround: !around.signal.aborted,
+    };
   },
 );
 

@@ -128,8 +128,9 @@ for (const name of ['resolve', 'list', 'claim', 'adopt', 'tryUpgrade', 'resize']
 for (const name of ['resolve', 'list']) {
   guarantee(
     `${name} answers within 3 s if an outage begins at its check of a session`,
-    { without: 'second-try-reads-the-hold' },
+    { without: { 'second-try-reads-the-hold': 'answersInTime' } },
     async (library) => {
+      const answers: { readonly wasFree: unknown; readonly tookMs: number }[] = [];
       for (const fault of FAULTS) {
         const scene = SCENES[name] as Scene;
         const { clock, network, isFree } = await begin(library, scene, { dies: false });
@@ -141,9 +142,12 @@ for (const name of ['resolve', 'list']) {
         const startMs = clock.monotonicMs();
         const wasFree = await isFree().catch((error) => error.code);
         expect(hasBegun).toBe(true);
-        if (wasFree !== false || clock.monotonicMs() - startMs > 3_000) return false;
+        answers.push({ wasFree, tookMs: clock.monotonicMs() - startMs });
       }
-      return true;
+      return {
+        answersTaken: answers.every(({ wasFree }) => wasFree === false),
+        answersInTime: answers.every(({ tookMs }) => tookMs <= 3_000),
+      };
     },
   );
 }

@@ -4,7 +4,7 @@ import { guarantee } from '../../../mutation/control.ts';
 
 guarantee(
   'a cache keeps all busy values, and checks each only a few times',
-  { without: 'sweep-for-every-key' },
+  { without: { 'sweep-for-every-key': 'checksRarely' } },
   (library) => {
     let checks = 0;
     const cache = new library.IdleCache<number>(10, () => {
@@ -12,7 +12,7 @@ guarantee(
       return false;
     });
     for (let number = 0; number < 1_000; number += 1) cache.set(`${number}`, number);
-    return checks < 2 * 1_000 && cache.get('0') === 0;
+    return { checksRarely: checks < 2 * 1_000, keepsBusyValues: cache.get('0') === 0 };
   },
 );
 

@@ -1,5 +1,5 @@
 /** Each protection of claims, in the order of events that needs it. */
-import { describe } from 'vitest';
+import { describe, expect } from 'vitest';
 import type { Claims } from '../../../../lib/api/recipes.ts';
 import { DAY_MS } from '../../../../lib/core/util/clock.ts';
 import type { Interceptor } from '../../../../lib/testing/index.ts';
@@ -112,12 +112,13 @@ describe('the limit', () => {
 describe('tokens', () => {
   guarantee(
     'a repeated take keeps the token, and is not new',
-    { without: ['claim-taken-over-itself', 'claim-always-new'] },
+    { without: { 'claim-taken-over-itself': 'keepsToken', 'claim-always-new': 'isNotNew' } },
     async (library) => {
       const scene = new Scene(library, 2);
       const { token } = await scene.take('a');
       const again = await scene.tryTake('a');
-      return again.acquired && again.claim.token === token && !again.isNew;
+      if (!again.acquired) throw new Error('the repeated take was refused');
+      return { keepsToken: again.claim.token === token, isNotNew: !again.isNew };
     },
   );
 
@@ -127,7 +128,8 @@ describe('tokens', () => {
     async (library) => {
       const fault = { kind: 'lose-answer' } as const;
       const result = await new Scene(library).tryTake('a', HOUR_MS, { fault });
-      return result.acquired && result.isNew;
+      if (!result.acquired) throw new Error('the take was refused');
+      return result.isNew;
     },
   );
 
@@ -291,7 +293,8 @@ describe('wrong clocks', () => {
     async (library) => {
       const scene = await blocked(library);
       const outcome = await scene.run(scene.transact(claiming('a')));
-      return outcome === 'claims-full' && (await scene.ownersLater(MINUTE_MS + 4_000)) === '';
+      expect(outcome).toBe('claims-full');
+      return (await scene.ownersLater(MINUTE_MS + 4_000)) === '';
     },
   );
 
@@ -373,7 +376,8 @@ describe('late requests', () => {
       await scene.take('a');
       const { acquired } = await scene.tryTake('b', HOUR_MS, { ...AHEAD, fault: LATE });
       await scene.release('a');
-      return !acquired && (await scene.ownersLater()) === '';
+      expect(acquired).toBe(false);
+      return (await scene.ownersLater()) === '';
     },
   );
 
@@ -416,7 +420,7 @@ describe('late requests', () => {
 
   guarantee(
     "the retry of a release spares the owner's next claim",
-    { without: 'claim-released-twice' },
+    { without: { 'claim-released-twice': 'sparesNextClaim' } },
     async (library) => {
       const scene = new Scene(library);
       await scene.take('a');
@@ -425,7 +429,10 @@ describe('late requests', () => {
         .jobs.release({ owner: 'a' });
       await scene.advance(100);
       await scene.take('a');
-      return (await scene.run(releasing)) && (await scene.ownersLater()) === 'a';
+      return {
+        reportsRelease: await scene.run(releasing),
+        sparesNextClaim: (await scene.ownersLater()) === 'a',
+      };
     },
   );
 
@@ -492,17 +499,17 @@ describe('guards', () => {
 
   guarantee(
     'a failed guard is final, whatever other owners do',
-    { without: 'claim-failed-guard-validated' },
+    { without: { 'claim-failed-guard-validated': 'runsOnce' } },
     async (library) => {
       const scene = new Scene(library);
       const { outcome, runs } = await guardDuring(scene, [{ owner: 'a' }], () => scene.take('b'));
-      return outcome === 'fence-lost' && runs === 1;
+      return { isRefused: outcome === 'fence-lost', runsOnce: runs === 1 };
     },
   );
 
   guarantee(
     'a later step does not undo that',
-    { without: 'claim-step-after-failed-guard' },
+    { without: { 'claim-step-after-failed-guard': 'runsOnce' } },
     async (library) => {
       const scene = new Scene(library);
       let runs = 0;
@@ -514,13 +521,18 @@ describe('guards', () => {
       });
       await scene.advance(200);
       await scene.take('c');
-      return (await scene.run(outcome)) === 'fence-lost' && runs === 1;
+      return { isRefused: (await scene.run(outcome)) === 'fence-lost', runsOnce: runs === 1 };
     },
   );
 
   guarantee(
     'a guard does not fail because its read has missed a commit',
-    { without: ['claim-failed-guard-believed', 'claim-failed-guard-shares-commit'] },
+    {
+      without: {
+        'claim-failed-guard-believed': 'passesAlone',
+        'claim-failed-guard-shares-commit': 'passesInGroup',
+      },
+    },
     async (library) => {
       const scene = new Scene(library);
       await scene.take('a');
@@ -535,7 +547,10 @@ describe('guards', () => {
       const [alone] = await scene.run(Promise.allSettled([shop.transact(guard)]));
       missesLeft = 1;
       const [inGroup] = await scene.run(shop.transactAllSettled(['key'], guard, { key: String }));
-      return alone.status === 'fulfilled' && inGroup?.status === 'fulfilled';
+      return {
+        passesAlone: alone.status === 'fulfilled',
+        passesInGroup: inGroup?.status === 'fulfilled',
+      };
     },
   );
 

@@ -90,20 +90,23 @@ describe('a portable hold', () => {
 
 guarantee(
   'a portable hold: can be adopted only once',
-  { without: 'export-adopted-again' },
+  { without: { 'export-adopted-again': 'refusesSecond' } },
   async (library) => {
     const stage = new HoldStage(library);
     const [a, b, c] = [stage.process('a'), stage.process('b'), stage.process('c')];
     const exported = await send(stage, await stage.run(a.queue().acquire()), 60_000, library);
     await stage.run(library.adopt(b.holdfast, exported));
     const again = await stage.run(library.adopt(c.holdfast, exported)).catch(({ code }) => code);
-    return again === 'export-stale' && stage.holders().join() === 'b';
+    return {
+      refusesSecond: again === 'export-stale',
+      firstKeepsIt: stage.holders().join() === 'b',
+    };
   },
 );
 
 guarantee(
   'a portable hold: does not depend on the process that exported it',
-  { without: 'export-keeps-its-session' },
+  { without: { 'export-keeps-its-session': 'endsAfterBind' } },
   async (library) => {
     const exportBound = async (isBindLate: boolean) => {
       const stage = new HoldStage(library);
@@ -118,9 +121,10 @@ guarantee(
       await (isBindLate ? stage.next(a, 'bound') : stage.advance(3_000));
       await send(stage, hold, 5_000, library);
       await stage.advance(10_000);
-      return other.remainingMs() > 0 && (await isFree(stage, b));
+      expect(other.remainingMs()).toBeGreaterThan(0);
+      return isFree(stage, b);
     };
-    return (await exportBound(true)) && (await exportBound(false));
+    return { endsAfterLateBind: await exportBound(true), endsAfterBind: await exportBound(false) };
   },
 );
 

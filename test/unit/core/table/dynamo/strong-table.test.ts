@@ -162,6 +162,8 @@ guarantee(
         throw error;
       },
     );
-    return (await isClaimed) && strong.conflicts === 0;
+    const wasClaimed = await isClaimed;
+    expect(strong.conflicts).toBe(wasClaimed ? 0 : 1);
+    return wasClaimed;
   },
 );
