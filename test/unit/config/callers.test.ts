@@ -15,7 +15,7 @@ async function published(library?: Library) {
 
 guarantee(
   'updates of one process cost a bounded amount each',
-  { without: 'updates-all-start-over' },
+  { without: { 'updates-all-start-over': 'runsAreBounded' } },
   async (library) => {
     const { stage, limits } = await published(library);
     const callers = 30;
@@ -29,7 +29,7 @@ guarantee(
     await stage.run(Promise.all(Array.from({ length: callers }, increment)));
     const { requests } = stage.ledger.bill('a');
     expect((await stage.run(limits.get())).value.uploads).toBe(callers);
-    return runs <= 2 * callers && requests <= 6 * callers;
+    return { runsAreBounded: runs <= 2 * callers, requestsAreBounded: requests <= 6 * callers };
   },
 );
 
@@ -59,7 +59,7 @@ guarantee(
 
 guarantee(
   'a queued publication keeps its own timeout',
-  { without: 'publication-waits-past-its-timeout' },
+  { without: { 'publication-waits-past-its-timeout': 'givesUpInTime' } },
   async (library) => {
     const { configs, stage, process, limits } = await published(library);
     process.network.onNextWrite({ kind: 'delay', byMs: 1_000 });
@@ -70,13 +70,13 @@ guarantee(
     await stage.advance(200);
     const hasGivenUp = /nothing was published/.test(`${hasty?.error}`);
     await stage.advance(10_000);
-    return hasGivenUp && configs.head().version === 3;
+    return { givesUpInTime: hasGivenUp, othersArePublished: configs.head().version === 3 };
   },
 );
 
 guarantee(
   'watches outlast expired credentials, also if they start meanwhile',
-  { without: 'watch-ends-with-its-credentials' },
+  { without: { 'watch-ends-with-its-credentials': 'goOn' } },
   async (library) => {
     const { configs, stage, process, limits } = await published(library);
     const watch = () =>
@@ -91,9 +91,11 @@ guarantee(
     await stage.advance(20_000);
     process.failing = undefined;
     await stage.advance(20_000);
-    return [...early, ...late].every(
-      ({ events, isOver }) => !isOver && events.at(-1)?.version === 2,
-    );
+    const all = [...early, ...late];
+    return {
+      goOn: all.every(({ isOver }) => !isOver),
+      catchUp: all.every(({ events }) => events.at(-1)?.version === 2),
+    };
   },
 );
 

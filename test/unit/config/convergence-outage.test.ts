@@ -113,7 +113,7 @@ for (const [timeoutMs, withinMs, without] of [
 
 guarantee(
   'a throttled function leaves out a dead reader, and has time left before its deadline',
-  { without: 'extra-time-outlasts-the-timeout' },
+  { without: { 'extra-time-outlasts-the-timeout': 'hasTimeLeft' } },
   async (lib) => {
     const { table } = await deploy(lib, 5_000);
     const pipeline = table.function(
@@ -125,7 +125,10 @@ guarantee(
     pipeline.network.setRates({ throttled: 0.3 });
     const startMs = table.clock.monotonicMs();
     const { outcome } = await table.clock.run(pipeline.invoke({}));
-    return outcome === 'converged' && table.clock.monotonicMs() - startMs < 29_000;
+    return {
+      converges: outcome === 'converged',
+      hasTimeLeft: table.clock.monotonicMs() - startMs < 29_000,
+    };
   },
 );
 

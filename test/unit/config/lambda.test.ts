@@ -94,7 +94,8 @@ guarantee(
     const read: Read = async (flags) => (await flags.valueFor('user')).value.is;
     const { rollOut, invoke } = await deploy(read, 'stops', library);
     await rollOut(100);
-    return (await invoke()) === 'new' && (await invoke()) === 'new';
+    expect(await invoke()).toBe('new');
+    return (await invoke()) === 'new';
   },
 );
 
@@ -164,7 +165,8 @@ guarantee(
     const [{ value, stale }] = await stage.run(
       Promise.all([document.valueFor('user'), holdfast.close()]),
     );
-    return value === 0 && stale === true;
+    expect(value).toBe(0);
+    return stale === true;
   },
 );
 

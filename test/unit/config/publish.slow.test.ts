@@ -15,7 +15,13 @@ async function valuesOf(configs: Configs): Promise<string> {
 
 guarantee(
   'publishing: two concurrent calls make two versions',
-  { without: ['version-named-by-number', 'head-moved-back', 'version-number-taken-for-proof'] },
+  {
+    without: {
+      'version-named-by-number': 'keepBothValues',
+      'head-moved-back': 'getTwoNumbers',
+      'version-number-taken-for-proof': 'getTwoNumbers',
+    },
+  },
   async (library) => {
     const configs = new Configs(library);
     const [a, b] = await configs.stage.processes('a', 'b');
@@ -24,7 +30,10 @@ guarantee(
     const both = [configs.of(a).publish({ uploads: 1 }), configs.of(b).publish({ uploads: 2 })];
     const versions = (await configs.stage.run(Promise.all(both))).map(({ version }) => version);
     const values = await valuesOf(configs);
-    return versions.sort().join() === '2,3' && ['0,1,2', '0,2,1'].includes(values);
+    return {
+      getTwoNumbers: versions.sort().join() === '2,3',
+      keepBothValues: ['0,1,2', '0,2,1'].includes(values),
+    };
   },
 );
 
@@ -85,17 +94,20 @@ guarantee(
     const configs = new Configs(library);
     const [a] = await configs.stage.processes('a');
     await configs.publishes(configs.of(a), 1);
+    // The fault is for the second version, so nothing of the first may still be on its way.
+    await configs.stage.advance(1_000);
     a.network.onNextWrite({ kind: 'drop' }, isMove);
     const { version } = await configs.stage.run(configs.of(a).publish({ uploads: 2 }));
     a.die();
     await configs.stage.advance(10_000);
-    return version === 2 && (await valuesOf(configs)) === '1,2';
+    expect(version).toBe(2);
+    return (await valuesOf(configs)) === '1,2';
   },
 );
 
 guarantee(
   'publishing: a version that others have built on is not published again',
-  { without: 'version-overtaken-taken-for-lost' },
+  { without: { 'version-overtaken-taken-for-lost': 'isPublishedOnce' } },
   async (library) => {
     const configs = new Configs(library);
     const [a, b] = await configs.stage.processes('a', 'b');
@@ -105,13 +117,16 @@ guarantee(
     await configs.stage.advance(500);
     await configs.publishes(configs.of(b), 3, 4);
     await configs.stage.until(() => late.isOver);
-    return late.result?.version === 2 && (await valuesOf(configs)) === '1,2,3,4';
+    return {
+      returnsItsVersion: late.result?.version === 2,
+      isPublishedOnce: (await valuesOf(configs)) === '1,2,3,4',
+    };
   },
 );
 
 guarantee(
   'publishing: if a version was compacted meanwhile, its outcome is unknown',
-  { without: 'version-overtaken-taken-for-lost' },
+  { without: { 'version-overtaken-taken-for-lost': 'isNotPublishedAgain' } },
   async (library) => {
     const configs = new Configs(library);
     const [a, b] = await configs.stage.processes('a', 'b');
@@ -125,13 +140,16 @@ guarantee(
     a.clock.resume();
     await configs.stage.until(() => late.isOver);
     const { code } = (late.error ?? {}) as { readonly code?: string };
-    return code === 'outcome-unknown' && configs.head().version === 30;
+    return {
+      isUnknown: code === 'outcome-unknown',
+      isNotPublishedAgain: configs.head().version === 30,
+    };
   },
 );
 
 guarantee(
   'publishing: rows left by crashes do not count as versions',
-  { without: 'version-lost-taken-for-published' },
+  { without: { 'version-lost-taken-for-published': 'listsOnlyPublished' } },
   async (library) => {
     const configs = new Configs(library);
     const [b] = await configs.stage.processes('b');
@@ -148,7 +166,10 @@ guarantee(
     const next = new Call(configs.of(b).publish({ uploads: 2 }));
     await configs.stage.advance(1_000);
     await configs.publishes(configs.of(b), 3);
-    return next.result?.version === 2 && (await valuesOf(configs)) === '1,2,3';
+    return {
+      getsNextNumber: next.result?.version === 2,
+      listsOnlyPublished: (await valuesOf(configs)) === '1,2,3',
+    };
   },
 );
 

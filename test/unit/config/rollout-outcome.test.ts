@@ -38,7 +38,7 @@ async function rollingOut(library?: Library) {
 
 guarantee(
   'converged() names the rejection that aborted a rollout, also after the next version',
-  { without: 'rollout-rejection-only-in-reports' },
+  { without: { 'rollout-rejection-only-in-reports': 'namesRejection' } },
   async (library) => {
     allowWarning('HOLDFAST_CONFIG_REJECTED');
     const { configs, stage, pipeline, rollOut } = await strictFleet(library);
@@ -47,10 +47,9 @@ guarantee(
     const first = await stage.run(pipeline.converged());
     await configs.publishes(pipeline, 0);
     const later = await stage.run(pipeline.converged({ version: 2 }));
-    return [first, later].every(
-      ({ outcome, rejected: [report] }) =>
-        outcome === 'rejected' && report?.label === 'server' && /^uploads/.test(`${report.issues}`),
-    );
+    const namesIt = ({ outcome, rejected: [report] }: typeof first) =>
+      outcome === 'rejected' && report?.label === 'server' && /^uploads/.test(`${report.issues}`);
+    return { namesRejection: namesIt(first), namesItAfterNextVersion: namesIt(later) };
   },
 );
 
@@ -73,14 +72,17 @@ guarantee(
 
 guarantee(
   'a process that has not polled since a pause does not take the next step',
-  { without: 'rollout-step-taken-unconfirmed' },
+  { without: { 'rollout-step-taken-unconfirmed': 'userStays' } },
   async (library) => {
     const { stage, pipeline, operator } = await rollingOut(library);
     await stage.run(operator.get());
     await stage.run(pipeline.rollout.pause());
     await stage.advance(15_000);
     const own = await stage.run(operator.get());
-    return own.version === 1 && (await stage.run(operator.valueFor('user'))).version === 1;
+    return {
+      processStays: own.version === 1,
+      userStays: (await stage.run(operator.valueFor('user'))).version === 1,
+    };
   },
 );
 

@@ -39,7 +39,7 @@ async function leaveUnannounced(stage: GroupStage, { holdfast }: Process): Promi
 
 guarantee(
   'every kind of reader drops the dead, although no process has swept them',
-  { without: 'group-reader-waits-for-a-sweep' },
+  { without: { 'group-reader-waits-for-a-sweep': 'readsDropThem' } },
   async (library) => {
     const stage = new GroupStage(library);
     const [, ...dying] = await settle(stage, 'a', 'b', 'c', 'd');
@@ -48,10 +48,14 @@ guarantee(
     expect(await stage.sees(warm)).toHaveLength(4);
     for (const each of dying) each.die();
     await stage.advance(LEASE_MS + SWEEP_MS + 4_000);
+    const views: string[] = [];
     for (const each of [warm, readerOn(stage, 'cold'), stage.process('writer')]) {
-      if (`${await stage.sees(each)}` !== 'a') return false;
+      views.push(`${await stage.sees(each)}`);
     }
-    return `${told.words.toSorted()}` === 'expired b,expired c,expired d,snapshot';
+    return {
+      readsDropThem: views.every((view) => view === 'a'),
+      followerIsTold: `${told.words.toSorted()}` === 'expired b,expired c,expired d,snapshot',
+    };
   },
 );
 
@@ -194,7 +198,7 @@ guarantee(
 
 guarantee(
   'a dead member that no process sweeps stays out of a view after an outage',
-  { without: 'group-expiry-forgotten' },
+  { without: { 'group-expiry-forgotten': 'neverReturns' } },
   async (library) => {
     allowWarning('HOLDFAST_KEEPS_FAILING');
     const stage = new GroupStage(library);
@@ -208,7 +212,10 @@ guarantee(
     await stage.advance(150_000);
     reader.network.heal();
     await stage.advance(120_000);
-    return told.words.join() === 'snapshot,expired dead' && (await stage.sees(reader)).length === 0;
+    return {
+      neverReturns: told.words.join() === 'snapshot,expired dead',
+      isOutOfView: (await stage.sees(reader)).length === 0,
+    };
   },
 );
 

@@ -47,8 +47,11 @@ guarantee(
     await stage.enters(a, { leaseMs: 30_000 });
     a.die();
     await stage.until(() => told.words.includes('expired a'));
+    await stage.advance(5 * SWEEP_MS);
+    // The next sweep would end a revived member again.
+    watcher.die();
     await stage.advance(60_000);
-    return stage.memberRows().length === 1 && stage.members().length === 0;
+    return stage.members().length === 0;
   },
 );
 
@@ -90,7 +93,9 @@ guarantee(
 
 guarantee(
   'a newer process takes over the id of an older one, which is told',
-  { without: ['group-older-not-told', 'group-believes-itself-in'] },
+  {
+    without: { 'group-older-not-told': 'olderEnds', 'group-believes-itself-in': 'updateIsRefused' },
+  },
   async (library) => {
     const stage = new GroupStage(library);
     const [a, b] = await stage.processes('a', 'b');
@@ -102,7 +107,11 @@ guarantee(
     );
     const isRefused = await stage.run(updating);
     await stage.advance(LEASE_MS);
-    return isRefused && older.state === 'ended' && newer.state === 'joined';
+    return {
+      updateIsRefused: isRefused,
+      olderEnds: older.state === 'ended',
+      newerStays: newer.state === 'joined',
+    };
   },
 );
 
@@ -120,7 +129,7 @@ guarantee(
 
 guarantee(
   'a process that wakes up leaves its id to its replacement',
-  { without: 'group-older-takes-it-back' },
+  { without: { 'group-older-takes-it-back': 'newerKeepsId' } },
   async (library) => {
     const stage = new GroupStage(library);
     const [a, b] = await stage.processes('a', 'b');
@@ -129,10 +138,16 @@ guarantee(
     a.clock.pause();
     await stage.advance(2 * LEASE_MS);
     const newer = await stage.enters(b, { id: 'same' });
+    const { incarnation } = newer;
     a.clock.resume();
     await stage.advance(5 * LEASE_MS);
     if (!signal.aborted) throw new Error('the older was not told');
-    return newer.state === 'joined' && older.state === 'ended';
+    const { members } = await stage.run(stage.group(b).view());
+    return {
+      newerKeepsId: members.map((member) => member.incarnation).join() === incarnation,
+      newerStaysJoined: newer.state === 'joined',
+      olderEnds: older.state === 'ended',
+    };
   },
 );
 
@@ -200,7 +215,7 @@ guarantee(
 
 guarantee(
   'members join again after the table was restored from an older backup',
-  { without: 'group-restored-unnoticed' },
+  { without: { 'group-restored-unnoticed': 'seesNewIncarnations' } },
   async (library) => {
     const stage = new GroupStage(library);
     const [a, b, watcher] = await stage.processes('a', 'b', 'w');
@@ -217,7 +232,10 @@ guarantee(
     watcher.clock.resume();
     await stage.advance(SWEEP_MS / 2);
     const incarnations = stage.memberRows().map(({ incarnation }) => incarnation);
-    const seen = told.events.at(-1)?.view.members.map(({ incarnation }) => incarnation);
-    return seen?.length === 2 && seen.every((incarnation) => incarnations.includes(incarnation));
+    const seen = told.events.at(-1)?.view.members.map(({ incarnation }) => incarnation) ?? [];
+    return {
+      seesBoth: seen.length === 2,
+      seesNewIncarnations: seen.every((incarnation) => incarnations.includes(incarnation)),
+    };
   },
 );

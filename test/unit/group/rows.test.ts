@@ -167,12 +167,15 @@ describe('the events between two views', () => {
 
 guarantee(
   'a late copy of a first heartbeat neither shortens the session nor undoes a change',
-  { without: 'group-late-entry-wins' },
+  { without: { 'group-late-entry-wins': 'keepsExpiry' } },
   ({ groupRows }) => {
     const scene = new Scene();
     const changed = groupRows.change(ADDRESS, member('a', { version: 2, weight: 5 }));
     scene.write(entry(groupRows), entry(groupRows, 2), changed, entry(groupRows));
-    return scene.memberRow?.expiresAt === 2_000 && scene.memberRow.member?.weight === 5;
+    return {
+      keepsExpiry: scene.memberRow?.expiresAt === 2_000,
+      keepsChange: scene.memberRow?.member?.weight === 5,
+    };
   },
 );
 
@@ -222,11 +225,14 @@ guarantee(
 
 guarantee(
   'if two processes claim the same sweep, one gets it',
-  { without: 'group-swept-by-everybody' },
+  { without: { 'group-swept-by-everybody': 'onlyOneGetsIt' } },
   ({ groupRows }) => {
     const scene = new Scene();
     const claims = ['x', 'y'].map((label) => groupRows.claim(HEAD, 0, label, 9));
-    return scene.write(...claims) === 'applied refused' && scene.head.sweeps === 1;
+    return {
+      onlyOneGetsIt: scene.write(...claims) === 'applied refused',
+      countsOneSweep: scene.head.sweeps === 1,
+    };
   },
 );
 
@@ -236,18 +242,28 @@ guarantee(
   ({ groupRows, sessionRows }) => {
     const scene = new Scene();
     scene.write(entry(groupRows), sessionRows.beat(ADDRESS, pulse(2)));
-    return scene.memberRow?.beats === 2 && scene.event === undefined;
+    expect(scene.memberRow?.beats).toBe(2);
+    return scene.event === undefined;
   },
 );
 
 guarantee(
   'if most of a group looks dead, a second sweep has to confirm it',
-  { without: ['group-without-breaker', 'group-breaker-without-exit'] },
+  {
+    without: {
+      'group-without-breaker': 'firstHoldsBack',
+      'group-breaker-without-exit': 'secondRemovesAll',
+    },
+  },
   ({ groupRows }) => {
     const dead = Array.from({ length: 20 }, () => ({ expiresAt: 1 }) as rows.MemberRow);
     const head = { revision: 1, sweeps: 9, sweptAt: 1, heldBack: -1 };
     const first = groupRows.planEviction(dead, head, 100);
     const second = groupRows.planEviction(dead, { ...head, sweeps: 10, heldBack: 9 }, 100);
-    return first.holdsBack && first.dead.length === 3 && second.dead.length === 20;
+    return {
+      firstHoldsBack: first.holdsBack,
+      firstRemovesFew: first.dead.length === 3,
+      secondRemovesAll: second.dead.length === 20,
+    };
   },
 );

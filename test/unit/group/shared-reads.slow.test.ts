@@ -45,7 +45,12 @@ test('a small group writes no cache row, however often it has changed', async ()
 
 guarantee(
   'a cached snapshot is used only with a revision that the head has now',
-  { without: ['group-snapshot-too-old', 'group-snapshot-of-a-lost-future'] },
+  {
+    without: {
+      'group-snapshot-too-old': 'showsJoin',
+      'group-snapshot-of-a-lost-future': 'dropsUndoneJoin',
+    },
+  },
   async (library) => {
     const { stage, host } = await groupOf(LARGE_GROUP, library);
     const backup = stage.head();
@@ -54,7 +59,10 @@ guarantee(
     const showsJoin = (await stage.sees(stage.process('first'))).includes('host');
     await stage.table.write({ kind: 'put', item: { ...backup, pk, sk } });
     await stage.table.write({ kind: 'delete', key: { pk, sk: `member#host#${incarnation}` } });
-    return showsJoin && !(await stage.sees(stage.process('second'))).includes('host');
+    return {
+      showsJoin,
+      dropsUndoneJoin: !(await stage.sees(stage.process('second'))).includes('host'),
+    };
   },
 );
 

@@ -56,8 +56,8 @@ test.each<[string, (scene: Scene) => Promise<unknown>]>([
 });
 
 for (const [lost, without] of [
-  ['both-ways', 'failed-leave-is-not-repeated'],
-  ['answers-only', 'repeated-leave-is-not-announced'],
+  ['both-ways', { 'failed-leave-is-not-repeated': 'isUnlisted' }],
+  ['answers-only', { 'repeated-leave-is-not-announced': 'isAnnounced' }],
 ] as const) {
   guarantee(
     `a holder that has left in an outage is unlisted, and keeps its lock: ${lost}`,
@@ -69,11 +69,12 @@ for (const [lost, without] of [
       expect(await stage.run(membership.leave())).toMatchObject({ outcome: 'unknown' });
       a.network.heal();
       await stage.advance(LEASE_MS);
-      const isAnnounced = stage.members().length === 0 && stage.head()?.revision !== revision;
+      const isUnlisted = stage.members().length === 0;
+      const isAnnounced = stage.head()?.revision !== revision;
       await stage.advance(10 * LEASE_MS);
       expect(hold.ended).toBeUndefined();
       expect(await stage.run(b.holdfast.lock('it').isHeld())).toBe(true);
-      return isAnnounced;
+      return { isUnlisted, isAnnounced };
     },
   );
 }

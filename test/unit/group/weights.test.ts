@@ -64,7 +64,12 @@ test('a balancer follows weights, and retries reach every member, in random grou
 
 guarantee(
   'a balancer spares a canary, and leaves a zone whose members have all failed',
-  { without: ['balancer-prefers-the-idle-canary', 'balancer-stays-in-a-failed-zone'] },
+  {
+    without: {
+      'balancer-prefers-the-idle-canary': 'sparesCanary',
+      'balancer-stays-in-a-failed-zone': 'leavesFailedZone',
+    },
+  },
   async (library) => {
     const stage = new GroupStage(library);
     const process = stage.process('a');
@@ -74,6 +79,10 @@ guarantee(
     await stage.sees(process);
     const balancer = stage.group(process).balancer({ zone: 'east' });
     const canary = trafficOf(balancer, 10).get('canary') ?? 0;
-    return canary > 0.005 && canary < 0.015 && retriesOf(balancer, 3).includes('far');
+    return {
+      canaryGetsTraffic: canary > 0.005,
+      sparesCanary: canary < 0.015,
+      leavesFailedZone: retriesOf(balancer, 3).includes('far'),
+    };
   },
 );

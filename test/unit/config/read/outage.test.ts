@@ -20,7 +20,7 @@ async function setUp(library?: Library) {
 describe.each([undefined, 0, 5_000])('in an outage, with the timeout %s,', (timeoutMs) => {
   guarantee(
     'a new object has the value of its process',
-    { without: 'config-kept-only-by-its-object' },
+    { without: { 'config-kept-only-by-its-object': 'hasValue' } },
     async (library) => {
       const { configs, stage, reader } = await setUp(library);
       reader.network.isolate();
@@ -30,7 +30,11 @@ describe.each([undefined, 0, 5_000])('in an outage, with the timeout %s,', (time
           .get({ timeoutMs })
           .catch(() => undefined),
       );
-      return reading?.value.uploads === 50 && reading.stale && Number(reading.ageMs) > 10_000;
+      return {
+        hasValue: reading?.value.uploads === 50,
+        isStale: reading?.stale === true,
+        hasItsAge: Number(reading?.ageMs) > 10_000,
+      };
     },
   );
 

@@ -11,7 +11,7 @@ const AWAY = { reason: 'unavailable', retryable: true, message: 'away' } as cons
 
 guarantee(
   'a reader: a version that its schema rejects never becomes current',
-  { without: 'read-without-schema' },
+  { without: { 'read-without-schema': 'keepsValue' } },
   async (library) => {
     allowWarning('HOLDFAST_CONFIG_REJECTED');
     const configs = new Configs(library);
@@ -23,7 +23,7 @@ guarantee(
     await configs.publishes(configs.of(a), 1_000);
     await configs.stage.advance(20_000);
     if (strict.current.uploads !== 7 && strict.current.uploads !== 1_000) throw new Error('lost');
-    return strict.current.uploads === 7 && strict.version === 1;
+    return { keepsValue: strict.current.uploads === 7, keepsVersion: strict.version === 1 };
   },
 );
 
