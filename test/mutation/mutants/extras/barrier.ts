@@ -44,8 +44,15 @@ export const BARRIER_MUTANTS = [
     replace: 'if (!isCounted) return undefined;',
   },
   {
-    name: 'barrier-place-taken-away',
+    name: 'barrier-replacement-counted-out',
     realBug: 'a replaced process gives up, and counts out its replacement',
+    file: 'lib/extras/barrier/barrier-row.ts',
+    find: 'const isCounted = before !== undefined && changes.has(before);',
+    replace: 'const isCounted = own?.generation === generation;',
+  },
+  {
+    name: 'barrier-place-taken-away',
+    realBug: 'a replaced process gives up, and marks its replacement as gone, although that counts',
     file: 'lib/extras/barrier/barrier-row.ts',
     find: 'if (own?.generation === generation && !isCounted) return undefined;',
     replace: '',

@@ -148,14 +148,19 @@ guarantee(
 
 guarantee(
   'a barrier: a process that gives up late does not count out its replacement',
-  { without: 'barrier-place-taken-away' },
+  {
+    without: {
+      'barrier-place-taken-away': 'replacementWaits',
+      'barrier-replacement-counted-out': 'replacementIsCounted',
+    },
+  },
   async (library) => {
     const stage = new Meetings(library);
     const [a, b] = await stage.processes('a', 'b');
     await stage.comes(a, 3, 1_000);
     void stage.barrier(b, 3).arrive({ id: 'a' });
     await stage.advance(3_000);
-    return stage.waits('a') && stage.meeting().left === 2;
+    return { replacementWaits: stage.waits('a'), replacementIsCounted: stage.meeting().left === 2 };
   },
 );
 
@@ -190,7 +195,7 @@ for (const [other, afterMs, without] of [
 
 guarantee(
   'a barrier: a party that has left without a response does not pass with its spare',
-  { without: 'barrier-passed-after-leaving' },
+  { without: { 'barrier-passed-after-leaving': 'doesNotPass' } },
   async (library) => {
     const stage = new Meetings(library);
     const [a, b, spare] = await stage.processes('a', 'b', 'spare');
@@ -206,7 +211,10 @@ guarantee(
     const others = [b, spare].map((each, id) => stage.barrier(each, 2).arrive({ id: `${id}` }));
     expect(await stage.run(Promise.all(others))).toEqual([0, 0]);
     const [ending] = await stage.run(own);
-    return ending.status === 'rejected' && ending.reason === controller.signal.reason;
+    return {
+      doesNotPass: ending.status === 'rejected',
+      hasReasonOfAbort: 'reason' in ending && ending.reason === controller.signal.reason,
+    };
   },
 );
 

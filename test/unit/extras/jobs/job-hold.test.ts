@@ -10,7 +10,7 @@ import { allowWarning, captureWarnings } from '../../../support/stage/warnings.t
 
 guarantee(
   'a function of once() that releases its hold in a transaction runs once',
-  { without: 'job-released-by-a-transaction' },
+  { without: { 'job-released-by-a-transaction': 'runsOnce' } },
   async (library) => {
     allowWarning('HOLDFAST_RETURNED_AFTER_ABORT');
     const stage = new TransactionStage(library);
@@ -28,7 +28,7 @@ guarantee(
       });
     };
     await stage.run(Promise.all([order('a'), order('b')]));
-    return runs === 1 && stage.storedValue('a') === '1';
+    return { runsOnce: runs === 1, commitsFirstRun: stage.storedValue('a') === '1' };
   },
 );
 
@@ -94,7 +94,7 @@ async function block(stage: Stage, { clock }: Process): Promise<void> {
 
 guarantee(
   'a function of once() that blocks past its lease and fails is reported, and not started again',
-  { without: 'once-swallows-an-error-after-a-loss' },
+  { without: { 'once-swallows-an-error-after-a-loss': 'isReported' } },
   async (library) => {
     const stage = new Stage(library);
     const a = stage.process('a');
@@ -105,13 +105,13 @@ guarantee(
       throw new Error('bad SQL');
     };
     const ending = await stage.run(library.once(a.holdfast, 'it', work).catch(String));
-    return ending === 'Error: bad SQL' && runs === 1;
+    return { isReported: ending === 'Error: bad SQL', runsOnce: runs === 1 };
   },
 );
 
 guarantee(
   'a function of once() that always blocks past its lease does not start over forever',
-  { without: 'once-outlasts-its-lease-forever' },
+  { without: { 'once-outlasts-its-lease-forever': 'startsOverOnlyOnce' } },
   async (library) => {
     const stage = new Stage(library);
     const a = stage.process('a');
@@ -121,7 +121,7 @@ guarantee(
       hold.throwIfEnded();
     };
     const ending = await stage.run(endingOf(library.once(a.holdfast, 'it', work)));
-    return ending === 'hold-ended' && runs === 2;
+    return { reportsLoss: ending === 'hold-ended', startsOverOnlyOnce: runs === 2 };
   },
 );
 

@@ -25,7 +25,7 @@ const calls = (divide = partitions): Record<'lead' | 'partitions' | 'observe', S
 for (const name of ['lead', 'partitions', 'observe'] as const) {
   guarantee(
     `${name} outlasts expired credentials, also if it starts meanwhile`,
-    { without: 'expired-credentials-are-final' },
+    { without: { 'expired-credentials-are-final': 'goesOn' } },
     async (library) => {
       allowWarning('HOLDFAST_KEEPS_FAILING');
       const stage = new Stage(library);
@@ -43,7 +43,10 @@ for (const name of ['lead', 'partitions', 'observe'] as const) {
       await expire();
       await expire();
       const starts = name === 'observe' ? 1 : 2;
-      return ended.mock.calls.length === 0 && work.mock.calls.length === starts;
+      return {
+        goesOn: ended.mock.calls.length === 0,
+        startsItsWork: work.mock.calls.length === starts,
+      };
     },
   );
 

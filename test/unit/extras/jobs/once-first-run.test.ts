@@ -76,7 +76,7 @@ guarantee(
 
 guarantee(
   'once: nor is one whose lock TTL deleted while both clocks of the caller stood still',
-  { without: 'once-trusts-its-own-clocks' },
+  { without: { 'once-trusts-its-own-clocks': 'runsOnce' } },
   async (library) => {
     const stage = new KeyStage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
@@ -90,7 +90,10 @@ guarantee(
     await stage.rewriteLock();
     b.clock.stepWall(frozenMs - stage.clock.monotonicMs());
     b.clock.resume();
-    return (await stage.run(late)) === 'a' && stage.runs.join() === 'a';
+    return {
+      getsStoredResult: (await stage.run(late)) === 'a',
+      runsOnce: stage.runs.join() === 'a',
+    };
   },
 );
 

@@ -9,33 +9,53 @@ import { decline, HOUR_MS, MONTH_MS, Payments, untilAborted } from './payments.t
 
 guarantee(
   'an interrupted run has died, and the next run is told so',
-  { without: ['release-leaves-no-trace', 'interruption-untraced', 'earlier-run-untold'] },
+  {
+    without: {
+      'release-leaves-no-trace': 'showsDeath',
+      'interruption-untraced': 'showsDeath',
+      'earlier-run-untold': 'nextIsTold',
+    },
+  },
   async (library) => {
     const stage = new Payments(library);
     await stage.interrupt('first');
     const status = await stage.status();
     await stage.pay('second');
     const [first, second] = stage.told;
-    const isTold = first === undefined && second?.state === 'died' && second.by === 'first';
-    return isTold && status?.state === 'died' && status.since === second.since && status.runsAgain;
+    return {
+      firstIsToldNothing: first === undefined,
+      nextIsTold: second?.state === 'died' && second.by === 'first',
+      showsDeath: status?.state === 'died',
+      agreeOnTime: status?.since === second?.since,
+      runsAgain: status?.runsAgain === true,
+    };
   },
 );
 
 guarantee(
   'a takeover keeps the death on record, also while the retry runs',
-  { without: ['takeover-leaves-no-trace', 'retry-hides-the-death'] },
+  { without: { 'takeover-leaves-no-trace': 'showsDeath', 'retry-hides-the-death': 'showsDeath' } },
   async (library) => {
     const stage = new Payments(library);
     await stage.kill('first');
     await stage.begin('second');
     const status = await stage.status();
-    return status?.state === 'running' && status.earlierRun?.by === 'first';
+    return {
+      showsRetry: status?.state === 'running',
+      showsDeath: status?.earlierRun?.by === 'first',
+    };
   },
 );
 
 guarantee(
   'a failed run shows for keepMs, with the class of its error',
-  { without: ['failure-traced-as-death', 'trace-outlives-its-row', 'trace-never-expires'] },
+  {
+    without: {
+      'failure-traced-as-death': 'showsFailure',
+      'trace-outlives-its-row': 'keepsRow',
+      'trace-never-expires': 'endsAfterKeepMs',
+    },
+  },
   async (library) => {
     const stage = new Payments(library, { keepMs: MONTH_MS });
     await stage.fail('first');
@@ -44,21 +64,24 @@ guarantee(
     await stage.expireResult();
     const { state, by, errorName } = (await stage.status()) ?? {};
     await stage.advance(2 * DAY_MS);
-    const isShown = `${state} ${by} ${errorName}` === 'failed first CardError';
-    return isShown && ttlDays === 30 && (await stage.state()) === undefined;
+    return {
+      showsFailure: `${state} ${by} ${errorName}` === 'failed first CardError',
+      keepsRow: ttlDays === 30,
+      endsAfterKeepMs: (await stage.state()) === undefined,
+    };
   },
 );
 
 guarantee(
   "a trace has no error's message, and only a short name",
-  { without: 'trace-keeps-a-long-name' },
+  { without: { 'trace-keeps-a-long-name': 'isShort' } },
   async (library) => {
     const stage = new Payments(library);
     const error = Object.assign(new Error('zoe@example.com'), { name: 'E'.repeat(5_000) });
     await stage.run(stage.call(stage.process('first'), () => Promise.reject(error)));
     expect(stage.row).toHaveProperty('failed.errorName');
     const row = JSON.stringify(stage.row);
-    return row.length < 1_000 && !row.includes('zoe');
+    return { isShort: row.length < 1_000, hasNoMessage: !row.includes('zoe') };
   },
 );
 
@@ -85,12 +108,12 @@ guarantee(
 guarantee(
   'after several deaths and a failure, the key has died since the first',
   {
-    without: [
-      'release-replaces-the-first-death',
-      'takeover-replaces-the-first-death',
-      'dead-entry-hides-the-first-death',
-      'failure-outranks-death',
-    ],
+    without: {
+      'release-replaces-the-first-death': 'showsFirstAtTheEnd',
+      'takeover-replaces-the-first-death': 'showsFirstAtTheEnd',
+      'dead-entry-hides-the-first-death': 'showsFirstBesideEntry',
+      'failure-outranks-death': 'showsFirstAtTheEnd',
+    },
   },
   async (library) => {
     const stage = new Payments(library);
@@ -103,10 +126,15 @@ guarantee(
     const status = await stage.status();
     await stage.pay('fifth');
     const told = stage.told.at(-1);
-    const isFirst = [withEntry, status, told].every(
-      (each) => each?.state === 'died' && each.by === 'first' && each.since === since,
-    );
-    return isFirst && status?.errorName === 'CardError' && told?.errorName === 'CardError';
+    const isFirst = (each: typeof status | typeof told) =>
+      each?.state === 'died' && each.by === 'first' && each.since === since;
+    return {
+      showsFirstBesideEntry: isFirst(withEntry),
+      showsFirstAtTheEnd: isFirst(status),
+      tellsFirst: isFirst(told),
+      showsError: status?.errorName === 'CardError',
+      tellsError: told?.errorName === 'CardError',
+    };
   },
 );
 
@@ -132,7 +160,13 @@ guarantee(
 
 guarantee(
   'a success clears the traces, and late copies bring none back',
-  { without: ['success-keeps-traces', 'success-leaves-a-death', 'late-release-traces-again'] },
+  {
+    without: {
+      'success-keeps-traces': 'hasNoDeath',
+      'success-leaves-a-death': 'hasNoDeath',
+      'late-release-traces-again': 'hasNoDeath',
+    },
+  },
   async (library) => {
     const stage = new Payments(library);
     await stage.fail('first');
@@ -141,7 +175,10 @@ guarantee(
     await stage.run(second.holdfast.close());
     await stage.pay('third');
     await stage.advance(HOUR_MS);
-    return stage.row?.died === undefined && stage.row?.failed === undefined;
+    return {
+      hasNoDeath: stage.row?.died === undefined,
+      hasNoFailure: stage.row?.failed === undefined,
+    };
   },
 );
 
@@ -181,7 +218,7 @@ guarantee(
 
 guarantee(
   'a run that fails because its predecessor has succeeded after all leaves no trace',
-  { without: 'only-own-success-clears' },
+  { without: { 'only-own-success-clears': 'hasNoDeath' } },
   async (library) => {
     const stage = new Payments(library);
     const paid = createDeferred<string>();
@@ -194,7 +231,10 @@ guarantee(
     });
     await stage.advance(5_000);
     expect(await stage.state()).toBe('succeeded');
-    return stage.row?.died === undefined && stage.row?.failed === undefined;
+    return {
+      hasNoDeath: stage.row?.died === undefined,
+      hasNoFailure: stage.row?.failed === undefined,
+    };
   },
 );
 
@@ -283,12 +323,12 @@ guarantee(
 guarantee(
   "an operator's immediate end leaves a death for keepMs, also after a refused write",
   {
-    without: [
-      'end-leaves-no-trace',
-      'busy-end-leaves-no-trace',
-      'end-shortens-the-ttl',
-      'end-shortens-the-trace',
-    ],
+    without: {
+      'end-leaves-no-trace': 'showsDeath',
+      'busy-end-leaves-no-trace': 'showsDeath',
+      'end-shortens-the-ttl': 'keepsRow',
+      'end-shortens-the-trace': 'showsDeath',
+    },
   },
   async (library) => {
     const stage = new Payments(library, { keepMs: MONTH_MS, leaseMs: 3_000 });
@@ -301,21 +341,29 @@ guarantee(
     expect(stage.ledger.count('released', 'ada')).toBe(2);
     const { ttlDays } = stage;
     await stage.advance(29 * DAY_MS);
-    return ttlDays === 30 && (await stage.state()) === 'died';
+    return { keepsRow: ttlDays === 30, showsDeath: (await stage.state()) === 'died' };
   },
 );
 
 guarantee(
   'a run that an operator ends has died when it removes its tombstone, and not before',
-  { without: ['tombstone-release-leaves-no-trace', 'tombstone-traced-as-death'] },
+  {
+    without: {
+      'tombstone-release-leaves-no-trace': 'hasDiedAfterwards',
+      'tombstone-traced-as-death': 'hasNoEarlierRun',
+    },
+  },
   async (library) => {
     const stage = new Payments(library, { timeoutMs: 0 });
     await stage.begin('first');
     await stage.run(stage.end({ immediate: false }));
     const ending = await stage.status();
     await stage.advance(10_000);
-    const isRunning = ending?.state === 'running' && ending.earlierRun === undefined;
-    return isRunning && (await stage.state()) === 'died';
+    return {
+      runsUntilThen: ending?.state === 'running',
+      hasNoEarlierRun: ending?.earlierRun === undefined,
+      hasDiedAfterwards: (await stage.state()) === 'died',
+    };
   },
 );
 

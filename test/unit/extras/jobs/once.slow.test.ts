@@ -308,7 +308,7 @@ for (const [order, secondMs, without] of [
 
 guarantee(
   'finished work is finished, whatever it returns, through every entry point',
-  { without: 'unstorable-result-is-a-failure' },
+  { without: { 'unstorable-result-is-a-failure': 'allReturn' } },
   async (library) => {
     const stage = new Stage(library);
     const { holdfast } = stage.process('a');
@@ -328,7 +328,11 @@ guarantee(
     await stage.clock.advance(MINUTE_MS);
     const [run] = await stage.run(running.history());
     const allReturned = ends.every(({ status }) => status === 'fulfilled');
-    return allReturned && run?.outcome === 'succeeded' && work.mock.calls.length === 3;
+    return {
+      allReturn: allReturned,
+      isRecordedAsSuccess: run?.outcome === 'succeeded',
+      runsOnceEach: work.mock.calls.length === 3,
+    };
   },
 );
 
@@ -347,7 +351,7 @@ guarantee(
 
 guarantee(
   'a function that outlasts a lease that nothing renews fails, and does not start over forever',
-  { without: 'once-outlasts-its-lease-forever' },
+  { without: { 'once-outlasts-its-lease-forever': 'startsOverOnlyOnce' } },
   async (library) => {
     const stage = new Stage(library);
     const { holdfast, clock } = stage.process('function', { mode: 'lambda' });
@@ -361,6 +365,6 @@ guarantee(
       code = error.code;
     });
     await stage.advance(MINUTE_MS);
-    return runs === 2 && code === 'hold-ended';
+    return { startsOverOnlyOnce: runs === 2, reportsLoss: code === 'hold-ended' };
   },
 );

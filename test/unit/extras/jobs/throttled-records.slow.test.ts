@@ -59,10 +59,18 @@ async function stall(lib: Library) {
 
 guarantee(
   'while a table takes no record, only the oldest record is retried quickly',
-  { without: ['retries-flood-a-throttled-table', 'every-record-backs-off'] },
+  {
+    without: {
+      'retries-flood-a-throttled-table': 'othersBackOff',
+      'every-record-backs-off': 'oldestIsRetriedQuickly',
+    },
+  },
   async (lib) => {
     const { oldest, requestsInASecond } = await stall(lib);
-    return (await requestsInASecond(oldest)) > 40 && (await requestsInASecond()) < 20;
+    return {
+      oldestIsRetriedQuickly: (await requestsInASecond(oldest)) > 40,
+      othersBackOff: (await requestsInASecond()) < 20,
+    };
   },
 );
 

@@ -5,7 +5,7 @@ import { MINUTE_MS, setUp } from './set-up.ts';
 describe('callers of a rate limit in one process', () => {
   guarantee(
     'wake a few times each, however many wait',
-    { without: 'rate-waiters-all-poll' },
+    { without: { 'rate-waiters-all-poll': 'wakeRarely' } },
     async (library) => {
       const { clock, start } = setUp({ limit: 1, perMs: 1_000 }, library);
       const process = start();
@@ -13,7 +13,10 @@ describe('callers of a rate limit in one process', () => {
       const { signal } = new AbortController();
       const waits = Array.from({ length: 60 }, () => process.limiter.take('', { signal }));
       await clock.run(Promise.all(waits));
-      return timers.mock.calls.length < 5 * waits.length && clock.monotonicMs() < 62_000;
+      return {
+        wakeRarely: timers.mock.calls.length < 5 * waits.length,
+        areServedInTime: clock.monotonicMs() < 62_000,
+      };
     },
   );
 

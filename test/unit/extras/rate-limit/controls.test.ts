@@ -95,7 +95,7 @@ describe('reset()', () => {
 describe('pause()', () => {
   guarantee(
     'holds all processes back until the longest pause ends',
-    { without: 'rate-pause-shortened' },
+    { without: { 'rate-pause-shortened': 'holdsBack' } },
     async (library) => {
       const { clock, start, crowd, allowedOf } = setUp({ limit: 5, perMs: 5_000 }, library);
       const { limiter } = start();
@@ -104,7 +104,7 @@ describe('pause()', () => {
       await clock.advance(29_000);
       const during = await allowedOf(crowd(3));
       await clock.advance(1_100);
-      return during === 0 && (await allowedOf(crowd(3))) === 1;
+      return { holdsBack: during === 0, resumesAfterwards: (await allowedOf(crowd(3))) === 1 };
     },
   );
 

@@ -94,7 +94,7 @@ describe('a key that was used up', () => {
 
   guarantee(
     'answers at once after a throttled write, and backs off after several',
-    { without: ['rate-flood-pauses', 'rate-flood-never-pauses'] },
+    { without: { 'rate-flood-pauses': 'answersAtOnce', 'rate-flood-never-pauses': 'backsOff' } },
     async (library) => {
       const { clock, start } = setUp({ limit: 60, perMs: MINUTE_MS }, library);
       const { limiter, network } = start();
@@ -108,7 +108,10 @@ describe('a key that was used up', () => {
         expect(await clock.run(limiter.tryTake())).toMatchObject({ allowed: true });
         return clock.monotonicMs() - startMs;
       };
-      return (await durationMsWith(2)) < 11 && (await durationMsWith(6)) > 50;
+      return {
+        answersAtOnce: (await durationMsWith(2)) < 11,
+        backsOff: (await durationMsWith(6)) > 50,
+      };
     },
   );
 
@@ -162,7 +165,7 @@ describe('a key that was used up', () => {
 
 guarantee(
   'a fast key ends a flood of waits without time at once',
-  { without: 'rate-refusal-retried' },
+  { without: { 'rate-refusal-retried': 'deniesSome' } },
   async (library) => {
     const { clock, start } = setUp({ limit: 600, perMs: 1_000, burst: 20 }, library);
     const { limiter } = start();
@@ -173,6 +176,9 @@ guarantee(
     }
     const floodEndMs = clock.monotonicMs();
     const codes = await clock.run(Promise.all(waits));
-    return codes.includes('acquire-timeout') && clock.monotonicMs() - floodEndMs < 100;
+    return {
+      deniesSome: codes.includes('acquire-timeout'),
+      endsAtOnce: clock.monotonicMs() - floodEndMs < 100,
+    };
   },
 );

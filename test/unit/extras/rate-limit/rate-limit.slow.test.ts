@@ -53,13 +53,21 @@ describe('a rate limit', () => {
 
   guarantee(
     'gives a crowd exactly the burst, however long the key was idle',
-    { without: ['rate-checked-by-the-caller', 'rate-reset-unconditionally'] },
+    {
+      without: {
+        'rate-checked-by-the-caller': 'givesBurstAtFirst',
+        'rate-reset-unconditionally': 'givesBurstAfterIdling',
+      },
+    },
     async (library) => {
       const { clock, crowd, allowedOf } = setUp({ limit: 5, perMs: MINUTE_MS }, library);
       const limiters = crowd(40);
       const first = await allowedOf(limiters);
       await clock.advance(5 * MINUTE_MS);
-      return first === 5 && (await allowedOf(limiters)) === 5;
+      return {
+        givesBurstAtFirst: first === 5,
+        givesBurstAfterIdling: (await allowedOf(limiters)) === 5,
+      };
     },
   );
 
@@ -77,7 +85,7 @@ describe('a rate limit', () => {
 
   guarantee(
     'counts a call after a freeze that stopped both clocks',
-    { without: 'rate-by-a-frozen-clock' },
+    { without: { 'rate-by-a-frozen-clock': 'countsIt' } },
     async (library) => {
       const { clock, start, crowd, allowedOf } = setUp({ limit: 1, perMs: MINUTE_MS }, library);
       const frozen = start();
@@ -87,7 +95,10 @@ describe('a rate limit', () => {
       frozen.clock.stepWall(-2 * MINUTE_MS);
       frozen.clock.resume();
       frozen.holdfast.beginInvocation(CONTEXT);
-      return (await allowedOf([frozen.limiter])) === 1 && (await allowedOf(crowd(1))) === 0;
+      return {
+        allowsThawedCall: (await allowedOf([frozen.limiter])) === 1,
+        countsIt: (await allowedOf(crowd(1))) === 0,
+      };
     },
   );
 

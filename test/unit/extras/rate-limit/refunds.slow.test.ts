@@ -93,7 +93,7 @@ describe('refund()', () => {
 
   guarantee(
     'does not end a pause that overtakes it',
-    { without: 'rate-refund-ends-pause' },
+    { without: { 'rate-refund-ends-pause': 'keepsPause' } },
     async (library) => {
       const { clock, limiter, network, other, remaining } = await useUp(library);
       network.onNextWrite({ kind: 'delay', byMs: 500 });
@@ -101,7 +101,7 @@ describe('refund()', () => {
       const during = await remaining();
       await clock.advance(MINUTE_MS);
       await clock.run(limiter.refund());
-      return during === 0 && (await remaining()) === 1;
+      return { keepsPause: during === 0, refundsAfterwards: (await remaining()) === 1 };
     },
   );
 

@@ -244,7 +244,7 @@ test('partitions: a member whose clock is ahead keeps no share if it dies at onc
 
 guarantee(
   'partitions: with onError, failing work restarts with backoff and all other work goes on',
-  { without: 'partitions-fail-together' },
+  { without: { 'partitions-fail-together': 'othersGoOn' } },
   async (library) => {
     const stage = new Stage(library);
     const running: AbortSignal[] = [];
@@ -259,7 +259,10 @@ guarantee(
     await stage.clock.advance(MINUTE_MS + 31_000);
     expect(new Set(reported)).toEqual(new Set([2]));
     expect(reported.length).toBeLessThan(15);
-    return running.length === 4 && running.every((signal) => !signal.aborted);
+    return {
+      startsEachOnce: running.length === 4,
+      othersGoOn: running.every((signal) => !signal.aborted),
+    };
   },
 );
 

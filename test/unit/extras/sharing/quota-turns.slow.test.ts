@@ -77,12 +77,12 @@ guarantee(
 
 guarantee(
   'a quota: a step of the wall clock frees no used units',
-  { without: 'quota-used-units-released' },
+  { without: { 'quota-used-units-released': 'keepsLimit' } },
   async (library) => {
     const { stage, processes, measure } = saturate(library, TOKENS, [100_000, 100_000]);
     await stage.clock.advance(2_000);
     processes[0]?.clock.stepWall(240_000);
     const { isKept, starved } = await measure(30_000);
-    return isKept && starved === 0;
+    return { keepsLimit: isKept, starvesNobody: starved === 0 };
   },
 );

@@ -158,13 +158,16 @@ guarantee(
 
 guarantee(
   'an open run refuses a deletion, and is restarted',
-  { without: 'schedule-abandoned-unasked' },
+  { without: { 'schedule-abandoned-unasked': 'isRefused' } },
   async (library) => {
     const team = new Team(library);
     await team.serve('web', 15 * MINUTE_MS, endless);
     const outcome = await team.delete();
     await team.serve('rollback', MINUTE_MS);
-    return outcome === 'schedule-in-use' && `${team.dueTimes}` === '18:00:00,18:00:00';
+    return {
+      isRefused: outcome === 'schedule-in-use',
+      isRestarted: `${team.dueTimes}` === '18:00:00,18:00:00',
+    };
   },
 );
 
@@ -184,7 +187,7 @@ guarantee(
 
 guarantee(
   'a paused job returns paused, and its deletion says so',
-  { without: 'schedule-deletion-ends-pause' },
+  { without: { 'schedule-deletion-ends-pause': 'staysPaused' } },
   async (library) => {
     const team = new Team(library);
     await team.serve('web', MINUTE_MS);
@@ -192,18 +195,18 @@ guarantee(
     expect(await team.delete()).toBe(true);
     const { message } = await team.status().catch((error) => error);
     await team.serve('rollback', HOUR_MS);
-    return team.runs.length === 0 && /would return paused/.test(message);
+    return { staysPaused: team.runs.length === 0, saysSo: /would return paused/.test(message) };
   },
 );
 
 guarantee(
   'a process that was frozen makes up nothing from before the deletion, and shows the job again',
   {
-    without: [
-      'schedule-deletion-settles-nothing',
-      'schedule-deletion-starts-over',
-      'schedule-mark-never-replaced',
-    ],
+    without: {
+      'schedule-deletion-settles-nothing': 'makesUpNothing',
+      'schedule-deletion-starts-over': 'makesUpNothing',
+      'schedule-mark-never-replaced': 'showsJobAgain',
+    },
   },
   async (library) => {
     const team = new Team(library, { catchUp: 'all' });
@@ -215,13 +218,13 @@ guarantee(
     process.clock.resume('timers-first');
     await pass(team, MINUTE_MS);
     const { cron } = await team.status().catch((error) => error);
-    return `${team.dueTimes}` === '18:00:00' && cron === team.cron;
+    return { makesUpNothing: `${team.dueTimes}` === '18:00:00', showsJobAgain: cron === team.cron };
   },
 );
 
 guarantee(
   'a run that starts during a deletion is not erased',
-  { without: 'schedule-erased-under-a-new-run' },
+  { without: { 'schedule-erased-under-a-new-run': 'keepsRun' } },
   async (library) => {
     const team = new Team(library);
     await team.serve('web', MINUTE_MS);
@@ -229,7 +232,10 @@ guarantee(
       team.start('rollback', endless);
       await pass(team, 13 * MINUTE_MS);
     });
-    return outcome === 'schedule-in-use' && (await team.status()).state === 'running';
+    return {
+      isRefused: outcome === 'schedule-in-use',
+      keepsRun: (await team.status()).state === 'running',
+    };
   },
 );
 

@@ -28,7 +28,7 @@ function rollout(library?: Library) {
 for (const overlap of [true, false]) {
   guarantee(
     `a deploy that sets overlap to ${overlap} leaves a live run alone`,
-    { without: 'schedule-watches-its-own-lock' },
+    { without: { 'schedule-watches-its-own-lock': 'isNotRestarted' } },
     async (library) => {
       const { stage, starts, deploy } = rollout(library);
       deploy('old', { overlap: !overlap });
@@ -36,7 +36,7 @@ for (const overlap of [true, false]) {
       const { running } = deploy('new', { overlap });
       await stage.advance(3 * MINUTE_MS);
       const outcomes = (await stage.run(running.history())).map(({ outcome }) => outcome);
-      return starts.join() === 'old' && outcomes.join() === 'succeeded';
+      return { isNotRestarted: starts.join() === 'old', succeeds: outcomes.join() === 'succeeded' };
     },
   );
 

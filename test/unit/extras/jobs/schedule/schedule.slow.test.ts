@@ -304,7 +304,7 @@ guarantee(
 
 guarantee(
   'a schedule: overlapping runs catch up on each time, each with its own result',
-  { without: 'schedule-skips-missed-times' },
+  { without: { 'schedule-skips-missed-times': 'runsEachTime' } },
   async (library) => {
     const fleet = new Fleet('* * * * *', { overlap: true, catchUp: 'all' }, 0, library);
     const { running } = fleet.start('first');
@@ -317,7 +317,7 @@ guarantee(
     await pass(fleet, 18_000);
     const history = await fleet.stage.run(running.history());
     const right = history.filter(({ dueAt, result }) => result === `${dueAt}`);
-    return right.length === 18 && fleet.runs.length === 18;
+    return { hasEachResult: right.length === 18, runsEachTime: fleet.runs.length === 18 };
   },
 );
 
@@ -359,7 +359,7 @@ guarantee(
 
 guarantee(
   'a schedule: one instance reports that the attempts are used up',
-  { without: 'schedule-gives-up-silently' },
+  { without: { 'schedule-gives-up-silently': 'reportsOnce' } },
   async (library) => {
     const errors: unknown[] = [];
     const options = { attempts: 1, onError: (error: unknown) => errors.push(error) };
@@ -369,7 +369,10 @@ guarantee(
     for (const label of 'bc') fleet.start(label);
     process.die();
     await pass(fleet, MINUTE_MS);
-    return errors.length === 1 && library.isHoldfastError(errors[0], 'attempts-exhausted');
+    return {
+      reportsOnce: errors.length === 1,
+      namesTheCause: library.isHoldfastError(errors[0], 'attempts-exhausted'),
+    };
   },
 );
 
