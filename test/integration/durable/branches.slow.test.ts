@@ -117,14 +117,19 @@ describe('a function that a block invokes', async () => {
 
   guarantee(
     'keeps the lock until it ends',
-    { without: 'durable-releases-under-an-invoke' },
+    {
+      without: {
+        'durable-releases-under-an-invoke': 'isHeldDuringWork',
+        'durable-block-ends-before-its-invoke': 'isFreedAfterwards',
+      },
+    },
     async (library) => {
       const { block, lock } = open(library);
       const { work: worker, wasHeld } = createSlowStep(lock);
       const body: Body = (_, context) => Promise.all([context.invoke('worker', {}), fail(context)]);
       await block(body, {}, { worker });
       const { holders } = await lock.explain();
-      return (await wasHeld) && holders.length === 0;
+      return { isHeldDuringWork: await wasHeld, isFreedAfterwards: holders.length === 0 };
     },
   );
 

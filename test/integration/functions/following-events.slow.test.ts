@@ -118,7 +118,8 @@ guarantee(
     const withoutBase = (name: string, value: unknown) =>
       name === 'sequenceBase' ? undefined : value;
     const records: StreamRecord[] = JSON.parse(JSON.stringify(scene.records, withoutBase));
-    return membership.state === 'joined' && canBeFollowed(scene, records);
+    expect(membership.state).toBe('joined');
+    return canBeFollowed(scene, records);
   },
 );
 
@@ -135,13 +136,17 @@ guarantee(
 
 guarantee(
   'an event has the time of its change',
-  { without: 'event-dated-by-delivery' },
+  { without: { 'event-dated-by-delivery': 'hasTimeOfChange' } },
   async (library) => {
     const scene = new ChangeScene(library, 1);
     await scene.clock.run(scene.process().group.join());
     const changedAt = Math.floor(scene.clock.wallMs() / 1_000) * 1_000;
     const [entry] = await scene.fanOut();
-    return entry?.Time.getTime() === changedAt && JSON.parse(entry.Detail).changedAt === changedAt;
+    if (entry === undefined) throw new Error('no event was sent');
+    return {
+      hasTimeOfChange: entry.Time.getTime() === changedAt,
+      hasItInDetail: JSON.parse(entry.Detail).changedAt === changedAt,
+    };
   },
 );
 

@@ -21,7 +21,7 @@ function add(pk: string, amount: number) {
 
 guarantee(
   'concurrent transfers and reads always see the same total',
-  { without: 'local-requests-at-once' },
+  { without: { 'local-requests-at-once': 'losesNoUpdate' } },
   async ({ Holdfast, startLocalTable }) => {
     await using local = await startLocalTable();
     await using holdfast = new Holdfast({ table: TableName, clientConfig: local.clientConfig });
@@ -45,7 +45,10 @@ guarantee(
     const found = await Promise.all(Array.from({ length: 30 }, round));
     const total = await sum();
     client.destroy();
-    return total === 3_000 && found.every((amount) => amount % 100 === 0);
+    return {
+      losesNoUpdate: total === 3_000,
+      readsSeeWholeTransfers: found.every((amount) => amount % 100 === 0),
+    };
   },
 );
 

@@ -69,7 +69,7 @@ guarantee(
 
 guarantee(
   'a name lasts through an upgrade and a downgrade, and ends with the last hold',
-  { without: 'converted-hold-keeps-no-name' },
+  { without: { 'converted-hold-keeps-no-name': 'lastsThroughUpgrade' } },
   async (library) => {
     const { stage, b, hosts, reading, isTaken } = await beginReading(library);
     const writing = await stage.run(reading.tryUpgrade());
@@ -79,7 +79,7 @@ guarantee(
     const found = await stage.run(hosts(b).resolve('db'));
     await stage.run(again.release());
     expect(await isTaken()).toBe(false);
-    return listed.length === 1 && found !== undefined;
+    return { lastsThroughUpgrade: listed.length === 1, lastsThroughDowngrade: found !== undefined };
   },
 );
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { VirtualFunctionOptions } from '../../../lib/testing/index.ts';
-import { guarantee } from '../../mutation/control.ts';
+import { expectKept, guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 
 /** Invokes a function with ten reserved minutes in an outage, and returns its id or error code. */
@@ -106,9 +106,12 @@ async function crossFreezes(
     await clock.advance(frozenMs);
     made.push(await invoke({ beforeMs: 100 }));
   }
-  return made.every(
-    (each, at) => each && Math.abs(each.offMs) < 5_000 && each.id > (made[at - 1]?.id ?? 0n),
-  );
+  const given = made.filter((each) => each !== undefined);
+  return {
+    givesEveryId: given.length === made.length,
+    datesIdsRight: given.every(({ offMs }) => Math.abs(offMs) < 5_000),
+    idsRise: given.every(({ id }, at) => id > (given[at - 1]?.id ?? 0n)),
+  };
 }
 
 for (const frozenClock of ['runs', 'stops'] as const) {
@@ -118,14 +121,14 @@ for (const frozenClock of ['runs', 'stops'] as const) {
   })) {
     guarantee(
       `ids: a renewal ${renewal} loses no timestamps in a freeze, if the clock ${frozenClock}`,
-      { without: 'ids-skip-a-frozen-renewal' },
+      { without: { 'ids-skip-a-frozen-renewal': 'datesIdsRight' } },
       (library) => crossFreezes(library, { ...setup, frozenClock }),
     );
   }
 
   test(`ids: a copy of a snapshot dates none ahead, if the clock ${frozenClock}`, async () => {
     const setup = { workMs: 20_100, timeoutMs: 30_000, snapshot: true, frozenClock };
-    expect(await crossFreezes(await loadLibrary(), setup)).toBe(true);
+    await expectKept(crossFreezes(await loadLibrary(), setup));
   });
 }
 
@@ -166,15 +169,19 @@ async function closeAfterFreeze({ VirtualTable, ids }: Library, { hasSlot }: { h
 }
 
 for (const [reservation, hasSlot, bugs] of [
-  ['renewal', true, []],
-  ['first reservation', false, ['ids-release-the-timestamps-of-an-earlier-owner']],
+  ['renewal', true, {}],
+  [
+    'first reservation',
+    false,
+    { 'ids-release-the-timestamps-of-an-earlier-owner': 'keepsPastTimestamps' },
+  ],
 ] as const) {
   guarantee(
     `ids: close() after a frozen ${reservation} frees the slot, but no timestamp of the past`,
-    { without: ['ids-keep-the-slot-of-a-frozen-renewal', ...bugs] },
+    { without: { 'ids-keep-the-slot-of-a-frozen-renewal': 'freesSlot', ...bugs } },
     async (library) => {
       const { freeFromMs, usedMs, endMs } = await closeAfterFreeze(library, { hasSlot });
-      return usedMs < freeFromMs && freeFromMs < endMs + 1_000;
+      return { keepsPastTimestamps: usedMs < freeFromMs, freesSlot: freeFromMs < endMs + 1_000 };
     },
   );
 }

@@ -41,12 +41,16 @@ function setUp(library?: Library) {
 describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
   guarantee(
     'with shorten: false keeps a confirmed name',
-    { without: 'name-shortened-anyway' },
+    { without: { 'name-shortened-anyway': 'keepsName' } },
     async (library) => {
       const { [call]: claim, isKeptAfter, warnings } = setUp(library);
       for (const terms of [RESERVE, { shorten: false }]) await claim(terms);
       const { expiresAt } = await claim(RESERVE);
-      return (await isKeptAfter(30_000)) && expiresAt === undefined && warnings.length === 0;
+      return {
+        keepsName: await isKeptAfter(30_000),
+        hasNoExpiry: expiresAt === undefined,
+        warnsOfNothing: warnings.length === 0,
+      };
     },
   );
 
@@ -106,17 +110,22 @@ describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
 
   guarantee(
     'with shorten: false replaces a right that has ended',
-    { without: 'name-keeps-a-past-end' },
+    { without: { 'name-keeps-a-past-end': 'isKeptUnderHold' } },
     async (library) => {
       const { [call]: claim, isKeptAfter, lock, stage } = setUp(library);
       await claim(SHORT);
       await stage.advance(30_000);
       const under = await lock('it');
       await claim({ under, shorten: false });
-      if (!(await isKeptAfter(0))) return false;
+      const isKeptUnderHold = await isKeptAfter(0);
       await stage.run(under.release());
-      await claim(RESERVE);
-      return (await isKeptAfter(5_000)) && !(await isKeptAfter(30_000));
+      // Otherwise the name has another owner by now.
+      if (isKeptUnderHold) await claim(RESERVE);
+      return {
+        isKeptUnderHold,
+        isKeptForLease: await isKeptAfter(5_000),
+        endsWithLease: !(await isKeptAfter(30_000)),
+      };
     },
   );
 
@@ -127,12 +136,15 @@ describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
 
   guarantee(
     'warns once that a lease makes a permanent name temporary',
-    { without: 'name-shortened-silently' },
+    { without: { 'name-shortened-silently': 'warnsOnce' } },
     async (library) => {
       const { [call]: claim, isKeptAfter, warnings } = setUp(library);
       for (const terms of [{}, SHORT, {}, SHORT]) await claim(terms);
       expect(await isKeptAfter(30_000)).toBe(false);
-      return warnings.length === 1 && `${warnings}`.includes('shorten: false');
+      return {
+        warnsOnce: warnings.length === 1,
+        namesTheOption: `${warnings}`.includes('shorten: false'),
+      };
     },
   );
 

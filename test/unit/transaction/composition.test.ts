@@ -178,7 +178,7 @@ describe('numbers of a sequence in transactions', () => {
 describe('a name that a transaction claims', () => {
   guarantee(
     'has one owner, and is written together with everything else',
-    { without: 'names-written-unseen' },
+    { without: { 'names-written-unseen': 'hasOneOwner' } },
     async (library) => {
       allowWarning('HOLDFAST_NESTED_TRANSACTION');
       const stage = new TransactionStage(library);
@@ -197,7 +197,10 @@ describe('a name that a transaction claims', () => {
         if (stage.storedValue('b') === undefined) await signUp('b');
       };
       const ending = await stage.clock.run(signUp('a', faster));
-      return ending === 'name-taken' && stage.storedValue('a') === undefined;
+      return {
+        hasOneOwner: ending === 'name-taken',
+        loserWritesNothing: stage.storedValue('a') === undefined,
+      };
     },
   );
 

@@ -68,12 +68,15 @@ describe('a function that catches hold-ended', () => {
 
   guarantee(
     'commits, and gets one warning',
-    { without: 'caught-guard-is-silent' },
+    { without: { 'caught-guard-is-silent': 'warnsOnce' } },
     async (library) => {
       const scene = await setUp(library);
       for (const _ of [1, 2]) await scene.commit(bodyOf('write endedGuard', scene));
       expect(scene.stage.storedValue('a')).toBe('1');
-      return scene.warnings.length === 1 && `${scene.warnings}`.includes('outside transact()');
+      return {
+        warnsOnce: scene.warnings.length === 1,
+        saysWhatToDo: `${scene.warnings}`.includes('outside transact()'),
+      };
     },
   );
 
@@ -125,11 +128,15 @@ describe('a commit that is too large to compare', () => {
     };
   }
 
-  guarantee('warns once', { without: 'uncompared-values-are-silent' }, async (library) => {
-    const { stage, commit, warnings } = await setUp(library);
-    for (const _ of [1, 2]) await commit(rewrite(stage, 'abcdefgh'));
-    return warnings.length === 1 && `${warnings}`.includes('Split it');
-  });
+  guarantee(
+    'warns once',
+    { without: { 'uncompared-values-are-silent': 'warnsOnce' } },
+    async (library) => {
+      const { stage, commit, warnings } = await setUp(library);
+      for (const _ of [1, 2]) await commit(rewrite(stage, 'abcdefgh'));
+      return { warnsOnce: warnings.length === 1, saysWhatToDo: `${warnings}`.includes('Split it') };
+    },
+  );
 
   test.each([
     [['abcd', 'efgh'], 0],
@@ -175,14 +182,17 @@ describe("an application's own _v", () => {
 
   guarantee(
     'is overwritten with one warning',
-    { without: 'own-version-lost-silently' },
+    { without: { 'own-version-lost-silently': 'warnsOnce' } },
     async (library) => {
       const { stage, commit, warnings } = await setUp(library);
       for (const _ of [1, 2]) {
         stage.write(OWN);
         await commit(afterRead(put));
       }
-      return warnings.length === 1 && `${warnings}`.includes('rename your attribute');
+      return {
+        warnsOnce: warnings.length === 1,
+        saysWhatToDo: `${warnings}`.includes('rename your attribute'),
+      };
     },
   );
 

@@ -36,11 +36,11 @@ const LAST_ATTEMPTS = {
 for (const [what, withJob] of Object.entries(LAST_ATTEMPTS)) {
   guarantee(
     `a hold stays if only a discarded attempt releases it, and the last one ${what}`,
-    { without: 'discarded-attempt-releases' },
+    { without: { 'discarded-attempt-releases': 'staysTaken' } },
     async (library) => {
       const { stage, hold, isFree } = await drain(withJob, { library });
       await stage.advance(60_000);
-      return hold.ended === undefined && !(await isFree());
+      return { holdGoesOn: hold.ended === undefined, staysTaken: !(await isFree()) };
     },
   );
 }

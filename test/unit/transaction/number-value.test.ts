@@ -111,7 +111,7 @@ test('a replayed NumberValue has the same JSON and methods, and can be stored', 
 
 guarantee(
   'a NumberValue in a result causes a warning, but only under a key',
-  { without: 'number-value-replayed-in-silence' },
+  { without: { 'number-value-replayed-in-silence': 'warnsOnce' } },
   async (lib) => {
     // A process emits each text only once, so this test needs a class name of its own.
     class Price extends NumberValue {}
@@ -121,7 +121,10 @@ guarantee(
     await stage.run(stage.client().transact(body));
     expect(warnings).toEqual([]);
     await stage.run(stage.client().transact(body, { key: 'k' }));
-    return warnings.length === 1 && /Price.*NumberValue\.from\(text\)/.test(`${warnings}`);
+    return {
+      warnsOnce: warnings.length === 1,
+      saysWhatToDo: /Price.*NumberValue\.from\(text\)/.test(`${warnings}`),
+    };
   },
 );
 

@@ -255,7 +255,7 @@ guarantee(
 
 guarantee(
   'a transaction that is aborted releases its hold only when its function has ended',
-  { without: 'transaction-releases-under-its-function' },
+  { without: { 'transaction-releases-under-its-function': 'isHeldMeanwhile' } },
   async (library) => {
     const { stage, holdfast, shop } = await open(library);
     const lock = holdfast.lock('album');
@@ -268,7 +268,10 @@ guarantee(
     expect(await stage.run(ending)).toBe('transaction-timeout');
     const during = (await stage.run(lock.explain())).holders.length;
     await stage.advance(1_000);
-    return during === 1 && (await stage.run(lock.explain())).holders.length === 0;
+    return {
+      isHeldMeanwhile: during === 1,
+      isReleasedAfterwards: (await stage.run(lock.explain())).holders.length === 0,
+    };
   },
 );
 

@@ -33,20 +33,20 @@ async function run(body: (tx: Transaction) => Promise<unknown>, lib?: Library) {
 
 guarantee(
   'getAll refuses too many keys unread',
-  { without: 'get-all-reads-first' },
+  { without: { 'get-all-reads-first': 'readsNothing' } },
   async (lib) => {
     const { ending, reads } = await run((tx) => tx.getAll(keys(100)), lib);
-    return ending === TOO_LARGE && reads === 0;
+    return { isRefused: ending === TOO_LARGE, readsNothing: reads === 0 };
   },
 );
 
 guarantee(
   'many reads at once stop at the limit',
-  { without: 'reads-have-no-limit' },
+  { without: { 'reads-have-no-limit': 'stopsAtLimit' } },
   async (lib) => {
     const body = (tx: Transaction) => Promise.all(keys(300).map((key) => tx.get(...key)));
     const { ending, reads } = await run(body, lib);
-    return ending === TOO_LARGE && reads === 100;
+    return { isRefused: ending === TOO_LARGE, stopsAtLimit: reads === 100 };
   },
 );
 
@@ -55,14 +55,18 @@ const ignoreRefusal = async (tx: Transaction) => {
   tx.put('items', { id: 'total', value: 0 });
 };
 
-guarantee('a caught refusal commits nothing', { without: 'refused-read-commits' }, async (lib) => {
-  const { ending, commits } = await run(ignoreRefusal, lib);
-  return ending === TOO_LARGE && commits === 0;
-});
+guarantee(
+  'a caught refusal commits nothing',
+  { without: { 'refused-read-commits': 'commitsNothing' } },
+  async (lib) => {
+    const { ending, commits } = await run(ignoreRefusal, lib);
+    return { isRefused: ending === TOO_LARGE, commitsNothing: commits === 0 };
+  },
+);
 
 guarantee(
   'in a group commit, a refusal fails only its input',
-  { without: 'refused-read-shares-a-commit' },
+  { without: { 'refused-read-shares-a-commit': 'failsOnlyItsInput' } },
   async (lib) => {
     const { stage, shop, counts } = open(lib);
     const results = await stage.run(
@@ -73,7 +77,10 @@ guarantee(
       ),
     );
     const endings = results.map((each) => ('reason' in each ? each.reason.code : 'committed'));
-    return `${endings}` === `committed,${TOO_LARGE},committed` && counts.reads === 0;
+    return {
+      failsOnlyItsInput: `${endings}` === `committed,${TOO_LARGE},committed`,
+      readsNothing: counts.reads === 0,
+    };
   },
 );
 

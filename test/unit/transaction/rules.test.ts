@@ -82,7 +82,7 @@ guarantee(
 
 guarantee(
   'only one attempt of a call takes effect',
-  { without: 'transaction-marker-per-attempt' },
+  { without: { 'transaction-marker-per-attempt': 'firstHasNoEffect' } },
   async (library) => {
     const stage = new TransactionStage(library);
     const { network, arrive } = delayed(3);
@@ -94,7 +94,10 @@ guarantee(
     const { attempts } = await stage.clock.run(stage.client(network).transact(place));
     await arrive();
     expect(attempts).toBe(2);
-    return stage.storedValue('order-1') === undefined && stage.storedValue('order-2') === '2';
+    return {
+      firstHasNoEffect: stage.storedValue('order-1') === undefined,
+      secondTakesEffect: stage.storedValue('order-2') === '2',
+    };
   },
 );
 
@@ -182,7 +185,7 @@ guarantee(
 
 guarantee(
   'results and errors are based on a consistent snapshot of the items',
-  { without: 'transaction-reads-not-validated' },
+  { without: { 'transaction-reads-not-validated': 'resultIsConsistent' } },
   async (library) => {
     allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage(library);
@@ -204,7 +207,7 @@ guarantee(
     };
     const { value } = await stage.clock.run(stage.client().transact(read));
     const ending = await stage.clock.run(endingOf(stage.client().transact(check)));
-    return value === 200 && typeof ending === 'object';
+    return { resultIsConsistent: value === 200, errorIsConsistent: typeof ending === 'object' };
   },
 );
 
@@ -250,7 +253,7 @@ guarantee(
 
 guarantee(
   'on a table without transactions, an update with a lost response does not count twice',
-  { without: 'transaction-lost-response-is-refusal' },
+  { without: { 'transaction-lost-response-is-refusal': 'countsOnce' } },
   async (library) => {
     const stage = new TransactionStage(library);
     await given(stage, 'a');
@@ -264,7 +267,10 @@ guarantee(
       return lost;
     });
     const ending = await stage.clock.run(endingOf(client.transact((tx) => add(tx, 'a', 1))));
-    return ending === 'outcome-unknown' && stage.storedValue('a') === '111';
+    return {
+      isUnknown: ending === 'outcome-unknown',
+      countsOnce: stage.storedValue('a') === '111',
+    };
   },
 );
 
@@ -294,7 +300,7 @@ for (const cause of ['timeout', 'signal']) {
 
 guarantee(
   'an item that no transaction has written keeps additions by others',
-  { without: 'transaction-unversioned-not-compared' },
+  { without: { 'transaction-unversioned-not-compared': 'keepsAddition' } },
   async (library) => {
     const stage = new TransactionStage(library);
     stage.write({ id: { S: 'a' }, value: { N: '1' } });
@@ -306,6 +312,6 @@ guarantee(
     });
     await stage.clock.run(stage.client().transact(body));
     const [item] = await stage.client().read([['items', { id: 'a' }]]);
-    return item?.coupon === 'x' && item.value === 2;
+    return { keepsAddition: item?.coupon === 'x', isWritten: item?.value === 2 };
   },
 );

@@ -76,7 +76,7 @@ test.each<[string, (tx: Transaction) => unknown]>([
 for (const step of ['guard', 'release'] as const) {
   guarantee(
     `${step}() of two permits commits only while both are held`,
-    { without: 'transaction-drops-a-condition' },
+    { without: { 'transaction-drops-a-condition': 'commitsNothing' } },
     async (library) => {
       const stage = new TransactionStage(library);
       const holdfast = stage.holdfast();
@@ -88,7 +88,10 @@ for (const step of ['guard', 'release'] as const) {
         tx.put('items', { ...key, value: 1 });
         await second.release();
       });
-      return (await stage.run(endingOf(call))) === 'fence-lost' && !stage.storedValue('a');
+      return {
+        isRefused: (await stage.run(endingOf(call))) === 'fence-lost',
+        commitsNothing: !stage.storedValue('a'),
+      };
     },
   );
 }

@@ -40,6 +40,14 @@ export const DURABLE_MUTANTS = [
     name: 'durable-releases-under-an-invoke',
     realBug: 'one branch of a block throws, and the block ends while an invoked function writes',
     file: 'lib/integrations/durable/running-steps.ts',
+    find: 'const ended = this.outliving.noteInvoke(invoked);\n    onInvoke?.(ended);',
+    replace: '',
+  },
+  {
+    name: 'durable-block-ends-before-its-invoke',
+    realBug:
+      "a block doesn't wait for the function that it has invoked, so its lock stays for a lease",
+    file: 'lib/integrations/durable/running-steps.ts',
     find: 'invoked.push(ended);',
     replace: '',
   },

@@ -259,7 +259,7 @@ guarantee(
 
 guarantee(
   'fan-out: a join stays a join if it is merged or retried',
-  { without: 'join-told-as-change' },
+  { without: { 'join-told-as-change': 'isToldAsJoin' } },
   async (library) => {
     const outside = new Outside();
     outside.refuse = (event) => (event.includes('joined') ? 'Throttled' : undefined);
@@ -268,13 +268,18 @@ guarantee(
       library,
     );
     const isTold = JSON.stringify(outside.events).includes('member-joined');
-    return isTold && failuresOf(report)[0] === '100';
+    return { isToldAsJoin: isTold, retriesFromJoin: failuresOf(report)[0] === '100' };
   },
 );
 
 guarantee(
   'fan-out: changes from before the deployment are skipped, and a backlog is not',
-  { without: ['history-announced', 'backlog-taken-for-history'] },
+  {
+    without: {
+      'history-announced': 'skipsHistory',
+      'backlog-taken-for-history': 'announcesBacklog',
+    },
+  },
   async (library) => {
     const records = recordsOf(publish('limits', 1));
     const madeMs = madeMsOf(records);
@@ -284,7 +289,10 @@ guarantee(
       await outside.fanOut(records, library, options);
       return outside.events.length + outside.hints.length;
     };
-    return (await countMessages(madeMs + 1_000)) === 0 && (await countMessages(madeMs)) === 2;
+    return {
+      skipsHistory: (await countMessages(madeMs + 1_000)) === 0,
+      announcesBacklog: (await countMessages(madeMs)) === 2,
+    };
   },
 );
 

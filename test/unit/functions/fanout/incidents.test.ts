@@ -34,11 +34,11 @@ async function deliver(records: readonly StreamRecord[], bus: Bus = {}, library 
 
 guarantee(
   'fan-out: a backlog is announced although the bus throttles for three seconds',
-  { without: 'backlog-dropped-unsent' },
+  { without: { 'backlog-dropped-unsent': 'announcesAll' } },
   async (library) => {
     const errorOf = (_: string, ms: number) => (ms < 3_000 ? 'ThrottlingException' : undefined);
     const { published, givenUp, failed } = await deliver(BACKLOG, { errorOf }, library);
-    return published === 100 && givenUp === 0 && failed === 0;
+    return { announcesAll: published === 100, givesUpNone: givenUp === 0, failsNone: failed === 0 };
   },
 );
 

@@ -257,7 +257,7 @@ test.each(['', '0', '-1', 'many'])('a rate of %j is refused', (units) => {
 
 guarantee(
   'garbage: a row stays if its owner comes back before it is deleted',
-  { without: 'garbage-deleted-unseen' },
+  { without: { 'garbage-deleted-unseen': 'keepsRow' } },
   async (library) => {
     const world = new Fixture();
     await world.fill(1);
@@ -267,7 +267,11 @@ guarantee(
       await world.memory.write({ kind: 'update', key, actions: [ttl] });
     };
     const { spared, deleted } = await world.sweep(LIMITS, library);
-    return world.garbageKeys.length === 1 && spared === 1 && deleted === 0;
+    return {
+      keepsRow: world.garbageKeys.length === 1,
+      countsItAsSpared: spared === 1,
+      countsNoDeletion: deleted === 0,
+    };
   },
 );
 

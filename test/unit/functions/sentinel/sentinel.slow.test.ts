@@ -122,14 +122,14 @@ guarantee(
 
 guarantee(
   'sentinel: a chain ends when no member is left',
-  { without: 'sentinel-never-ends' },
+  { without: { 'sentinel-never-ends': 'leavesNoMessage' } },
   async (library) => {
     const stage = new SentinelStage(library);
     const [a] = await stage.processes('a');
     const membership = await stage.enters(a);
     await stage.run(membership.leave());
     await stage.advance(QUIET_MS);
-    return stage.links === 0 && !stage.chain.runs;
+    return { leavesNoMessage: stage.links === 0, isMarkedAsEnded: !stage.chain.runs };
   },
 );
 
@@ -185,6 +185,7 @@ guarantee(
     stage.queue.loses = () => false;
     const lost = stage.links;
     await stage.restart();
-    return lost === 0 && stage.links === 1;
+    expect(lost).toBe(0);
+    return stage.links === 1;
   },
 );

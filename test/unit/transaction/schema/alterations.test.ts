@@ -14,12 +14,15 @@ const INVALID = 'item-invalid';
 
 guarantee(
   'a value that the schema would transform is refused, and one that it keeps is not',
-  { without: 'schema-accepts-transforms' },
+  { without: { 'schema-accepts-transforms': 'refusesTransformedValue' } },
   async (library) => {
     const schema = z.object({ id, email: z.string().toLowerCase() });
     const { items, run } = withSchema(schema, undefined, library);
     const put = (email: string) => run((tx) => items.put(tx, { ...KEY, email }));
-    return (await put('ada@')) === undefined && (await put('Ada@')) === INVALID;
+    return {
+      acceptsKeptValue: (await put('ada@')) === undefined,
+      refusesTransformedValue: (await put('Ada@')) === INVALID,
+    };
   },
 );
 

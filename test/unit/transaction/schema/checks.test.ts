@@ -33,13 +33,16 @@ guarantee(
 
 guarantee(
   'concurrent updates that only add keep the rule of the schema',
-  { without: 'schema-update-stays-blind' },
+  { without: { 'schema-update-stays-blind': 'keepsRule' } },
   async (library) => {
     const { stage, items, stored } = withSchema(stock, { left: 100 }, library);
     const take = () =>
       stage.client().transact((tx) => items.update(tx, KEY, { add: { left: -30 } }));
     const endings = await stage.run(Promise.all(Array.from({ length: 6 }, () => endingOf(take()))));
-    return endings.filter((each) => each === INVALID).length === 3 && stored()?.left === 10;
+    return {
+      refusesTheRest: endings.filter((each) => each === INVALID).length === 3,
+      keepsRule: stored()?.left === 10,
+    };
   },
 );
 
@@ -59,7 +62,7 @@ guarantee(
 
 guarantee(
   'an item must still fit after a later step of tx',
-  { without: 'schema-forgets-its-item' },
+  { without: { 'schema-forgets-its-item': 'checksUpdate' } },
   async (library) => {
     const { items, run } = withSchema(stock, undefined, library);
     const after = (step: (tx: Transaction) => void) =>
@@ -68,7 +71,10 @@ guarantee(
         step(tx);
       });
     const updated = await after((tx) => tx.update('items', KEY, { add: { left: -1 } }));
-    return updated === INVALID && (await after((tx) => tx.put('items', KEY))) === INVALID;
+    return {
+      checksUpdate: updated === INVALID,
+      checksPut: (await after((tx) => tx.put('items', KEY))) === INVALID,
+    };
   },
 );
 
@@ -96,7 +102,7 @@ test('the commit waits for the check of a read that nobody awaits', async () => 
 
 guarantee(
   'a timeout ends a call whose schema is slow',
-  { without: 'schema-outlasts-the-call' },
+  { without: { 'schema-outlasts-the-call': 'doesNotWaitForSchema' } },
   async (library) => {
     let hasAnswered = false;
     const slow = stock.refine(async (): Promise<boolean> => {
@@ -106,10 +112,11 @@ guarantee(
     });
     const { stage, shop, items } = withSchema(slow, undefined, library);
     const call = shop.transact((tx) => items.put(tx, { ...KEY, left: 1 }), { timeoutMs: 1_000 });
-    const endsInTime = endingOf(call).then(
-      (code) => code === 'transaction-timeout' && !hasAnswered,
-    );
-    return stage.run(endsInTime);
+    const ending = endingOf(call).then((code) => ({
+      timesOut: code === 'transaction-timeout',
+      doesNotWaitForSchema: !hasAnswered,
+    }));
+    return stage.run(ending);
   },
 );
 
@@ -125,14 +132,17 @@ guarantee(
 
 guarantee(
   'binary data is checked as a read returns it',
-  { without: 'schema-sees-a-buffer' },
+  { without: { 'schema-sees-a-buffer': 'refusesBuffer' } },
   async (library) => {
     const put = (kind: typeof Buffer | typeof Uint8Array) => {
       const schema = z.object({ id, data: z.custom((data) => data instanceof kind) });
       const { items, run } = withSchema(schema, undefined, library);
       return run((tx) => items.put(tx, { ...KEY, data: Buffer.from('tea') }));
     };
-    return (await put(Uint8Array)) === undefined && (await put(Buffer)) === INVALID;
+    return {
+      acceptsUint8Array: (await put(Uint8Array)) === undefined,
+      refusesBuffer: (await put(Buffer)) === INVALID,
+    };
   },
 );
 

@@ -17,21 +17,31 @@ function withToken() {
 
 guarantee(
   'a read shows defaults at any depth and writes nothing, and the next write stores them',
-  { without: ['schema-read-lacks-defaults', 'schema-write-lacks-defaults'] },
+  {
+    without: {
+      'schema-read-lacks-defaults': 'readShowsDefaults',
+      'schema-write-lacks-defaults': 'writeStoresDefaults',
+    },
+  },
   async (library) => {
     const schema = user.extend({ rooms: z.array(z.object({ beds: z.int().default(1) })) });
     const old = { ...KEY, name: 'Ada', rooms: [{ beds: 2 }, { view: 'lake' }] };
     const full = { ...old, credits: 100, rooms: [{ beds: 2 }, { view: 'lake', beds: 1 }] };
     const { items, run, stored } = withSchema(schema, old, library);
-    const afterRead = [await run((tx) => items.get(tx, KEY)), stored()];
+    const shown = await run((tx) => items.get(tx, KEY));
+    const afterRead = stored();
     await run((tx) => items.update(tx, KEY, { set: { name: 'Eve' } }));
-    return same(afterRead, [full, old]) && same(stored(), { ...full, name: 'Eve' });
+    return {
+      readShowsDefaults: same(shown, full),
+      readWritesNothing: same(afterRead, old),
+      writeStoresDefaults: same(stored(), { ...full, name: 'Eve' }),
+    };
   },
 );
 
 guarantee(
   'an add starts from the default, once',
-  { without: 'schema-add-starts-from-zero' },
+  { without: { 'schema-add-starts-from-zero': 'startsFromDefault' } },
   async (library) => {
     const { items, run, stored } = withSchema(user, { name: 'Ada' }, library);
     const shown = await run(async (tx) => {
@@ -40,13 +50,18 @@ guarantee(
       items.update(tx, KEY, bonus);
       return item?.credits;
     });
-    return shown === 105 && stored()?.credits === 110;
+    return { startsFromDefault: shown === 105, addsDefaultOnce: stored()?.credits === 110 };
   },
 );
 
 guarantee(
   'after a write through the schema, the steps of tx see its defaults',
-  { without: ['schema-hides-defaults-from-tx', 'schema-leaves-an-add-to-tx'] },
+  {
+    without: {
+      'schema-hides-defaults-from-tx': 'readSeesDefault',
+      'schema-leaves-an-add-to-tx': 'addSeesDefault',
+    },
+  },
   async (library) => {
     const { items, run, stored } = withSchema(user, undefined, library);
     const shown = await run(async (tx) => {
@@ -57,7 +72,7 @@ guarantee(
       await tx.check('items', KEY, (item) => item?.credits === 4);
       return overdrawn?.credits;
     });
-    return shown === -1 && stored()?.credits === 4;
+    return { readSeesDefault: shown === -1, addSeesDefault: stored()?.credits === 4 };
   },
 );
 
