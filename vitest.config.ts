@@ -17,6 +17,8 @@ const SLOW = 'test/**/*.slow.test.ts';
 const SLOW_ALONE = [
   // They change the environment, or other global state.
   ...['start-once', 'instrument', 'on-call', 'pending-calls'],
+  // It counts what survives a garbage collection, which what other files have left could change.
+  'memory',
   // They need more memory than a shared worker has left.
   ...['matrix', 'giving-up', 'quota-crowd'],
 ];

@@ -1,13 +1,13 @@
 /** A request that has ended keeps nothing in memory, whatever it has called. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { test } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Timer } from '../../lib/core/util/clock.ts';
 import { guarantee } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
 import type { MutantName } from '../mutation/mutants.ts';
 import { checkEndedRequests, type EndedRequests } from '../simulation/checkers/footprint.ts';
 import { demand } from '../simulation/checkers/verdict.ts';
-import { collectGarbage } from '../support/garbage.ts';
+import { collectUntilStable } from '../support/garbage.ts';
 import { captureWarnings } from '../support/stage/warnings.ts';
 import { ENDING_SUBJECTS } from './ending-subjects.ts';
 import { Server, type Situation, STYLES, type Style } from './served-requests.ts';
@@ -47,7 +47,7 @@ test.each(STYLES)('%s: no call keeps its request in memory', async (style) => {
       : situationsOf(name, subject);
     for (const situation of situations) servers.push(await serve(lib, name, style, situation));
   }
-  await collectGarbage();
+  await collectUntilStable(servers.flatMap(({ stores }) => stores));
   demand(checkEndedRequests(servers), servers.length);
 });
 
@@ -64,7 +64,7 @@ const CONTROLS: readonly (readonly [MutantName, call: string, Style, Situation])
 for (const [without, name, style, situation] of CONTROLS) {
   guarantee(`${style}, ${situation}: ${name} keeps no request`, { without }, async (lib) => {
     const served = await serve(lib, name, style, situation);
-    await collectGarbage();
+    await collectUntilStable(served.stores);
     return checkEndedRequests([served]).ok;
   });
 }
@@ -80,14 +80,14 @@ guarantee(
       return quota.use(1, work);
     });
     for (let count = 0; count < 2 * REQUESTS; count += 1) await server.serve(use, 'free');
-    await collectGarbage();
+    await collectUntilStable(server.stores);
     return checkEndedRequests([{ name: 'Quota.use', stores: server.stores }]).ok;
   },
 );
 
 guarantee(
   'a timer of the system clock keeps no store once it has ended',
-  { without: ['cancelled-timer-is-kept', 'fired-timer-is-kept'] },
+  { without: { 'cancelled-timer-is-kept': 'freesCancelled', 'fired-timer-is-kept': 'freesFired' } },
   async ({ systemClock }) => {
     const storage = new AsyncLocalStorage<object>();
     const stores: WeakRef<object>[] = [];
@@ -101,8 +101,11 @@ guarantee(
     start(() => {});
     timers[0]?.cancel();
     await new Promise<void>(start);
-    await collectGarbage();
+    await collectUntilStable(stores);
     storage.disable();
-    return timers.length === 2 && stores.every((store) => store.deref() === undefined);
+    // This also keeps the timers in memory until now.
+    expect(timers).toHaveLength(2);
+    const [cancelled, fired] = stores.map((store) => store.deref());
+    return { freesCancelled: cancelled === undefined, freesFired: fired === undefined };
   },
 );

@@ -14,3 +14,21 @@ export async function collectGarbage(): Promise<void> {
   }
   collect();
 }
+
+/** So many collections in a row must free nothing more. */
+const STABLE_ROUNDS = 3;
+
+/**
+ * Collects garbage until the number of targets that are still in memory is stable. One collection
+ * can leave some: a finalizer, or a task of the compiler, may hold an object until a later turn.
+ */
+export async function collectUntilStable(references: readonly WeakRef<object>[]): Promise<void> {
+  let kept = references.length;
+  // The count can only fall, so the loop ends.
+  for (let stable = 0; stable < STABLE_ROUNDS && kept > 0; ) {
+    await collectGarbage();
+    const before = kept;
+    kept = references.filter((reference) => reference.deref() !== undefined).length;
+    stable = kept === before ? stable + 1 : 0;
+  }
+}
