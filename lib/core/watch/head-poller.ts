@@ -99,6 +99,33 @@ const LAGGING_POLLS_MAX = 3;
  *
  * The first poll is consistent, and so is one after a hint. The others are eventually consistent,
  * but followers never see an older row than before.
+ *
+ * A poller is in one of three states, which follow from `#followers` and `#flight`:
+ *
+ * - Idle: no follower and no poll. No timer runs, and the cache may drop the poller. The first
+ *   follower leads to waiting, and `fresh()` to polling.
+ * - Waiting: followers, but no poll. `#timer` runs until `#dueMs`, and keeps the process alive if
+ *   `#keepingAlive` counts a follower who wants that. A hint or a new follower can bring `#dueMs`
+ *   forward, and nothing puts it off. The timer, `fresh()`, or the poll of another row that takes
+ *   this row along leads to polling. When the last follower leaves, the poller is idle.
+ * - Polling: `#flight` is under way, with or without followers, and no timer runs. A hint that
+ *   arrives now is noted in `#dueMs` and `#wantsConsistent`. The response, or a failure, plans the
+ *   next poll and leads to waiting, or to idle if there is no follower.
+ *
+ * Once the instance closes, no timer runs in any state.
+ *
+ * The other fields last through changes of state:
+ *
+ * - The known row is `#state`, and `#asOf` dates it with the help of `#wallOffsetMs`. A response
+ *   updates them, and so does `learn()`, in any state. `#isShared` tells whether the last
+ *   eventually consistent poll has read a shared copy.
+ * - From the first follower to the last, the poller listens for hints and for the instance to
+ *   close. `#stopListening` ends that, and `#isConnected` tells whether hints arrive.
+ * - The interval is the shortest of `#intervals`, varied by `#jitter`. It grows while hints arrive,
+ *   and with `#failures`, which a successful poll or `learn()` resets.
+ * - The next poll is consistent if `#wantsConsistent` is set, if `#laggingPolls` has reached its
+ *   limit, or if `#unread` says that a test has emptied the table. Sending a consistent poll
+ *   clears `#wantsConsistent`, and the failure of that poll sets it again.
  */
 export class HeadPoller<Head> {
   readonly spec: HeadSpec<Head>;
