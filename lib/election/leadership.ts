@@ -1,6 +1,6 @@
 import { liveWaiters } from '../core/hold/decide.ts';
-import type { ReleaseResult } from '../core/hold/grant.ts';
 import { Hold } from '../core/hold/hold.ts';
+import type { ReleaseResult } from '../core/hold/removal.ts';
 import { labelOf } from '../core/hold/rows.ts';
 import { TO_INSTANCE, warnIfOptions } from '../core/runtime/misplaced-options.ts';
 import { checkName, checkValue } from '../core/runtime/options.ts';

@@ -6,16 +6,14 @@ import type { CheckStatement, Failure } from '../table/engine.ts';
 import type { UpdateStatement } from '../table/statement.ts';
 import { instantOf, type Timer } from '../util/clock.ts';
 import { Queue } from '../util/queue.ts';
-import { Cleanup, type Removal } from './cleanup.ts';
 import { liveWaiters } from './decide.ts';
-import { planHandOver } from './hand-over.ts';
 import type { HeldRow } from './held-row.ts';
 import { type GrantEvent, type GrantState, LOSSES, type Loss, transition } from './lifecycle.ts';
-import { type Entry, type Holder, isWhole, type Row, type UnitRequest } from './rows.ts';
+import { lossShownBy, type ReleaseResult, releasingEntry, removeEntry } from './removal.ts';
+import type { Entry, Holder, Row, UnitRequest } from './rows.ts';
 import { holderBackoff, type Session, type SessionListener } from './session.ts';
-import { bind, isHeld, release } from './statements.ts';
+import { bind, isHeld } from './statements.ts';
 import { proposeToken, timeOfToken } from './tokens.ts';
-import { isRevoked } from './tombstone.ts';
 
 /**
  * A bound hold is bound again this often, which renews the row's TTL. DynamoDB would otherwise
@@ -54,31 +52,12 @@ interface Host {
   readonly track: (work: Promise<unknown>) => void;
 }
 
-/** Result of releasing a hold. */
-export type ReleaseResult =
-  /**
-   * Others can acquire it now. Its lease may have expired before, as the hold's `ended` shows. Inside
-   * the function of `once` or of a schedule, nothing is released until that function has ended.
-   */
-  | { readonly outcome: 'released' }
-  /**
-   * It had already ended: it was lost, an operator ended it, or its row was deleted. Work done
-   * since then was protected only by its fence.
-   */
-  | { readonly outcome: 'lost' }
-  /**
-   * The table did not respond within 5 seconds, and the release is retried in the background until
-   * the hold would have expired anyway. Or the hold had been lost, and an unconfirmed first request
-   * may still have released it.
-   */
-  | { readonly outcome: 'unknown'; readonly failure: Failure | undefined };
-
 /**
  * Units that this process holds: an entry in the row, kept alive until it is released.
  *
  * The entry ends by itself one lease after it was written, so a short hold needs nothing else. An
  * older one is bound to the session of its process. `lifecycle.ts` has the states and transitions,
- * and this class their timers and requests.
+ * and this class their timers and requests. `removal.ts` takes the entry out of the row.
  */
 export class Grant implements SessionListener {
   readonly id: string;
@@ -98,7 +77,6 @@ export class Grant implements SessionListener {
    */
   #session: Session | undefined;
   #isInDoubt = false;
-  #isRemoved = false;
   #proclaimed: PlainValue | undefined;
   #removal: Promise<ReleaseResult> | undefined;
 
@@ -106,6 +84,8 @@ export class Grant implements SessionListener {
   readonly changes = new Queue();
   /** True once a change was begun. That may still arrive, so no later caller must get the grant. */
   isAmended = false;
+  /** True once the table has confirmed that the entry is gone. */
+  isRemoved = false;
   /** How often this grant and the holds around its caller have passed the queue. */
   passes = 0;
   /** Id of the waiter to hand over to, regardless of the queue. */
@@ -134,6 +114,11 @@ export class Grant implements SessionListener {
     this.#scheduleRenewal(this.#sinceMs + bindInMs, sessionNow);
   }
 
+  /** The units as they were granted, before any change. */
+  get granted(): Granted {
+    return this.#granted;
+  }
+
   get entry(): Entry {
     return this.#entry;
   }
@@ -150,12 +135,12 @@ export class Grant implements SessionListener {
 
   /** True if it excludes all other holders. */
   get isExclusive(): boolean {
-    return isWhole({ units: this.entry.units, limit: this.#granted.request.limit });
+    return this.#entry.units === this.#granted.request.limit;
   }
 
   /** True from its release, or a loss that only this process has seen, until its entry is gone. */
   get isReleaseUnconfirmed(): boolean {
-    return (this.#state.kind === 'released' || this.#isLapsed) && !this.#isRemoved;
+    return (this.#state.kind === 'released' || this.#isLapsed) && !this.isRemoved;
   }
 
   /** True if it was lost by this process's clocks, and not by a change in the table. */
@@ -165,12 +150,18 @@ export class Grant implements SessionListener {
 
   /** True while its release is unconfirmed, and the entry has not expired by itself. */
   get isReleaseInDoubt(): boolean {
-    return this.isReleaseUnconfirmed && this.#mayBlock();
+    return this.isReleaseUnconfirmed && this.mayBlock;
   }
 
   /** Reason why the units were lost, if that has been noticed. */
   get loss(): Loss | undefined {
     return this.#state.kind === 'lost' ? this.#state.loss : undefined;
+  }
+
+  /** True while the entry, if it is still in the row, may keep others out. */
+  get mayBlock(): boolean {
+    const isLeased = this.row.client.clock.monotonicMs() < this.#ownDeadline.monotonicMs;
+    return isLeased || this.#session?.mayBeAlive === true;
   }
 
   /** Returns how long the units are certainly still held. Changes nothing. */
@@ -201,7 +192,7 @@ export class Grant implements SessionListener {
 
   /** Returns a condition for writes that depend on this grant. */
   check(): CheckStatement {
-    return isHeld(this.row.address, { ...this.entry, id: this.id });
+    return isHeld(this.row.address, { ...this.#entry, id: this.id });
   }
 
   /**
@@ -213,7 +204,7 @@ export class Grant implements SessionListener {
   async convert(units: number, signal?: AbortSignal, call?: CallLimits): Promise<boolean> {
     // When giving up units, note the smaller number before sending. Even a request that fails may
     // still arrive, and others could then take those units.
-    if (units < this.entry.units) this.#entry = { ...this.entry, units };
+    if (units < this.#entry.units) this.#entry = { ...this.#entry, units };
     let asked = Number.POSITIVE_INFINITY;
     const plan = (own: Holder, row: Row) => {
       const waiters = liveWaiters(row, undefined, this.row.known.time);
@@ -227,7 +218,7 @@ export class Grant implements SessionListener {
       return { ...own, units, token };
     };
     await this.amend('converted', plan, signal, call);
-    return this.entry.units === units;
+    return this.#entry.units === units;
   }
 
   /**
@@ -266,10 +257,15 @@ export class Grant implements SessionListener {
   /** Returns our entry in a row that is up to date. Loses the hold if that is gone or ended. */
   verify(row: Row | undefined): Holder | undefined {
     const own = row?.holders.find(({ id }) => id === this.id);
-    if (own === undefined) this.#lose(this.#lossShownBy(row) ?? LOSSES.gone);
+    if (own === undefined) this.#lose(lossShownBy(this, row) ?? LOSSES.gone);
     else this.#firstRow ??= row;
     if (own?.isEnding) this.#lose(LOSSES.revoked);
     return own;
+  }
+
+  /** Notes that the response to the release has shown an earlier loss. */
+  refute(loss: Loss): void {
+    this.#dispatch({ kind: 'refuted', loss });
   }
 
   /** Stops managing the units, which another hold or process has taken over. */
@@ -295,7 +291,9 @@ export class Grant implements SessionListener {
     this.#dispatch({ kind: 'released' });
     this.#timers.watch?.cancel();
     this.#session?.expiring.delete(this.id);
-    this.#removal ??= this.#remove(true);
+    const isReleased = this.#state.kind === 'released';
+    const heldMs = isReleased ? this.row.client.clock.monotonicMs() - this.#sinceMs : undefined;
+    this.#removal ??= removeEntry(this, 'released', heldMs, this.#session);
     const result = await this.row.runtime.awaitCleanup(this.#removal, { keepsAlive: true });
     return result ?? { outcome: 'unknown', failure: this.row.failure };
   }
@@ -303,11 +301,7 @@ export class Grant implements SessionListener {
   /** The statement that releases the units, for a transaction that includes it. */
   releasing(): UpdateStatement {
     const special = this.loss === LOSSES.revoked ? undefined : this.#granted.releasing?.();
-    return special ?? this.#releasingEntry(this.id);
-  }
-
-  #releasingEntry(id: string): UpdateStatement {
-    return this.parting?.(id) ?? release(this.row.address, id, this.row.client.time.latest());
+    return special ?? releasingEntry(this, this.id);
   }
 
   /** Why the last attempt to renew it has failed, if it has. */
@@ -401,11 +395,11 @@ export class Grant implements SessionListener {
   async #renew(session: Session | undefined): Promise<void> {
     const { row } = this;
     const retry = new Pacer(row.client, { isBackground: true });
-    let { token } = this.entry;
+    let { token } = this.#entry;
     while (this.#renews) {
       // The bind computes the row's TTL from `now`, so use no time before that of the token. If the
       // row were deleted before that time, a new row could give out smaller tokens.
-      const now = Math.max(row.client.time.latest(), timeOfToken(this.entry.token));
+      const now = Math.max(row.client.time.latest(), timeOfToken(this.#entry.token));
       const keepMs = this.#granted.request.traces?.keepMs;
       const statement =
         session && bind(row.address, { id: this.id, token }, session.id, now, keepMs);
@@ -435,88 +429,10 @@ export class Grant implements SessionListener {
     }
   }
 
-  /** Returns why our entry is missing from a row, unless our own release could be the reason. */
-  #lossShownBy(row: Row | undefined): Loss | undefined {
-    const { entry } = this.#granted;
-    const first = this.#firstRow;
-    if (isRevoked(row, { ...this.entry, id: this.id })) return LOSSES.revoked;
-    if (row === undefined || row.revision < (first?.revision ?? entry.token)) return LOSSES.gone;
-    const isSameRow =
-      first === undefined
-        ? row.epoch !== undefined && row.epoch <= entry.token
-        : first.epoch === undefined || first.epoch === row.epoch;
-    return isSameRow ? undefined : LOSSES.gone;
-  }
-
   #removeLost(): void {
     this.#session?.expiring.delete(this.id);
-    if (!this.#mayBlock() || this.loss === LOSSES.gone) return;
-    this.#removal ??= this.#remove(false);
+    if (!this.mayBlock || this.loss === LOSSES.gone) return;
+    this.#removal ??= removeEntry(this, 'lost');
     this.#host.track(this.row.runtime.awaitCleanup(this.#removal));
-  }
-
-  /** True while the entry, if it is still in the row, may keep others out. */
-  #mayBlock(): boolean {
-    const isLeased = this.row.client.clock.monotonicMs() < this.#ownDeadline.monotonicMs;
-    return isLeased || this.#session?.mayBeAlive === true;
-  }
-
-  /**
-   * Removes the entry from the row.
-   *
-   * @param isWorkOver true if the caller asked for the release, and so has stopped using the units
-   */
-  async #remove(isWorkOver: boolean): Promise<ReleaseResult> {
-    if (this.#state.kind === 'released' && this.#granted.releasing === undefined) {
-      const heldMs = this.row.client.clock.monotonicMs() - this.#sinceMs;
-      this.row.grantRate.held(heldMs);
-      this.#isRemoved = (await this.#handOver(heldMs)) || (await this.#yieldToSuccessor());
-      if (this.#isRemoved) return { outcome: 'released' };
-    }
-    const removal = await new Cleanup(this.row).release(
-      this.id,
-      () => this.#mayBlock(),
-      () => this.releasing(),
-      (id) => this.#releasingEntry(id),
-    );
-    this.#isRemoved = !('failure' in removal);
-    const isOusted = this.loss === LOSSES.revoked || this.loss === LOSSES.gone;
-    return isWorkOver && !isOusted ? this.#resultOf(removal) : { outcome: 'lost' };
-  }
-
-  #resultOf(removal: Removal): ReleaseResult {
-    if ('failure' in removal) return { outcome: 'unknown', failure: removal.failure };
-    if (removal.kind === 'applied') return { outcome: 'released' };
-    const loss = this.#lossShownBy(removal.row) ?? this.loss;
-    // The entry is gone, and nothing shows a loss. So an earlier write of ours has removed it.
-    if (loss === undefined) return { outcome: 'released' };
-    // An earlier attempt without a response may have released the hold before the loss happened. So
-    // the hold may have ended in order, and the outcome is unknown.
-    if (removal.isInDoubt && loss !== LOSSES.revoked)
-      return { outcome: 'unknown', failure: undefined };
-    this.#dispatch({ kind: 'refuted', loss });
-    return { outcome: 'lost' };
-  }
-
-  /** Releases the units and moves the successor to the front of the queue, in one write. */
-  async #yieldToSuccessor(): Promise<boolean> {
-    if (this.successor === undefined) return false;
-    const row = await this.row
-      .amend(({ holders, queue }) => {
-        const isHolder = holders.some(({ id }) => id === this.id);
-        const first = queue.find(({ id }) => id === this.successor);
-        return isHolder && first ? { event: 'released', gone: [this.id], first } : undefined;
-      })
-      .catch(() => undefined);
-    return !this.#lossShownBy(row) && !row?.holders.some(({ id }) => id === this.id);
-  }
-
-  /** Releases and grants to the next waiter in one write, if that joined only a moment ago. */
-  async #handOver(heldMs: number): Promise<boolean> {
-    // A hold that may be bound needs a plain release, which is repeated until the table responds.
-    if (this.#session !== undefined || this.successor !== undefined) return false;
-    if (this.entry.units !== this.#granted.request.limit) return false;
-    const statement = planHandOver(this.row, { ...this.entry, id: this.id }, heldMs);
-    return statement !== undefined && (await this.row.write(statement)).kind === 'applied';
   }
 }

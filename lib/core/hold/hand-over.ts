@@ -2,7 +2,6 @@
  * A holder can release and grant to the first waiter in one write, which saves a round trip. The
  * waiter advertises its lease when it joins, so that it gets all of it.
  */
-import type { WriteStatement } from '../table/engine.ts';
 import type { HoldRequest } from './decide.ts';
 import type { HeldRow } from './held-row.ts';
 import { type HandOverSpec, NO_HAND_OVER } from './presence.ts';
@@ -23,17 +22,13 @@ export function handOverSpec({ leaseMs, isNeverRenewed, value }: HoldRequest): H
     : NO_HAND_OVER;
 }
 
-/** Returns the hand-over for a holder of all units, or `undefined` if it should just release. */
-export function planHandOver(
-  row: HeldRow,
-  holder: Holder,
-  heldMs: number,
-): WriteStatement | undefined {
+/** Hands over for a holder of all units. Returns false if the holder still has to release. */
+export async function tryHandOver(row: HeldRow, holder: Holder, heldMs: number): Promise<boolean> {
   const next = row.last?.queue[0];
   const { leaseMs, isNeverRenewed } = next?.presence ?? NO_HAND_OVER;
-  if (next?.units !== holder.units || leaseMs === 0 || !row.client.time.isKnown) return undefined;
+  if (next?.units !== holder.units || leaseMs === 0 || !row.client.time.isKnown) return false;
   const queuedMs = timeOfToken(holder.token) - timeOfToken(next.order);
-  if (Math.max(heldMs, queuedMs) >= RECENT_MS) return undefined;
+  if (Math.max(heldMs, queuedMs) >= RECENT_MS) return false;
   const now = row.client.time.latest();
   const token = proposeToken(row.client.time.forToken(), row.last);
   const entry = {
@@ -42,5 +37,5 @@ export function planHandOver(
     token,
     isFinal: isNeverRenewed || undefined,
   };
-  return handOver(row.address, holder.id, next, entry, now);
+  return (await row.write(handOver(row.address, holder.id, next, entry, now))).kind === 'applied';
 }

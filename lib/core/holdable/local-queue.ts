@@ -1,9 +1,10 @@
 import { Acquisition, type Attempt, type InTurn } from '../hold/acquire.ts';
 import { FULL_LEASE, type HoldRequest } from '../hold/decide.ts';
-import { Grant, type Granted, type ReleaseResult } from '../hold/grant.ts';
+import { Grant, type Granted } from '../hold/grant.ts';
 import type { HeldRow } from '../hold/held-row.ts';
 import type { Hold, HoldOrigin, HoldParts } from '../hold/hold.ts';
 import { HOLD_MESSAGES, type HoldEvent } from '../hold/messages.ts';
+import type { ReleaseResult } from '../hold/removal.ts';
 import { isWhole, labelOf, type Row, unitsOf } from '../hold/rows.ts';
 import type { Session } from '../hold/session.ts';
 import { TOKENS_PER_GRANT } from '../hold/tokens.ts';

@@ -4,9 +4,10 @@
  */
 
 import { Cleanup } from '../../core/hold/cleanup.ts';
-import type { Grant, ReleaseResult } from '../../core/hold/grant.ts';
+import type { Grant } from '../../core/hold/grant.ts';
 import type { HeldRow } from '../../core/hold/held-row.ts';
 import { LOSSES } from '../../core/hold/lifecycle.ts';
+import type { ReleaseResult } from '../../core/hold/removal.ts';
 import { type Holder, labelOf } from '../../core/hold/rows.ts';
 import { isRevoked } from '../../core/hold/tombstone.ts';
 import type { LocalQueue } from '../../core/holdable/local-queue.ts';

@@ -1,8 +1,9 @@
 import { Cleanup } from '../../core/hold/cleanup.ts';
-import type { Grant, ReleaseResult } from '../../core/hold/grant.ts';
+import type { Grant } from '../../core/hold/grant.ts';
 import type { HeldRow } from '../../core/hold/held-row.ts';
 import type { Hold, SharedHold } from '../../core/hold/hold.ts';
 import { LOSSES } from '../../core/hold/lifecycle.ts';
+import type { ReleaseResult } from '../../core/hold/removal.ts';
 import type { Holder } from '../../core/hold/rows.ts';
 import { release } from '../../core/hold/statements.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';

@@ -277,9 +277,9 @@ export const HOLD_MUTANTS = [
   {
     name: 'refused-release-believed',
     realBug: 'a release reports success although an operator had ended the hold',
-    file: 'lib/core/hold/grant.ts',
-    find: 'this.#lossShownBy(removal.row) ?? this.loss',
-    replace: 'this.loss',
+    file: 'lib/core/hold/removal.ts',
+    find: 'lossShownBy(grant, removal.row) ?? grant.loss',
+    replace: 'grant.loss',
   },
   {
     name: 'row-never-verified',
@@ -828,15 +828,15 @@ export const HOLD_MUTANTS = [
   {
     name: 'release-leaves-no-trace',
     realBug: 'an interrupted run looks like a request that never arrived',
-    file: 'lib/core/hold/grant.ts',
-    find: 'this.parting?.(id) ?? release(',
+    file: 'lib/core/hold/removal.ts',
+    find: 'grant.parting?.(id) ?? release(',
     replace: 'release(',
   },
   {
     name: 'tombstone-release-leaves-no-trace',
     realBug: 'a run that an operator has ended goes off the record when it stops',
-    file: 'lib/core/hold/grant.ts',
-    find: '(id) => this.#releasingEntry(id),',
+    file: 'lib/core/hold/removal.ts',
+    find: '(id) => releasingEntry(grant, id),',
     replace: 'undefined,',
   },
   {

@@ -1,4 +1,4 @@
-import type { ReleaseResult } from '../../../../lib/core/hold/grant.ts';
+import type { ReleaseResult } from '../../../../lib/core/hold/removal.ts';
 import { rowOf } from '../../../../lib/core/hold/rows.ts';
 import { checkExclusion } from '../../checkers/exclusion.ts';
 import {

@@ -1,0 +1,129 @@
+/**
+ * The end of a grant: takes its entry out of the row, and finds out from the row how the hold has
+ * ended. `grant.ts` decides when, and `cleanup.ts` repeats the write until the table responds.
+ */
+import type { Failure } from '../table/engine.ts';
+import type { UpdateStatement } from '../table/statement.ts';
+import { Cleanup } from './cleanup.ts';
+import { tryHandOver } from './hand-over.ts';
+import type { HeldRow } from './held-row.ts';
+import { LOSSES, type Loss } from './lifecycle.ts';
+import type { Entry, Holder, Row } from './rows.ts';
+import type { Session } from './session.ts';
+import { release } from './statements.ts';
+import { isRevoked } from './tombstone.ts';
+
+/** Result of releasing a hold. */
+export type ReleaseResult =
+  /**
+   * Others can acquire it now. Its lease may have expired before, as the hold's `ended` shows. Inside
+   * the function of `once` or of a schedule, nothing is released until that function has ended.
+   */
+  | { readonly outcome: 'released' }
+  /**
+   * It had already ended: it was lost, an operator ended it, or its row was deleted. Work done
+   * since then was protected only by its fence.
+   */
+  | { readonly outcome: 'lost' }
+  /**
+   * The table did not respond within 5 seconds, and the release is retried in the background until
+   * the hold would have expired anyway. Or the hold had been lost, and an unconfirmed first request
+   * may still have released it.
+   */
+  | { readonly outcome: 'unknown'; readonly failure: Failure | undefined };
+
+/** The members of a `Grant` that its removal uses. That class describes them. */
+interface EndingGrant {
+  readonly id: string;
+  readonly row: HeldRow;
+  readonly granted: { readonly entry: Entry; readonly releasing?: unknown };
+  readonly entry: Entry;
+  readonly firstRow: Row | undefined;
+  readonly isExclusive: boolean;
+  readonly mayBlock: boolean;
+  readonly loss: Loss | undefined;
+  readonly successor: string | undefined;
+  readonly parting: ((id: string) => UpdateStatement) | undefined;
+  isRemoved: boolean;
+  releasing(): UpdateStatement;
+  refute(loss: Loss): void;
+}
+
+/**
+ * Removes a grant's entry from the row: by a hand-over if possible, and otherwise by a release.
+ *
+ * @param cause `released` if the holder has asked for it, and so has stopped using the units
+ * @param heldMs time since the grant, if the release came before any loss or transfer
+ * @param session the session that the entry may be bound to
+ */
+export async function removeEntry(
+  grant: EndingGrant,
+  cause: 'released' | 'lost',
+  heldMs?: number,
+  session?: Session,
+): Promise<ReleaseResult> {
+  if (heldMs !== undefined && grant.granted.releasing === undefined) {
+    grant.row.grantRate.held(heldMs);
+    // A hold that may be bound needs a plain release, which is repeated until the table responds.
+    const mayHandOver = session === undefined && grant.successor === undefined && grant.isExclusive;
+    grant.isRemoved =
+      (await (mayHandOver && tryHandOver(grant.row, { ...grant.entry, id: grant.id }, heldMs))) ||
+      (await yieldToSuccessor(grant));
+    if (grant.isRemoved) return { outcome: 'released' };
+  }
+  const removal = await new Cleanup(grant.row).release(
+    grant.id,
+    () => grant.mayBlock,
+    () => grant.releasing(),
+    (id) => releasingEntry(grant, id),
+  );
+  grant.isRemoved = !('failure' in removal);
+  if (cause === 'lost' || grant.loss === LOSSES.revoked || grant.loss === LOSSES.gone) {
+    return { outcome: 'lost' };
+  }
+  if ('failure' in removal) return { outcome: 'unknown', failure: removal.failure };
+  const loss =
+    removal.kind === 'applied' ? undefined : (lossShownBy(grant, removal.row) ?? grant.loss);
+  // If the entry was gone, and nothing shows a loss, an earlier write of ours has removed it.
+  if (loss === undefined) return { outcome: 'released' };
+  // An earlier attempt without a response may have released the hold before the loss happened. So
+  // the hold may have ended in order, and the outcome is unknown.
+  if (removal.isInDoubt && loss !== LOSSES.revoked) {
+    return { outcome: 'unknown', failure: undefined };
+  }
+  grant.refute(loss);
+  return { outcome: 'lost' };
+}
+
+/** Releases the units and moves the successor to the front of the queue, in one write. */
+async function yieldToSuccessor(grant: EndingGrant): Promise<boolean> {
+  if (grant.successor === undefined) return false;
+  const isOwn = ({ id }: Holder) => id === grant.id;
+  const row = await grant.row
+    .amend(({ holders, queue }) => {
+      const first = queue.find(({ id }) => id === grant.successor);
+      return holders.some(isOwn) && first
+        ? { event: 'released', gone: [grant.id], first }
+        : undefined;
+    })
+    .catch(() => undefined);
+  return !lossShownBy(grant, row) && !row?.holders.some(isOwn);
+}
+
+/** Returns the statement that removes a grant's entry, or its tombstone, which has another `id`. */
+export function releasingEntry(grant: EndingGrant, id: string): UpdateStatement {
+  return grant.parting?.(id) ?? release(grant.row.address, id, grant.row.client.time.latest());
+}
+
+/** Returns why a grant's entry is missing from a row, unless its own release could be the reason. */
+export function lossShownBy(grant: EndingGrant, row: Row | undefined): Loss | undefined {
+  const { entry } = grant.granted;
+  const first = grant.firstRow;
+  if (isRevoked(row, { ...grant.entry, id: grant.id })) return LOSSES.revoked;
+  if (row === undefined || row.revision < (first?.revision ?? entry.token)) return LOSSES.gone;
+  const isSameRow =
+    first === undefined
+      ? row.epoch !== undefined && row.epoch <= entry.token
+      : first.epoch === undefined || first.epoch === row.epoch;
+  return isSameRow ? undefined : LOSSES.gone;
+}
