@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { RELEASES } from '../../support/git/releases.ts';
+import { checkAlerts } from './alerts.ts';
 import { brokenLinks, pagesIn, programs, readDocuments, readIfAny } from './markdown.ts';
 
 const packed = [...readDocuments(), 'CHANGELOG.md', 'UPGRADING.md'];
@@ -175,6 +176,30 @@ describe('the manual', () => {
   });
 });
 
+describe('alerts', () => {
+  const alert = '> [!WARNING]\n> **Keep the key.** A retry\n> charges again.\n\n';
+
+  it('are at most two on a page, in the form that GitHub and the site both show', () => {
+    const problems = documents.flatMap((path) =>
+      checkAlerts(readText(path)).map((problem) => `${path} ${problem}`),
+    );
+    expect(problems).toEqual([]);
+    expect(checkAlerts(alert.repeat(2))).toEqual([]);
+  });
+
+  it.each([
+    alert.repeat(3),
+    '1. A rule\n   > [!WARNING]\n   > Keep the key.\n',
+    '- > [!WARNING]\n  > Keep the key.\n',
+    '> [!WARNING] Keep the key.\n',
+    '> [!WARNING]\nKeep the key.\n',
+    '> [!DANGER]\n> Keep the key.\n',
+    '> [!WARNING]\n> ```js\n> a();\n> ```\n',
+  ])('are found wrong: %j', (text) => {
+    expect(checkAlerts(text)).toHaveLength(1);
+  });
+});
+
 describe('a program in a document', () => {
   const text = 'a\n```ts\nimport a;\na();\n```\nb\n```ts\nb();\n```\n```js\nimport c;\n```\n';
 
@@ -191,6 +216,11 @@ describe('a program in a document', () => {
     'has the text block after it as its output: %j',
     (lead) => expect(programs(withText(lead))[0]?.output).toBe('A\n'),
   );
+
+  it('keeps its output if an alert stands before it', () => {
+    const lead = '> [!WARNING]\n> Keep the key. A retry charges again.\n\n`node a.mjs` prints:';
+    expect(programs(withText(lead))[0]?.output).toBe('A\n');
+  });
 
   it.each(['That is all. A picture:', 'One:\n\nTwo:', '## A picture', '```sh\nls\n```'])(
     'has no output in a text block that is further away: %j',

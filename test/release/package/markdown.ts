@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { posix } from 'node:path';
+import { withoutAlerts } from './alerts.ts';
 
 /** The README and the manual, of today or of the release in the folder `root`. */
 export function readDocuments(root = '.'): string[] {
@@ -52,7 +53,7 @@ export interface Program {
 
 /**
  * A block that imports something begins a program; the blocks below it without imports go on. A
- * `text` block right after one of them, with at most a sentence in between, is output.
+ * `text` block after one of them, with at most a sentence and alerts in between, is output.
  */
 export function programs(markdown: string): Program[] {
   const found: (Program & { text: string; output?: string })[] = [];
@@ -73,7 +74,7 @@ export function programs(markdown: string): Program[] {
 }
 
 function isOutput({ language, lead }: CodeBlock): boolean {
-  const isMoreThanSentence = /[.?!]\s|\n\n|^#/.test(lead);
+  const isMoreThanSentence = /[.?!]\s|\n\n|^#/.test(withoutAlerts(lead).trim());
   return language === 'text' && !isMoreThanSentence;
 }
 
