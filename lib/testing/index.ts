@@ -1,6 +1,8 @@
 /**
  * Tools for testing programs that use Holdfast: a table in memory, virtual time, and every fault of
  * a real network on demand.
+ *
+ * @module
  */
 
 export type { Attribute, Attributes } from '../core/table/attribute.ts';

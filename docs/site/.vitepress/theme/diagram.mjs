@@ -30,6 +30,10 @@ export default defineComponent({
   },
 });
 
+/**
+ * @param {string} text
+ * @param {boolean} isDark
+ */
 async function draw(text, isDark) {
   // Mermaid is large, so only pages with a diagram load it.
   const { default: mermaid } = await import('mermaid');

@@ -1,10 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Window } from 'happy-dom';
+import { ROOT } from '../imports.mjs';
 
-const root = fileURLToPath(new URL('../..', import.meta.url));
 const DIAGRAM = /^ *```mermaid\n(.*?)^ *```/gms;
 const BROKEN = '```mermaid\nsequenceDiagram\n  A->>\n```\n';
 
@@ -14,7 +13,8 @@ const BROKEN = '```mermaid\nsequenceDiagram\n  A->>\n```\n';
  */
 export async function checkDiagrams() {
   // Mermaid sanitizes labels while it parses, for which it needs a DOM when it loads.
-  globalThis.window = new Window();
+  const window = new Window();
+  Reflect.set(globalThis, 'window', window);
   const { default: mermaid } = await import('mermaid');
   try {
     if ((await problemsOf(mermaid, 'control', BROKEN)).length === 0) {
@@ -22,18 +22,24 @@ export async function checkDiagrams() {
     }
     const problems = [];
     for (const path of listPages()) {
-      problems.push(...(await problemsOf(mermaid, path, readFileSync(join(root, path), 'utf8'))));
+      problems.push(...(await problemsOf(mermaid, path, readFileSync(join(ROOT, path), 'utf8'))));
     }
     if (problems.length > 0) throw new Error(`Diagrams don't parse:\n${problems.join('\n\n')}`);
   } finally {
-    await globalThis.window.happyDOM.close();
-    delete globalThis.window;
+    await window.happyDOM.close();
+    Reflect.deleteProperty(globalThis, 'window');
   }
 }
 
+/**
+ * @param {import('mermaid').Mermaid} mermaid
+ * @param {string} path
+ * @param {string} page
+ */
 async function problemsOf(mermaid, path, page) {
+  /** @type {string[]} */
   const problems = [];
-  for (const { 1: diagram, index } of page.matchAll(DIAGRAM)) {
+  for (const { 1: diagram = '', index } of page.matchAll(DIAGRAM)) {
     const line = page.slice(0, index).split('\n').length;
     await mermaid
       .parse(diagram)
@@ -44,8 +50,8 @@ async function problemsOf(mermaid, path, page) {
 
 function listPages() {
   const files = execFileSync('git', ['ls-files', '-z', '-co', '--exclude-standard', '*.md'], {
-    cwd: root,
+    cwd: ROOT,
     encoding: 'utf8',
   });
-  return files.split('\0').filter((path) => path !== '' && existsSync(join(root, path)));
+  return files.split('\0').filter((path) => path !== '' && existsSync(join(ROOT, path)));
 }

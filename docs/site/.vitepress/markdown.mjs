@@ -1,0 +1,142 @@
+/** Lets the site show pages that are written for GitHub. */
+import { posix } from 'node:path';
+import { slug } from 'github-slugger';
+import { listImports } from '../imports.mjs';
+
+/** @import { MarkdownOptions, MarkdownRenderer } from 'vitepress' */
+/** @typedef {ReturnType<MarkdownRenderer['parse']>[number]} Token */
+
+const MODULES = listImports().map(({ name }) => name);
+
+/**
+ * @param {string | undefined} repository its address, for links to what is not on the site
+ * @returns {MarkdownOptions}
+ */
+export function markdownOptions(repository) {
+  return {
+    // With GitHub's anchors, one link works in both places.
+    anchor: { slugify: (heading) => slug(heading) },
+    // On GitHub, braces are text, and no attributes.
+    attrs: { disable: true },
+    config(md) {
+      md.use(linkApi).use(linkFiles, repository).use(labelCells).use(anchorRows).use(drawDiagrams);
+    },
+  };
+}
+
+/**
+ * Links the manual's pages to their API pages, and back.
+ *
+ * @param {MarkdownRenderer} md
+ */
+function linkApi(md) {
+  md.core.ruler.before('block', 'link-api', (state) => {
+    const { relativePath = '' } = state.env;
+    if (relativePath.startsWith('api/')) state.src = withGuideLinks(state.src);
+    else if (!/^(index|README)\.md$/.test(relativePath)) state.src = withApiLinks(state.src);
+  });
+}
+
+/**
+ * Doc comments name a guide by its path in the package.
+ *
+ * @param {string} page
+ */
+function withGuideLinks(page) {
+  return page.replace(/(?<!\[)`docs\/([\w/-]+\.md)`/g, '[$&](/$1)');
+}
+
+/**
+ * Lists, below the title, the modules that the page's programs import.
+ *
+ * @param {string} page
+ */
+function withApiLinks(page) {
+  const imported = new Set(page.match(/(?<= from ')[\w/-]+(?=';)/g));
+  // Most programs import these only for their table, so the page's own feature comes first.
+  const isTool = (/** @type {string} */ name) => Number(/\/(local|testing)$/.test(name));
+  const links = [...imported]
+    .filter((name) => MODULES.includes(name))
+    .sort((a, b) => isTool(a) - isTool(b))
+    .map((name) => `[\`${name}\`](/api/${name}.md)`);
+  return links.length === 0 ? page : page.replace(/^# .*\n/, `$&\nAPI: ${links.join(', ')}\n`);
+}
+
+/**
+ * GitHub draws these blocks by itself. Here, the theme's component does.
+ *
+ * @param {MarkdownRenderer} md
+ */
+function drawDiagrams(md) {
+  const { fence } = md.renderer.rules;
+  md.renderer.rules.fence = (tokens, index, ...rest) => {
+    const token = tokens[index];
+    if (token?.info.trim() !== 'mermaid') return fence?.(tokens, index, ...rest) ?? '';
+    return `<MermaidDiagram encoded="${encodeURIComponent(token.content)}" />`;
+  };
+}
+
+/**
+ * A README is its folder's index, and what is not part of the site is in the repository.
+ *
+ * @param {MarkdownRenderer} md
+ * @param {string | undefined} repository
+ */
+function linkFiles(md, repository) {
+  md.core.ruler.push('link-files', ({ tokens, env }) => {
+    for (const token of tokens.flatMap(({ children }) => children ?? [])) {
+      const href = token.type === 'link_open' ? token.attrGet('href') : null;
+      if (href === null || /^([a-z]+:|#)/.test(href)) continue;
+      const target = posix.join('docs', posix.dirname(env.relativePath), href);
+      const isPage = target.startsWith('docs/') && /\.md(#|$)/.test(target);
+      if (isPage) token.attrSet('href', href.replace(/\bREADME\.md/, 'index.md'));
+      else if (repository) token.attrSet('href', `${repository}/blob/main/${target}`);
+      else token.attrs = [['title', `${target} in the repository`]];
+    }
+  });
+}
+
+/**
+ * Gives each cell the heading of its column, which a phone shows in place of the table's head.
+ *
+ * @param {MarkdownRenderer} md
+ */
+function labelCells(md) {
+  md.core.ruler.push('label-cells', ({ tokens }) => {
+    /** @type {string[]} */
+    let headings = [];
+    let column = 0;
+    for (const [index, token] of tokens.entries()) {
+      if (token.type === 'table_open') headings = [];
+      else if (token.type === 'tr_open') column = 0;
+      else if (token.type === 'th_open') headings.push(textOf(tokens[index + 1]));
+      else if (token.type === 'td_open') token.attrSet('data-label', headings[column++] ?? '');
+    }
+  });
+}
+
+/**
+ * A row of the manual that begins with names in code defines them, as for an error or an option.
+ * Its anchor lets the search lead there.
+ *
+ * @param {MarkdownRenderer} md
+ */
+function anchorRows(md) {
+  md.core.ruler.push('anchor-rows', ({ tokens, env }) => {
+    if (env.relativePath?.startsWith('api/')) return;
+    const anchors = new Set();
+    for (const [index, token] of tokens.entries()) {
+      if (token.type !== 'tr_open' || tokens[index + 1]?.type !== 'td_open') continue;
+      const cell = tokens[index + 2];
+      const anchor = `row-${slug(textOf(cell))}`;
+      if (!/^`[^`]+`(, `[^`]+`)*$/.test(cell?.content ?? '') || anchors.has(anchor)) continue;
+      anchors.add(anchor);
+      token.attrSet('id', anchor);
+    }
+  });
+}
+
+/** @param {Token | undefined} inline */
+function textOf(inline) {
+  return (inline?.children ?? []).map(({ content }) => content).join('');
+}

@@ -1,0 +1,90 @@
+import { join } from 'node:path';
+import { Application, Converter, ReflectionKind } from 'typedoc';
+import { listImports, ROOT } from '../imports.mjs';
+import { ApiRouter } from './router.mjs';
+import { tidySignatures } from './signatures.mjs';
+import { ApiTheme } from './theme.mjs';
+
+/** @import { ProjectReflection, Reflection, TypeDocOptions } from 'typedoc' */
+/** @import { PluginOptions } from 'typedoc-plugin-markdown' */
+
+/** @type {TypeDocOptions & PluginOptions} */
+const OPTIONS = {
+  name: 'API',
+  tsconfig: join(ROOT, 'docs/site/tsconfig.json'),
+  out: join(ROOT, 'docs/api'),
+  plugin: ['typedoc-plugin-markdown'],
+  readme: 'none',
+  excludeInternal: true,
+  excludePrivate: true,
+  excludeExternals: true,
+  disableSources: true,
+  // The manual's own links and the compiler's checks have tests of their own.
+  validation: false,
+  skipErrorChecking: true,
+  logLevel: 'Warn',
+  entryFileName: 'index',
+  hidePageHeader: true,
+  hideBreadcrumbs: true,
+  router: 'api',
+  theme: 'api',
+  groupOrder: ['Functions', 'Classes', 'Constructors', 'Properties', 'Accessors', 'Methods', '*'],
+  useCodeBlocks: true,
+  expandParameters: true,
+  expandObjects: true,
+  indexFormat: 'table',
+  parametersFormat: 'table',
+  interfacePropertiesFormat: 'table',
+  propertiesFormat: 'table',
+  tableColumnSettings: {
+    hideDefaults: true,
+    hideModifiers: true,
+    hideInherited: true,
+    hideOverrides: true,
+  },
+};
+
+/**
+ * Writes `docs/api/` from the doc comments of everything that programs can import.
+ *
+ * @returns {Promise<void>}
+ */
+export async function writeApi() {
+  // A symbol is described in the first module that exports it. `holdfast/once` also exports the
+  // features of three other modules, so it comes last.
+  const imports = listImports().sort(
+    (a, b) => Number(a.name === 'holdfast/once') - Number(b.name === 'holdfast/once'),
+  );
+  const entryPoints = imports.map(({ source }) => join(ROOT, source));
+  const app = await Application.bootstrapWithPlugins({ ...OPTIONS, entryPoints });
+  app.renderer.defineRouter('api', ApiRouter);
+  app.renderer.defineTheme('api', ApiTheme);
+  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => removeDeprecated(project));
+  const project = await app.convert();
+  if (project === undefined) throw new Error('The sources can not be read.');
+  // Users know a module by what they import, and not by its file.
+  for (const module of project.children ?? []) {
+    const file = project.getSymbolIdFromReflection(module)?.packagePath;
+    module.name = imports.find(({ source }) => source === file)?.name ?? module.name;
+  }
+  for (const symbol of project.getReflectionsByKind(ReflectionKind.FunctionOrMethod)) {
+    if (symbol.isDeclaration()) tidySignatures(symbol);
+  }
+  await app.generateOutputs(project);
+  if (app.logger.hasErrors()) throw new Error('The API pages can not be written.');
+}
+
+/**
+ * New programs shouldn't find these. Editors still show them, and `UPGRADING.md` lists them.
+ *
+ * @param {ProjectReflection} project
+ */
+function removeDeprecated(project) {
+  /** @type {Reflection[]} */
+  const deprecated = [];
+  project.traverse(function visit(symbol) {
+    if (symbol.isDeprecated()) deprecated.push(symbol);
+    else symbol.traverse(visit);
+  });
+  for (const symbol of deprecated) project.removeReflection(symbol);
+}

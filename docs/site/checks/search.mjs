@@ -1,0 +1,57 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import MiniSearch from 'minisearch';
+import { options, searchOptions } from '../.vitepress/search-ranking.mjs';
+
+/** What a user would type, and its definition, which must be among the first three results. */
+const DEFINITIONS = {
+  once: 'api/holdfast/once.html#once',
+  keepMs: 'api/holdfast/once/interface-OnceOptions.html#property-keepms',
+  'hold-ended': 'errors.html#row-hold-ended',
+  typedTable: 'api/holdfast/transaction/function-typedTable.html#typedtable',
+  transact: 'api/holdfast/transaction/interface-Transactions.html#transact',
+  lock: 'api/holdfast.html#lock',
+  semaphore: 'api/holdfast/recipes/function-semaphore.html#semaphore',
+  rateLimit: 'api/holdfast/rate-limit.html#ratelimit',
+  requestTimeoutMs: 'options.html#row-requesttimeoutms',
+  HOLDFAST_UNGUARDED_COMMIT: 'errors.html#row-holdfast_unguarded_commit',
+};
+/** A page that only points to others. The check must report that the search doesn't find it. */
+const CONTROL = { once: 'once.html#once' };
+
+/**
+ * Loads the index that the site's search box loads.
+ *
+ * @param {string} folder of the built site
+ * @returns {Promise<{ index: MiniSearch, addresses: string[] }>}
+ */
+export async function loadSearch(folder) {
+  const chunks = join(folder, 'assets/chunks');
+  const file = readdirSync(chunks).find((name) => name.startsWith('@localSearchIndex'));
+  if (file === undefined) throw new Error('The site has no search index.');
+  const { default: json } = await import(pathToFileURL(join(chunks, file)).href);
+  const stored = JSON.parse(json);
+  const fields = Object.keys(stored.fieldIds);
+  const index = MiniSearch.loadJS(stored, { fields, ...options, searchOptions });
+  return { index, addresses: Object.values(stored.documentIds) };
+}
+
+/**
+ * @param {MiniSearch} index
+ * @param {string} base
+ * @returns {string[]}
+ */
+export function checkSearch(index, base) {
+  const problemsOf = (/** @type {Record<string, string>} */ definitions) =>
+    Object.entries(definitions).flatMap(([name, definition]) => {
+      const found = index
+        .search(name)
+        .slice(0, 3)
+        .map(({ id }) => id);
+      if (found.includes(base + definition)) return [];
+      return [`A search for ${name} finds ${found.join(', ')}, and not ${definition}`];
+    });
+  if (problemsOf(CONTROL).length === 0) throw new Error('The check of the search accepts a stub.');
+  return problemsOf(DEFINITIONS);
+}
