@@ -116,8 +116,8 @@ function labelCells(md) {
 }
 
 /**
- * A row of the manual that begins with names in code defines them, as for an error or an option.
- * Its anchor lets the search lead there.
+ * A row of the manual that begins with names in code defines them, as for an error or an option,
+ * and so does each row of the glossary. Its anchor lets the search lead there.
  *
  * @param {MarkdownRenderer} md
  */
@@ -129,7 +129,9 @@ function anchorRows(md) {
       if (token.type !== 'tr_open' || tokens[index + 1]?.type !== 'td_open') continue;
       const cell = tokens[index + 2];
       const anchor = `row-${slug(textOf(cell))}`;
-      if (!/^`[^`]+`(, `[^`]+`)*$/.test(cell?.content ?? '') || anchors.has(anchor)) continue;
+      const isDefinition =
+        env.relativePath === 'glossary.md' || /^`[^`]+`(, `[^`]+`)*$/.test(cell?.content ?? '');
+      if (!isDefinition || anchors.has(anchor)) continue;
       anchors.add(anchor);
       token.attrSet('id', anchor);
     }

@@ -8,6 +8,8 @@ import { DomUtils, parseDocument } from 'htmlparser2';
 const STUB = /\/docs\/once\.md$/;
 const SYMBOL_PAGE =
   /\/docs\/api\/(holdfast.*)\/(?:class|function|interface|type|variable)-\w+\.md$/;
+/** Users know its methods as the manual writes them, such as `tx.get`. */
+const TRANSACTION_PAGE = /\/interface-Transaction\.md$/;
 /** Headings of API pages that name no symbol. Their text belongs to the symbol above. */
 const PARTS = new Set([
   ...['Accessors', 'Constructor', 'Constructors', 'Methods', 'Properties', 'Indexable'],
@@ -39,7 +41,7 @@ export function splitIntoSections(path, html) {
     if (isApi && title === 'All exports') break;
     if (level > 0 && !(isApi && PARTS.has(title.replace(/ \d$/, '')))) {
       headings = headings.slice(0, level);
-      headings[level] = title;
+      headings[level] = level > 1 && TRANSACTION_PAGE.test(file) ? `tx.${title}` : title;
       const titles = headings.filter((heading) => heading !== undefined);
       current = { anchor: element.attribs.id ?? '', titles, text: '' };
       sections.push(current);

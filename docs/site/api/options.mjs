@@ -1,6 +1,17 @@
 /** @import { DeclarationReflection, SomeType } from 'typedoc' */
 
 /**
+ * Whether a type is, or includes, a named type of options.
+ *
+ * @param {SomeType | undefined} type
+ * @returns {boolean}
+ */
+export function isOptions(type) {
+  if (type?.type === 'union' || type?.type === 'intersection') return type.types.some(isOptions);
+  return type?.type === 'reference' && /(Options|Props)$/.test(type.name);
+}
+
+/**
  * The properties that a parameter of this type can have.
  *
  * @param {SomeType | undefined} type

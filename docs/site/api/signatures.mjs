@@ -3,10 +3,10 @@ import { Comment } from 'typedoc';
 /** @import { DeclarationReflection, SignatureReflection } from 'typedoc' */
 
 /**
- * Puts the ordinary overload first, and hides parameters that take nothing. The source has its
- * special cases first, because the compiler takes the first overload that fits.
+ * Puts the ordinary overload first, and hides deprecated types and parameters that take nothing. The
+ * source has its special cases first, because the compiler takes the first overload that fits.
  *
- * @param {DeclarationReflection} symbol a function or a method
+ * @param {DeclarationReflection} symbol a function, a method, or a constructor
  */
 export function tidySignatures(symbol) {
   const signatures = symbol.signatures ?? [];
@@ -15,10 +15,14 @@ export function tidySignatures(symbol) {
   // The comment of a special case says only what differs.
   others.sort((a, b) => summaryLength(b) - summaryLength(a));
   symbol.signatures = [...withExample.reverse(), ...others];
-  for (const { parameters } of signatures) {
-    const last = parameters?.at(-1);
-    const takesNothing = last?.type?.type === 'tuple' && last.type.elements.length === 0;
-    if (last?.flags.isRest && takesNothing) parameters?.pop();
+  for (const signature of signatures) {
+    signature.parameters = (signature.parameters ?? []).filter(
+      ({ type }) => type?.type !== 'tuple' || type.elements.length > 0,
+    );
+    for (const { type } of signature.parameters) {
+      if (type?.type !== 'union') continue;
+      type.types = type.types.filter((member) => !String(member).startsWith('Deprecated'));
+    }
   }
 }
 

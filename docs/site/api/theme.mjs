@@ -1,6 +1,6 @@
 import { Comment, ReflectionKind } from 'typedoc';
 import { MarkdownTheme, MarkdownThemeContext } from 'typedoc-plugin-markdown';
-import { propertiesOf } from './options.mjs';
+import { isOptions, propertiesOf } from './options.mjs';
 import { describeImport } from './router.mjs';
 
 /** @import { DeclarationReflection, ParameterReflection, Reflection } from 'typedoc' */
@@ -112,7 +112,10 @@ class Page extends MarkdownThemeContext {
   #parameters(all) {
     const texts = all.map(({ name, type, flags, defaultValue }) => {
       const label = `${flags.isRest ? '...' : ''}${name}${flags.isOptional || defaultValue ? '?' : ''}`;
-      return `\`${label}\`: ${this.partials.someType(type).replace(/\s+/g, ' ').trim()}`;
+      return `\`${label}\`: ${this.partials
+        .someType(type)
+        .replace(/\s+/g, ' ')
+        .replace(/^ ?(\\?\| )?/, '')}`;
     });
     const isShort = all.map(({ name, type }) => `${name}: ${type}`).join(', ').length < 50;
     return isShort ? `(${texts.join(', ')})` : `(\n  ${texts.join(',\n  ')}\n)`;
@@ -124,9 +127,7 @@ class Page extends MarkdownThemeContext {
    * @param {ParameterReflection} parameter
    */
   #options({ name, type, parent }) {
-    // The table of parameters already has the properties of a literal type.
-    if (!/^(options|props)$/.test(name) || type?.type === 'reflection') return '';
-    const properties = propertiesOf(type);
+    const properties = isOptions(type) ? propertiesOf(type) : [];
     if (properties.length === 0) return '';
     // Links and the search lead to the page of the type, so this copy has no anchors.
     const table = this.partials.propertiesTable(properties).replace(/<a id="[^"]*"><\/a> /g, '');

@@ -19,6 +19,8 @@ const OPTIONS = {
   excludePrivate: true,
   excludeExternals: true,
   disableSources: true,
+  // A default is often a sentence, and no code.
+  jsDocCompatibility: { defaultTag: false },
   // The manual's own links and the compiler's checks have tests of their own.
   validation: false,
   skipErrorChecking: true,
@@ -52,7 +54,8 @@ const OPTIONS = {
 export async function writeApi() {
   // A symbol is described in the first module that exports it. `holdfast/once` also exports the
   // features of three other modules, so it comes last.
-  const imports = listImports().sort(
+  const listed = listImports();
+  const imports = listed.toSorted(
     (a, b) => Number(a.name === 'holdfast/once') - Number(b.name === 'holdfast/once'),
   );
   const entryPoints = imports.map(({ source }) => join(ROOT, source));
@@ -67,7 +70,10 @@ export async function writeApi() {
     const file = project.getSymbolIdFromReflection(module)?.packagePath;
     module.name = imports.find(({ source }) => source === file)?.name ?? module.name;
   }
-  for (const symbol of project.getReflectionsByKind(ReflectionKind.FunctionOrMethod)) {
+  const order = listed.map(({ name }) => name);
+  project.groups?.[0]?.children.sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
+  const callable = ReflectionKind.FunctionOrMethod | ReflectionKind.Constructor;
+  for (const symbol of project.getReflectionsByKind(callable)) {
     if (symbol.isDeclaration()) tidySignatures(symbol);
   }
   await app.generateOutputs(project);

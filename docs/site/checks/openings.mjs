@@ -11,6 +11,7 @@ const CONTROLS = [
   `<h1>a</h1><p>Use it for idempotency and for other things.</p><h2>once()</h2>${SIGNATURE}`,
   `<h1>a</h1>${PURPOSE}<h2>other()</h2><h2>once()</h2>${SIGNATURE}`,
   `<h1>a</h1>${PURPOSE}<h2>once()</h2><pre>function once(key): void</pre>`,
+  `<h1>a</h1>${PURPOSE}<h2>once()</h2><pre>function once(given: OnceOptions): void</pre>`,
 ];
 
 /** Pages whose source has a special case as its first overload, and a text of the ordinary one. */
@@ -21,7 +22,8 @@ const ORDINARY_SIGNATURES = {
 };
 
 /**
- * Finds each import whose page doesn't open with its purpose and its main symbol, with types.
+ * Finds each import whose page doesn't open with its purpose and its main symbol, with the
+ * symbol's types and options.
  *
  * @param {string} folder of the built site
  * @returns {string[]}
@@ -58,7 +60,11 @@ function problemOf(html, main) {
   const heading = blocks.find(({ tag }) => tag === 'h2')?.text;
   if (heading?.match(/\w+/)?.[0] !== main) return `doesn't open with ${main}`;
   const hasTypes = new RegExp(String.raw`^\w+ ${main}(<.*>)?\((\)|\s*\w+\??: )`, 's');
-  return hasTypes.test(firstSignature(blocks) ?? '') ? undefined : `lacks the types of ${main}`;
+  const signature = firstSignature(blocks) ?? '';
+  if (!hasTypes.test(signature)) return `lacks the types of ${main}`;
+  const hasOptions = blocks.some(({ text }) => text.startsWith('Properties of '));
+  if (/\w(Options|Props)\b/.test(signature) && !hasOptions) return `lacks the options of ${main}`;
+  return undefined;
 }
 
 /** @param {ReturnType<typeof blocksOf>} blocks */

@@ -20,15 +20,31 @@ export default defineComponent({
       const svg = await draw(decodeURIComponent(props.encoded), wasDark);
       // The reader may have left the page, or switched the theme again.
       if (!frame.value || wasDark !== isDark.value) return;
-      frame.value.innerHTML = svg;
-      const { style, viewBox } = frame.value.firstElementChild;
-      style.minWidth = `${viewBox.baseVal.width * SCALE_MIN}px`;
+      keepTargetInPlace(() => {
+        frame.value.innerHTML = svg;
+        const { style, viewBox } = frame.value.firstElementChild;
+        style.minWidth = `${viewBox.baseVal.width * SCALE_MIN}px`;
+      });
     }
 
     onMounted(() => watch([isDark, () => props.encoded], redraw, { immediate: true }));
     return () => h('div', { class: 'diagram', ref: frame, tabindex: 0 });
   },
 });
+
+/**
+ * A diagram is drawn after the browser has scrolled to a link's target, and would push it away.
+ *
+ * @param {() => void} change
+ */
+function keepTargetInPlace(change) {
+  const target = document.getElementById(decodeURIComponent(location.hash.slice(1)));
+  const before = target?.getBoundingClientRect().top ?? -1;
+  change();
+  if (target && before >= 0 && before < innerHeight) {
+    scrollBy(0, target.getBoundingClientRect().top - before);
+  }
+}
 
 /**
  * @param {string} text
