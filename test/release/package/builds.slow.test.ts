@@ -276,7 +276,9 @@ describe('the workflow', () => {
     budget: number;
     timeout: number;
   }
-  const { jobs } = parse(readFileSync('.github/workflows/build.yml', 'utf8'));
+  const workflow = (name: string) => parse(readFileSync(`.github/workflows/${name}`, 'utf8'));
+  const [onChange, nightly] = [workflow('build.yml'), workflow('nightly.yml')];
+  const jobs = { ...nightly.jobs, ...workflow('checks.yml').jobs };
 
   /** Runs the commands of a job, without the files of earlier jobs. */
   function runJob(name: string, variables: Record<string, string> = {}) {
@@ -320,13 +322,22 @@ describe('the workflow', () => {
     expect(plan().filter(({ budget, timeout }) => timeout <= 2 * budget)).toEqual([]);
   });
 
-  it('publishes only after every job but those of macOS and the old releases', () => {
-    const needed = ['publish', ...jobs.publish.needs, jobs.release.needs];
-    const optional = Object.keys(jobs).filter((name) => !needed.includes(name));
-    expect(optional).toEqual(['macos', 'old-releases']);
+  it('publishes only after every job but that of macOS, and after the parts of a release', () => {
+    const needed = ['publish', ...onChange.jobs.publish.needs];
+    expect(Object.keys(onChange.jobs).filter((name) => !needed.includes(name))).toEqual(['macos']);
+    expect(onChange.jobs.checks.with.release).toContain(`|| ${onChange.jobs.publish.if}`);
+    expect(jobs.plan.if).toBe('inputs.release');
+  });
+
+  it('has a schedule only in the nightly run, which shares the jobs of the build', () => {
+    const scheduled = readdirSync('.github/workflows').filter((name) => workflow(name).on.schedule);
+    expect(scheduled).toEqual(['nightly.yml']);
+    expect(nightly.jobs.checks.uses).toBe(onChange.jobs.checks.uses);
   });
 
   it('runs beside all releases at night, and beside a sample for a tag', () => {
+    expect(nightly.jobs.checks.with).toEqual({ release: true, 'all-releases': true });
+    expect(onChange.jobs.checks.with).not.toHaveProperty('all-releases');
     const proof = { PART: 'proof', SEED: '7' };
     expect(runJob('release', { ...proof, ALL_RELEASES: 'true' }).besideAllReleases).toEqual([
       'proof',
@@ -335,7 +346,7 @@ describe('the workflow', () => {
   });
 
   it('compares old releases at night, and demands the report', () => {
-    expect(jobs['old-releases'].if).toContain("'schedule'");
+    expect(nightly.jobs).toHaveProperty('old-releases');
     const { calls, ...rest } = runJob('old-releases');
     expect(rest).toMatchObject({ status: 0, lastLine: '1 passed, 0 failed' });
     expect(runJob('old-releases', { SILENT: calls.at(-1) ?? '' }).status).toBe(1);
