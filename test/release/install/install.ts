@@ -112,11 +112,20 @@ async function withNewestSdk(major: string, published: readonly Published[]): Pr
   await lockByNode(node, folder);
 }
 
-async function withGit(): Promise<void> {
+/** @param npm the command that runs npm */
+async function withGit(...npm: readonly string[]): Promise<void> {
   const folder = makeProject();
   const source = `git+${pathToFileURL('.')}`;
-  await execute(folder, 'npm', 'install', '--prefer-offline', source, PINNED_SDK);
+  // By default, npm 12 refuses a dependency from git. docs/install.md names this option.
+  const options = ['--prefer-offline', '--allow-git=root'];
+  await execute(folder, 'env', ...npm, 'install', ...options, source, PINNED_SDK);
   await lockByNode(process.execPath, folder);
+}
+
+/** npm 12 doesn't run on Node 20, so it gets the newest Node. */
+async function withGitAndNpm12(node: string): Promise<void> {
+  const path = `PATH=${dirname(node)}${delimiter}${process.env.PATH}`;
+  await withGit(path, node, await fetchProgram('npm@12.2.3', 'bin/npm-cli.js'));
 }
 
 /** Follows the README in a copy of this repository, once for npm and once for pnpm. */
@@ -272,7 +281,7 @@ async function checkProjects(): Promise<void> {
   // Two or three at a time, because they often wait for the registry.
   await Promise.all([
     check('the README, with npm and pnpm', withReadme()),
-    check('from git', withGit()),
+    check('from git', withGit('npm')),
     check('Yarn', withYarn()),
     check('Jest', withJest()),
   ]);
@@ -281,7 +290,9 @@ async function checkProjects(): Promise<void> {
     const node = nodes[turn];
     if (node) await check(`SDK ${version}, Node ${NODE_VERSIONS[turn]}`, withSdk(version, node));
   }
+  const newestNode = nodes.at(-1);
   await Promise.all([
+    newestNode && check('from git, with npm 12', withGitAndNpm12(newestNode)),
     check('a bundle in CommonJS', withBundler(project)),
     check('npx holdfast', withCommandLine(project)),
     check('TypeScript: nodenext, bundler and node10', withTypeScript(project)),

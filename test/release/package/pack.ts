@@ -24,9 +24,9 @@ export async function pack(dist: string, tarball: string): Promise<void> {
     // npm 10 runs `prepare` despite `--ignore-scripts`.
     const { scripts: _, ...manifest } = JSON.parse(readFileSync('package.json', 'utf8'));
     writeFileSync(join(stage, 'package.json'), JSON.stringify(manifest));
-    const { stdout } = await runOrThrow('npm', ['pack', '--json'], { cwd: stage });
-    const [{ filename }] = JSON.parse(stdout) as [{ filename: string }];
-    copyFileSync(join(stage, filename), tarball);
+    // Prints only the file's name. With `--json`, npm 11 prints an array, and npm 12 an object.
+    const { stdout } = await runOrThrow('npm', ['pack', '--silent'], { cwd: stage });
+    copyFileSync(join(stage, stdout.trim()), tarball);
   } finally {
     rmSync(stage, { recursive: true });
   }
