@@ -8,9 +8,18 @@ updates:
       interval: monthly
     # Raises the exact versions, and leaves the peers' ranges as they are.
     versioning-strategy: increase-if-necessary
+    # A package joins the first group that matches it.
     groups:
+      # A newer Biome may format differently. Run `npm run format` on its branch, and commit.
+      biome:
+        patterns: ["@biomejs/*"]
+      # We keep Node 20. When an update of the SDK drops it, close that pull request, and add both
+      # patterns to `ignore`.
+      aws-sdk:
+        patterns: ["@aws-sdk/*", "@smithy/*"]
       packages:
         patterns: ["*"]
+        exclude-patterns: ["@biomejs/*", "@aws-sdk/*", "@smithy/*"]
     # Several next majors need a newer Node than ours: see contributing/decisions/dependencies.md.
     ignore:
       - dependency-name: "*"
