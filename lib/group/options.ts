@@ -38,8 +38,7 @@ export interface GroupOptions<Meta extends object = ValueMap> {
  * inferred, and admits interfaces and optional fields.
  */
 export type MetaInput<Meta extends object, Given> =
-  | Meta
-  | (ValueMap extends Meta ? ValueInput<Given> & object & NoList : never);
+  Meta | (ValueMap extends Meta ? ValueInput<Given> & object & NoList : never);
 
 /** Rules out arrays and other iterables as metadata. */
 export interface NoList {

@@ -61,9 +61,7 @@ export interface Seen {
 }
 
 export type Change =
-  | { readonly kind: 'put'; readonly item: Attributes }
-  | Update
-  | { readonly kind: 'delete' };
+  { readonly kind: 'put'; readonly item: Attributes } | Update | { readonly kind: 'delete' };
 
 export interface Update {
   readonly kind: 'update';

@@ -176,9 +176,7 @@ export type GetResult = Answer & Sight;
 
 /** One item in the result of a read. */
 export type Sight =
-  | { readonly kind: 'found'; readonly item: Attributes }
-  | { readonly kind: 'missing' }
-  | Failed;
+  { readonly kind: 'found'; readonly item: Attributes } | { readonly kind: 'missing' } | Failed;
 
 /** Result of {@link Engine.batchGet}. */
 export type BatchGetResult = Answer &

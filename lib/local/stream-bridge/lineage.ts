@@ -2,8 +2,7 @@ import type { Position, Shard } from './stream-source.ts';
 
 /** Progress in a shard. */
 export type ShardProgress =
-  | { readonly kind: 'reading'; readonly position: Position }
-  | { readonly kind: 'finished' };
+  { readonly kind: 'reading'; readonly position: Position } | { readonly kind: 'finished' };
 
 /**
  * Shards that can be started now. A child waits until its parent is finished. A parent that is no

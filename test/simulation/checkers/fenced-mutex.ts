@@ -2,8 +2,7 @@ import type { Operation } from './history.ts';
 import type { Model } from './model.ts';
 
 export type MutexInput =
-  | { readonly kind: 'acquire' }
-  | { readonly kind: 'release'; readonly token: number };
+  { readonly kind: 'acquire' } | { readonly kind: 'release'; readonly token: number };
 
 export type MutexOutput =
   | { readonly kind: 'granted'; readonly token: number }

@@ -39,15 +39,7 @@ export const VARIANTS = ['plain', 'clock-stops', 'snapshot', 'overlapping'] as c
 
 /** `permit` is one of a semaphore's three, and `permits` are two. */
 export type Resource =
-  | 'a'
-  | 'b'
-  | 'a+b'
-  | 'read'
-  | 'write'
-  | 'permit'
-  | 'permits'
-  | 'slot'
-  | 'leader';
+  'a' | 'b' | 'a+b' | 'read' | 'write' | 'permit' | 'permits' | 'slot' | 'leader';
 
 /** Ends a wait. */
 export interface Limit {

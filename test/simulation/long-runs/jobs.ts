@@ -90,11 +90,7 @@ export interface ExploreResult {
 }
 
 export type JobResult =
-  | SimulateResult
-  | ExploreResult
-  | ProgramsResult
-  | CompareResult
-  | WeighResult;
+  SimulateResult | ExploreResult | ProgramsResult | CompareResult | WeighResult;
 
 /** Result of a kind of job. */
 export type ResultOf<Some extends Job> = Extract<JobResult, { readonly kind: Some['kind'] }>;
