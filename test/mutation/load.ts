@@ -17,7 +17,11 @@ interface Change {
   readonly source: string;
 }
 
-const loaded = new Map<MutantName | undefined, Promise<Library>>();
+/** A copy takes 2 MB. With hundreds, a worker would spend its time collecting garbage. */
+const KEPT_BUGS_MAX = 16;
+
+const withBugs = new Map<MutantName, Promise<Library>>();
+let withoutBug: Promise<Library> | undefined;
 let graph: Promise<ModuleGraph> | undefined;
 
 /**
@@ -25,8 +29,13 @@ let graph: Promise<ModuleGraph> | undefined;
  * bug is the only difference.
  */
 export function loadLibrary(name?: MutantName): Promise<Library> {
-  const library = loaded.get(name) ?? run(changesOf(name));
-  loaded.set(name, library);
+  if (name === undefined) {
+    withoutBug ??= run([]);
+    return withoutBug;
+  }
+  const library = withBugs.get(name) ?? run(changesOf(name));
+  withBugs.set(name, library);
+  for (const old of [...withBugs.keys()].slice(0, -KEPT_BUGS_MAX)) withBugs.delete(old);
   return library;
 }
 

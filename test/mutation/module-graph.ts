@@ -4,6 +4,7 @@ import { Script } from 'node:vm';
 import { build, transform } from 'esbuild';
 import { noteIfCrash } from './crashes.ts';
 import { reportThrows } from './report-throws.ts';
+import { HOOKS_FOR_ONE_TEST } from './storages.ts';
 
 /** The body of a module. */
 type Body = (
@@ -76,7 +77,8 @@ export class ModuleGraph {
       const watched = await reportThrows(code, 'noteIfCrash');
       Object.assign(bodies, bodiesOf(scriptOf([[path, watched]], path)));
     }
-    return run(bodies, this.#entry);
+    const packages = others.length > 0 ? { 'node:async_hooks': HOOKS_FOR_ONE_TEST } : {};
+    return run(bodies, this.#entry, packages);
   }
 }
 
@@ -92,7 +94,8 @@ function bodiesOf(script: Script): Bodies {
   return script.runInThisContext() as Bodies;
 }
 
-function run(bodies: Bodies, entry: string): unknown {
+/** @param packages replacements, by the name of a package */
+function run(bodies: Bodies, entry: string, packages: Record<string, unknown>): unknown {
   const all = new Map<string, Running>();
   const require = (path: string): unknown => {
     const known = all.get(path);
@@ -102,7 +105,9 @@ function run(bodies: Bodies, entry: string): unknown {
     const module: Running = { exports: {} };
     all.set(path, module);
     const requireFromThere = (name: string) =>
-      name.startsWith('.') ? require(join(dirname(path), name)) : requireFromHere(name);
+      name.startsWith('.')
+        ? require(join(dirname(path), name))
+        : (packages[name] ?? requireFromHere(name));
     body(module.exports, requireFromThere, module, noteIfCrash);
     return module.exports;
   };
