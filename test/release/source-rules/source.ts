@@ -36,6 +36,11 @@ const PROGRAM = /\.(tsx?|mts|mjs)$/;
 
 /** Reads all source files of the repository. */
 export function readRepository(): SourceFile[] {
+  return listPrograms().map((path) => parseSource(path, readFileSync(path, 'utf8')));
+}
+
+/** Lists the paths of all source files of the repository. */
+export function listPrograms(): string[] {
   const paths = FOLDERS.filter((folder) => existsSync(folder)).flatMap((folder) =>
     readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) =>
       posix.join(folder, file.replaceAll('\\', '/')),
@@ -43,8 +48,7 @@ export function readRepository(): SourceFile[] {
   );
   return paths
     .filter((path) => PROGRAM.test(path) && !/\/(node_modules|cdk\.out)\//.test(path))
-    .sort()
-    .map((path) => parseSource(path, readFileSync(path, 'utf8')));
+    .sort();
 }
 
 export function parseSource(path: string, text: string): SourceFile {

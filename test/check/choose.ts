@@ -1,0 +1,170 @@
+/** Chooses the tests that guard changed files. It does no input or output. */
+import { posix } from 'node:path';
+import type { Program, Tree } from './tree.ts';
+
+/** Some test files, and why they guard a changed file. */
+export interface Guard {
+  readonly reason: string;
+  readonly tests: readonly string[];
+}
+
+export type Choice =
+  | { readonly kind: 'everything'; readonly reason: string }
+  | { readonly kind: 'some'; readonly guards: readonly Guard[] };
+
+/** These tests read every program or page, so no import leads to them. */
+export const READERS = {
+  programs: [
+    'test/mutation/mutants.test.ts',
+    'test/release/package/documents.test.ts',
+    'test/release/source-rules/layers.test.ts',
+    'test/release/source-rules/repository.test.ts',
+  ],
+  pages: ['test/release/package/documents.test.ts'],
+} as const;
+
+const SOURCE = /^(lib|functions|tools|infra)\//;
+const PAGE = /\.md$|^llms\.txt$/;
+const PLANTED_BUGS = /^test\/mutation\/mutants\//;
+const CONFIGURATION = /^[^/]+$|^scripts\/|(^|\/)(package|tsconfig)\.json$|\.jsonc$/;
+/** The stage of the scripted tests is built on `lib/testing`. */
+const SHARED_TEST_CODE = /^(test\/support|test\/mutation|lib\/testing)\//;
+
+const isTest = (path: string) => /^test\/.*\.test\.ts$/.test(path);
+
+/** True for a test file of `npm test`. */
+export function isFast(path: string): boolean {
+  return isTest(path) && !/\.slow\.test\.ts$|^test\/release\/compatibility\//.test(path);
+}
+
+/** Chooses the tests for a file that is changed, new, or deleted. Some of them may be slow. */
+export function choose(path: string, tree: Tree): Choice {
+  if (PAGE.test(path)) return some(guardsOfPage(path, tree));
+  const rules = { reason: 'rules for all code', tests: READERS.programs };
+  if (isTest(path)) {
+    const itself = listTests(tree).filter((test) => test === path);
+    return some([{ reason: 'the test itself', tests: itself }, rules]);
+  }
+  if (PLANTED_BUGS.test(path)) return some([guardOfBugList(path, tree), rules]);
+  if (CONFIGURATION.test(path)) return everything('it is configuration');
+  if (SHARED_TEST_CODE.test(path)) return everything('it is shared test code');
+
+  if (SOURCE.test(path)) {
+    const guards = guardsOfSource(path, tree);
+    const isGuarded = guards.some(({ tests }) => tests.some(isFast));
+    return isGuarded ? some([...guards, rules]) : everything('no fast test is known to guard it');
+  }
+  const users = guardOfUsers(path, tree);
+  return users.tests.length > 0 ? some([users, rules]) : everything('no test is known to use it');
+}
+
+/** Lists each test file of some choices once. A choice of everything has no list. */
+export function testsOf(choices: readonly Choice[]): string[] {
+  const guards = choices.flatMap((choice) => (choice.kind === 'some' ? choice.guards : []));
+  return [...new Set(guards.flatMap(({ tests }) => tests))].sort();
+}
+
+function guardsOfPage(path: string, tree: Tree): Guard[] {
+  const names = [path, ...foldersAbove(path)];
+  const readers = testsWith(tree, ({ strings }) => names.some((name) => strings.has(name)));
+  return [
+    { reason: 'tests that read it', tests: readers },
+    { reason: 'rules for all pages', tests: READERS.pages },
+  ];
+}
+
+function guardOfBugList(path: string, tree: Tree): Guard {
+  const list = tree.programs.find((program) => program.path === path);
+  const bugs = tree.bugs.filter(({ name }) => list?.strings.has(name));
+  return guardOfBugs(bugs, tree);
+}
+
+function guardsOfSource(path: string, tree: Tree): Guard[] {
+  const importers = tree.programs
+    .filter((program) => SOURCE.test(program.path) && program.imports.has(path))
+    .map((program) => program.path);
+  const own = unitTestsOf(path, tree);
+  const ofImporters = new Set(importers.flatMap((importer) => unitTestsOf(importer, tree)));
+  // A bug whose text is gone could have been in any changed file.
+  const bugs = tree.bugs.filter((bug) => bug.path === path || bug.path === undefined);
+  return [
+    { reason: 'unit tests of its folder', tests: own },
+    {
+      reason: 'unit tests of the folders that import it',
+      tests: [...ofImporters].filter((test) => !own.includes(test)),
+    },
+    { reason: 'tests named after its folder', tests: namesakesOf(path, tree) },
+    guardOfBugs(bugs, tree),
+    guardOfUsers(path, tree),
+  ];
+}
+
+/** The tests of the mirrored folder of `test/unit`, or of the nearest one that has fast tests. */
+function unitTestsOf(path: string, tree: Tree): string[] {
+  const tests = listTests(tree);
+  for (const folder of foldersAbove(path.replace(/^lib\//, ''))) {
+    const inside = tests.filter((test) => test.startsWith(`test/unit/${folder}/`));
+    if (inside.some(isFast)) return inside;
+  }
+  return [];
+}
+
+/** Finds `conformance/config.suite.test.ts` for `lib/config/read/reader.ts`. */
+function namesakesOf(path: string, tree: Tree): string[] {
+  const names = posix.dirname(path).split('/');
+  return listTests(tree).filter(
+    (test) =>
+      !test.startsWith('test/unit/') && names.includes(posix.basename(test).replace(/\..*/, '')),
+  );
+}
+
+/** A test gets the library from `loadLibrary`, so its imports don't show what it tests. Its bugs do. */
+function guardOfBugs(bugs: Tree['bugs'], tree: Tree): Guard {
+  const namesOne = ({ path, strings }: Program) =>
+    !PLANTED_BUGS.test(path) && bugs.some(({ name }) => strings.has(name));
+  return { reason: 'tests of its planted bugs', tests: testsWith(tree, namesOne) };
+}
+
+function guardOfUsers(path: string, tree: Tree): Guard {
+  const beginning = `${posix.dirname(path)}/`;
+  const uses = (program: Program) =>
+    loads(program, path) ||
+    // Each list of planted bugs names the files of its bugs.
+    (!PLANTED_BUGS.test(program.path) &&
+      (program.strings.has(path) || program.strings.has(beginning)));
+  return { reason: 'tests that import or read it', tests: testsWith(tree, uses) };
+}
+
+/** Lists the tests that match, or that import a helper that does, through any number of helpers. */
+function testsWith(tree: Tree, matches: (program: Program) => boolean): string[] {
+  // Through the package's entry points, every test would import every source.
+  const programs = tree.programs.filter(({ path }) => !SOURCE.test(path));
+  const found = new Set(programs.filter(matches).map(({ path }) => path));
+  for (const path of found) {
+    if (isTest(path)) continue;
+    for (const program of programs) if (loads(program, path)) found.add(program.path);
+  }
+  return [...found].filter(isTest).sort();
+}
+
+function loads({ imports, reexports }: Program, path: string): boolean {
+  return imports.has(path) || reexports.has(path);
+}
+
+function listTests({ programs }: Tree): string[] {
+  return programs.map(({ path }) => path).filter(isTest);
+}
+
+/** Lists the folders of a path, the nearest first. */
+function foldersAbove(path: string): string[] {
+  const folder = posix.dirname(path);
+  return folder === '.' ? [] : [folder, ...foldersAbove(folder)];
+}
+
+function some(guards: readonly Guard[]): Choice {
+  return { kind: 'some', guards: guards.filter(({ tests }) => tests.length > 0) };
+}
+
+function everything(reason: string): Choice {
+  return { kind: 'everything', reason };
+}
