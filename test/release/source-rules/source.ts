@@ -33,6 +33,8 @@ export type Finding = string;
 
 const FOLDERS = ['lib', 'tools', 'test', 'bench', 'examples', 'functions', 'infra', 'scripts'];
 const PROGRAM = /\.(tsx?|mts|mjs)$/;
+/** The keyword before a parenthesis or a comment. */
+const MAY_IMPORT_INLINE = /\bimport\s*[(/]/;
 
 /** Reads all source files of the repository. */
 export function readRepository(): SourceFile[] {
@@ -52,13 +54,18 @@ export function listPrograms(): string[] {
 }
 
 export function parseSource(path: string, text: string): SourceFile {
-  const { program, module, comments } = parseSync(path, text);
-  const root = program as unknown as Node;
-  const imports = [...staticImports(module), ...dynamicImports(module, text), ...typeImports(root)];
+  const parsed = parseSync(path, text);
+  const { module, comments } = parsed;
+  // The parser builds the syntax tree on demand. That takes most of the time, and few files need it.
+  const treeOf = () => parsed.program as unknown as Node;
+  const inlineTypes = MAY_IMPORT_INLINE.test(text) ? typeImports(treeOf()) : [];
+  const imports = [...staticImports(module), ...dynamicImports(module, text), ...inlineTypes];
   return {
     path,
     text,
-    program: root,
+    get program() {
+      return treeOf();
+    },
     comments,
     exports: module.staticExports,
     imports: imports.map((found) => ({ ...found, target: targetOf(path, found.specifier) })),

@@ -23,7 +23,9 @@ export function walk(
   place: Place = { parent: undefined, key: '' },
 ): void {
   if (visit(root, place) === 'past') return;
-  for (const [key, value] of Object.entries(root)) {
+  for (const key in root) {
+    const value = root[key];
+    if (typeof value !== 'object') continue;
     for (const child of Array.isArray(value) ? value : [value]) {
       if (isNode(child)) walk(child, visit, { parent: root, key });
     }
