@@ -27,6 +27,8 @@ const TEXTS = {
   'test/recipes/pages.ts': "readdirSync('docs');",
   'test/recipes/letter.test.ts': "await import('./pages.ts'); read('lib/fax/send.ts');",
   'test/recipes/comments.test.ts': `read(\`lib/fax/\${name}.ts\`); read('NEWS.md');`,
+  'test/recipes/play.ts': "import './play-parts.ts';",
+  'test/recipes/play.test.ts': "bundle('test/recipes/play.ts'); check('infra/table.ts');",
   'test/simulation/long.slow.test.ts': "import './world.ts';",
 };
 
@@ -69,6 +71,7 @@ describe('the choice of tests', () => {
     ['test/unit/fax/send.test.ts', ['unit/fax/send']],
     ['test/unit/fax/deleted.test.ts', []],
     ['test/unit/fax/cases.ts', ['unit/fax/cases']],
+    ['test/recipes/play-parts.ts', ['recipes/play']],
     ['test/simulation/world.ts', []],
     ['test/mutation/mutants/mail.ts', ['unit/api/quoted']],
     ['docs/reference/mail.md', ['recipes/letter']],
@@ -135,9 +138,10 @@ describe('the plan', () => {
     });
   });
 
-  it('says how to run a changed test that it leaves out', () => {
+  it('says how to run the slow tests that are changed, or in the folder of a source', () => {
     const path = 'test/unit/mail/crowd.slow.test.ts';
     expect(planFor(path).advice).toContain(`  npm run test:slow -- ${path}`);
+    expect(planFor('lib/mail/send.ts').advice).toContain(`  npm run test:slow -- ${path}`);
   });
 });
 

@@ -49,13 +49,17 @@ export function choose(path: string, tree: Tree): Choice {
   if (CONFIGURATION.test(path)) return everything('it is configuration');
   if (SHARED_TEST_CODE.test(path)) return everything('it is shared test code');
 
+  const namers = guardOfNamers(path, tree);
   if (SOURCE.test(path)) {
     const guards = guardsOfSource(path, tree);
-    const isGuarded = guards.some(({ tests }) => tests.some(isFast));
-    return isGuarded ? some([...guards, rules]) : everything('no fast test is known to guard it');
+    // A name is only a hint: a test that has it may never run the source.
+    const hints = [guardOfNamesakes(path, tree), namers];
+    if (guards.some(({ tests }) => tests.some(isFast))) return some([...guards, ...hints, rules]);
+    return everything('no fast test is known to guard it');
   }
-  const users = guardOfUsers(path, tree);
-  return users.tests.length > 0 ? some([users, rules]) : everything('no test is known to use it');
+  const users = [guardOfImporters(path, tree), namers];
+  if (users.some(({ tests }) => tests.length > 0)) return some([...users, rules]);
+  return everything('no test is known to use it');
 }
 
 /** Lists each test file of some choices once. A choice of everything has no list. */
@@ -65,8 +69,8 @@ export function testsOf(choices: readonly Choice[]): string[] {
 }
 
 function guardsOfPage(path: string, tree: Tree): Guard[] {
-  const names = [path, ...foldersAbove(path)];
-  const readers = testsWith(tree, ({ strings }) => names.some((name) => strings.has(name)));
+  const places = [path, ...foldersAbove(path)];
+  const readers = testsWith(tree, (program) => places.some((place) => names(program, place)));
   return [
     { reason: 'tests that read it', tests: readers },
     { reason: 'rules for all pages', tests: READERS.pages },
@@ -93,9 +97,8 @@ function guardsOfSource(path: string, tree: Tree): Guard[] {
       reason: 'unit tests of the folders that import it',
       tests: [...ofImporters].filter((test) => !own.includes(test)),
     },
-    { reason: 'tests named after its folder', tests: namesakesOf(path, tree) },
     guardOfBugs(bugs, tree),
-    guardOfUsers(path, tree),
+    guardOfImporters(path, tree),
   ];
 }
 
@@ -110,12 +113,12 @@ function unitTestsOf(path: string, tree: Tree): string[] {
 }
 
 /** Finds `conformance/config.suite.test.ts` for `lib/config/read/reader.ts`. */
-function namesakesOf(path: string, tree: Tree): string[] {
-  const names = posix.dirname(path).split('/');
-  return listTests(tree).filter(
-    (test) =>
-      !test.startsWith('test/unit/') && names.includes(posix.basename(test).replace(/\..*/, '')),
-  );
+function guardOfNamesakes(path: string, tree: Tree): Guard {
+  const folders = posix.dirname(path).split('/');
+  const tests = listTests(tree)
+    .filter((test) => !test.startsWith('test/unit/'))
+    .filter((test) => folders.includes(posix.basename(test).replace(/\..*/, '')));
+  return { reason: 'tests named after its folder', tests };
 }
 
 /** A test gets the library from `loadLibrary`, so its imports don't show what it tests. Its bugs do. */
@@ -125,26 +128,34 @@ function guardOfBugs(bugs: Tree['bugs'], tree: Tree): Guard {
   return { reason: 'tests of its planted bugs', tests: testsWith(tree, namesOne) };
 }
 
-function guardOfUsers(path: string, tree: Tree): Guard {
-  const beginning = `${posix.dirname(path)}/`;
-  const uses = (program: Program) =>
-    loads(program, path) ||
-    // Each list of planted bugs names the files of its bugs.
-    (!PLANTED_BUGS.test(program.path) &&
-      (program.strings.has(path) || program.strings.has(beginning)));
-  return { reason: 'tests that import or read it', tests: testsWith(tree, uses) };
+function guardOfImporters(path: string, tree: Tree): Guard {
+  const tests = testsWith(tree, (program) => loads(program, path));
+  return { reason: 'tests that import it', tests };
 }
 
-/** Lists the tests that match, or that import a helper that does, through any number of helpers. */
+/** Finds tests that read or bundle a file, also if a template supplies the end of its path. */
+function guardOfNamers(path: string, tree: Tree): Guard {
+  const template = `${posix.dirname(path)}/$`;
+  const tests = testsWith(tree, (program) => names(program, path) || names(program, template));
+  return { reason: 'tests that name its path', tests };
+}
+
+/** Lists the tests that match, or that use a helper that does, through any number of helpers. */
 function testsWith(tree: Tree, matches: (program: Program) => boolean): string[] {
   // Through the package's entry points, every test would import every source.
   const programs = tree.programs.filter(({ path }) => !SOURCE.test(path));
   const found = new Set(programs.filter(matches).map(({ path }) => path));
   for (const path of found) {
     if (isTest(path)) continue;
-    for (const program of programs) if (loads(program, path)) found.add(program.path);
+    const users = programs.filter((program) => loads(program, path) || names(program, path));
+    for (const user of users) found.add(user.path);
   }
   return [...found].filter(isTest).sort();
+}
+
+/** The loader of planted bugs names most sources, and most tests import it. */
+function names({ path, strings }: Program, text: string): boolean {
+  return strings.has(text) && (isTest(path) || !path.startsWith('test/mutation/'));
 }
 
 function loads({ imports, reexports }: Program, path: string): boolean {

@@ -32,42 +32,29 @@ if (words.includes('--list')) {
 }
 
 function listSteps(chosen: Plan['scope']): Step[] {
+  const types: Step = { name: 'types', command: ['npm', 'run', '--silent', 'check:types'] };
+  const style = (...command: Step['command']): Step => {
+    return { name: 'style', command, remedy: '`npm run format` repairs what a machine can.' };
+  };
+  const tests = (...paths: string[]): Step => {
+    const projects = ['--project', 'alone', '--project', 'sharing'];
+    return { name: 'tests', command: ['vitest', 'run', ...projects, ...paths] };
+  };
+  if (chosen === 'everything') {
+    return [types, style('npm', 'run', '--silent', 'check:style'), tests()];
+  }
   // With `./`, no name of a file can be taken for an option.
-  const files =
-    chosen === 'everything' ? ['.'] : chosen.files.filter(existsSync).map((path) => `./${path}`);
-  const tests = chosen === 'everything' ? [] : chosen.tests;
-  const style: Step = {
-    name: 'style',
-    command: [
-      'biome',
-      'check',
-      '--no-errors-on-unmatched',
-      '--files-ignore-unknown=true',
-      ...files,
-    ],
-    remedy: '`npm run format` repairs what a machine can.',
-  };
-  const unused: Step = {
-    name: 'unused files',
-    command: ['npm', 'run', '--silent', 'check:unused'],
-  };
-  const hasSources = files.some((path) => /^\.(\/(lib|functions|tools|infra)\/|$)/.test(path));
-  return [
-    { name: 'types', command: ['npm', 'run', '--silent', 'check:types'] },
-    ...(files.length > 0 ? [style] : []),
-    ...(hasSources ? [unused] : []),
-    {
-      name: 'tests',
-      command: ['vitest', 'run', '--project', 'alone', '--project', 'sharing', ...tests],
-    },
-  ];
+  const files = chosen.files.filter((path) => existsSync(path)).map((path) => `./${path}`);
+  const options = ['--no-errors-on-unmatched', '--files-ignore-unknown=true'];
+  // Without a file, Biome would check all.
+  const styles = files.length > 0 ? [style('biome', 'check', ...options, ...files)] : [];
+  return [types, ...styles, tests(...chosen.tests)];
 }
 
 function passes({ name, command: [program, ...rest] }: Step): boolean {
   console.log(`\n== ${name}`);
   const { status, signal, error } = spawnSync(program, rest, { stdio: 'inherit' });
-  if (error !== undefined)
-    console.error(`${error.message}. Run \`npm ci\`, then \`npm run check\`.`);
+  if (error !== undefined) console.error(`${error.message}. Have you run \`npm ci\`?`);
   // After Ctrl+C, the next step must not begin.
   if (signal === 'SIGINT') process.exit(130);
   return status === 0;

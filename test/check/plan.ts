@@ -1,4 +1,5 @@
 /** Turns the changed files into the work of `npm run check`, and into its account of that work. */
+import { posix } from 'node:path';
 import type { Changes } from './changes.ts';
 import { type Choice, choose, type Guard, isFast, testsOf } from './choose.ts';
 import { commandOf, findRows, ROWS, type Row } from './deserved.ts';
@@ -34,15 +35,22 @@ export function plan(changes: Changes, tree: Tree): Plan {
   const tests = testsOf(choices).filter(isFast);
   const all = tree.programs.filter(({ path }) => isFast(path));
   const total = `Chosen: ${tests.length} of ${count(all, 'fast test file')}.`;
-  const slow = testsOf(choices).filter((test) => paths.includes(test) && /\.slow\./.test(test));
+  const slow = listSlowTests(paths, tree);
   if (slow.length > 0) {
-    advice.unshift(
-      'The changed slow tests have not run:',
-      `  npm run test:slow -- ${slow.join(' ')}`,
-    );
+    const command = `  npm run test:slow -- ${slow.join(' ')}`;
+    advice.unshift('These slow tests are close to the change, and have not run:', command);
   }
   const reasons = [heading, ...choices.flatMap(explain), total];
   return { scope: { files: paths, tests }, reasons, advice };
+}
+
+/** Lists the changed slow tests, and those in the mirrored folder of a changed source. */
+function listSlowTests(paths: readonly string[], { programs }: Tree): string[] {
+  const mirrors = paths.map((path) => `test/unit/${posix.dirname(path).replace(/^lib\//, '')}`);
+  return programs
+    .map(({ path }) => path)
+    .filter((path) => path.endsWith('.slow.test.ts'))
+    .filter((test) => paths.includes(test) || mirrors.includes(posix.dirname(test)));
 }
 
 function planWithoutFiles(reason: string): Plan {

@@ -18,7 +18,7 @@ export interface Program {
   readonly imports: ReadonlySet<string>;
   /** Files whose values it only exports again. */
   readonly reexports: ReadonlySet<string>;
-  /** Its strings that could be a path or the name of a bug, and such beginnings of templates. */
+  /** Its strings that could be a path or the name of a bug, and templates up to their first `$`. */
   readonly strings: ReadonlySet<string>;
 }
 
@@ -56,7 +56,7 @@ export function parseProgram(path: string, text: string): Program {
     path,
     imports: filesOf([...imported, ...loaded]),
     reexports: filesOf(exported),
-    strings: new Set(text.match(/(?<=['"])[\w./-]+(?=['"])|(?<=`)[\w./-]+(?=\$\{)/g)),
+    strings: new Set(text.match(/(?<=['"])[\w./-]+(?=['"])|(?<=`)[\w./-]+\$(?=\{)/g)),
   };
 }
 
