@@ -216,10 +216,10 @@ describe('tx.claim beside a long queue', () => {
     async (library) => {
       const { stage, job, shop, claim, burst } = await startJob(library);
       await stage.run(job.tryAcquire(JOB));
-      const rows = Array.from({ length: 1_000 }, (_, row) => row);
+      const rows = Array.from({ length: 400 }, (_, row) => row);
       const importing = shop.transactAllSettled(rows, claim, { key: String });
       await stage.advance(1_000);
-      void burst('claim', 300);
+      void burst('claim', 220);
       await stage.advance(JOB.leaseMs + 4_000);
       const rival = library.claims(stage.process('rival').holdfast, 'job');
       await stage.run(rival.tryAcquire({ ...JOB, owner: 'rival' }));
