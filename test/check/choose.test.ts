@@ -138,10 +138,11 @@ describe('the plan', () => {
     });
   });
 
-  it('says how to run the slow tests that are changed, or in the folder of a source', () => {
+  it('says how to run the slow tests that are close to the change', () => {
     const path = 'test/unit/mail/crowd.slow.test.ts';
     expect(planFor(path).advice).toContain(`  npm run test:slow -- ${path}`);
     expect(planFor('lib/mail/send.ts').advice).toContain(`  npm run test:slow -- ${path}`);
+    expect(planFor('test/simulation/world.ts').advice.join()).toContain('long.slow.test.ts');
   });
 });
 

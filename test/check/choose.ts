@@ -23,13 +23,13 @@ export const READERS = {
   pages: ['test/release/package/documents.test.ts'],
 } as const;
 
-const SOURCE = /^(lib|functions|tools|infra)\//;
-const PAGE = /\.md$|^llms\.txt$/;
 const PLANTED_BUGS = /^test\/mutation\/mutants\//;
 const CONFIGURATION = /^[^/]+$|^scripts\/|(^|\/)(package|tsconfig)\.json$|\.jsonc$/;
 /** The stage of the scripted tests is built on `lib/testing`. */
 const SHARED_TEST_CODE = /^(test\/support|test\/mutation|lib\/testing)\//;
 
+export const isSource = (path: string) => /^(lib|functions|tools|infra)\//.test(path);
+export const isPage = (path: string) => /\.md$|^llms\.txt$/.test(path);
 const isTest = (path: string) => /^test\/.*\.test\.ts$/.test(path);
 
 /** True for a test file of `npm test`. */
@@ -39,7 +39,7 @@ export function isFast(path: string): boolean {
 
 /** Chooses the tests for a file that is changed, new, or deleted. Some of them may be slow. */
 export function choose(path: string, tree: Tree): Choice {
-  if (PAGE.test(path)) return some(guardsOfPage(path, tree));
+  if (isPage(path)) return some(guardsOfPage(path, tree));
   const rules = { reason: 'rules for all code', tests: READERS.programs };
   if (isTest(path)) {
     const itself = listTests(tree).filter((test) => test === path);
@@ -50,7 +50,7 @@ export function choose(path: string, tree: Tree): Choice {
   if (SHARED_TEST_CODE.test(path)) return everything('it is shared test code');
 
   const namers = guardOfNamers(path, tree);
-  if (SOURCE.test(path)) {
+  if (isSource(path)) {
     const guards = guardsOfSource(path, tree);
     // A name is only a hint: a test that has it may never run the source.
     const hints = [guardOfNamesakes(path, tree), namers];
@@ -85,7 +85,7 @@ function guardOfBugList(path: string, tree: Tree): Guard {
 
 function guardsOfSource(path: string, tree: Tree): Guard[] {
   const importers = tree.programs
-    .filter((program) => SOURCE.test(program.path) && program.imports.has(path))
+    .filter((program) => isSource(program.path) && program.imports.has(path))
     .map((program) => program.path);
   const own = unitTestsOf(path, tree);
   const ofImporters = new Set(importers.flatMap((importer) => unitTestsOf(importer, tree)));
@@ -143,7 +143,7 @@ function guardOfNamers(path: string, tree: Tree): Guard {
 /** Lists the tests that match, or that use a helper that does, through any number of helpers. */
 function testsWith(tree: Tree, matches: (program: Program) => boolean): string[] {
   // Through the package's entry points, every test would import every source.
-  const programs = tree.programs.filter(({ path }) => !SOURCE.test(path));
+  const programs = tree.programs.filter(({ path }) => !isSource(path));
   const found = new Set(programs.filter(matches).map(({ path }) => path));
   for (const path of found) {
     if (isTest(path)) continue;

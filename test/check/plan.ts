@@ -1,7 +1,7 @@
 /** Turns the changed files into the work of `npm run check`, and into its account of that work. */
 import { posix } from 'node:path';
 import type { Changes } from './changes.ts';
-import { type Choice, choose, type Guard, isFast, testsOf } from './choose.ts';
+import { type Choice, choose, type Guard, isFast, isPage, isSource, testsOf } from './choose.ts';
 import { commandOf, findRows, ROWS, type Row } from './deserved.ts';
 import type { Tree } from './tree.ts';
 
@@ -15,6 +15,8 @@ export interface Plan {
   /** Lines that say what to run afterwards. */
   readonly advice: readonly string[];
 }
+
+type ChoiceOfFile = Choice & { readonly path: string };
 
 export function plan(changes: Changes, tree: Tree): Plan {
   if (changes.kind === 'unknown') return planWithoutFiles(changes.reason);
@@ -35,7 +37,7 @@ export function plan(changes: Changes, tree: Tree): Plan {
   const tests = testsOf(choices).filter(isFast);
   const all = tree.programs.filter(({ path }) => isFast(path));
   const total = `Chosen: ${tests.length} of ${count(all, 'fast test file')}.`;
-  const slow = listSlowTests(paths, tree);
+  const slow = listSlowTests(choices);
   if (slow.length > 0) {
     const command = `  npm run test:slow -- ${slow.join(' ')}`;
     advice.unshift('These slow tests are close to the change, and have not run:', command);
@@ -44,13 +46,16 @@ export function plan(changes: Changes, tree: Tree): Plan {
   return { scope: { files: paths, tests }, reasons, advice };
 }
 
-/** Lists the changed slow tests, and those in the mirrored folder of a changed source. */
-function listSlowTests(paths: readonly string[], { programs }: Tree): string[] {
-  const mirrors = paths.map((path) => `test/unit/${posix.dirname(path).replace(/^lib\//, '')}`);
-  return programs
-    .map(({ path }) => path)
-    .filter((path) => path.endsWith('.slow.test.ts'))
-    .filter((test) => paths.includes(test) || mirrors.includes(posix.dirname(test)));
+/** Lists the slow tests of a source's mirrored folder, and all that use another changed file. */
+function listSlowTests(choices: readonly ChoiceOfFile[]): string[] {
+  const close = choices.flatMap((choice) => {
+    if (isPage(choice.path)) return [];
+    const tests = testsOf([choice]);
+    if (!isSource(choice.path)) return tests;
+    const mirror = `test/unit/${posix.dirname(choice.path).replace(/^lib\//, '')}`;
+    return tests.filter((test) => posix.dirname(test) === mirror);
+  });
+  return [...new Set(close)].filter((test) => test.endsWith('.slow.test.ts'));
 }
 
 function planWithoutFiles(reason: string): Plan {
@@ -58,7 +63,7 @@ function planWithoutFiles(reason: string): Plan {
   return { scope: 'everything', reasons, advice: advise([], ROWS) };
 }
 
-function explain(choice: Choice & { readonly path: string }): string[] {
+function explain(choice: ChoiceOfFile): string[] {
   if (choice.kind === 'everything') return [`  ${choice.path}: ${choice.reason}`];
   return [`  ${choice.path}`, ...choice.guards.flatMap(explainGuard)];
 }
