@@ -89,7 +89,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect(hours).toEqual([168, 168, 24, 1, 24, 168, 168]);
   },
 
-  async 'an `owner` or `meta` | with its claim, name, or member | `leave()`, or `release()` without `holdMs`'() {
+  async 'an `owner` or `meta` | with its claim, name, or member, and up to 37 days after a claim has expired | `leave()`, or `release()` without `holdMs`'() {
     const owner = { owner: PERSON };
     const name: Call = (it) => names(it, 'users').claim('a', { ...owner, meta: PERSON });
     const release =
@@ -117,7 +117,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect(await hoursAfter(work, forget)).toBe(0);
   },
 
-  async 'the message of an error in `once` | for an hour | `forget once`'() {
+  async 'the message of an error in `once` | for an hour | `forget once`, if no retry can arrive'() {
     const work: Call = (it) => once(it, 'it', fail, { keepMs: 30 * DAY_MS }).catch(String);
     expect(await hoursAfter(work)).toBe(1);
     expect(await hoursAfter(work, forget)).toBe(0);
@@ -128,17 +128,18 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect(await hoursAfter(order('it', PERSON, 3 * DAY_MS), forget)).toBe(72);
   },
 
-  async "the message of a schedule's error | for at least 20 runs | `schedule delete`"() {
-    const failFirstOf = async (count: number) => {
+  async "a schedule's result, or its error's message | for at least 20 runs | `schedule delete`"() {
+    const failFirstOf = async (count: number, first: () => unknown = fail) => {
       const scene = new Scene();
       let runs = 0;
-      const work = () => (++runs === 1 ? fail() : undefined);
+      const work = () => (++runs === 1 ? first() : undefined);
       const job = schedule(scene.holdfast, 'it', '* * * * *', work, { onError() {} });
       while (runs < count) await scene.table.clock.advance(10_000);
       await scene.do(() => job.stop());
       return scene;
     };
     expect(await (await failFirstOf(20)).countHours()).toBe(Infinity);
+    expect((await failFirstOf(20, () => PERSON)).knowsPerson).toBe(true);
     expect((await failFirstOf(21)).knowsPerson).toBe(false);
     const retired = await failFirstOf(1);
     await retired.table.clock.advance(HOUR_MS);

@@ -138,7 +138,7 @@ procedure(
         ],
         violation: 'a number repeats',
       },
-      { edits: [{ find: 'Stop your processes,', replace: '' }], violation: 'two holders' },
+      { edits: [{ find: 'stop your processes,', replace: '' }], violation: 'two holders' },
       { edits: [{ find: 'as after a restore', replace: '' }], violation: 'a number repeats' },
     ],
   },
@@ -197,7 +197,7 @@ procedure(
     world.check(refused.size === 2, 'no error');
 
     const repair = async () => {
-      if (text.says('Stop your processes')) await servers.stop();
+      if (text.says('stop your processes')) await servers.stop();
       for (const item of damaged) engine.tables.write({ kind: 'delete', ...item });
       const next = Math.max(...numbers) + 1;
       if (text.says('as after a restore')) await invoices(world.observer()).advanceTo(next);

@@ -118,11 +118,11 @@ procedure(
     faults: {},
     controls: [
       {
-        edits: [{ find: "call your code with the failed run's instead", replace: '' }],
+        edits: [{ find: "call your code with the failed run's `dueAt`", replace: '' }],
         violation: 'paid twice',
       },
       {
-        edits: [{ find: ', while the job is paused and idle', replace: '' }],
+        edits: [{ find: 'pause the job instead, wait until it is idle, and ', replace: '' }],
         violation: 'two runs overlap',
       },
     ],
@@ -161,7 +161,7 @@ procedure(
     const dueAt = Date.parse(/due at (\S+Z)/.exec(message)?.[1] ?? '');
     const control = scheduleControl(world.observer(), 'payouts');
     const byHand = async () => {
-      if (text.says('while the job is paused and idle')) {
+      if (text.says('wait until it is idle')) {
         await control.pause();
         while ((await control.history()).some(({ outcome }) => outcome === 'running')) {
           await world.sleep(5_000);

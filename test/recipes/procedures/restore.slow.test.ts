@@ -105,7 +105,7 @@ procedure(
         violation: 'the work never runs again',
       },
       {
-        edits: [{ find: ", unless the key's work has run since", replace: '' }],
+        edits: [{ find: 'has run since', replace: '' }],
         violation: 'the work runs too often',
       },
     ],

@@ -40,7 +40,9 @@ procedure(
     slowMs: 10_000,
     controls: [
       {
-        edits: [{ find: 'only when no rollback can read its default', replace: 'too' }],
+        edits: [
+          { find: 'only when you will no longer redeploy code that reads it', replace: 'too' },
+        ],
         violation: 'the feature is on again',
       },
     ],
@@ -62,7 +64,8 @@ procedure(
     };
     const remove = () =>
       person.type('holdfast config edit flags', { edit: setting({ payouts: undefined }) });
-    if (!text.says('only when no rollback')) await person.follow([removeFromCode, remove]);
+    if (!text.says('only when you will no longer redeploy'))
+      await person.follow([removeFromCode, remove]);
     else if (await person.follow([removeFromCode])) await remove();
     await world.sleep(10_000);
     await stop();
