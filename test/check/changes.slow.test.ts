@@ -107,6 +107,16 @@ describe('the changed files', () => {
     expect(changed()).toEqual(['mine']);
   });
 
+  it('alter imports if a line has one, or if a file is new', () => {
+    write('edited', 'a + b');
+    expect(findChanges(root)).toMatchObject({ altersImports: false });
+    write('edited', "} from './other.ts';");
+    expect(findChanges(root)).toMatchObject({ altersImports: true });
+    git('restore', 'edited');
+    write('new');
+    expect(findChanges(root)).toMatchObject({ altersImports: true });
+  });
+
   it("are unknown in a folder of another project's repository", () => {
     root = join(root, 'unpacked');
     mkdirSync(root);

@@ -2,7 +2,13 @@
 import { spawnSync } from 'node:child_process';
 
 export type Changes =
-  | { readonly kind: 'known'; readonly base: string; readonly paths: readonly string[] }
+  | {
+      readonly kind: 'known';
+      readonly base: string;
+      readonly paths: readonly string[];
+      /** False if no line with an import is new or changed. */
+      readonly altersImports: boolean;
+    }
   | { readonly kind: 'unknown'; readonly reason: string };
 
 /**
@@ -37,10 +43,13 @@ export function findChanges(root = '.'): Changes {
     return unknown('git has failed to list the changed files');
   }
   const paths = new Set(`${tracked}${untracked}`.match(/[^\0]+/g));
-  return { kind: 'known', base, paths: [...paths].sort() };
+  const withImports = git('diff', '--name-only', '--no-renames', `-G${IMPORT}`, base, '--');
+  const altersImports = withImports !== '' || untracked !== '';
+  return { kind: 'known', base, paths: [...paths].sort(), altersImports };
 }
 
 const LOCAL_MAIN = 'refs/heads/main';
+const IMPORT = `(from|import|require)[ (]*['"]`;
 
 /** On `main` itself, only a remote can tell which commits are new. */
 function chooseMains(mains: readonly string[], current: string | undefined): readonly string[] {

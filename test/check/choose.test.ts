@@ -109,7 +109,8 @@ describe('the choice of tests', () => {
 });
 
 describe('the plan', () => {
-  const planFor = (...paths: string[]) => plan({ kind: 'known', base: 'abc', paths }, TREE);
+  const planFor = (...paths: string[]) =>
+    plan({ kind: 'known', base: 'abc', paths, altersImports: true }, TREE);
 
   it('has the fast tests of all changed files, with reasons, and the longer checks', () => {
     const files = ['lib/mail/send.ts', 'docs/mail.md'];
@@ -117,6 +118,7 @@ describe('the plan', () => {
     const tests = ['test/unit/mail/send.test.ts', 'test/recipes/letter.test.ts'];
     expect(scope).toEqual({
       files,
+      altersImports: true,
       tests: expect.arrayContaining([...tests, ...READERS.programs]),
     });
     expect(JSON.stringify(scope)).not.toContain('.slow.');

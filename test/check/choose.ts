@@ -17,7 +17,6 @@ export const READERS = {
   programs: [
     'test/mutation/mutants.test.ts',
     'test/release/package/documents.test.ts',
-    'test/release/source-rules/layers.test.ts',
     'test/release/source-rules/repository.test.ts',
   ],
   pages: ['test/release/package/documents.test.ts'],

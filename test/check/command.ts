@@ -46,6 +46,10 @@ function listSteps(chosen: Plan['scope']): Step[] {
   // With `./`, no name of a file can be taken for an option.
   const files = chosen.files.filter((path) => existsSync(path)).map((path) => `./${path}`);
   const options = ['--no-errors-on-unmatched', '--files-ignore-unknown=true'];
+  // For these two rules, Biome reads the whole project, which takes seconds.
+  if (!chosen.altersImports) {
+    options.push('--skip=suspicious/noImportCycles', '--skip=correctness/noUndeclaredDependencies');
+  }
   // Without a file, Biome would check all.
   const styles = files.length > 0 ? [style('biome', 'check', ...options, ...files)] : [];
   return [types, ...styles, tests(...chosen.tests)];

@@ -9,7 +9,11 @@ export interface Plan {
   /** The files whose style is checked, and the test files to run. */
   readonly scope:
     | 'everything'
-    | { readonly files: readonly string[]; readonly tests: readonly string[] };
+    | {
+        readonly files: readonly string[];
+        readonly tests: readonly string[];
+        readonly altersImports: boolean;
+      };
   /** Lines that say what was chosen, and why. */
   readonly reasons: readonly string[];
   /** Lines that say what to run afterwards. */
@@ -20,7 +24,7 @@ type ChoiceOfFile = Choice & { readonly path: string };
 
 export function plan(changes: Changes, tree: Tree): Plan {
   if (changes.kind === 'unknown') return planWithoutFiles(changes.reason);
-  const { base, paths } = changes;
+  const { base, paths, altersImports } = changes;
   // The change may already be a commit of `main`, so an empty difference proves nothing.
   if (paths.length === 0) return planWithoutFiles('no file differs from `main`');
 
@@ -43,7 +47,7 @@ export function plan(changes: Changes, tree: Tree): Plan {
     advice.unshift('These slow tests are close to the change, and have not run:', command);
   }
   const reasons = [heading, ...choices.flatMap(explain), total];
-  return { scope: { files: paths, tests }, reasons, advice };
+  return { scope: { files: paths, tests, altersImports }, reasons, advice };
 }
 
 /** Lists the slow tests of a source's mirrored folder, and all that use another changed file. */
