@@ -1,28 +1,33 @@
 import { expect, test } from 'vitest';
 import { semaphore } from '../../../../lib/api/recipes.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 
-for (const timeoutMs of [0, 1]) {
-  guarantee(
-    `a timeout of ${timeoutMs} ms gets what is free`,
-    { without: timeoutMs === 0 ? 'timeout-before-first-attempt' : [] },
-    async (library) => {
-      const stage = new Stage(library);
-      const { holdfast } = stage.process('a');
-      const permits = library.semaphore(holdfast, 'it', { permits: 3 });
-      const calls = [
-        holdfast.lock('it').acquire({ timeoutMs }),
-        holdfast.election('it').campaign('a', { timeoutMs }),
-        library.readWriteLock(holdfast, 'it').write.acquire({ timeoutMs }),
-        library.locks(holdfast, ['a', 'b']).acquire({ timeoutMs }),
-        ...[1, 2, 3].map(() => permits.acquire({ timeoutMs })),
-      ];
-      const results = await stage.run(Promise.allSettled(calls));
-      return results.every(({ status }) => status === 'fulfilled');
-    },
-  );
+async function getsWhatIsFree(library: Library, timeoutMs: number): Promise<boolean> {
+  const stage = new Stage(library);
+  const { holdfast } = stage.process('a');
+  const permits = library.semaphore(holdfast, 'it', { permits: 3 });
+  const calls = [
+    holdfast.lock('it').acquire({ timeoutMs }),
+    holdfast.election('it').campaign('a', { timeoutMs }),
+    library.readWriteLock(holdfast, 'it').write.acquire({ timeoutMs }),
+    library.locks(holdfast, ['a', 'b']).acquire({ timeoutMs }),
+    ...[1, 2, 3].map(() => permits.acquire({ timeoutMs })),
+  ];
+  const results = await stage.run(Promise.allSettled(calls));
+  return results.every(({ status }) => status === 'fulfilled');
 }
+
+guarantee(
+  'a timeout of 0 ms gets what is free',
+  { without: 'timeout-before-first-attempt' },
+  (library) => getsWhatIsFree(library, 0),
+);
+
+test('a timeout of 1 ms gets what is free', async () => {
+  expect(await getsWhatIsFree(await loadLibrary(), 1)).toBe(true);
+});
 
 test('a timeout of 0 costs one request for a busy lock, and none if it is held here', async () => {
   const stage = new Stage();
