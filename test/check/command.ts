@@ -26,7 +26,8 @@ if (words.includes('--list')) {
 } else {
   const failed = listSteps(scope).filter((step) => !passes(step));
   console.log(['', ...advice, ''].join('\n'));
-  for (const { name, remedy = '' } of failed) console.log(`FAILED: ${name}. ${remedy}`.trim());
+  const faults = failed.map(({ name, remedy = '' }) => `FAILED: ${name}. ${remedy}`.trim());
+  for (const fault of new Set(faults)) console.log(fault);
   if (failed.length === 0) console.log('The check has passed.');
   process.exitCode = failed.length === 0 ? 0 : 1;
 }
@@ -45,14 +46,20 @@ function listSteps(chosen: Plan['scope']): Step[] {
   }
   // With `./`, no name of a file can be taken for an option.
   const files = chosen.files.filter((path) => existsSync(path)).map((path) => `./${path}`);
-  const options = ['--no-errors-on-unmatched', '--files-ignore-unknown=true'];
-  // For these two rules, Biome reads the whole project, which takes seconds.
-  if (!chosen.altersImports) {
-    options.push('--skip=suspicious/noImportCycles', '--skip=correctness/noUndeclaredDependencies');
-  }
   // Without a file, Biome would check all.
-  const styles = files.length > 0 ? [style('biome', 'check', ...options, ...files)] : [];
+  const runs = files.length > 0 ? listBiomeRuns(chosen) : [];
+  const options = ['--no-errors-on-unmatched', '--files-ignore-unknown=true'];
+  const styles = runs.map((run) => style('biome', ...run, ...options, ...files));
   return [types, ...styles, tests(...chosen.tests)];
+}
+
+/** For two rules about imports, Biome takes seconds to read the project. Only `lint` can skip that. */
+function listBiomeRuns({ altersImports }: { readonly altersImports: boolean }): string[][] {
+  if (altersImports) return [['check']];
+  return [
+    ['check', '--linter-enabled=false'],
+    ['lint', '--skip=suspicious/noImportCycles', '--skip=correctness/noUndeclaredDependencies'],
+  ];
 }
 
 function passes({ name, command: [program, ...rest] }: Step): boolean {
