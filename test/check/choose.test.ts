@@ -81,11 +81,11 @@ describe('the choice of tests', () => {
   });
 
   it.each([
-    ['package.json', 'it is configuration'],
-    ['vitest.config.ts', 'it is configuration'],
-    ['scripts/bundle.mjs', 'it is configuration'],
-    ['tools/console/page/tsconfig.json', 'it is configuration'],
-    ['test/release/source-rules/layers.jsonc', 'it is configuration'],
+    ['package.json', 'it may be configuration'],
+    ['vitest.config.ts', 'it may be configuration'],
+    ['scripts/bundle.mjs', 'it may be configuration'],
+    ['tools/console/page/tsconfig.json', 'it may be configuration'],
+    ['test/release/source-rules/layers.jsonc', 'it may be configuration'],
     ['test/support/stage/stage.ts', 'it is shared test code'],
     ['test/mutation/load.ts', 'it is shared test code'],
     ['lib/testing/virtual-clock.ts', 'it is shared test code'],
@@ -129,7 +129,7 @@ describe('the plan', () => {
   it('is everything if the reach of one file is unknown', () => {
     const { scope, reasons } = planFor('lib/mail/send.ts', 'package.json');
     expect(scope).toBe('everything');
-    expect(reasons).toContain('  package.json: it is configuration');
+    expect(reasons).toContain('  package.json: it may be configuration');
   });
 
   it('is everything without a difference, and without an answer from git', () => {

@@ -45,7 +45,7 @@ export function choose(path: string, tree: Tree): Choice {
     return some([{ reason: 'the test itself', tests: itself }, rules]);
   }
   if (PLANTED_BUGS.test(path)) return some([guardOfBugList(path, tree), rules]);
-  if (CONFIGURATION.test(path)) return everything('it is configuration');
+  if (CONFIGURATION.test(path)) return everything('it may be configuration');
   if (SHARED_TEST_CODE.test(path)) return everything('it is shared test code');
 
   const namers = guardOfNamers(path, tree);
@@ -68,10 +68,11 @@ export function testsOf(choices: readonly Choice[]): string[] {
 }
 
 function guardsOfPage(path: string, tree: Tree): Guard[] {
-  const places = [path, ...foldersAbove(path)];
+  // Many tests have the word `test` as a string, and none reads the pages of that folder.
+  const places = [path, ...foldersAbove(path).filter((folder) => folder !== 'test')];
   const readers = testsWith(tree, (program) => places.some((place) => names(program, place)));
   return [
-    { reason: 'tests that read it', tests: readers },
+    { reason: 'tests that name it, or search its folder', tests: readers },
     { reason: 'rules for all pages', tests: READERS.pages },
   ];
 }

@@ -105,6 +105,11 @@ export const ROWS: readonly Row[] = [
     parts: ['planted', 'proof'],
   },
   {
+    subject: 'released behavior, with a declaration',
+    files: anyOf('test/behavior/intended/'),
+    parts: ['compare'],
+  },
+  {
     subject: 'test/behavior, or the model of the table in lib/testing',
     files: anyOf('test/behavior/', 'lib/testing/'),
     parts: ['old-releases'],
