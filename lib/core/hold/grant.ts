@@ -77,6 +77,7 @@ export class Grant implements SessionListener {
    */
   #session: Session | undefined;
   #isInDoubt = false;
+  #isRemoved = false;
   #proclaimed: PlainValue | undefined;
   #removal: Promise<ReleaseResult> | undefined;
 
@@ -84,8 +85,6 @@ export class Grant implements SessionListener {
   readonly changes = new Queue();
   /** True once a change was begun. That may still arrive, so no later caller must get the grant. */
   isAmended = false;
-  /** True once the table has confirmed that the entry is gone. */
-  isRemoved = false;
   /** How often this grant and the holds around its caller have passed the queue. */
   passes = 0;
   /** Id of the waiter to hand over to, regardless of the queue. */
@@ -140,7 +139,7 @@ export class Grant implements SessionListener {
 
   /** True from its release, or a loss that only this process has seen, until its entry is gone. */
   get isReleaseUnconfirmed(): boolean {
-    return (this.#state.kind === 'released' || this.#isLapsed) && !this.isRemoved;
+    return (this.#state.kind === 'released' || this.#isLapsed) && !this.#isRemoved;
   }
 
   /** True if it was lost by this process's clocks, and not by a change in the table. */
@@ -261,6 +260,11 @@ export class Grant implements SessionListener {
     else this.#firstRow ??= row;
     if (own?.isEnding) this.#lose(LOSSES.revoked);
     return own;
+  }
+
+  /** Notes that the table has confirmed that the entry is gone. */
+  removed(): void {
+    this.#isRemoved = true;
   }
 
   /** Notes that the response to the release has shown an earlier loss. */

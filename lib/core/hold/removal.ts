@@ -44,8 +44,8 @@ interface EndingGrant {
   readonly loss: Loss | undefined;
   readonly successor: string | undefined;
   readonly parting: ((id: string) => UpdateStatement) | undefined;
-  isRemoved: boolean;
   releasing(): UpdateStatement;
+  removed(): void;
   refute(loss: Loss): void;
 }
 
@@ -66,10 +66,13 @@ export async function removeEntry(
     grant.row.grantRate.held(heldMs);
     // A hold that may be bound needs a plain release, which is repeated until the table responds.
     const mayHandOver = session === undefined && grant.successor === undefined && grant.isExclusive;
-    grant.isRemoved =
+    const isRemoved =
       (await (mayHandOver && tryHandOver(grant.row, { ...grant.entry, id: grant.id }, heldMs))) ||
       (await yieldToSuccessor(grant));
-    if (grant.isRemoved) return { outcome: 'released' };
+    if (isRemoved) {
+      grant.removed();
+      return { outcome: 'released' };
+    }
   }
   const removal = await new Cleanup(grant.row).release(
     grant.id,
@@ -77,7 +80,7 @@ export async function removeEntry(
     () => grant.releasing(),
     (id) => releasingEntry(grant, id),
   );
-  grant.isRemoved = !('failure' in removal);
+  if (!('failure' in removal)) grant.removed();
   if (cause === 'lost' || grant.loss === LOSSES.revoked || grant.loss === LOSSES.gone) {
     return { outcome: 'lost' };
   }
