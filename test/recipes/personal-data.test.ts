@@ -67,6 +67,20 @@ const order =
       { key, keepMs },
     );
 
+const sharedJobs = (holdfast: Holdfast) => claims(holdfast, 'jobs', { limit: 5 });
+
+/** The person's claim expires, and another owner keeps their common row in use for 60 days. */
+async function expireBesideOtherClaims(): Promise<Scene> {
+  const scene = new Scene();
+  await scene.do((it) => sharedJobs(it).tryAcquire({ owner: PERSON, leaseMs: HOUR_MS }));
+  for (let round = 0; round < 3; round += 1) {
+    await scene.table.clock.advance(20 * DAY_MS);
+    await scene.do((it) => sharedJobs(it).tryAcquire({ owner: 'other', leaseMs: HOUR_MS }));
+    await scene.do((it) => sharedJobs(it).release({ owner: 'other' }));
+  }
+  return scene;
+}
+
 /** The check of each row of the table, by that row's text. */
 const ROWS: Readonly<Record<string, () => Promise<void>>> = {
   async "a key, a unique name, a lock's name, or a member's id | up to a week after it has expired, been released, or left | not possible"() {
@@ -89,7 +103,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect(hours).toEqual([168, 168, 24, 1, 24, 168, 168]);
   },
 
-  async 'an `owner` or `meta` | with its claim, name, or member, and up to 37 days after a claim has expired | `leave()`, or `release()` without `holdMs`'() {
+  async 'an `owner` or `meta` | with its claim, name, or member. An expired claim can stay until 37 days after the last write to any claim of that name | `leave()`, or `release()` without `holdMs`'() {
     const owner = { owner: PERSON };
     const name: Call = (it) => names(it, 'users').claim('a', { ...owner, meta: PERSON });
     const release =
@@ -103,6 +117,9 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     const claim: Call = (it) => claims(it, 'jobs').tryAcquire({ ...owner, leaseMs: HOUR_MS });
     expect(await hoursAfter(claim)).toBe(37 * 24);
     expect(await hoursAfter(claim, (it) => claims(it, 'jobs').release(owner))).toBe(0);
+    expect(await (await expireBesideOtherClaims()).countHours()).toBe(37 * 24);
+    const busy = await expireBesideOtherClaims();
+    expect((await busy.do((it) => sharedJobs(it).release(owner))).knowsPerson).toBe(false);
 
     const scene = new Scene();
     const join = group(scene.holdfast, 'all').join({ meta: { name: PERSON } });
