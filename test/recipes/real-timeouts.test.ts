@@ -26,12 +26,24 @@ describe('a call that never gets an answer', () => {
   const call: Work = (signal) =>
     new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
   const { signal } = new AbortController();
+  const withTimeLimit = findRecipe<(...given: [AbortSignal, number, Work]) => Promise<never>>([
+    'withTimeLimit',
+  ])();
 
   test('ends within withTimeLimit', async () => {
-    const withTimeLimit = findRecipe<(...given: [AbortSignal, number, Work]) => Promise<never>>([
-      'withTimeLimit',
-    ])();
     expect(await afterLimit(() => withTimeLimit(signal, LIMIT_MS, call))).toMatch(/took more than/);
+  });
+
+  // Node 24.16 lets a signal of AbortSignal.any without a listener forget a collected source.
+  test('sees the abort of withTimeLimit if it reads its signal only later', async () => {
+    let given: AbortSignal | undefined;
+    const hang: Work = (either) => {
+      given = either;
+      return new Promise(() => {});
+    };
+    await withTimeLimit(signal, 1, hang).catch(() => {});
+    await collectGarbage();
+    expect(given?.reason).toEqual(new Error('the job took more than 1 ms'));
   });
 
   test("loses rc.16's timeout inside AbortSignal.any", async (context) => {
