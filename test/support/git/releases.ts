@@ -25,6 +25,7 @@ const COMMITS = {
   '1.0.0-rc.14': '28f32c69',
   '1.0.0-rc.15': 'ee9fb634',
   '1.0.0-rc.16': 'c53aba5c',
+  '1.0.0-rc.17': '65e9fa68',
 } as const;
 
 /** Has row format 0, so it can't share a table with the others. Its tables are migrated. */
