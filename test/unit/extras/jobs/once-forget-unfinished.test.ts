@@ -154,6 +154,30 @@ guarantee(
   },
 );
 
+test.each([[true], ['true'], ['unfinished'], ['--unfinished'], ['unfinshed'], [['unfinished']]])(
+  'forget(%o) erases a failure, but throws instead of erasing a success',
+  async (bare) => {
+    allowWarning(/ignores the option '0'/);
+    const stage = new Payments(await loadLibrary());
+    const forget = () => stage.run(stage.control.forget(bare as never));
+    await stage.fail('first');
+    expect(await forget()).toBe(true);
+    await stage.pay('second');
+    await expect(forget()).rejects.toMatchObject({ code: 'invalid-argument' });
+    expect(await stage.pay('third')).toBe('second');
+  },
+);
+
+test.each([undefined, null, false, 0, 1, 'finished', 'unfinished/7'])(
+  'forget(%o), as a callback may be called, erases a success',
+  async (argument) => {
+    const stage = new Payments(await loadLibrary());
+    await stage.pay('first');
+    expect(await stage.run(stage.control.forget(argument as never))).toBe(true);
+    expect(await stage.pay('second')).toBe('second');
+  },
+);
+
 test.each([
   ['fail', { unfinshed: true }],
   ['pay', { unfinshed: false }],
