@@ -1,4 +1,5 @@
 import { type Clock, sleep } from '../../lib/core/util/clock.ts';
+import { stringifyThrown } from '../../lib/core/util/reason.ts';
 import type { Change } from './change.ts';
 import { type EventEntry, requestsOf } from './entries.ts';
 
@@ -111,7 +112,7 @@ async function errorsOf(parts: number, request: () => Promise<Errors>): Promise<
   try {
     return await request();
   } catch (error) {
-    const text = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
+    const text = stringifyThrown(error);
     return Array.from({ length: parts }, () => text);
   }
 }

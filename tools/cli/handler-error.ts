@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process';
+import { stringifyThrown } from '../../lib/core/util/reason.ts';
 import { formatCommand } from '../admin/shell-command.ts';
 import { shellWord } from '../admin/text.ts';
 
@@ -9,7 +10,7 @@ const LOCATION =
 /** The user's module for `dev --handler` doesn't compile, or throws when it loads. */
 export class HandlerLoadError extends Error {
   constructor(file: string, cause: unknown) {
-    const reason = String(cause).replace(/\s*\n\s*/g, ' ');
+    const reason = stringifyThrown(cause).replace(/\s*\n\s*/g, ' ');
     const location = findLocation(file, cause);
     const advice =
       location === undefined && cause instanceof SyntaxError

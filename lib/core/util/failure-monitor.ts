@@ -1,5 +1,6 @@
 import { type Clock, startTimerUntil, type Timer } from './clock.ts';
 import { type HoldfastErrorCode, isHoldfastError } from './errors.ts';
+import { explainThrown } from './reason.ts';
 import { emitWarning, type WarningCode } from './warn.ts';
 
 /** The owner of background tasks, usually a `TableClient`. Its tasks share their warnings. */
@@ -146,7 +147,7 @@ export class FailureMonitor {
 }
 
 function describeFailure(error: unknown, consequence: string): string {
-  const cause = error instanceof Error ? error.message : String(error);
+  const cause = explainThrown(error);
   const remedy = isHoldfastError(error) ? REMEDIES[error.code] : undefined;
   return [cause, consequence, 'Holdfast keeps trying', ...(remedy ? [remedy] : [])].join('. ');
 }

@@ -39,9 +39,4 @@ export const host = {
     const { HOLDFAST_TABLE: table, HOLDFAST_NAMESPACE: namespace } = process.env;
     return { table: table || undefined, namespace: namespace || undefined };
   },
-
-  /** Reports an error from background work, which has no caller to throw to. */
-  warn(error: unknown): void {
-    process.emitWarning(error instanceof Error ? error : String(error));
-  },
 } as const;

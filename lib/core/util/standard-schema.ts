@@ -1,4 +1,5 @@
 import { escapeName } from './escape.ts';
+import { stringifyThrown } from './reason.ts';
 import { shorten } from './shorten.ts';
 
 /** Characters of all issues in a message. A single issue can list thousands of unknown names. */
@@ -62,6 +63,6 @@ export async function validate<Output>(
   try {
     return await schema['~standard'].validate(value);
   } catch (error) {
-    return { issues: [{ message: `the schema failed: ${String(error)}` }] };
+    return { issues: [{ message: `the schema failed: ${stringifyThrown(error)}` }] };
   }
 }

@@ -2,6 +2,7 @@ import type { Hold } from '../hold/hold.ts';
 import { onAbort } from '../util/abort.ts';
 import type { Timer } from '../util/clock.ts';
 import { FailureMonitor } from '../util/failure-monitor.ts';
+import { explainThrown } from '../util/reason.ts';
 
 /** Longer than the two minutes that a container gets at most to shut down on Fargate. */
 const PATIENCE_MS = 3 * 60_000;
@@ -22,7 +23,7 @@ export async function warnIfSignalIgnored<Result>(
   const stopListening = onAbort([hold.signal], (reason) => {
     // Work that has released its hold may go on.
     if (hold.ended?.reason === 'released') return;
-    const why = reason instanceof Error ? reason.message : String(reason);
+    const why = explainThrown(reason);
     const message =
       `${hold.name}: its work still runs three minutes after its signal has aborted (${why}), ` +
       "so it can't start again. Pass the signal to everything that the work waits for";

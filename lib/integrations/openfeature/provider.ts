@@ -13,6 +13,7 @@ import { isOutage } from '../../core/table/failure.ts';
 import { HoldfastError, InvalidArgumentError, isHoldfastError } from '../../core/util/errors.ts';
 import { escapeName } from '../../core/util/escape.ts';
 import { checkKnown } from '../../core/util/option-checks.ts';
+import { explainThrown, stringifyThrown } from '../../core/util/reason.ts';
 import { createFrom, definitionsIn, isFlagdFile } from './flagd-file.ts';
 
 /** The document that contains all flags, by name. */
@@ -205,7 +206,7 @@ export class HoldfastProvider implements Provider {
     } catch (error) {
       const isUnread = isHoldfastError(error, 'config-missing');
       const code = isUnread ? ErrorCode.PROVIDER_NOT_READY : ErrorCode.GENERAL;
-      return failed(fallback, code, error instanceof Error ? error.message : String(error));
+      return failed(fallback, code, explainThrown(error));
     }
   }
 
@@ -265,7 +266,10 @@ export class HoldfastProvider implements Provider {
     try {
       if (hasFlags) this.#evaluatorOf(all);
     } catch (cause) {
-      return [ProviderEvents.Error, `${title}: the evaluator refuses the flags: ${cause}`];
+      return [
+        ProviderEvents.Error,
+        `${title}: the evaluator refuses the flags: ${stringifyThrown(cause)}`,
+      ];
     }
     if (error)
       return [

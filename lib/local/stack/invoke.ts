@@ -3,6 +3,7 @@ import { systemClock } from '../../core/util/clock.ts';
 import { InvalidArgumentError } from '../../core/util/errors.ts';
 import { checkCallback } from '../../core/util/option-checks.ts';
 import { systemRandom } from '../../core/util/random.ts';
+import { explainThrown } from '../../core/util/reason.ts';
 import { createContext, type LocalContext } from '../../testing/lambda-context.ts';
 import { OwnTime } from './own-time.ts';
 
@@ -86,7 +87,7 @@ function stringify(argument: string, value: unknown): string | undefined {
   try {
     json = JSON.stringify(value);
   } catch (error) {
-    const expected = `a value that Lambda can send as JSON (${(error as Error).message})`;
+    const expected = `a value that Lambda can send as JSON (${explainThrown(error)})`;
     throw new InvalidArgumentError(argument, expected, value);
   }
   const bytes = Buffer.byteLength(json ?? '');

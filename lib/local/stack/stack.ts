@@ -8,6 +8,7 @@ import { resolveTableName } from '../../core/table/table-name.ts';
 import { ClosedError, InvalidArgumentError } from '../../core/util/errors.ts';
 import { warnIfOpposite } from '../../core/util/misread.ts';
 import { checkKnown } from '../../core/util/option-checks.ts';
+import { stringifyThrown } from '../../core/util/reason.ts';
 import { isRecord } from '../../core/util/record.ts';
 import type { LocalEngine } from '../local-engine.ts';
 import {
@@ -259,7 +260,8 @@ export class LocalStack implements AsyncDisposable {
     const thrown = errors.splice(0);
     if (thrown.length === 1) throw thrown[0];
     if (thrown.length === 0) return;
-    throw new AggregateError(thrown, `subscribers failed ${thrown.length} times: ${thrown[0]}`);
+    const first = stringifyThrown(thrown[0]);
+    throw new AggregateError(thrown, `subscribers failed ${thrown.length} times: ${first}`);
   }
 
   /**

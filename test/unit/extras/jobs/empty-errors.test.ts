@@ -32,6 +32,11 @@ test.each([
   ['a code', Object.assign(new Error(), { code: 'EPIPE' }), 'EPIPE'],
   ['a number as its code', { message: '', code: 14 }, 'code 14'],
   ['a message', new Error('no mail', { cause: refused }), 'no mail'],
+  ['only the fields of one', { message: 'no access', code: '42501' }, 'no access'],
+  ['only a code', { statusCode: 403, code: 'denied', token: 'secret' }, 'denied'],
+  ['no prototype', Object.assign(Object.create(null), { code: 'denied' }), 'denied'],
+  ['an object as its message', Object.assign(new Error(), { message: { code: 7 } }), 'code 7'],
+  ['no known field', { token: 'secret' }, 'an object with the keys [token]'],
   ['itself as its cause', cyclic, ''],
   ['a cause that throws', unreadable, ''],
 ])('operators see the reason of an error with %s', async (_, thrown, reason) => {
@@ -68,6 +73,30 @@ test('the warning about a failed onCommit has the reason of an error without a m
   const shop = transactions(stage.process('shop').holdfast, { tables: {} });
   await stage.run(shop.transact((tx) => tx.onCommit(connect)));
   expect(warnings).toEqual([expect.stringContaining(`onCommit failed: ${REASON}`)]);
+});
+
+test('the warning about a leader that fails after its loss has the reason', async () => {
+  const warnings = captureWarnings();
+  const stage = new Stage();
+  const election = stage.process('leader').holdfast.election('indexer');
+  let terms = 0;
+  const leading = election.lead('leader', async (leadership) => {
+    terms += 1;
+    if (terms > 1) return;
+    leadership.grant.expire();
+    await connect();
+  });
+  await stage.run(leading);
+  expect(warnings).toEqual([expect.stringContaining(`runs again: ${REASON}`)]);
+});
+
+test('a duplicate gets the reason of a plain object as its message', async () => {
+  const stage = new Stage();
+  const work = () => sleep(stage.clock, 3_000).then(() => Promise.reject({ status: 503 }));
+  void once(stage.process('first').holdfast, 'mail/7', work).catch(String);
+  await stage.advance(1_000);
+  const duplicate = once(stage.process('second').holdfast, 'mail/7', () => 'ran again');
+  await expect(stage.run(duplicate)).rejects.toThrow('status 503');
 });
 
 test('a duplicate gets an error without a message as it was thrown, without the reason', async () => {
