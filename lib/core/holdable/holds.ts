@@ -166,9 +166,20 @@ export class Holds {
         // Check in a microtask, because the queue has yet to decide whether to release the grant
         // or to pass it to the next caller in this process.
         queueMicrotask(() => hold.grant.isReleaseInDoubt && this.#releasing.add(hold));
+        if (hold.grant.isStuck) void this.#forgetOnceReleased(hold);
       },
       leave,
     };
+  }
+
+  /**
+   * Forgets a hold without waiting for the instance's next release. The signal of stuck work still
+   * has its listeners, which would keep all of that work in memory.
+   */
+  async #forgetOnceReleased(hold: Hold): Promise<void> {
+    await hold.whenReleased();
+    await hold.release();
+    if (!hold.grant.isReleaseUnconfirmed) this.#releasing.delete(hold);
   }
 
   /**
