@@ -1,4 +1,5 @@
 import { encodeItem } from '../../../lib/core/table/codec.ts';
+import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 interface Update {
@@ -25,22 +26,32 @@ const withToken = (token: number): Update => ({
   ExpressionAttributeValues: { ...PLAIN.ExpressionAttributeValues, ':token': token },
 });
 
+const STEPS = section(
+  'docs/migrate.md#Switch the fencing token',
+  `
+\`hold.fence(input)\` stores \`hold.token\` in an attribute of its own. **Don't store \`hold.token\` in the old token's attribute.**
+It exceeds every old token, so DynamoDB would refuse the writes of the old version.
+
+1. Release a version that [holds both locks](#switch-locks-in-a-running-system), and passes each write through \`hold.fence\`.
+   Keep the old token and its condition in those writes.
+2. Wait until that version runs everywhere, and all locks that earlier versions acquired have ended.
+3. Release a version that holds only the Holdfast lock, and uses only \`hold.fence\`. From then on, roll back only to step 1.
+`,
+);
+
 procedure(
   "a switch of the fencing token refuses the writes of stale holders, and no other's",
   {
-    sections: ['docs/migrate.md#From dynamodb-lock-client'],
+    passages: [STEPS],
     tables: { albums: ['id'] },
     faults: {},
     slowMs: 5_000,
     controls: [
-      { edits: [{ find: 'in its own attribute', replace: '' }], violation: 'a holder is refused' },
-      {
-        edits: [{ find: 'Keep your old condition', replace: '' }],
-        violation: 'a stale write wins',
-      },
+      { variation: 'stores both tokens in one attribute', violation: 'a holder is refused' },
+      { variation: 'drops the old condition at once', violation: 'a stale write wins' },
     ],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const lock = world.process('albums').holdfast.lock('album/7');
     const isApplied = (input: Update) =>
       world.table.engine.tables.write({
@@ -62,8 +73,8 @@ procedure(
     const both = () =>
       lock.using((hold): Update => {
         oldToken += 1;
-        if (!text.says('in its own attribute')) return withToken(hold.token);
-        return hold.fence(text.says('Keep your old condition') ? withToken(oldToken) : PLAIN);
+        if (varies('stores both tokens in one attribute')) return withToken(hold.token);
+        return hold.fence(varies('drops the old condition at once') ? PLAIN : withToken(oldToken));
       });
     const last = () => lock.using((hold): Update => hold.fence(PLAIN));
 

@@ -1,6 +1,5 @@
 import type { World } from '../world.ts';
 import { type Keyboard, type Output, runCommand } from './terminal.ts';
-import type { Text } from './text.ts';
 
 /** Each seed takes the next of these, so six seeds meet them all. */
 const HABITS = ['quick', 'slow', 'repeats', 'stops', 'rolls back', 'starts over'] as const;
@@ -15,13 +14,11 @@ export interface Step {
 export class Person {
   readonly habit: (typeof HABITS)[number];
   readonly #world: World;
-  readonly #text: Text;
   readonly #slowMs: number;
 
-  constructor(world: World, text: Text, { seed, slowMs }: { seed: number; slowMs: number }) {
+  constructor(world: World, { seed, slowMs }: { seed: number; slowMs: number }) {
     this.habit = HABITS[seed % HABITS.length] ?? 'quick';
     this.#world = world;
-    this.#text = text;
     this.#slowMs = slowMs;
   }
 
@@ -61,9 +58,8 @@ export class Person {
   }
 
   /** Runs a command of `holdfast`, and reads what it prints. */
-  async type(command: string, keyboard: Keyboard = {}): Promise<Output> {
-    const output = await runCommand(this.#world.table, command, keyboard);
-    return { ...output, text: this.#text.read(output.text) };
+  type(command: string, keyboard: Keyboard = {}): Promise<Output> {
+    return runCommand(this.#world.table, command, keyboard);
   }
 
   async #take(actions: readonly Step['run'][]): Promise<void> {
