@@ -94,7 +94,9 @@ export class IdIssuer {
     const { slot: slotBits, sequence: sequenceBits, epochMs } = this.#layout;
     // Tests may run the default layout at any virtual time.
     if ((time < epochMs && epochMs !== EPOCH_MS) || time - epochMs >= 2 ** this.#layout.time) {
-      const advice = 'start a new name, and store its ids apart, because they can repeat these';
+      const advice =
+        'use a new name without `bits` and `epochMs`, which has timestamps until 2094, and ' +
+        'store its ids apart, because they can repeat these';
       const message = `${this.#title}: the layout has no timestamp for this time; ${advice}`;
       throw new HoldfastError('ids-exhausted', message);
     }
