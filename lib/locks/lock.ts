@@ -23,7 +23,8 @@ import { type Holder, holderOf, type TryLockResult } from './deprecated.ts';
  * @example
  * ```ts
  * await holdfast.lock('album/7').using(async (hold) => {
- *   await client.send(new UpdateCommand(hold.fence({ TableName, Key, UpdateExpression })));
+ *   const update = new UpdateCommand(hold.fence({ TableName, Key, UpdateExpression }));
+ *   await client.send(update, { abortSignal: AbortSignal.timeout(5_000) });
  * });
  * ```
  */
