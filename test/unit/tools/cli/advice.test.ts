@@ -242,6 +242,17 @@ test.each([
   });
 });
 
+test.each(['once ls --prefix a', 'once --prefix=a', 'once ls --unfinished --prefix a'])(
+  'the list that the guess `%s` advises runs, and keeps its prefix',
+  async (guess) => {
+    const { text } = await run(guess.split(' '));
+    expect(await run(paste(text.slice(text.indexOf('`holdfast ls'))))).toEqual({
+      code: 0,
+      text: expect.stringContaining('No key that begins with a has died or failed.'),
+    });
+  },
+);
+
 test('a name that is spelled like a guess is only a name', async () => {
   for (const line of ['schedule status remove', 'schedule rm rename -y', 'forget once schedule']) {
     expect(await run(line.split(' ')), line).toMatchObject({ code: 1 });
