@@ -8,7 +8,8 @@ import { codeBlocks } from '../release/package/markdown.ts';
 import { Stage } from '../support/stage/stage.ts';
 import { runProcess } from '../support/system/processes.ts';
 
-const page = readFileSync('docs/restore.md', 'utf8');
+/** Without the indentation of numbered steps, which would hide their blocks. */
+const page = readFileSync('docs/restore.md', 'utf8').replace(/^ {3}/gm, '');
 const commands = codeBlocks(page).flatMap(({ language, code }) => (language === 'sh' ? code : []));
 
 /** Stands in for the AWS CLI, with a table that is active after 45 minutes. */
