@@ -36,7 +36,7 @@ describe.each([
   /** Runs the page's command, and returns where the document is from afterwards. */
   async function run(verb: 'set' | 'rollback', edit?: Edit): Promise<string> {
     const [, line = ''] =
-      new RegExp(`^npx holdfast (config ${verb} .*)`, 'm').exec(readFileSync(path, 'utf8')) ?? [];
+      new RegExp(`^ *npx holdfast (config ${verb} .*)`, 'm').exec(readFileSync(path, 'utf8')) ?? [];
     const words = Array.from(applyEdit(line, edit).match(/'.*'|\S+/g) ?? [], (word) =>
       word.endsWith('.json') ? file : word,
     );
