@@ -118,7 +118,7 @@ export const ROWS: readonly Row[] = [
     subject: "code that depends on Node's version",
     files: anyOf('lib/core/util/(caller-frames|event-loop|real-timers)\\.', 'tools/cli/load-'),
     perhaps: PACKAGE,
-    parts: ['slow-node-20', 'test-node-26'],
+    parts: ['slow-node-20', 'test-node-24', 'test-node-26'],
   },
 ];
 

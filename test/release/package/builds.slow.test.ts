@@ -41,6 +41,7 @@ case $call in
   'npm test') report=test ;;
   *test:slow) report=slow ;;
   'with-node 20'*) report=slow-node-20 ;;
+  'with-node 24'*'project alone'*) report=test-node-24 ;;
   'with-node 26'*) report=test-node-26 ;;
   *'project old-releases'*) report=old-releases ;;
   compatibility) report=compatibility ;;
@@ -166,7 +167,7 @@ describe('the release build', () => {
     expect(calls).toEqual(expect.arrayContaining([...SHORT_STEPS, ...CHECKS, bench, ...IN_FULL]));
     const steps = calls.filter((call) => !/ (--list|true)$/.test(call));
     expect(steps).toEqual([...new Set(steps)]);
-    expect(rest).toMatchObject({ status: 0, shortFlags: [''], lastLine: '5 passed, 0 failed' });
+    expect(rest).toMatchObject({ status: 0, shortFlags: [''], lastLine: '6 passed, 0 failed' });
     expect(rest.commandForFailed).toBeUndefined();
   });
 
@@ -203,11 +204,14 @@ describe('the release build', () => {
     expect(build('.ci/release holds proof', { FAIL: 'holds' })).toMatchObject({ status: 1, calls });
   });
 
-  it('runs the fast tests on Node 26, and demands their report', () => {
-    const { status, calls } = build('.ci/release test-node-26');
-    const fastTests = expect.stringMatching(/^with-node 26 .* --project alone --project sharing /);
+  it.each([24, 26])('runs the fast tests on Node %i, and demands their report', (version) => {
+    const command = `.ci/release test-node-${version}`;
+    const { status, calls } = build(command);
+    const fastTests = expect.stringMatching(
+      new RegExp(`^with-node ${version} .* --project alone --project sharing `),
+    );
     expect({ status, calls }).toEqual({ status: 0, calls: [fastTests] });
-    expect(build('.ci/release test-node-26', { SILENT: calls[0] ?? '' }).status).toBe(1);
+    expect(build(command, { SILENT: calls[0] ?? '' }).status).toBe(1);
   });
 
   it('runs the tests whose reports the check of planted bugs reads', () => {
