@@ -1,28 +1,34 @@
 import { type PartitionWork, partitions } from '../../../lib/api/sharing.ts';
 import type { Holdfast } from '../../../lib/index.ts';
+import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
+const STEPS = section(
+  'docs/share-work.md#Change the number of partitions',
+  `
+If you assign work by \`id % count\`, instances with different counts give an id two owners. So don't change \`count\` in a rolling
+deployment. Follow these steps, also for a rollback:
+
+1. Stop all instances, and wait until they have ended.
+2. Start the instances with the other \`count\`.
+
+Holdfast emits a warning if counts differ for eight minutes.
+`,
+);
 const MAILBOXES = Array.from({ length: 12 }, (_, id) => id);
 
 procedure(
   'a change of the number of partitions gives no mailbox two readers',
   {
-    sections: ['docs/share-work.md#Partitions'],
+    passages: [STEPS],
     faults: {},
     slowMs: 10_000,
     controls: [
-      {
-        edits: [
-          {
-            find: 'so stop all instances before you change `count` or roll back',
-            replace: 'but counts can differ during a deployment',
-          },
-        ],
-        violation: 'a mailbox has two readers',
-      },
+      { variation: 'deploys one by one', violation: 'a mailbox has two readers' },
+      { variation: 'rolls back one by one', violation: 'a mailbox has two readers' },
     ],
   },
-  async ({ world, text, person }) => {
+  async ({ world, person, varies }) => {
     const read = new Set<number>();
     const start = (count: number): Holdfast => {
       const { holdfast } = world.table.process(`reader-${world.nowMs}-${fleet.length}`);
@@ -39,7 +45,7 @@ procedure(
     const fleet: Holdfast[] = [];
     const deploy = (count: number) => async () => {
       const old = fleet.splice(0);
-      if (text.says('stop all instances before you change `count` or roll back')) {
+      if (!varies(count === 4 ? 'deploys one by one' : 'rolls back one by one')) {
         await Promise.all(old.map((holdfast) => holdfast.close()));
       }
       for (const index of [0, 1]) {

@@ -1,27 +1,40 @@
 import { semaphore } from '../../../lib/api/recipes.ts';
+import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
+const STEPS = section(
+  'docs/reference/holds.md#Change the numbers, or move to shards',
+  `
+To change \`permits\` or \`shards\` of a sharded semaphore, or to shard an existing semaphore, use a new name. While the old
+and the new version of your application both run, the effective limit is the sum of both semaphores' permits. If that
+sum is too high, stop the running version before you start the other one, also in a rollback.
+
+If the old semaphore has no shards, you can block the old processes instead of stopping them:
+
+1. In a script that keeps running, acquire all permits of the old semaphore: \`const hold = await old.acquire({ permits })\`.
+2. Deploy the version with the new name.
+3. Wait until the last old process has ended. In Lambda, that is one function timeout after the deployment.
+4. Release the permits: \`await hold.release()\`.
+
+To roll back, stop the new version and wait for its last process to end, before you deploy the old version and release the permits.
+`,
+);
 const PERMITS = 2;
 const TIMEOUT_MS = 10_000;
 
 procedure(
   "a move to shards keeps a partner's limit",
   {
-    sections: ['docs/reference/holds.md#Change the numbers, or move to shards'],
+    passages: [STEPS],
     faults: {},
     slowMs: 5_000,
     controls: [
-      {
-        edits: [{ find: 'one function timeout after the deployment', replace: 'the deployment' }],
-        violation: 'too many connections',
-      },
-      {
-        edits: [{ find: ', also in a rollback', replace: '' }],
-        violation: 'too many connections',
-      },
+      { variation: 'takes only one permit', violation: 'too many connections' },
+      { variation: 'releases without waiting', violation: 'too many connections' },
+      { variation: 'rolls back without stopping', violation: 'too many connections' },
     ],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     let open = 0;
     const deploy = (name: string, options: { shards?: number }) =>
       world.table.function(
@@ -52,19 +65,18 @@ procedure(
       block = undefined;
     };
     const rollBack = async () => {
-      if (text.says('stop the running version first, also in a rollback')) {
+      if (!varies('rolls back without stopping')) {
         current = undefined;
         await world.sleep(TIMEOUT_MS);
       }
       current = before;
     };
+    const permits = varies('takes only one permit') ? 1 : PERMITS;
     await person.follow([
-      { run: async () => (block ??= await old.acquire({ permits: PERMITS })), undo: release },
+      { run: async () => (block ??= await old.acquire({ permits })), undo: release },
       { run: () => (current = after), undo: rollBack },
-      async () => {
-        if (text.says('one function timeout after the deployment')) await world.sleep(TIMEOUT_MS);
-        await release();
-      },
+      () => varies('releases without waiting') || world.sleep(TIMEOUT_MS),
+      release,
     ]);
     await stop();
   },
