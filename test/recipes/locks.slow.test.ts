@@ -11,6 +11,7 @@ type Holder = (holdfast: Holdfast, onHold: (hold: Hold) => Promise<unknown>) => 
 
 test.each<[string, Holder]>([
   ['a forgotten lock', (it, onHold) => it.lock('it').acquire().then(onHold)],
+  ['a forgotten leadership', (it, onHold) => it.election('it').campaign(1).then(onHold)],
   ['the lock of a stuck function', (it, onHold) => it.lock('it').using(onHold)],
   ['a stuck leader', (it, onHold) => it.election('it').lead(1, onHold)],
 ])('%s gives way after its longest time, and not after its lease', async (_, hold) => {
@@ -21,7 +22,9 @@ test.each<[string, Holder]>([
     clearTimeout: (timer: Timer) => timer.cancel(),
   });
   const events: string[] = [];
+  let first: Hold | undefined;
   void hold(table.process('first').holdfast, (it) => {
+    first = it;
     releaseAfter(it, 60_000);
     void aborted(it.signal).then(() => events.push('first is told'));
     return new Promise(() => {});
@@ -32,6 +35,7 @@ test.each<[string, Holder]>([
   expect(events).toEqual([]);
   await clock.advance(5_000);
   expect(events).toEqual(['first is told', 'second holds']);
+  expect(() => first?.throwIfEnded()).toThrow(expect.objectContaining({ code: 'hold-ended' }));
 });
 
 test('leaders with a longest time take turns, until they close', async () => {

@@ -2,6 +2,7 @@
  * The recipes' time limits on Node's own timers, with a garbage collection while they wait. A
  * virtual timer keeps its signal alive, and so would hide a timeout that Node collects.
  */
+import { getEventListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
 import { VirtualTable } from '../../lib/testing/index.ts';
@@ -22,28 +23,41 @@ async function afterLimit(start: () => Promise<unknown>): Promise<unknown> {
 }
 
 describe('a call that never gets an answer', () => {
-  type Work = (signal: AbortSignal) => Promise<never>;
+  type Work = (signal: AbortSignal) => Promise<unknown>;
   const call: Work = (signal) =>
     new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
   const { signal } = new AbortController();
-  const withTimeLimit = findRecipe<(...given: [AbortSignal, number, Work]) => Promise<never>>([
-    'withTimeLimit',
-  ])();
+  type Limit = (signal: AbortSignal, timeoutMs: number, work: Work) => Promise<unknown>;
+  const withTimeout = (edit?: Edit) => findRecipe<Limit>(['withTimeout'], edit)();
 
-  test('ends within withTimeLimit', async () => {
-    expect(await afterLimit(() => withTimeLimit(signal, LIMIT_MS, call))).toMatch(/took more than/);
+  test('ends within withTimeout, which leaves no listener on the hold', async () => {
+    expect(await afterLimit(() => withTimeout()(signal, LIMIT_MS, call))).toMatch(/no answer/);
+    expect(getEventListeners(signal, 'abort')).toEqual([]);
+  });
+
+  test.each([
+    ['before', 'signal.throwIfAborted();'],
+    ['during', "signal.addEventListener('abort', forward);"],
+  ])('ends with a hold that is lost %s withTimeout', async (when, find) => {
+    const lose = (edit?: Edit) => {
+      const hold = new AbortController();
+      if (when === 'before') hold.abort('lost');
+      const ending = withTimeout(edit)(hold.signal, 1, call).catch(String);
+      hold.abort('lost');
+      return ending;
+    };
+    expect(await lose()).toBe('lost');
+    expect(await lose({ find, replace: '' })).toMatch(/no answer/);
   });
 
   // Node 24.16 lets a signal of AbortSignal.any without a listener forget a collected source.
-  test('sees the abort of withTimeLimit if it reads its signal only later', async () => {
-    let given: AbortSignal | undefined;
-    const hang: Work = (either) => {
-      given = either;
-      return new Promise(() => {});
+  test('sees the abort of withTimeout if it reads its signal only later', async () => {
+    const poll: Work = async (either) => {
+      await sleep(20);
+      await collectGarbage();
+      return either.reason;
     };
-    await withTimeLimit(signal, 1, hang).catch(() => {});
-    await collectGarbage();
-    expect(given?.reason).toEqual(new Error('the job took more than 1 ms'));
+    expect(await withTimeout()(signal, 1, poll)).toEqual(new Error('no answer within 1 ms'));
   });
 
   test("loses rc.16's timeout inside AbortSignal.any", async (context) => {

@@ -1,0 +1,142 @@
+/** The manual's leader that reports progress, and its advice for callbacks with `stuckAfterMs`. */
+import { describe, expect, test } from 'vitest';
+import { once } from '../../lib/api/once.ts';
+import { partitions } from '../../lib/api/sharing.ts';
+import { sleep } from '../../lib/core/util/clock.ts';
+import type { Hold, Holdfast } from '../../lib/index.ts';
+import { VirtualTable } from '../../lib/testing/index.ts';
+import { captureWarnings } from '../support/stage/warnings.ts';
+import { promise, QUIET } from './promise.ts';
+
+const LIMIT = { stuckAfterMs: 60_000 };
+const hang = () => new Promise<never>(() => {});
+
+promise<Promise<unknown>>(
+  'a leader that reports progress stays while it works, and is replaced when it hangs',
+  {
+    block: { path: 'docs/stuck-work.md', has: 'keepRelaying' },
+    faults: { duplicated: 0.3 },
+    controls: [
+      { find: 'leadership.reportProgress();', replace: '', violation: 'a healthy leader goes' },
+      { find: ', { stuckAfterMs: 60_000 }', replace: '', violation: 'nobody works' },
+      { find: '.catch(console.error)', replace: '', violation: 'a replica has ended' },
+    ],
+  },
+  async (world, block) => {
+    const terms = new Set<AbortSignal>();
+    let isSilent = false;
+    let workedMs = 0;
+    const relayBatch = async (signal: AbortSignal) => {
+      terms.add(signal);
+      if (isSilent) await hang();
+      if (world.random.chance(0.1)) throw new Error('the broker is busy');
+      workedMs = world.nowMs;
+    };
+    for (const label of ['a', 'b', 'c']) {
+      const { holdfast, sleep: setTimeout } = world.process(label);
+      const provided = { holdfast, relayBatch, console: QUIET, process: { once() {} } };
+      const noteEnd = () => world.check(false, 'a replica has ended');
+      block(provided, { 'node:timers/promises': { setTimeout } }).then(noteEnd, noteEnd);
+    }
+    await world.sleep(100_000);
+    world.check(terms.size === 1, 'a healthy leader goes');
+    isSilent = true;
+    // Long enough for each replica to hang once.
+    await world.sleep(300_000);
+    isSilent = false;
+    await world.sleep(90_000);
+    world.check(workedMs > world.nowMs - 10_000, 'nobody works');
+  },
+);
+
+test('abandoned attempts behind a busy lock charge later, unless they pass their signal', async () => {
+  captureWarnings();
+  const countCharges = async ({ passesSignal }: { passesSignal: boolean }) => {
+    const table = new VirtualTable();
+    const busy = await table.clock.run(table.process('other').holdfast.lock('account').acquire());
+    const { holdfast } = table.process('api');
+    let charges = 0;
+    const pay = ({ signal }: Hold) =>
+      holdfast.lock('account').using(() => (charges += 1), passesSignal ? { signal } : {});
+    for (const waitMs of [90_000, 90_000, 10_000]) {
+      once(holdfast, 'payment', pay, LIMIT).catch(() => {});
+      await table.clock.advance(waitMs);
+    }
+    await table.clock.run(busy.release());
+    await table.clock.advance(30_000);
+    return charges;
+  };
+  expect(await countCharges({ passesSignal: true })).toBe(1);
+  expect(await countCharges({ passesSignal: false })).toBe(3);
+});
+
+test('a lock inside a stuck callback becomes free only with its own limit', async () => {
+  captureWarnings();
+  const staysHeld = async (options: object) => {
+    const table = new VirtualTable();
+    const { holdfast } = table.process('worker');
+    const work = () => holdfast.lock('inner').using(hang, options);
+    holdfast.lock('outer').using(work, LIMIT).catch(QUIET.error);
+    await table.clock.advance(120_000);
+    return table.clock.run(table.process('other').holdfast.lock('inner').isHeld());
+  };
+  expect(await staysHeld(LIMIT)).toBe(false);
+  expect(await staysHeld({})).toBe(true);
+});
+
+test('a stuck partition moves only if onError aborts the signal of its call', async () => {
+  captureWarnings();
+  const countHealthy = async ({ aborts }: { aborts: boolean }) => {
+    const table = new VirtualTable();
+    const leaving = new AbortController();
+    const onError = () => void (aborts && leaving.abort());
+    const options = { ...LIMIT, count: 2, signal: leaving.signal, onError };
+    void partitions(table.process('broken').holdfast, 'tenants', hang, options);
+    let count = 0;
+    const work = async (hold: Hold) => {
+      count += 1;
+      await hold.whenEnded();
+      count -= 1;
+    };
+    void partitions(table.process('healthy').holdfast, 'tenants', work, { count: 2 });
+    await table.clock.advance(200_000);
+    return count;
+  };
+  expect(await countHealthy({ aborts: true })).toBe(2);
+  expect(await countHealthy({ aborts: false })).toBe(1);
+});
+
+describe('lead', () => {
+  test.each<[string, string, (holdfast: Holdfast) => Promise<unknown>]>([
+    [
+      'the uncaught error of a stuck inner lock',
+      'hold-ended',
+      (holdfast) => holdfast.election('it').lead(1, () => holdfast.lock('it').using(hang, LIMIT)),
+    ],
+    [
+      'its own stuck leadership if it may not wait',
+      'acquire-timeout',
+      (holdfast) => holdfast.election('it').lead(1, hang, { ...LIMIT, timeoutMs: 0 }),
+    ],
+  ])('ends on %s', async (_, code, lead) => {
+    captureWarnings();
+    const table = new VirtualTable();
+    const leading = lead(table.process('worker').holdfast);
+    await expect(table.clock.run(leading, 120_000)).rejects.toMatchObject({ code });
+  });
+
+  test('lets processes take turns if they never report progress', async () => {
+    captureWarnings();
+    const table = new VirtualTable();
+    let terms = '';
+    for (const label of ['a', 'b']) {
+      const work = ({ signal }: Hold) => {
+        terms += label;
+        return sleep(table.clock, 3_600_000, signal);
+      };
+      void table.process(label).holdfast.election('it').lead(label, work, LIMIT);
+    }
+    await table.clock.advance(200_000);
+    expect(terms).toMatch(/^(abab|baba)$/);
+  });
+});
