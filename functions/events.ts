@@ -75,6 +75,8 @@ export interface MemberLeftDetail extends MemberDetail {
 export interface MemberMetadata {
   /** `active` or `draining`. */
   readonly state?: string;
+  /** Set if the member is `draining` because it fails its `check`, and so may come back. */
+  readonly unhealthy?: true | undefined;
   /** Address at which the member can be reached. */
   readonly address?: string;
   /** Zone that the member runs in. */

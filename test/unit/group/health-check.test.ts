@@ -1,0 +1,249 @@
+import { expect, test, vi } from 'vitest';
+import { sleep } from '../../../lib/core/util/clock.ts';
+import { membersOf } from '../../../lib/group/rows.ts';
+import { guarantee } from '../../mutation/control.ts';
+import type { Library } from '../../mutation/load.ts';
+import { GroupStage } from '../../support/features/groups.ts';
+import { captureWarnings } from '../../support/stage/warnings.ts';
+
+const PERIOD_MS = 3_000;
+
+/** A member whose first check has passed. A test then replaces `server.check`. */
+async function startServer(library?: Library, leaseMs = 15_000) {
+  const warnings = captureWarnings();
+  const stage = new GroupStage(library);
+  const a = stage.process('a');
+  const server: { check: () => unknown } = { check: () => true };
+  const signals: AbortSignal[] = [];
+  const check = (signal: AbortSignal): boolean => {
+    signals.push(signal);
+    return server.check() as boolean;
+  };
+  const membership = await stage.enters(a, { check, leaseMs });
+  // From here on, each whole period ends shortly after a check.
+  await stage.advance(100);
+  const stored = () => membersOf(stage.memberRows())[0];
+  const status = () => (stored()?.unhealthy ? 'unhealthy' : stored()?.state);
+  return { stage, a, server, signals, membership, warnings, stored, status };
+}
+
+guarantee(
+  'only three contrary checks in a row change the health of a member',
+  {
+    without: [
+      'failing-check-is-not-published',
+      'scattered-failures-add-up',
+      'one-pass-revives-a-member',
+    ],
+  },
+  async (library) => {
+    const { stage, server, status, warnings } = await startServer(library);
+    const results = '--+--+----++-+++---';
+    const healths = '++++++++-------+++-';
+    let seen = '';
+    for (const result of results) {
+      server.check = () => result === '+';
+      await stage.advance(PERIOD_MS);
+      seen += status() === 'active' ? '+' : '-';
+    }
+    return seen === healths && warnings.length === 2;
+  },
+);
+
+test.each<[string, () => unknown]>([
+  ['returns a response', () => new Response(null, { status: 500 })],
+  ['returns nothing', () => {}],
+  ['throws', () => JSON.parse('{')],
+  ['rejects with nothing', () => Promise.reject()],
+  ['rejects with a bare object', () => Promise.reject(Object.create(null))],
+])('followers avoid a member whose check %s, until it recovers', async (_, check) => {
+  const { stage, server, membership } = await startServer();
+  const b = stage.process('b');
+  await stage.enters(b);
+  const told = stage.watches(b);
+  const balancer = stage.group(b).balancer();
+  const owners = () => Array.from({ length: 20 }, (_, key) => balancer.owner(key).id);
+  await stage.advance(100);
+  const before = owners();
+  expect(before).toContain('a');
+  server.check = check;
+  await stage.advance(4 * PERIOD_MS);
+  expect(owners()).not.toContain('a');
+  server.check = () => true;
+  await stage.advance(4 * PERIOD_MS);
+  expect(owners()).toEqual(before);
+  expect(told.words).toEqual(['snapshot', 'updated a', 'updated a']);
+  expect(stage.group(b).current?.members[0]).not.toHaveProperty('unhealthy');
+  expect(membership.signal.aborted).toBe(false);
+});
+
+guarantee(
+  'a check without a result for nine seconds takes its member out',
+  { without: { 'hung-check-counts-once': 'isOut', 'hung-check-is-awaited': 'isOut' } },
+  async (library) => {
+    const { stage, server, status, signals } = await startServer(library);
+    server.check = () => sleep(stage.clock, 10_000).then(() => Promise.reject(new Error('late')));
+    await stage.advance(PERIOD_MS + 8_800);
+    const waits = status() === 'active' && signals.length === 2;
+    await stage.advance(200);
+    const isOut = status() === 'unhealthy';
+    await stage.advance(PERIOD_MS);
+    return { waits, isOut, isAborted: signals[1]?.aborted === true };
+  },
+);
+
+guarantee(
+  'a pause of the process during a check takes no member out',
+  { without: 'pause-fails-a-check' },
+  async (library) => {
+    const { stage, a, server, warnings } = await startServer(library, 60_000);
+    server.check = async () => {
+      await sleep(a.clock, 200);
+      await sleep(a.clock, 200);
+      return true;
+    };
+    await stage.advance(PERIOD_MS);
+    a.clock.pause();
+    await stage.advance(10_000);
+    a.clock.resume();
+    await stage.advance(PERIOD_MS);
+    return warnings.length === 0;
+  },
+);
+
+guarantee(
+  'a sick member that recovers while it drains stays draining',
+  { without: ['checks-outlive-drain', 'drain-keeps-unhealthy'] },
+  async (library) => {
+    const { stage, server, membership, status } = await startServer(library);
+    server.check = () => false;
+    await stage.advance(3 * PERIOD_MS);
+    server.check = () => sleep(stage.clock, 1_000).then(() => true);
+    await stage.advance(3 * PERIOD_MS);
+    expect(status()).toBe('unhealthy');
+    void membership.drain(60_000);
+    await stage.advance(20_000);
+    return status() === 'draining';
+  },
+);
+
+for (const [ending, without] of [
+  ['drain', 'aborted-check-counts'],
+  ['close', 'aborted-check-counts'],
+  ['leave', 'checks-outlive-leave'],
+  ['replacement', 'checks-outlive-replacement'],
+] as const) {
+  guarantee(`a ${ending} ends the checks, without a warning`, { without }, async (library) => {
+    const { stage, a, server, membership, signals, warnings } = await startServer(library);
+    server.check = () => sleep(stage.clock, 8_000).then(() => true);
+    await stage.advance(PERIOD_MS);
+    if (ending === 'drain') void membership.drain(60_000);
+    if (ending === 'close') void a.holdfast.close();
+    if (ending === 'leave') void membership.leave();
+    if (ending === 'replacement') await stage.enters(stage.process('new'), { id: 'a' });
+    await stage.advance(30_000);
+    return signals.length === 2 && signals[1]?.aborted === true && warnings.length === 0;
+  });
+}
+
+test('a change of health and an update keep each other', async () => {
+  const { stage, server, membership, stored } = await startServer();
+  server.check = () => false;
+  await stage.advance(3 * PERIOD_MS - 105);
+  await stage.run(membership.update({ weight: 0 }));
+  await stage.advance(100);
+  expect(stored()).toMatchObject({ state: 'draining', unhealthy: true, weight: 0 });
+  await stage.run(membership.update({ zone: 'z' }));
+  expect(stored()).toMatchObject({ state: 'draining', unhealthy: true });
+  server.check = () => true;
+  await stage.advance(4 * PERIOD_MS);
+  expect(stored()).toMatchObject({ state: 'active', weight: 0, zone: 'z' });
+});
+
+test.each([15_000, 120_000])(
+  'with a lease of %i ms, checks go on in an outage, and their result is published after it',
+  async (leaseMs) => {
+    const { stage, a, server, signals, status } = await startServer(undefined, leaseMs);
+    for (const expected of ['unhealthy', 'active']) {
+      const before = signals.length;
+      server.check = () => expected === 'active';
+      a.network.isolate();
+      await stage.advance(10 * PERIOD_MS);
+      expect(signals.length - before).toBe(10);
+      a.network.heal();
+      await stage.advance(15 * PERIOD_MS);
+      expect(status()).toBe(expected);
+    }
+  },
+);
+
+guarantee(
+  'a member that falls sick while it rejoins comes back as unhealthy',
+  { without: 'sick-member-rejoins-as-active' },
+  async (library) => {
+    const { stage, a, server, membership, status, stored } = await startServer(library);
+    const { incarnation } = membership;
+    a.network.isolate();
+    await stage.until(() => membership.state === 'rejoining');
+    server.check = () => false;
+    await stage.advance(2 * PERIOD_MS);
+    let endThirdCheck: ((result: boolean) => void) | undefined;
+    server.check = () => new Promise((resolve) => (endThirdCheck = resolve));
+    await stage.until(() => endThirdCheck !== undefined);
+    a.network.heal();
+    const queries = a.count('query');
+    await stage.until(() => a.count('query') > queries);
+    endThirdCheck?.(false);
+    await stage.until(() => stored()?.incarnation !== incarnation);
+    return status() === 'unhealthy';
+  },
+);
+
+guarantee(
+  'a change of health that waits for its turn is dropped when the member leaves',
+  { without: 'obsolete-health-is-written' },
+  async (library) => {
+    const { stage, server, membership, warnings } = await startServer(library);
+    server.check = () => false;
+    await stage.advance(3 * PERIOD_MS - 105);
+    void membership.update({ zone: 'z' });
+    await stage.until(() => warnings.length > 0);
+    await stage.run(membership.leave());
+    // The join, the update, and the departure.
+    return stage.head()?.revision === 3;
+  },
+);
+
+guarantee(
+  'a check keeps its process alive only while join() waits',
+  {
+    without: {
+      'process-exits-before-the-first-pass': 'staysAtFirst',
+      'check-keeps-the-process-alive': 'mayExitLater',
+    },
+  },
+  async (library) => {
+    const stage = new GroupStage(library);
+    const a = stage.process('a');
+    const timers = vi.spyOn(a.clock, 'startTimer');
+    const keepsAlive = () => timers.mock.calls.some(([, , options]) => options?.keepsProcessAlive);
+    const check = () => sleep(stage.clock, 1_000).then(() => true);
+    const joining = stage.group(a).join({ check, leaseMs: 600_000 });
+    await stage.advance(500);
+    const staysAtFirst = keepsAlive();
+    await stage.run(joining);
+    timers.mockClear();
+    await stage.advance(30_000);
+    return { staysAtFirst, mayExitLater: !keepsAlive() };
+  },
+);
+
+test('a check costs no request, and a change of health two write units', async () => {
+  const { stage, server } = await startServer(undefined, 600_000);
+  stage.ledger.clear();
+  await stage.advance(30_000);
+  expect(stage.ledger.bill().requests).toBe(0);
+  server.check = () => false;
+  await stage.advance(30_000);
+  expect(stage.ledger.bill()).toEqual({ requests: 2, readUnits: 0, writeUnits: 2 });
+});
