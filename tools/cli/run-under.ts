@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { SharedHold } from '../../lib/core/hold/hold.ts';
+import { deriveAbort } from '../../lib/core/util/abort.ts';
 import { sleep, systemClock } from '../../lib/core/util/clock.ts';
 import { INHERITED_ENVIRONMENT } from './aws-options.ts';
 import { CommandProcesses, type Exit } from './command-processes.ts';
@@ -79,13 +80,14 @@ export async function runUnder(
   const processes = new CommandProcesses(guard.pid, (record) => guard.send(record, ignore));
   guard.send(processes.record, ignore);
   signals.forward = createForwarder(guard, processes);
-  const stopped = AbortSignal.any([over.signal, hold.signal]);
+  const stopped = deriveAbort(over.signal, hold.signal);
   const leftMs = () => hold.remainingMs() - RESERVE_MS;
-  while (!stopped.aborted && leftMs() > leaseMs / 3) {
+  while (!stopped.signal.aborted && leftMs() > leaseMs / 3) {
     // Ignore the error if the guard has just ended.
     guard.send(leftMs(), ignore);
-    await sleep(systemClock, POLL_MS, stopped);
+    await sleep(systemClock, POLL_MS, stopped.signal);
   }
+  stopped.dispose();
   const isLost = !over.signal.aborted || leftMs() <= 0;
   // Asked now, because a renewal may succeed while the command ends.
   const why = isLost ? explainLoss(hold) : undefined;
