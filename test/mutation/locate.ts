@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { describeBug } from './definition.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Folders with the code that bugs are planted in. */
@@ -22,7 +23,7 @@ export function locate({ name, file, find }: Mutant, root = '.'): string {
     first === undefined
       ? `is neither in ${file} nor elsewhere in ${FOLDERS.join(' or ')}: update \`find\``
       : `has left ${file}, and is in ${all.join(' and ')}: put the right one in \`file\``;
-  throw new Error(`planted bug '${name}': its text ${problem}`);
+  throw new Error(`${describeBug(name)}: its text ${problem}`);
 }
 
 function listSources(root: string): string[] {

@@ -1,3 +1,4 @@
+import { describeBug } from './definition.ts';
 /** A deliberate bug in the library that tests must find. */
 export interface Mutant {
   readonly name: string;
@@ -15,7 +16,7 @@ export function plant(mutant: Mutant, path: string, source: string): string {
   const parts = source.split(mutant.find);
   if (parts.length !== 2) {
     const found = `its text occurs ${parts.length - 1} times in ${path}, expected once`;
-    throw new Error(`planted bug '${mutant.name}': ${found}`);
+    throw new Error(`${describeBug(mutant.name)}: ${found}`);
   }
   return parts.join(mutant.replace);
 }

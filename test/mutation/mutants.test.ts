@@ -13,7 +13,21 @@ const EXAMPLE: Mutant = {
   replace: 'a <= b',
 };
 
-describe('a planted bug', () => {
+/** These tests compile or read the whole library, which is slow on a busy machine. */
+const LONG = { timeout: 300_000 };
+
+function listOutdated(mutants: readonly Mutant[]): string[] {
+  return mutants.flatMap((mutant) => {
+    try {
+      changeOf(mutant);
+      return [];
+    } catch (error) {
+      return [(error as Error).message];
+    }
+  });
+}
+
+describe('a planted bug', LONG, () => {
   // These tests name bugs, but are not their negative controls.
   afterEach(() => foundBugs.clear());
 
@@ -57,18 +71,27 @@ describe('a planted bug', () => {
     expect([...foundBugs]).toEqual([bug]);
   });
 
-  it('is loaded once', () => {
-    expect(loadLibrary('no-fence-compare')).toBe(loadLibrary('no-fence-compare'));
+  it('is loaded once', async () => {
+    const loading = loadLibrary('no-fence-compare');
+    expect(loadLibrary('no-fence-compare')).toBe(loading);
+    await loading;
   });
 });
 
-describe('the planted bugs', () => {
-  it.each(MUTANTS.map((mutant) => [mutant.name, mutant] as const))(
-    'fit today’s source: %s',
-    (_, mutant) => {
-      expect(changeOf(mutant).source).toContain(mutant.replace);
-    },
-  );
+describe('the planted bugs', LONG, () => {
+  // One test for all bugs, because a failure prints a line for each test of its file.
+  it('fit today’s source', () => {
+    expect(listOutdated(MUTANTS).join('\n')).toBe('');
+  });
+
+  it('are each reported with their own file if their text is missing or ambiguous', () => {
+    const mutant = MUTANTS.find(({ name }) => name === 'join-twice') as Mutant;
+    const outdated = ['a text of no file', 'const'].map((find) => ({ ...mutant, find }));
+    const report = expect.stringMatching(
+      /^test\/mutation\/mutants\/core\/hold\.ts:\d+: .*'join-twice'/,
+    );
+    expect(listOutdated([mutant, ...outdated])).toEqual([report, report]);
+  });
 
   it('count as found only by a test that has passed', () => {
     const assertionResults = [
