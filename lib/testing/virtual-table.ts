@@ -42,7 +42,8 @@ export interface VirtualTableOptions
   /**
    * Makes transactions take two phases, between which each item is reserved for about this long.
    * Other transactions and writes of a reserved item conflict. Our estimate for DynamoDB is 12.
-   * One transaction in twenty also responds late, as measured on AWS, unless `tail` is `[]`.
+   * One transaction in twenty also responds late, unless `tail` is `[]`. This model follows
+   * Amazon's paper and a third party's benchmark. We have measured none of it on AWS.
    * @default 0: transactions take no time, and never conflict
    */
   readonly reservationMs?: number | undefined;
