@@ -20,6 +20,14 @@ body:
       label: A small program that shows it
       description: "`localHoldfast()` of `holdfast/local` runs it without an AWS account."
       render: ts
+  - type: textarea
+    id: log
+    attributes:
+      label: Debug log
+      description: >
+        Run your program with `NODE_DEBUG=holdfast`, and paste the lines around the problem. They
+        show the names of tables and locks, and idempotency keys. Remove what should not be public.
+      render: text
   - type: input
     id: versions
     attributes:

@@ -2,6 +2,7 @@ import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import type { DynamoConnection } from '../../lib/core/table/dynamo/connection.ts';
 import { failureOfRead } from '../../lib/core/table/dynamo/errors.ts';
+import { logCall } from '../../lib/core/table/dynamo/request-log.ts';
 import { resolveTableName } from '../../lib/core/table/table-name.ts';
 import { HoldfastError, InvalidArgumentError } from '../../lib/core/util/errors.ts';
 import { checkWhole } from '../../lib/core/util/option-checks.ts';
@@ -60,7 +61,7 @@ export async function usageOf(holdfast: Holdfast, minutes: number): Promise<read
       NextToken,
     };
     const { metrics } = await retry.send(() =>
-      connection.metrics(table, input).then(
+      logCall('GetMetricData', table, connection.metrics(table, input)).then(
         (response) => ({ metrics: response as Metrics }),
         (error) => ({ failure: failureOfRead({ error, table, sent: true }) }),
       ),

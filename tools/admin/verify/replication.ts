@@ -1,4 +1,5 @@
 import type { DynamoConnection } from '../../../lib/core/table/dynamo/connection.ts';
+import { logCall } from '../../../lib/core/table/dynamo/request-log.ts';
 import { systemClock } from '../../../lib/core/util/clock.ts';
 import { broken, type Finding, holds, skipped } from './finding.ts';
 import { REQUEST_MS_MAX } from './request-timeout.ts';
@@ -22,7 +23,8 @@ export async function describeReplication(
     const { DescribeTableCommand } = await import('@aws-sdk/client-dynamodb');
     const client = await connection.client();
     const command = new DescribeTableCommand({ TableName: table });
-    const { Table = {} } = await client.send(command, { abortSignal: timeout.signal });
+    const describing = client.send(command, { abortSignal: timeout.signal });
+    const { Table = {} } = await logCall('DescribeTable', table, describing);
     // The construct's table is a global table even in one region, and may list itself.
     const ownRegion = await client.config.region();
     const regions = (Table.Replicas ?? [])

@@ -1,3 +1,4 @@
+import type * as Sdk from '@aws-sdk/client-dynamodb';
 import type { DynamoDBClient, KeySchemaElement, TableDescription } from '@aws-sdk/client-dynamodb';
 import { type Clock, sleep, systemClock } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
@@ -5,11 +6,20 @@ import { errorOf } from '../failure.ts';
 import { PARTITION_KEY, SORT_KEY, TTL_ATTRIBUTE } from '../schema.ts';
 import { type ConnectionOptions, DynamoConnection } from './connection.ts';
 import { failureOfRead, TABLE_KEY } from './errors.ts';
+import { logCall } from './request-log.ts';
 
 /** A client, and the SDK package with its commands. */
 interface Service {
   readonly client: DynamoDBClient;
-  readonly sdk: typeof import('@aws-sdk/client-dynamodb');
+  readonly sdk: typeof Sdk;
+}
+
+interface Operations {
+  CreateTable: { input: Sdk.CreateTableInput; output: unknown };
+  DescribeTable: { input: Sdk.DescribeTableInput; output: Sdk.DescribeTableOutput };
+  DescribeTimeToLive: { input: Sdk.DescribeTimeToLiveInput; output: Sdk.DescribeTimeToLiveOutput };
+  UpdateTable: { input: Sdk.UpdateTableInput; output: unknown };
+  UpdateTimeToLive: { input: Sdk.UpdateTimeToLiveInput; output: unknown };
 }
 
 /** Options for creating a table. */
@@ -83,12 +93,10 @@ export async function describeTable(
 ): Promise<TableFacts> {
   try {
     const client = await connection.client();
-    const sdk = await import('@aws-sdk/client-dynamodb');
+    const service = { client, sdk: await import('@aws-sdk/client-dynamodb') };
     const named = { TableName: tableName };
-    const { Table: table = {} } = await client.send(new sdk.DescribeTableCommand(named));
-    const ttl = await unlessUnsupportedOrDone(
-      client.send(new sdk.DescribeTimeToLiveCommand(named)),
-    );
+    const { Table: table = {} } = await send(service, 'DescribeTable', named);
+    const ttl = await unlessUnsupportedOrDone(send(service, 'DescribeTimeToLive', named));
     const { TimeToLiveStatus, AttributeName } = ttl?.TimeToLiveDescription ?? {};
     return {
       arn: table.TableArn ?? '',
@@ -103,6 +111,17 @@ export async function describeTable(
   } catch (error) {
     throw explained(error, `describe table '${tableName}'`, tableName);
   }
+}
+
+/** Sends a request with the SDK's retries, and logs it. */
+function send<Name extends keyof Operations>(
+  { client, sdk }: Service,
+  operation: Name,
+  input: Operations[Name]['input'] & { readonly TableName: string },
+): Promise<Operations[Name]['output']> {
+  // All commands are sent in the same way.
+  const Command = sdk[`${operation}Command`] as typeof Sdk.DescribeTableCommand;
+  return logCall(operation, input.TableName, client.send(new Command(input)));
 }
 
 /** Converts an error of the SDK to one of this library. */
@@ -120,20 +139,18 @@ function invalidTable(message: string, options?: ErrorOptions): HoldfastError {
   });
 }
 
-async function createOrAccept({ client, sdk }: Service, tableName: string): Promise<void> {
+async function createOrAccept(service: Service, tableName: string): Promise<void> {
   try {
-    await client.send(
-      new sdk.CreateTableCommand({
-        TableName: tableName,
-        BillingMode: 'PAY_PER_REQUEST',
-        KeySchema: KEY_SCHEMA,
-        AttributeDefinitions: [
-          { AttributeName: PARTITION_KEY, AttributeType: 'S' },
-          { AttributeName: SORT_KEY, AttributeType: 'S' },
-        ],
-        StreamSpecification: STREAM,
-      }),
-    );
+    await send(service, 'CreateTable', {
+      TableName: tableName,
+      BillingMode: 'PAY_PER_REQUEST',
+      KeySchema: KEY_SCHEMA,
+      AttributeDefinitions: [
+        { AttributeName: PARTITION_KEY, AttributeType: 'S' },
+        { AttributeName: SORT_KEY, AttributeType: 'S' },
+      ],
+      StreamSpecification: STREAM,
+    });
   } catch (error) {
     if (nameOf(error) !== 'ResourceInUseException') throw error;
   }
@@ -168,13 +185,11 @@ async function whenActive(
 
 /** Returns `undefined` right after creation, when the description may lag behind. */
 async function describe(
-  { client, sdk }: Service,
+  service: Service,
   tableName: string,
 ): Promise<TableDescription | undefined> {
   try {
-    const { Table: table } = await client.send(
-      new sdk.DescribeTableCommand({ TableName: tableName }),
-    );
+    const { Table: table } = await send(service, 'DescribeTable', { TableName: tableName });
     return table;
   } catch (error) {
     if (nameOf(error) === 'ResourceNotFoundException') return undefined;
@@ -201,18 +216,21 @@ function requireOurKey(table: TableDescription, tableName: string): void {
 }
 
 async function enableStream(
-  { client, sdk }: Service,
+  service: Service,
   table: TableDescription,
   tableName: string,
 ): Promise<void> {
   if (table.StreamSpecification?.StreamEnabled === true) return;
-  const enable = new sdk.UpdateTableCommand({ TableName: tableName, StreamSpecification: STREAM });
-  await unlessUnsupportedOrDone(client.send(enable));
+  const enabling = send(service, 'UpdateTable', {
+    TableName: tableName,
+    StreamSpecification: STREAM,
+  });
+  await unlessUnsupportedOrDone(enabling);
 }
 
-async function enableTimeToLive({ client, sdk }: Service, tableName: string): Promise<void> {
-  const describeTtl = new sdk.DescribeTimeToLiveCommand({ TableName: tableName });
-  const described = await unlessUnsupportedOrDone(client.send(describeTtl));
+async function enableTimeToLive(service: Service, tableName: string): Promise<void> {
+  const describing = send(service, 'DescribeTimeToLive', { TableName: tableName });
+  const described = await unlessUnsupportedOrDone(describing);
   const { TimeToLiveStatus: status, AttributeName: attribute } =
     described?.TimeToLiveDescription ?? {};
   if (status === 'ENABLED' || status === 'ENABLING') {
@@ -221,11 +239,11 @@ async function enableTimeToLive({ client, sdk }: Service, tableName: string): Pr
       `table '${tableName}' has its time to live on '${attribute}'; expected '${TTL_ATTRIBUTE}'`,
     );
   }
-  const enable = new sdk.UpdateTimeToLiveCommand({
+  const enabling = send(service, 'UpdateTimeToLive', {
     TableName: tableName,
     TimeToLiveSpecification: { Enabled: true, AttributeName: TTL_ATTRIBUTE },
   });
-  await unlessUnsupportedOrDone(client.send(enable));
+  await unlessUnsupportedOrDone(enabling);
 }
 
 /**
