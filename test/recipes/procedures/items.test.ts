@@ -1,7 +1,8 @@
 import * as zod from 'zod';
-import { decodeItem } from '../../../lib/core/table/codec.ts';
+import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
 import { type Transaction, transactions } from '../../../lib/transaction/index.ts';
+import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 const tables = { products: ['sku'] } as const;
@@ -11,27 +12,59 @@ interface Declared {
   getProduct(tx: Transaction, sku: string): Promise<{ cents: number }>;
   products: { update(tx: Transaction, key: object, change: object): void };
 }
-type Version = (tx: Transaction, sku: string, cents: number) => Promise<unknown>;
+interface ForBothShapes {
+  getCents(tx: Transaction, sku: string): Promise<number | undefined>;
+  setCents(tx: Transaction, sku: string, cents: number): Promise<void>;
+}
+/** Sets a price, and returns the one before, if it has read that. */
+type Version = (tx: Transaction, sku: string, cents: number) => Promise<number | undefined>;
+
+const STEPS = section(
+  'docs/reference/transactions.md#Migrate items of an older shape',
+  `
+A new attribute needs only a default. For any other change, read the item with \`tx.get\`, and write it through the typed
+table. In these steps, \`cents\` replaces \`price\`:
+
+1. Deploy a version that works with both shapes, as \`getCents\` and \`setCents\` below do. It uses \`cents\` if an item has that
+   attribute, and otherwise \`price\`.
+2. Wait until that version runs everywhere. From then on, never roll back to an earlier version, whose changes to \`price\` would
+   be lost.
+3. Deploy a version with the new schema, which calls \`getProduct\` (below) to read an item, and before each \`update\`. The first
+   such transaction that commits migrates the item.
+4. When that version runs everywhere, migrate the remaining items: scan the table, and call \`getProduct\` in a transaction for each key.
+
+This is the code for step 1:
+
+[program 6fcbfb5a]
+
+This is the code for step 3. An item that has both attributes keeps its \`cents\`. The schema refuses an item that still has a
+\`price\`, so an \`update\` that forgets \`getProduct\` can't leave an outdated \`price\` in the item:
+
+[program cc1328f6]
+`,
+);
 
 procedure(
   'a migration of items keeps each change of a price',
   {
-    sections: ['docs/reference/transactions.md#Migrate items of an older shape'],
+    passages: [STEPS],
     tables,
     faults: { duplicated: 0.1, 'answer-lost': 0.05 },
     slowMs: 10_000,
     controls: [
+      { edits: [{ find: 'stored.cents ?? ', replace: '' }], violation: 'a change is lost' },
       {
-        edits: [{ find: ', price: z.never().optional()', replace: '' }],
+        edits: [{ find: 'stored?.cents === undefined', replace: 'stored?.price !== undefined' }],
         violation: 'a change is lost',
       },
       {
-        edits: [{ find: 'whichever attribute an item has', replace: '`price`' }],
-        violation: 'the earlier version misses its attribute',
+        edits: [{ find: ', price: z.never().optional()', replace: '' }],
+        violation: 'an outdated price stays',
       },
+      { variation: 'skips the version for both shapes', violation: 'a change is lost' },
     ],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, text, person, traffic, varies }) => {
     const { holdfast } = world.process('shop');
     const shop = transactions(holdfast, { tables });
     const modules = { zod, holdfast: { Holdfast: class {} } };
@@ -40,33 +73,51 @@ procedure(
     const expected = new Map(SKUS.map((sku) => [sku, 400]));
     for (const sku of SKUS) await shop.transact((tx) => tx.put('products', { sku, price: 4 }));
 
-    const earlier: Version = async (tx, sku, cents) => {
-      const hasPrice = (await tx.get('products', { sku }))?.price !== undefined;
-      const isReady = hasPrice || text.says('whichever attribute an item has');
-      world.check(isReady, 'the earlier version misses its attribute');
-      tx.update('products', { sku }, { set: hasPrice ? { price: cents / 100 } : { cents } });
+    const { getCents, setCents } = await text.block<ForBothShapes>('setCents')();
+
+    const oldest: Version = async (tx, sku, cents) => {
+      tx.update('products', { sku }, { set: { price: cents / 100 } });
+      return undefined;
+    };
+    const forBoth: Version = async (tx, sku, cents) => {
+      const before = await getCents(tx, sku);
+      await setCents(tx, sku, cents);
+      return before;
     };
     const migrating: Version = async (tx, sku, cents) => {
       // Some code forgets the call.
-      if (world.random.chance(0.3)) await getProduct(tx, sku);
+      const before = world.random.chance(0.3) ? await getProduct(tx, sku) : undefined;
       products.update(tx, { sku }, { set: { cents } });
+      return before?.cents;
     };
-    let fleet = [earlier];
+    const earlier = varies('skips the version for both shapes') ? oldest : forBoth;
+    let fleet = [oldest, earlier];
     const busy = new Set<string>();
     const stop = traffic(2_000, async (index) => {
-      const [sku, version] = [world.random.pick(SKUS), world.random.pick(fleet)];
+      const [sku, version] = [world.random.pick([...expected.keys()]), world.random.pick(fleet)];
       if (busy.has(sku)) return;
       busy.add(sku);
       try {
-        await shop.transact((tx) => version(tx, sku, 500 + index));
+        const { value: before } = await shop.transact((tx) => version(tx, sku, 500 + index));
+        world.check(before === undefined || before === expected.get(sku), 'a change is lost');
+        const stored = world.table.engine.tables.peek({
+          table: 'products',
+          key: encodeItem({ sku }),
+        });
+        world.check(version !== migrating || !stored?.price, 'an outdated price stays');
         expected.set(sku, 500 + index);
       } catch (error) {
         if (!isHoldfastError(error, 'item-invalid')) throw error;
       }
       busy.delete(sku);
     });
+    await person.hesitate();
+    fleet = [earlier];
+    // An import has written the new attribute, and left the old one.
+    await shop.transact((tx) => tx.put('products', { sku: 'nuts', price: 4, cents: 450 }));
+    expected.set('nuts', 450);
     const migrateAll = async () => {
-      for (const sku of SKUS) await shop.transact((tx) => getProduct(tx, sku));
+      for (const sku of expected.keys()) await shop.transact((tx) => getProduct(tx, sku));
     };
     await person.follow([
       { run: () => (fleet = [earlier, migrating]), undo: () => (fleet = [earlier]) },

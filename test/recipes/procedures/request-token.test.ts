@@ -1,6 +1,7 @@
 import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import type { Statement } from '../../../lib/core/table/engine.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
+import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 const tables = { accounts: ['id'], requests: ['id'] } as const;
@@ -9,19 +10,37 @@ const RETRY_MS = 20_000;
 /** Rejects if the sender must try again. */
 type Version = (id: string) => Promise<unknown>;
 
+const STEPS = section(
+  'docs/migrate.md#Keep the requests that your code has handled',
+  `
+\`key\` and \`ClientRequestToken\` don't know each other's requests, so a retry across the deployment is applied twice. Release
+three versions instead. The first two record each request in an item of your own, which both of them check.
+
+1. Release a version whose \`TransactWriteItems\` call also puts an item with the request's id, on the condition
+   \`attribute_not_exists\`. Treat a failure of that condition, or \`IdempotentParameterMismatchException\`, as a duplicate.
+2. When that version runs everywhere, wait for the longest time in which a client or a queue can retry a request.
+3. Release a version that calls \`transact\` with a \`key\`. In the callback, return if \`tx.get\` finds the request's item. Otherwise,
+   write that item with your other changes.
+4. Wait again, as in step 2.
+5. Release a version that relies only on \`key\`, and no longer reads or writes the request's item.
+
+Roll back one version at a time. Before each rollback, and before you release again, wait as in step 2.
+`,
+);
+
 procedure(
   'a move from `ClientRequestToken` to `key` applies each request once',
   {
-    sections: ['docs/migrate.md#From hand-written DynamoDB'],
+    passages: [STEPS],
     tables,
     faults: {},
     slowMs: 10_000,
     controls: [
-      { edits: [{ find: 'Release three versions', replace: '' }], violation: 'applied twice' },
-      { edits: [{ find: 'go on only when no retry', replace: '' }], violation: 'applied twice' },
+      { variation: 'releases only the last version', violation: 'applied twice' },
+      { variation: "doesn't wait for retries", violation: 'applied twice' },
     ],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const { engine } = world.table;
     const byHand =
       ({ hasItem }: { hasItem: boolean }): Version =>
@@ -51,7 +70,7 @@ procedure(
         );
     const [first, last] = [byHand({ hasItem: false }), converted({ hasItem: false })];
     const between = [byHand({ hasItem: true }), converted({ hasItem: true })];
-    const versions = [first, ...(text.says('Release three versions') ? between : []), last];
+    const versions = [first, ...(varies('releases only the last version') ? [] : between), last];
 
     let fleet = [first];
     let sent = 0;
@@ -68,7 +87,7 @@ procedure(
       fleet = [...fleet, version];
       await person.hesitate();
       fleet = [version];
-      if (text.says('go on only when no retry')) await world.sleep(RETRY_MS + 1_000);
+      if (!varies("doesn't wait for retries")) await world.sleep(RETRY_MS + 1_000);
     };
     await person.follow(
       versions.slice(1).map((version, index) => ({

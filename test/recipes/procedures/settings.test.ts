@@ -2,6 +2,7 @@ import { vi } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
+import { message, section } from '../passage.ts';
 import type { World } from '../world.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
@@ -32,22 +33,25 @@ function colleagues(world: World) {
   };
 }
 
+const RETIRE = section(
+  'docs/flags.md#Retire a flag',
+  `
+1. Deploy a version of your code that no longer reads the flag.
+2. Keep the flag in the document for as long as you might roll back to code that reads it. Without the flag, that code would use
+   its default, which could turn a feature back on.
+3. Remove the flag from the document, with \`npx holdfast config edit flags\`.
+`,
+);
+
 procedure(
   'retiring a flag switches nothing on',
   {
-    sections: ['docs/flags.md#Read a flag in a Lambda function'],
+    passages: [RETIRE],
     faults: {},
     slowMs: 10_000,
-    controls: [
-      {
-        edits: [
-          { find: 'only when you will no longer redeploy code that reads it', replace: 'too' },
-        ],
-        violation: 'the feature is on again',
-      },
-    ],
+    controls: [{ variation: 'removes the flag at once', violation: 'the feature is on again' }],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, text, person, traffic, varies }) => {
     await flagsOf(world.observer()).publish({ payouts: false });
     const schema = z.object({ payouts: z.boolean().default(true) });
     const servers = new Servers(world, { hasFlag: true });
@@ -63,29 +67,39 @@ procedure(
       undo: () => servers.deploy({ hasFlag: true }),
     };
     const remove = () =>
-      person.type('holdfast config edit flags', { edit: setting({ payouts: undefined }) });
-    if (!text.says('only when you will no longer redeploy'))
-      await person.follow([removeFromCode, remove]);
+      person.type(text.command('config edit'), { edit: setting({ payouts: undefined }) });
+    if (varies('removes the flag at once')) await person.follow([removeFromCode, remove]);
     else if (await person.follow([removeFromCode])) await remove();
     await world.sleep(10_000);
     await stop();
   },
 );
 
+const REPAIR = section(
+  'docs/reference/configuration.md#Repair a rejected version',
+  `
+1. Run \`npx holdfast config edit limits\`, with the name of your document. The editor shows the newest version, even if your
+   schema rejects it.
+2. Correct the invalid value, save the file, and close the editor.
+3. If the command fails because somebody else has published a version meanwhile, start again at step 1.
+
+Don't repair the document by publishing the \`value\` from \`get()\`, with \`newestVersion\` as \`expectedVersion\`. That value is from the
+last valid version, so you would discard every change after that version, including the correct ones. Don't use \`update\` either,
+which would pass the rejected value to your callback.
+`,
+);
+
 procedure(
   'repairing a rejected version keeps the changes since',
   {
-    sections: ['docs/reference/configuration.md#The newest version'],
+    passages: [REPAIR],
     faults: {},
     slowMs: 20_000,
     controls: [
-      {
-        edits: [{ find: 'rejects, use `config edit`', replace: 'rejects, call `publish`' }],
-        violation: "a colleague's change is lost",
-      },
+      { variation: 'publishes the last valid value', violation: "a colleague's change is lost" },
     ],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, text, person, traffic, varies }) => {
     const schema = z.looseObject({ uploads: z.number() });
     const application = config(world.observer(), 'flags', { schema });
     await application.publish({ uploads: 10 });
@@ -94,12 +108,14 @@ procedure(
     const stop = traffic(8_000, addFlag);
     await world.sleep(10_000);
     const edit = () =>
-      person.type('holdfast config edit flags', { edit: setting({ uploads: 20 }) });
+      person.type(text.command('config edit').replace('limits', 'flags'), {
+        edit: setting({ uploads: 20 }),
+      });
     const replace = async () => {
       const { value, newestVersion } = await application.get({ maxAgeMs: 0 });
       await application.publish({ ...value, uploads: 20 }, { expectedVersion: newestVersion });
     };
-    const repair = text.says('use `config edit`') ? edit : replace;
+    const repair = varies('publishes the last valid value') ? replace : edit;
     await person.follow([repair]);
     await stop();
     // A conflict with a colleague publishes nothing.
@@ -108,35 +124,65 @@ procedure(
   },
 );
 
+const ROLL_BACK = section(
+  'docs/command-line.md#Roll back a configuration',
+  `
+A rollback undoes all changes after the version that you restore, including your colleagues' changes. To undo only one change,
+[edit the document](#change-a-configuration) instead.
+
+1. Find the last good version, which is 7 in this example:
+
+   \`\`\`sh
+   npx holdfast config history limits
+   \`\`\`
+
+2. Start the rollback. The command shows what would change, and asks for confirmation:
+
+   \`\`\`sh
+   npx holdfast config rollback limits --to 7
+   \`\`\`
+
+3. Read the changes, and confirm only if you want all of them.
+
+**Always pass \`--to\`.** Without it, the command republishes the version that applied before the newest one, skipping aborted
+rollouts. A second rollback, by a colleague or a retried script, can therefore bring the bad version back. If the newest version is
+identical to the one that it replaced, a rollback without \`--to\` changes nothing. The command then prints a warning that names the
+most recent version with different content.
+`,
+);
+
+const DELETED = message(
+  'the output of config delete',
+  `
+Deleted as version 2. To undo it, roll back to version 1.
+`,
+);
+
 procedure(
   'undoing the deletion of a document erases no change unseen',
   {
-    sections: ['docs/reference/commands.md'],
+    passages: [DELETED, ROLL_BACK],
     faults: {},
     slowMs: 20_000,
     controls: [
-      {
-        edits: [{ find: 'roll back to version', replace: 'roll back with --yes to version' }],
-        violation: "a colleague's change is lost",
-      },
+      { variation: 'confirms without reading', violation: "a colleague's change is lost" },
     ],
   },
-  async ({ world, person, traffic }) => {
+  async ({ world, text, person, traffic, varies }) => {
     await flagsOf(world.observer()).publish({ uploads: 10 });
     const { text: advice } = await person.type('holdfast config delete flags');
+    text.read(DELETED, advice);
     const { addFlag, checkFlags } = colleagues(world);
     const stop = traffic(20_000, addFlag);
-    const version = /To undo it, roll back .*version (\d+)/.exec(advice)?.[1];
-    const yes = advice.includes('--yes') ? '--yes' : '';
     let isUndone = false;
     const undo = async () => {
       // The command prints the differences before it asks.
       const answer = async () => {
         const shown = vi.mocked(console.error).mock.calls.join('\n');
         await person.hesitate();
-        return !/flag\d/.test(shown);
+        return varies('confirms without reading') || !/flag\d/.test(shown);
       };
-      const command = `holdfast config rollback flags --to ${version} ${yes}`;
+      const command = text.command('config rollback').replace('limits', 'flags').replace('7', '1');
       if ((await person.type(command, { answer })).data) isUndone = true;
     };
     await person.hesitate();
@@ -146,35 +192,53 @@ procedure(
   },
 );
 
+const SUBSCRIBER = section(
+  'docs/rollouts.md#Roll out to a subscriber',
+  `
+If a Lambda function [subscribes to \`config.changed\`](events.md#react-to-other-changes), follow two rules:
+
+1. **Call \`finish()\` after the last step.** Holdfast sends no event when a rollout moves to its next step, so without
+   \`finish()\` the subscriber may never apply the new version.
+2. **In the subscriber, read with \`valueFor\` and a constant string**, as in \`limits.valueFor('proxy')\`. With \`get()\`, each
+   Lambda execution environment can get a different version, so the subscriber would alternate between the versions.
+
+The subscriber's invocations can overlap, so hold a lock during these steps:
+
+1. Call \`get({ maxAgeMs: 0 })\` to refresh the cache that \`valueFor\` uses.
+2. If the result has \`stale: true\`, throw an error, so that Lambda retries the event.
+3. Call \`valueFor\`, and apply the value.
+
+<a id="abort-when-an-alarm-goes-off"></a>
+`,
+);
+
 procedure(
   'a subscriber ends a rollout with the version that stands',
   {
-    sections: ['docs/rollouts.md#Roll out to a subscriber'],
+    passages: [SUBSCRIBER],
     faults: {},
     slowMs: 10_000,
     controls: [
-      { edits: [{ find: 'so hold a lock', replace: '' }], violation: 'an older version stays' },
-      {
-        edits: [{ find: 'Call `finish()` after the last step.', replace: '' }],
-        violation: 'an older version stays',
-      },
+      { variation: 'takes no lock', violation: 'an older version stays' },
+      { variation: "doesn't call finish", violation: 'an older version stays' },
     ],
   },
-  async ({ world, text, person }) => {
+  async ({ world, person, varies }) => {
     const limitsOf = (holdfast: Holdfast) => config<number>(holdfast, 'limits');
     const subscribers = new Servers(world, undefined);
     let applied: number | undefined;
     const apply = async (holdfast: Holdfast) => {
       const limits = limitsOf(holdfast);
-      await limits.get({ maxAgeMs: 0 });
+      const { stale } = await limits.get({ maxAgeMs: 0 });
+      if (stale) throw new Error('the document is stale');
       const { value } = await limits.valueFor('proxy');
       await world.sleep(world.random.between(0, 8_000));
       applied = value;
     };
     const handle = (holdfast: Holdfast) =>
-      text.says('hold a lock')
-        ? holdfast.lock('proxy').using(() => apply(holdfast))
-        : apply(holdfast);
+      varies('takes no lock')
+        ? apply(holdfast)
+        : holdfast.lock('proxy').using(() => apply(holdfast));
     const events: Promise<unknown>[] = [];
     const change = async (write: Promise<unknown>) => {
       await write;
@@ -190,25 +254,37 @@ procedure(
     await person.hesitate();
     if (isAborted) await change(limits.rollout.abort());
     else await world.sleep(30_000);
-    if (!isAborted && text.says('Call `finish()`')) await change(limits.rollout.finish());
+    if (!isAborted && !varies("doesn't call finish")) await change(limits.rollout.finish());
     await Promise.all(events);
     world.check(applied === (isAborted ? 10 : 50), 'an older version stays');
   },
 );
 
+const NOT_ABORTED = section(
+  "docs/reference/monitoring.md#Abort a rollout that an alarm couldn't abort",
+  `
+When the alarm \`RolloutNotAborted\` fires:
+
+1. Abort the rollout, with the name of your document in place of \`limits\`:
+
+   \`\`\`sh
+   npx holdfast config rollout limits abort
+   \`\`\`
+
+2. To find the cause, read the logs of the Lambda function that attempted the abort.
+3. Delete the message about this rollout from the SQS queue that the alarm monitors. Don't purge the queue, because that could
+   hide another failed abort.
+`,
+);
+
 procedure(
   'answering RolloutNotAborted hides no other failed abort',
   {
-    sections: ['docs/reference/monitoring.md#Groups and rollouts'],
+    passages: [NOT_ABORTED],
     faults: {},
-    controls: [
-      {
-        edits: [{ find: 'Then delete its message from', replace: 'Then purge' }],
-        violation: 'a bad rollout goes on unnoticed',
-      },
-    ],
+    controls: [{ variation: 'purges the queue', violation: 'a bad rollout goes on unnoticed' }],
   },
-  async ({ world, text, person }) => {
+  async ({ world, text, person, varies }) => {
     const documents = ['limits', 'prices'].map((name) => config<number>(world.observer(), name));
     for (const document of documents) {
       await document.publish(1);
@@ -220,8 +296,8 @@ procedure(
       .sleep(world.random.between(0, 90_000))
       .then(() => deadLetters.add('prices'));
     await person.follow([
-      () => person.type('holdfast config rollout limits abort'),
-      () => (text.says('Then purge') ? deadLetters.clear() : deadLetters.delete('limits')),
+      () => person.type(text.command('config rollout')),
+      () => (varies('purges the queue') ? deadLetters.clear() : deadLetters.delete('limits')),
     ]);
     await second;
     for (const { name, rollout } of documents) {

@@ -15,25 +15,25 @@ import { claims } from '../../../lib/api/recipes.ts';
 import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { names } from '../../../lib/naming/index.ts';
+import { introduction, section } from '../passage.ts';
 import type { World } from '../world.ts';
-import { type Play, procedure } from './procedure.ts';
+import type { Play } from './play.ts';
+import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
 
 type Version = 'old' | 'both' | 'new';
 
-const ONE_STEP_BACK = 'From then on, roll back only to step 1.';
-
 /** Deploys a version with both libraries, waits, and deploys one with only Holdfast. */
 function switchInTwoReleases(
-  { text, person }: Play,
+  { world, person, varies }: Play<'rolls back to the old version' | 'skips the wait'>,
   servers: Servers<Version>,
-  wait: () => unknown,
+  waitMs: number,
 ) {
   let mayReturnToOld = true;
   const rollBack = () => servers.deploy(mayReturnToOld ? 'old' : 'both');
   const finish = async () => {
-    await wait();
-    mayReturnToOld = !text.says(ONE_STEP_BACK);
+    if (!varies('skips the wait')) await world.sleep(waitMs);
+    mayReturnToOld = varies('rolls back to the old version');
     await servers.deploy('new');
   };
   return person.follow([
@@ -68,22 +68,31 @@ class MemoryPersistence extends BasePersistenceLayer {
   }
 }
 
+const POWERTOOLS = section(
+  'docs/migrate.md#Keep the keys that Powertools has stored',
+  `
+Holdfast doesn't read Powertools' table. If you switch in a single deployment, \`once\` doesn't recognize requests that
+Powertools has already handled, and runs their duplicates again. To avoid that:
+
+1. Release a version that keeps Powertools' wrapper, and calls \`once\` inside it. Put \`holdfast.handler\` around both.
+2. When that version is deployed everywhere, wait until Powertools' older records have expired (\`expiresAfterSeconds\`).
+3. Release a version without Powertools. From then on, roll back only to step 1.
+`,
+);
+
 procedure(
   'the move from Powertools handles no request twice',
   {
-    sections: ['docs/migrate.md#Keep the keys that Powertools has stored'],
+    passages: [POWERTOOLS],
     faults: {},
     slowMs: 20_000,
     controls: [
-      { edits: [{ find: ONE_STEP_BACK, replace: '' }], violation: 'handled twice' },
-      {
-        edits: [{ find: "wait until Powertools' older records have expired", replace: 'go on' }],
-        violation: 'handled twice',
-      },
+      { variation: 'rolls back to the old version', violation: 'handled twice' },
+      { variation: 'skips the wait', violation: 'handled twice' },
     ],
   },
   async (play) => {
-    const { world, text, traffic } = play;
+    const { world, traffic } = play;
     // Powertools has no option for a clock.
     const now = vi.spyOn(Date, 'now').mockImplementation(() => world.table.clock.wallMs());
     onTestFinished(() => now.mockRestore());
@@ -113,8 +122,7 @@ procedure(
       await servers.serve((holdfast, version) => handle(id, holdfast, version));
     });
     await world.sleep(20_000);
-    const waitMs = text.says('older records have expired') ? expiresAfterSeconds * 1_000 : 0;
-    await switchInTwoReleases(play, servers, () => world.sleep(waitMs));
+    await switchInTwoReleases(play, servers, expiresAfterSeconds * 1_000);
     await stop();
   },
 );
@@ -143,57 +151,74 @@ function runExclusiveJobs({ world, traffic }: Play, servers: Servers<Version>) {
   );
 }
 
-const SWITCH_LOCKS = ['docs/migrate.md#Switch locks in a running system'];
+const TWO_RELEASES = introduction(
+  'docs/migrate.md#Switch locks in a running system',
+  `
+Holding a lock in your old library doesn't stop another process from acquiring the Holdfast lock. If you switch in a
+single deployment, an old and a new process can be in the critical section at the same time. Switch in two releases:
+
+1. Release a version that acquires **both** locks, the old lock first.
+2. Wait until that version runs everywhere, and all locks that earlier versions acquired have ended.
+3. Release a version that acquires only the Holdfast lock. From then on, roll back only to step 1.
+`,
+);
 
 procedure(
   'a switch of locks in two releases leaves one holder',
   {
-    sections: SWITCH_LOCKS,
+    passages: [TWO_RELEASES],
     faults: {},
     slowMs: 20_000,
     controls: [
-      { edits: [{ find: ONE_STEP_BACK, replace: '' }], violation: 'two holders' },
-      {
-        edits: [{ find: ', and all locks that earlier versions acquired have ended', replace: '' }],
-        violation: 'two holders',
-      },
+      { variation: 'rolls back to the old version', violation: 'two holders' },
+      { variation: 'skips the wait', violation: 'two holders' },
     ],
   },
   async (play) => {
-    const { world, text } = play;
+    const { world } = play;
     const servers = new Servers<Version>(world, 'old');
     const stop = runExclusiveJobs(play, servers);
     await world.sleep(world.random.between(5_000, JOB_MS));
-    const waitMs = text.says('earlier versions acquired have ended') ? JOB_MS : 0;
-    await switchInTwoReleases(play, servers, () => world.sleep(waitMs));
+    await switchInTwoReleases(play, servers, JOB_MS);
     await stop();
   },
+);
+
+const DOWNTIME = section(
+  'docs/migrate.md#Switch locks with downtime',
+  `
+If a short downtime is acceptable, you don't need a version that acquires both locks:
+
+1. Stop all processes that use the old library's lock.
+2. Wait until their locks have ended.
+3. Start the version that acquires only the Holdfast lock.
+
+Roll back in the same way: stop all processes, wait until their locks have ended, and then start the old version.
+`,
 );
 
 procedure(
   'a switch of locks with downtime leaves one holder',
   {
-    sections: SWITCH_LOCKS,
+    passages: [DOWNTIME],
     faults: {},
     slowMs: 20_000,
     controls: [
-      {
-        edits: [{ find: 'wait until their locks have ended,', replace: '' }],
-        violation: 'two holders',
-      },
-      { edits: [{ find: 'Roll back in the same way.', replace: '' }], violation: 'two holders' },
+      { variation: 'skips the wait', violation: 'two holders' },
+      { variation: 'rolls back without downtime', violation: 'two holders' },
     ],
   },
   async (play) => {
-    const { world, text, person } = play;
+    const { world, person, varies } = play;
     const servers = new Servers<Version>(world, 'old');
     const stop = runExclusiveJobs(play, servers);
     const restart = async (version: Version) => {
       await servers.stop();
-      if (text.says('wait until their locks have ended')) await world.sleep(JOB_MS);
+      if (!varies('skips the wait')) await world.sleep(JOB_MS);
       servers.start(version);
     };
-    const undo = () => (text.says('in the same way') ? restart('old') : servers.deploy('old'));
+    const undo = () =>
+      varies('rolls back without downtime') ? servers.deploy('old') : restart('old');
     await world.sleep(10_000);
     await person.follow([{ run: () => restart('new'), undo }]);
     await world.sleep(10_000);
@@ -225,21 +250,30 @@ async function deposit(world: World, attribute: string): Promise<boolean> {
   return kind === 'applied';
 }
 
+const RENAME = section(
+  'docs/transactions.md#Rename your own version attribute',
+  `
+Transactions overwrite the attribute \`_v\`. If your own code uses that name, rename the attribute before the first transaction:
+
+1. Stop all code that writes to the items. Otherwise, the old and the new code would check different attributes, and overwrite
+   each other's changes.
+2. In each item that has \`_v\`, move the value to an attribute with another name, such as \`version\`.
+3. Start the version of your code that uses the new name.
+
+To roll back before the first transaction, take the same steps with the two names exchanged.
+`,
+);
+
 procedure(
   "renaming the application's own _v loses no write",
   {
-    sections: ['docs/transactions.md'],
+    passages: [RENAME],
     tables: { accounts: ['id'] },
     faults: {},
     slowMs: 10_000,
-    controls: [
-      {
-        edits: [{ find: ', while nothing writes to them', replace: '' }],
-        violation: 'a deposit is lost',
-      },
-    ],
+    controls: [{ variation: 'lets the writers run', violation: 'a deposit is lost' }],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const servers = new Servers(world, '_v');
     let deposits = 0;
     const stop = traffic(1_000, () =>
@@ -248,7 +282,7 @@ procedure(
       }),
     );
     const rename = async (from: string, to: string) => {
-      if (text.says('while nothing writes to them')) await servers.stop();
+      if (!varies('lets the writers run')) await servers.stop();
       world.table.engine.tables.write({
         kind: 'update',
         ...ACCOUNT,
