@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { decode } from '../../functions/fanout/decode.ts';
 import type { StreamRecord } from '../../functions/fanout/stream-record.ts';
@@ -10,6 +9,7 @@ import { findRecipe } from './load.ts';
 import { promise } from './promise.ts';
 
 const SPELLINGS = ['Zoë', 'ZOË', 'zoë', ' Zoë'];
+const LEAVE = 'void slot.whenEnded().then(() => membership.leave());';
 
 promise<(name: string, account: string) => Promise<boolean>>(
   'one account gets a name, and can ask again',
@@ -43,7 +43,7 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
   'after outages, each server is in its group once, under the name that it owns',
   {
     names: ['serveImages'],
-    controls: [{ find: 'await membership.leave();', replace: '', violation: 'wrong names' }],
+    controls: [{ find: LEAVE, replace: '', violation: 'wrong names' }],
   },
   async (world, recipe) => {
     const observer = world.observer();
@@ -65,7 +65,7 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
     await world.sleep(100_000);
     const { members } = await group(observer, 'image-servers').view();
     const owners = (await numbers.holders()).filter(({ label }) => label !== 'observer');
-    const shown = members.map(({ id, address }) => `${id} ${address}`).toSorted();
+    const shown = members.map(({ id, address }) => `${id.split('/')[0]} ${address}`).toSorted();
     const owned = owners.map(({ number, label }) => `img-${number} ${label}`).toSorted();
     world.check(owned.length === 3 && `${shown}` === `${owned}`, 'wrong names');
   },
@@ -102,16 +102,72 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
   },
 );
 
+promise<(holdfast: Holdfast, address: string) => Promise<void>>(
+  'a server whose work hangs leaves its group when it loses its slot',
+  {
+    names: ['serveImages'],
+    faults: {},
+    controls: [
+      {
+        find: LEAVE,
+        replace: 'await serve(slot).finally(() => membership.leave());',
+        violation: 'listed without a slot',
+      },
+    ],
+  },
+  async (world, recipe) => {
+    const { holdfast, network } = world.table.process('server');
+    const listed = async () => (await group(world.observer(), 'image-servers').view()).members;
+    void recipe({ serve: () => new Promise(() => {}) })(holdfast, 'server');
+    await world.sleep(world.random.between(1_000, 10_000));
+    world.check((await listed()).length === 1, 'never listed');
+    network.isolate();
+    await world.sleep(30_000);
+    network.heal();
+    await world.sleep(60_000);
+    world.check((await listed()).length === 0, 'listed without a slot');
+  },
+);
+
+promise<(holdfast: Holdfast, address: string) => Promise<void>>(
+  'a worker whose step hangs works again, as one member, and keeps its slot while it is healthy',
+  {
+    names: ['runImageWorker'],
+    controls: [
+      { find: LEAVE, replace: '', violation: 'not in its group once' },
+      { find: 'stuckAfterMs: 60_000', replace: '', violation: 'the work has stopped' },
+      { find: 'slot.reportProgress();', replace: '', violation: 'a healthy worker loses its slot' },
+    ],
+  },
+  async (world, recipe) => {
+    const { holdfast, sleep } = world.process('worker');
+    const listed = async () => (await group(world.observer(), 'image-servers').view()).members;
+    const hangMs = world.random.pick([90_000, 3_600_000]);
+    let steps = 0;
+    const work = async () => {
+      steps += 1;
+      if (steps === 5) await sleep(hangMs);
+    };
+    const run = recipe({ work }, { 'node:timers/promises': { setTimeout: sleep } });
+    void world.retry(() => run(holdfast, 'worker'));
+    await world.sleep(200_000);
+    const [before, stepsBefore] = [await listed(), steps];
+    await world.sleep(90_000);
+    const after = await listed();
+    world.check(steps > stepsBefore, 'the work has stopped');
+    world.check(after.length === 1, 'not in its group once');
+    world.check(after[0]?.id === before[0]?.id, 'a healthy worker loses its slot');
+  },
+);
+
 test.each([
   { id: 'the name and the token', hasToken: true, report: 'expired' },
   { id: 'only the name', hasToken: false, report: 'left' },
 ])('with $id as id, subscribers see a crash as $report', async ({ hasToken, report }) => {
-  const page = readFileSync('docs/reference/naming.md', 'utf8');
-  const [, advised = ''] = /`` (join\(.+\)) ``/.exec(page) ?? [];
-  const edit = { find: 'join({ id, address, signal: slot.signal })', replace: advised };
+  const edit = { find: `/\${slot.token}`, replace: '' };
   const serveImages = findRecipe<(holdfast: Holdfast, address: string) => Promise<void>>(
     ['serveImages'],
-    hasToken ? edit : undefined,
+    hasToken ? undefined : edit,
   )();
   const table = new VirtualTable();
   const events: string[] = [];
