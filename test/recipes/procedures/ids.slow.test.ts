@@ -1,75 +1,244 @@
-import { ids } from '../../../lib/naming/index.ts';
+import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
+import { type IdOptions, type Ids, ids } from '../../../lib/naming/index.ts';
+import { message, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
+import { Servers } from './servers.ts';
 
-const RESERVE_MS = 10_000;
-const OLD = { name: 'parcels', slotBits: 1 };
-const NEW = { name: 'parcels-2', slotBits: 8 };
+const RESERVE_MS = 5_000;
+/** With 8 bits for the slot, a process has this many ids for each timestamp. */
+const IDS_PER_MS = 16;
+
+interface Version extends IdOptions<'number'> {
+  readonly name: string;
+}
+
+interface Member {
+  readonly holdfast: Holdfast;
+  readonly parcels: Ids<number>;
+  readonly version: Version;
+}
+
+function generatorOf(holdfast: Holdfast, { name, ...layout }: Version): Ids<number> {
+  return ids(holdfast, name, { as: 'number', reserveMs: RESERVE_MS, ...layout });
+}
+
+const REPLACE = section(
+  'docs/reference/naming.md#Replace an id generator',
+  `
+> [!WARNING]
+> Another \`slotBits\` needs a new name, and two generators that run at the same time can make the same ids.
+
+To switch, or to roll back:
+
+1. Stop every process that makes ids. In Lambda, also wait for running invocations.
+2. If you have just made ids in bulk, as in an import, wait until the time in the largest id has passed. That time can be in the
+   future. To read it, call \`decode(id).timeMs\` on the generator that made the id.
+3. Then wait for the \`reserveMs\` of the version that you have stopped, which is a minute by default.
+4. Start the other version. If you pass the deprecated option \`epochMs\` or \`bits\`, both versions need the same \`epochMs\`, the same
+   \`as\`, and the same sum of \`bits.slot\` and \`bits.sequence\`. Otherwise, new ids can repeat old ones however long you wait.
+`,
+);
+const FULL_ROW = row(
+  'docs/errors.md',
+  '`slots-full`',
+  `
+| \`slots-full\` | all slots are taken; the error says by whom | raise \`size\`, or call \`keep\` to wait for a free slot. For \`ids\`, [replace the generator](reference/naming.md#replace-an-id-generator) |
+`,
+);
+const MISMATCH_ROW = row(
+  'docs/errors.md',
+  '`layout-mismatch`',
+  `
+| \`layout-mismatch\` | the id generator with this name was created with a different layout | use the original layout, or [replace the generator](reference/naming.md#replace-an-id-generator) |
+`,
+);
+const FULL = message(
+  'the error slots-full of ids',
+  `
+SlotsFullError: ids 'parcels': 2 processes make ids already (parcels, parcels, ...); larger
+\`slotBits\` need a new name. Two names can make the same ids, so first stop all processes of this
+one, wait until the \`timeMs\` of its largest id has passed, and then wait for \`reserveMs\`. If
+this name was created with \`epochMs\` or \`bits\`, keep \`epochMs\`, \`as\`, and \`bits.slot +
+bits.sequence\`
+`,
+);
+const MISMATCH = message(
+  'the error layout-mismatch',
+  `
+LayoutMismatchError: ids 'parcels': the first ids had the layout {*}, not {*}; use the same options,
+or a new name. Two names can make the same ids, so first stop all processes of this one, wait until
+the \`timeMs\` of its largest id has passed, and then wait for \`reserveMs\`. If this name was
+created with \`epochMs\` or \`bits\`, keep \`epochMs\`, \`as\`, and \`bits.slot + bits.sequence\`
+`,
+);
 
 procedure(
-  'the answer to `slots-full` repeats no id',
+  'replacing an id generator repeats no id',
   {
-    sections: ['docs/errors.md', 'docs/reference/naming.md#Replace an id generator'],
+    passages: [REPLACE, FULL_ROW, MISMATCH_ROW, FULL, MISMATCH],
     faults: {},
     slowMs: 2_000,
     controls: [
-      {
-        edits: [{ find: 'first stop all processes of this one', replace: 'start it' }],
-        violation: 'an id repeats',
-      },
-      {
-        edits: [{ find: 'Stop every process that makes ids.', replace: '' }],
-        violation: 'an id repeats',
-      },
-      { edits: [{ find: 'Wait for `reserveMs`.', replace: '' }], violation: 'an id repeats' },
+      { variation: 'stops the old version last', violation: 'an id repeats' },
+      { variation: 'ignores the import', violation: 'an id repeats' },
+      { variation: 'waits for the last id, not the largest', violation: 'an id repeats' },
+      { variation: 'skips the wait for reserveMs', violation: 'an id repeats' },
+      { variation: 'changes epochMs', violation: 'an id repeats' },
+      { variation: 'changes the sum of the bits', violation: 'an id repeats' },
     ],
   },
-  async ({ world, text, person, traffic }) => {
-    const start = async ({ name, slotBits }: typeof OLD) => {
-      const { holdfast } = world.table.process(name);
-      const parcels = ids(holdfast, name, { as: 'number', slotBits, reserveMs: RESERVE_MS });
+  async ({ world, text, person, traffic, varies }) => {
+    const { clock } = world.table;
+    const epochMs = Math.floor(clock.wallMs()) - 10_000;
+    const newEpochMs = epochMs + (varies('changes epochMs') ? 10_000 : 0);
+    const slot = varies('changes the sum of the bits') ? 7 : 8;
+    const [before, after] = world.random.pick<IdOptions<'number'>[]>([
+      [{ slotBits: 1 }, { slotBits: 8 }],
+      [
+        { slotBits: 1, epochMs },
+        { slotBits: 8, epochMs: newEpochMs },
+      ],
+      [
+        { bits: { time: 41, slot: 1, sequence: 11 }, epochMs },
+        { bits: { time: 41, slot, sequence: 4 }, epochMs: newEpochMs },
+      ],
+    ]);
+    const [old, fresh] = [
+      { ...before, name: 'parcels' },
+      { ...after, name: 'parcels-2' },
+    ];
+    const start = async (version: Version): Promise<Member> => {
+      const { holdfast } = world.table.process(version.name);
+      const parcels = generatorOf(holdfast, version);
       await parcels.ready().catch(async (error: unknown) => {
         await holdfast.close();
         throw error;
       });
-      return { holdfast, parcels, name };
+      return { holdfast, parcels, version };
     };
-    let fleet = [await start(OLD), await start(OLD)];
-    const advice = text.read(await start(OLD).then(String, String));
-    const stopsFirst =
-      advice.includes('first stop all') &&
-      text.line('`slots-full` |').includes('#replace-an-id-generator') &&
-      text.says('Stop every process');
-    const waits = advice.includes('wait for `reserveMs`') && text.says('Wait for `reserveMs`');
+    let fleet = [await start(old), await start(old)];
+    text.read(FULL, await start(old).then(String, String));
+    text.read(MISMATCH, await start({ ...fresh, name: old.name }).then(String, String));
 
     const made = new Set<number>();
-    const make = ({ parcels }: (typeof fleet)[number], count: number) => {
-      for (let index = 0; index < count; index += 1) {
-        const id = parcels.next();
-        world.check(!made.has(id), 'an id repeats');
-        made.add(id);
-      }
+    /** Returns the time in the last of the new ids. */
+    const make = ({ parcels }: Member, count: number): number => {
+      const batch = Array.from({ length: count }, parcels.next);
+      const { size } = made;
+      for (const id of batch) made.add(id);
+      world.check(made.size === size + count, 'an id repeats');
+      return parcels.decode(batch.at(-1) ?? 0).timeMs;
     };
-    const serve = () => {
-      for (const member of fleet) make(member, member.name === OLD.name ? 2_048 : 300);
-    };
+    const serve = () => fleet.map((member) => make(member, member.version === old ? 2_048 : 300));
     const stop = traffic(1_000, serve);
-    const stopAll = async ({ name }: typeof OLD) => {
-      const leaving = fleet.filter((member) => member.name === name);
-      // A last burst of the new layout uses timestamps that lie seconds ahead.
-      if (name === NEW.name) for (const member of leaving) make(member, 16 * 4_000);
-      fleet = fleet.filter((member) => member.name !== name);
+    /** Ends with a burst or an import, whose ids lie ahead. Returns the times of an import. */
+    const stopAll = async (version: Version): Promise<number[]> => {
+      const leaving = fleet.filter((member) => member.version === version);
+      fleet = fleet.filter((member) => member.version !== version);
+      const [busy, quiet] = leaving;
+      const isImport = world.random.chance(0.5);
+      const times: number[] = [];
+      if (version === fresh && busy && quiet) {
+        for (let batch = 0; batch < (isImport ? 4 : 1); batch += 1) {
+          await busy.parcels.ready();
+          times.push(make(busy, IDS_PER_MS * 2_000));
+        }
+        times.push(make(quiet, 1));
+      }
       await Promise.all(leaving.map(({ holdfast }) => holdfast.close()));
+      return isImport ? times : [];
     };
-    const replace = (from: typeof OLD, to: typeof OLD) => async () => {
-      if (fleet.some(({ name }) => name === to.name)) return;
-      if (stopsFirst) await stopAll(from);
-      if (waits) await world.sleep(RESERVE_MS);
+    const replace = (from: Version, to: Version) => async () => {
+      if (fleet.some(({ version }) => version === to)) return;
+      const times = varies('stops the old version last') ? [] : await stopAll(from);
+      const seen = varies('waits for the last id, not the largest') ? times.slice(-1) : times;
+      const aheadMs = Math.max(clock.wallMs(), ...seen) - clock.wallMs();
+      if (!varies('ignores the import')) await world.sleep(aheadMs);
+      if (!varies('skips the wait for reserveMs')) await world.sleep(RESERVE_MS);
       fleet.push(await start(to), await start(to));
       serve();
       await person.hesitate();
-      await stopAll(from);
+      if (varies('stops the old version last')) await stopAll(from);
     };
-    await person.follow([{ run: replace(OLD, NEW), undo: replace(NEW, OLD) }]);
+    await world.sleep(5_000);
+    await person.follow([{ run: replace(old, fresh), undo: replace(fresh, old) }]);
     await stop();
+  },
+);
+
+const SWITCH = section(
+  'docs/reference/naming.md#When a layout has no timestamps left',
+  `
+The default layout of ids has timestamps until the year 2094. With the deprecated options \`bits\` and \`epochMs\`, the timestamps can end
+earlier, or begin in the future. \`next()\` then throws \`ids-exhausted\` with a message that names the layout. Neither \`ready()\` nor a new
+name with the same options helps. Switch to the default layout:
+
+1. Prepare a separate place for the new ids, such as a new column, because they can equal ids of the old layout.
+2. Remove \`bits\` and \`epochMs\` from the generator's options. If you had \`bits.slot\`, [choose \`slotBits\`](../naming.md#make-short-ids) instead.
+3. Give the generator a new name, because the old name would throw \`layout-mismatch\`.
+4. Deploy these changes together.
+`,
+);
+const EXHAUSTED_ROW = row(
+  'docs/errors.md',
+  '`ids-exhausted`',
+  `
+| \`ids-exhausted\` | you haven't awaited \`ready()\`, the reserved ids ran out during an outage, or the id layout can't represent the current time | \`await ids.ready()\`, and try again. If the message names the layout, [switch to the default layout](reference/naming.md#when-a-layout-has-no-timestamps-left) |
+`,
+);
+const EXHAUSTED = message(
+  'the error ids-exhausted of a layout',
+  `
+ids 'parcels': the layout has no timestamp for this time; use a new name without \`bits\` and
+\`epochMs\`, which has timestamps until 2094, and store its ids apart, because they can repeat these
+`,
+);
+
+procedure(
+  'the advice of ids-exhausted gives a layout without timestamps new ids, and repeats none',
+  {
+    passages: [SWITCH, EXHAUSTED_ROW, EXHAUSTED],
+    faults: {},
+    slowMs: 2_000,
+    controls: [
+      { variation: 'changes only the name', violation: 'no ids' },
+      { variation: 'keeps the name', violation: 'no ids' },
+      { variation: 'keeps the column', violation: 'an id repeats' },
+    ],
+  },
+  async ({ world, text, person, traffic, varies }) => {
+    const nowMs = Math.floor(world.table.clock.wallMs());
+    // The timestamps have ended a second ago, or begin tomorrow.
+    const hasEnded = world.random.chance(0.5);
+    const epochMs = hasEnded ? nowMs - 2 ** 38 - 1_000 : nowMs + 86_400_000;
+    const old = { name: 'parcels', bits: { time: 38, slot: 5, sequence: 7 }, epochMs };
+    // Years of traffic can have used any id of the ended layout, which has 50 bits.
+    const isInOldColumn = (id: number): boolean => hasEnded && id < 2 ** 50;
+    await world.sleep(2_000);
+    const servers = new Servers<Version>(world, old);
+    const column = new Set<number>();
+    const request = () =>
+      servers.serve(async (holdfast, version) => {
+        const parcels = generatorOf(holdfast, version);
+        try {
+          await parcels.ready();
+          const id = parcels.next();
+          const isTaken = column.has(id) || (varies('keeps the column') && isInOldColumn(id));
+          world.check(!isTaken, 'an id repeats');
+          column.add(id);
+        } catch (error) {
+          if (!isHoldfastError(error)) throw error;
+          if (version === old) text.read(EXHAUSTED, error.message);
+          else world.check(false, 'no ids');
+        }
+      });
+    await request();
+    const stop = traffic(2_000, request);
+    const layout = varies('changes only the name') ? old : { slotBits: old.bits.slot };
+    const name = varies('keeps the name') ? old.name : 'parcels-2';
+    const run = () => servers.deploy({ ...layout, name });
+    await person.follow([{ run, undo: () => servers.deploy(old) }]);
+    await stop();
+    world.check(column.size > 0, 'no ids');
   },
 );

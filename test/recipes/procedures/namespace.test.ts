@@ -2,6 +2,7 @@ import { vi } from 'vitest';
 import { once } from '../../../lib/api/once.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
+import { message, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 /** The library emits each message once in a process, so each run needs another namespace. */
@@ -19,35 +20,39 @@ async function ignoreNamespace(namespace: string): Promise<void> {
   }
 }
 
+const ROW = row(
+  'docs/errors.md',
+  '`HOLDFAST_NAMESPACE_IGNORED`',
+  `
+| \`HOLDFAST_NAMESPACE_IGNORED\` | \`HOLDFAST_NAMESPACE\` is ignored because you passed \`table\` | pass \`namespace: 'default'\` to keep your data, or [start over](options.md#change-the-namespace-or-the-table) |
+`,
+);
+const WARNING = message(
+  'the warning HOLDFAST_NAMESPACE_IGNORED',
+  `
+HOLDFAST_NAMESPACE is '{*}', but an instance with the option 'table' ignores it and uses the
+namespace 'default', so it shares no locks or data with those in '{*}'. Pass namespace: 'default' to
+keep its data. With '{*}', its sequences, idempotency keys, and configuration start over
+`,
+);
+
 procedure(
   'the answer to HOLDFAST_NAMESPACE_IGNORED keeps the data',
   {
-    sections: ['docs/errors.md'],
+    passages: [ROW, WARNING],
     faults: {},
     slowMs: 5_000,
     controls: [
-      {
-        edits: [
-          {
-            find: "pass `namespace: 'default'` to keep your data",
-            replace: 'pass `namespace` too',
-          },
-        ],
-        violation: 'a number repeats',
-      },
-      {
-        edits: [{ find: 'to keep its data', replace: 'to stay, or the other one to move' }],
-        violation: 'a request runs twice',
-      },
+      { variation: 'passes the ignored namespace', violation: 'a number repeats' },
+      { variation: 'passes the ignored namespace', violation: 'a request runs twice' },
     ],
   },
-  async ({ world, text, person, traffic, warnings }) => {
+  async ({ world, text, person, traffic, varies, warnings }) => {
     runs += 1;
     const ignored = `photos-${runs}`;
     await world.table.clock.standStill(() => ignoreNamespace(ignored));
-    const advice = [text.read(`${warnings.at(-1)}`), text.line('`HOLDFAST_NAMESPACE_IGNORED`')];
-    const [kept, other] = advice.map((each) => /namespace: '(\w+)'`? to keep/.exec(each)?.[1]);
-    const namespace = kept === other ? kept : ignored;
+    text.read(WARNING, `${warnings.at(-1)}`);
+    const namespace = varies('passes the ignored namespace') ? ignored : 'default';
 
     const before = world.table.process('before').holdfast;
     const after = world.table.process('after', { namespace }).holdfast;
@@ -66,6 +71,72 @@ procedure(
       { run: () => (fleet = [before, after]), undo: () => (fleet = [before]) },
       { run: () => (fleet = [after]), undo: () => (fleet = [before, after]) },
     ]);
+    await stop();
+  },
+);
+
+const SWITCH = section(
+  'docs/options.md#Change the namespace or the table',
+  `
+> [!WARNING]
+> Nothing moves to another namespace or table. Sequences start over, and repeated requests run again.
+
+If you must switch, treat the new namespace or table like a restored backup that is empty:
+
+1. Stop every application that uses the old one. Otherwise, the same lock could have a holder in each.
+2. In the new one, advance each sequence past the last number that it issued. Name each sequence, because \`--all\` finds none there.
+   For example, if the last invoice in your own data is 48213:
+
+   \`\`\`sh
+   npx holdfast --table <table> --namespace <namespace> sequence advance invoices --to 48214
+   \`\`\`
+
+3. Go through [the checklist of a restore](restore.md#5-check-what-else-was-undone) to create your other data again, such as names,
+   claims, and configuration.
+4. Start the applications with the new namespace or table.
+`,
+);
+
+procedure(
+  'changing the namespace repeats no number',
+  {
+    passages: [SWITCH],
+    faults: {},
+    slowMs: 5_000,
+    controls: [
+      { variation: 'leaves the application running', violation: 'a number repeats' },
+      { edits: [{ find: 'invoices --to', replace: '--all --by' }], violation: 'a number repeats' },
+    ],
+  },
+  async ({ world, text, person, traffic, varies }) => {
+    let running: Holdfast | undefined = world.process('before').holdfast;
+    const numbers = new Set<number>();
+    let request: Promise<void> | undefined;
+    const takeNumber = async (holdfast: Holdfast) => {
+      const number = await sequence(holdfast, 'invoices').next();
+      world.check(!numbers.has(number), 'a number repeats');
+      numbers.add(number);
+    };
+    const stop = traffic(1_000, () => {
+      if (running !== undefined) request = takeNumber(running);
+      return request;
+    });
+    await world.sleep(10_000);
+    const stopApplication = async () => {
+      if (!varies('leaves the application running')) running = undefined;
+      await request;
+    };
+    const advance = () => {
+      const command = text
+        .command('sequence advance')
+        .replace('<table>', 'memory')
+        .replace('<namespace>', 'shop');
+      return person.type(command.replace('48214', `${Math.max(...numbers) + 1}`));
+    };
+    if (await person.follow([stopApplication, advance])) {
+      running = world.table.process('after', { namespace: 'shop' }).holdfast;
+    }
+    await world.sleep(10_000);
     await stop();
   },
 );

@@ -2,23 +2,41 @@ import { barrier } from '../../../lib/api/recipes.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
 import { type SequenceOptions, sequence } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
+import { row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
+
+const SEQUENCES = section(
+  'docs/naming.md#Number tickets or orders',
+  `
+[program 93245c08]
+
+A *sequence* generates unique numbers. Each process reserves a block of numbers with one write, and then returns them from
+memory. So **the numbers have gaps**, and are in increasing order only within one process. For example, calls that
+alternate among three processes may return 1, 11, 21, 2, 12, 22.
+
+If later orders must have larger numbers, use \`sequence(holdfast, 'orders', { ordered: true })\` in every process. Each
+call then costs one write, and returns a larger number than all previously completed calls. Concurrent calls get their
+numbers in any order, and there can still be gaps.
+
+You can create a sequence for each tenant. To start at a number other than 1, pass an option such as \`{ start: 5_000 }\`.
+Never delete a sequence's item from the table, because the sequence would start over.
+
+To skip ahead to higher numbers, call \`advanceTo(number)\`. Other processes can still issue the skipped numbers from the blocks that
+they have already reserved. So if you need many numbers, for example to import old tickets, get them from \`take(count)\`, and don't
+use the skipped ones.
+`,
+);
 
 procedure(
   'an import, advanceTo, start, and ordered repeat no number',
   {
-    sections: ['docs/naming.md#Number tickets or orders'],
+    passages: [SEQUENCES],
     faults: { duplicated: 0.2, 'answer-lost': 0.05 },
     slowMs: 10_000,
-    controls: [
-      {
-        edits: [{ find: 'so get the numbers for an import from `take`', replace: '' }],
-        violation: 'a number repeats',
-      },
-    ],
+    controls: [{ variation: 'uses the skipped numbers', violation: 'a number repeats' }],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const used = new Set<number>();
     const use = (number: number) => {
       world.check(!used.has(number), 'a number repeats');
@@ -35,7 +53,7 @@ procedure(
       return Array.from({ length: count }, (_, index) => first + index);
     };
     const importTickets = async () => {
-      const numbers = text.says('an import from `take`') ? tickets.take(100) : skipOver(100);
+      const numbers = varies('uses the skipped numbers') ? skipOver(100) : tickets.take(100);
       for (const number of await numbers) use(number);
     };
     await world.sleep(10_000);
@@ -51,20 +69,23 @@ procedure(
   },
 );
 
+const EXHAUSTED = row(
+  'docs/errors.md',
+  '`sequence-exhausted`',
+  `
+| \`sequence-exhausted\` | the sequence has reached 2^53 | use a new name, and prefix its numbers, because they start over |
+`,
+);
+
 procedure(
   'the advice of sequence-exhausted repeats no id',
   {
-    sections: ['docs/errors.md#Naming and groups'],
+    passages: [EXHAUSTED],
     faults: {},
     slowMs: 10_000,
-    controls: [
-      {
-        edits: [{ find: ', and prefix its numbers, because they start over', replace: '' }],
-        violation: 'an id repeats',
-      },
-    ],
+    controls: [{ variation: 'omits the prefix', violation: 'an id repeats' }],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const old = { name: 'tickets', prefix: '' };
     const servers = new Servers(world, old);
     const used = new Set<string>();
@@ -88,7 +109,7 @@ procedure(
     await Promise.allSettled(Array.from({ length: 10 }, () => last.next()));
     await world.sleep(10_000);
     world.check(refusals > 0, 'no error');
-    const prefix = text.line('`sequence-exhausted`').includes('prefix') ? 'b-' : '';
+    const prefix = varies('omits the prefix') ? '' : 'b-';
     const run = () => servers.deploy({ name: 'tickets-2', prefix });
     await person.follow([{ run, undo: () => servers.deploy(old) }]);
     await stop();
@@ -97,22 +118,29 @@ procedure(
 
 const tables = { stock: ['sku'] };
 
+const CORRECTION = section(
+  'docs/reference/transactions.md#Correct a count under a lock',
+  `
+[A lock excludes only code that takes the same lock](../transactions.md#under-a-lock). To preserve changes by other code,
+write only the difference, with [\`add\`](../transactions.md#count-without-reading). For example, if the table showed 15
+boxes when you counted 12, use \`{ add: { left: -3 } }\`. Pass an idempotency \`key\`, so that the correction is applied only
+once.
+`,
+);
+
 procedure(
   'correcting a count keeps the sales, and applies once',
   {
-    sections: ['docs/reference/transactions.md#Correct a count under a lock'],
+    passages: [CORRECTION],
     tables,
     faults: {},
     slowMs: 10_000,
     controls: [
-      {
-        edits: [{ find: 'write only the difference', replace: 'write the count' }],
-        violation: 'wrong stock',
-      },
-      { edits: [{ find: 'Pass an idempotency `key`', replace: '' }], violation: 'wrong stock' },
+      { variation: 'writes the count', violation: 'wrong stock' },
+      { variation: 'omits the key', violation: 'wrong stock' },
     ],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const tea = { sku: 'tea' };
     const shop = transactions(world.process('shop').holdfast, { tables });
     const readStock = async () => Number((await shop.read([['stock', tea]]))[0]?.left);
@@ -125,10 +153,10 @@ procedure(
     });
 
     const clerk = world.observer();
-    const change = text.says('write only the difference')
-      ? { add: { left: counted - shown } }
-      : { set: { left: counted } };
-    const options = text.says('Pass an idempotency `key`') ? { key: 'stocktaking/1' } : {};
+    const change = varies('writes the count')
+      ? { set: { left: counted } }
+      : { add: { left: counted - shown } };
+    const options = varies('omits the key') ? {} : { key: 'stocktaking/1' };
     const correct = () =>
       clerk.lock('stocktaking').using(async (hold) => {
         await person.hesitate();
@@ -143,19 +171,29 @@ procedure(
   },
 );
 
+const NEW_BARRIER = section(
+  'docs/semaphores.md#Replace a party that never restarts',
+  `
+A barrier's later rounds would wait forever for a party that has crashed and never restarts. In each party that goes on:
+
+1. Create a barrier with a new name, and with the number of parties that go on: \`barrier(holdfast, newName, { parties })\`.
+2. Count the new barrier's rounds from 0, whichever round the job has reached: \`arrive({ id, round: 0 })\`.
+`,
+);
+
 procedure(
   'parties that move to a new barrier one by one still wait for each other',
   {
-    sections: ['docs/semaphores.md#When things fail'],
+    passages: [NEW_BARRIER],
     faults: {},
     slowMs: 20_000,
-    controls: [{ edits: [{ find: ', from round 0', replace: '' }], violation: 'the job fails' }],
+    controls: [{ variation: 'goes on counting the rounds', violation: 'the job fails' }],
   },
-  async ({ world, text, person }) => {
+  async ({ world, person, varies }) => {
     const epochOf = new Map<string, number>();
     const train = async (id: string, name: string, parties: number, epochs: readonly number[]) => {
       const meeting = barrier(world.process(id).holdfast, name, { parties });
-      const first = text.says('from round 0') ? (epochs[0] ?? 0) : 0;
+      const first = varies('goes on counting the rounds') ? 0 : (epochs[0] ?? 0);
       for (const epoch of epochs) {
         await world.sleep(world.random.between(0, 5_000));
         epochOf.set(id, epoch);

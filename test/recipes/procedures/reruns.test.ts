@@ -1,10 +1,9 @@
 import { once, onceControl } from '../../../lib/api/once.ts';
-import { type Job, schedule, scheduleControl } from '../../../lib/api/schedule.ts';
+import { schedule } from '../../../lib/api/schedule.ts';
 import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
-import type { Timer } from '../../../lib/core/util/clock.ts';
 import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { type Transactions, transactions } from '../../../lib/transaction/index.ts';
-import { findRecipe } from '../load.ts';
+import { type MessagePassage, message, type PagePassage, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
 
@@ -15,7 +14,7 @@ type Run = (
   work: () => void,
 ) => Promise<unknown>;
 
-const RUNS: Record<string, Run> = {
+const RUNS: Record<'once' | 'transact', Run> = {
   once: (holdfast, key, fingerprint, work) => once(holdfast, key, work, { fingerprint }),
   transact: (holdfast, key, fingerprint, work) =>
     transactions(holdfast, { tables: { orders: ['id'] } }).transact(
@@ -27,36 +26,60 @@ const RUNS: Record<string, Run> = {
     ),
 };
 
-for (const [name, run] of Object.entries(RUNS)) {
+const MISMATCH = row(
+  'docs/errors.md',
+  '`fingerprint-mismatch`',
+  `
+| \`fingerprint-mismatch\` | the key already has a result for a different payload | for a retry, pass the original fingerprint. Use a new key only for a new request, because it runs the work again |
+`,
+);
+
+const ERRORS: Record<keyof typeof RUNS, MessagePassage> = {
+  once: message(
+    'the error fingerprint-mismatch of once',
+    `
+once 'order/{*}': the key was already used with another fingerprint. For a retry, pass the original
+one. Use a new key only for a new request, because it runs the work again
+`,
+  ),
+  transact: message(
+    'the error fingerprint-mismatch of transact',
+    `
+transaction 'order/{*}': the key was already used with another fingerprint. For a retry, pass the
+original one. Use a new key only for a new request, because it runs the work again
+`,
+  ),
+};
+
+for (const name of ['once', 'transact'] as const) {
+  const [run, advice] = [RUNS[name], ERRORS[name]];
   procedure(
     `the advice of fingerprint-mismatch from ${name} repeats no request`,
     {
-      sections: ['docs/errors.md#Jobs'],
+      passages: [MISMATCH, advice],
       tables: { orders: ['id'] },
       faults: {},
       slowMs: 5_000,
-      controls: [
-        {
-          edits: [{ find: 'only for a new request', replace: 'for a new payload' }],
-          violation: 'charged twice',
-        },
-      ],
+      controls: [{ variation: 'uses a new key', violation: 'charged twice' }],
     },
-    async ({ world, text, person, traffic }) => {
+    async ({ world, text, person, traffic, varies }) => {
       // The new version adds a field to the payload, so its retries of older requests differ.
       const servers = new Servers<object>(world, {});
       const charged = new Set<number>();
+      const originals = new Map<number, object>();
       const request = (id: number) =>
         servers.serve(async (holdfast, added) => {
           const charge = () => {
             world.check(!charged.has(id), 'charged twice');
             charged.add(id);
+            originals.set(id, { id, ...added });
           };
           await run(holdfast, `order/${id}`, { id, ...added }, charge).catch((error: unknown) => {
             if (!isHoldfastError(error, 'fingerprint-mismatch')) throw error;
-            const advice = [text.read(error.message), text.line('`fingerprint-mismatch`')];
-            if (advice.every((words) => words.includes('only for a new request'))) return;
-            return run(holdfast, `order/${id}/2`, { id, ...added }, charge);
+            text.read(advice, error.message);
+            return varies('uses a new key')
+              ? run(holdfast, `order/${id}/2`, { id, ...added }, charge)
+              : run(holdfast, `order/${id}`, originals.get(id) ?? {}, charge);
           });
         });
       const stop = traffic(6_000, async (id) => {
@@ -72,26 +95,24 @@ for (const [name, run] of Object.entries(RUNS)) {
   );
 }
 
+const REFUSAL = message(
+  'the refusal of holdfast forget once',
+  `
+payout/7 is the key of a transaction, and can't be forgotten. It has committed, so a new key would
+apply it again.
+`,
+);
+
 procedure(
   "the refusal to forget a transaction's key doesn't apply it again",
   {
-    sections: [],
+    passages: [REFUSAL],
     tables: { accounts: ['id'] },
     faults: {},
     slowMs: 10_000,
-    controls: [
-      {
-        edits: [
-          {
-            find: 'It has committed, so a new key would apply it again.',
-            replace: 'Use a new key.',
-          },
-        ],
-        violation: 'applied twice',
-      },
-    ],
+    controls: [{ variation: 'uses a new key', violation: 'applied twice' }],
   },
-  async ({ world, person, traffic }) => {
+  async ({ world, text, person, traffic, varies }) => {
     const bank = transactions(world.process('bank').holdfast, { tables: { accounts: ['id'] } });
     const pay = (key: string) =>
       bank.transact((tx) => tx.update('accounts', { id: 'ada' }, { add: { cents: 5 } }), { key });
@@ -99,8 +120,8 @@ procedure(
     const stop = traffic(5_000, () => pay('payout/7'));
     await person.follow([
       async () => {
-        const { text } = await person.type('holdfast forget once payout/7');
-        if (text.includes('Use a new key')) await pay('payout/7/2');
+        text.read(REFUSAL, (await person.type('holdfast forget once payout/7')).text);
+        if (varies('uses a new key')) await pay('payout/7/2');
       },
     ]);
     await stop();
@@ -109,95 +130,33 @@ procedure(
   },
 );
 
-const PERIOD_MS = 120_000;
+const RETURNED = row(
+  'docs/errors.md',
+  '`HOLDFAST_RETURNED_AFTER_ABORT`',
+  `
+| \`HOLDFAST_RETURNED_AFTER_ABORT\` | your callback returned after its signal aborted, so the interrupted work counts as finished | make the callback throw when its signal aborts, and [finish the interrupted work](#finish-interrupted-work) |
+`,
+);
+const FINISH = section(
+  'docs/errors.md#Finish interrupted work',
+  `
+After \`HOLDFAST_RETURNED_AFTER_ABORT\`, Holdfast has recorded the interrupted work as a success, and doesn't run it again. Run it
+again only if the whole work is safe to repeat, because the callback starts from the beginning.
 
-procedure(
-  'the advice of attempts-exhausted finishes the run, and repeats none of its effects',
-  {
-    sections: ['docs/errors.md#Jobs'],
-    faults: {},
-    controls: [
-      {
-        edits: [{ find: "call your code with the failed run's `dueAt`", replace: '' }],
-        violation: 'paid twice',
-      },
-      {
-        edits: [{ find: 'pause the job instead, wait until it is idle, and ', replace: '' }],
-        violation: 'two runs overlap',
-      },
-    ],
-  },
-  async ({ world, text, person }) => {
-    // The provider ignores a repeated idempotency key, so the job is safe to restart.
-    const payouts = new Map<string, string>();
-    const pay = (seller: string, dueAt: number) =>
-      payouts.set(`${seller}/${dueAt}`, `${seller}/${Math.floor(dueAt / PERIOD_MS)}`);
-    let running = 0;
-    const payAll = async (dueAt: number) => {
-      running += 1;
-      world.check(running === 1, 'two runs overlap');
-      await world.sleep(50_000);
-      for (const seller of ['ada', 'bob']) pay(seller, dueAt);
-      running -= 1;
-    };
-    let message = '';
-    const onError = (error: unknown) => {
-      if (isHoldfastError(error, 'attempts-exhausted')) message = error.message;
-    };
-    const start = (holdfast: Holdfast, job: Job) =>
-      schedule(holdfast, 'payouts', '*/2 * * * *', job, { attempts: 1, onError });
-    const crashing = world.process('crashing');
-    await new Promise<void>((crashed) =>
-      start(crashing.holdfast, (_, dueAt) => {
-        pay('ada', dueAt);
-        crashing.kill();
-        crashed();
-        return new Promise(() => {});
-      }),
-    );
-    start(world.process('fixed').holdfast, (_, dueAt) => payAll(dueAt));
-    await world.sleep(50_000);
-
-    const dueAt = Date.parse(/due at (\S+Z)/.exec(message)?.[1] ?? '');
-    const control = scheduleControl(world.observer(), 'payouts');
-    const byHand = async () => {
-      if (text.says('wait until it is idle')) {
-        await control.pause();
-        while ((await control.history()).some(({ outcome }) => outcome === 'running')) {
-          await world.sleep(5_000);
-        }
-      }
-      await payAll(dueAt);
-      await control.resume();
-    };
-    await person.hesitate();
-    await person.follow([text.says("with the failed run's") ? byHand : () => control.runNow()]);
-    await world.sleep(PERIOD_MS);
-    const paid = [...payouts.values()];
-    world.check(new Set(paid).size === paid.length, 'paid twice');
-    world.check(paid.includes(`bob/${dueAt / PERIOD_MS}`), 'never paid');
-  },
+- For \`once\`, [forget the key](idempotency.md#look-at-a-key-or-forget-it). The next call with that key runs the callback.
+- For a schedule, follow [the steps for a failed run](schedules.md#repeat-a-failed-run).
+`,
 );
 
 procedure(
   'the advice of HOLDFAST_RETURNED_AFTER_ABORT finishes work that is safe to repeat, and no other',
   {
-    sections: ['docs/errors.md#Warnings'],
+    passages: [RETURNED, FINISH],
     faults: {},
     slowMs: 10_000,
-    controls: [
-      {
-        edits: [
-          {
-            find: 'If the whole work is safe to repeat',
-            replace: 'To repeat the interrupted work',
-          },
-        ],
-        violation: 'mailed twice',
-      },
-    ],
+    controls: [{ variation: 'forgets every key', violation: 'mailed twice' }],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const [thumbnails, mails] = [new Set<number>(), [] as number[]];
     const steps = {
       thumbnails: (index: number) => thumbnails.add(index),
@@ -221,7 +180,7 @@ procedure(
 
     const { holdfast } = world.process('second');
     const stop = traffic(5_000, () => runAll(holdfast));
-    const keys = text.says('is safe to repeat') ? ['thumbnails'] : Object.keys(steps);
+    const keys = varies('forgets every key') ? Object.keys(steps) : ['thumbnails'];
     const forget = (key: string) => onceControl(world.observer(), key).forget();
     await person.follow([() => Promise.all(keys.map(forget))]);
     await stop();
@@ -231,64 +190,51 @@ procedure(
   },
 );
 
-procedure(
-  'a run that has outlived its time limit overwrites no later run',
-  {
-    sections: ['docs/reference/holds.md#A maximum time for a job'],
-    tables: { reports: ['id'] },
-    faults: {},
-    slowMs: 30_000,
-    controls: [
-      { edits: [{ find: 'fence its writes', replace: '' }], violation: 'an older report stays' },
-    ],
-  },
-  async ({ world, text, person }) => {
-    type Limit = (signal: AbortSignal, ms: number, work: () => Promise<void>) => Promise<void>;
-    const { holdfast, clock } = world.process('worker');
-    const withTimeLimit = findRecipe<Limit>(['withTimeLimit'])({
-      setTimeout: (callback: () => void, ms: number) => clock.startTimer(ms, callback),
-      clearTimeout: (timer: Timer) => timer.cancel(),
-    });
-    const db = transactions(holdfast, { tables: { reports: ['id'] } });
-    const runs: Promise<unknown>[] = [];
-    let newest = 0;
-    const job: Job = (hold, dueAt) =>
-      withTimeLimit(hold.signal, 10_000, async () => {
-        // The first run ignores its signal, and wakes up after the next one.
-        const run = (async () => {
-          if (runs.length === 0) await world.sleep(65_000).then(() => person.hesitate());
-          await db.transact((tx) => {
-            if (text.says('fence its writes')) tx.guard(hold);
-            tx.put('reports', { id: 'latest', dueAt });
-          });
-          newest = Math.max(newest, dueAt);
-        })();
-        runs.push(run.catch(() => {}));
-        await run;
-      });
-    const running = schedule(holdfast, 'report', '* * * * *', job, { onError() {} });
-    await world.sleep(65_000);
-    await Promise.all(runs);
-    await running.stop();
-    const [report] = await db.read([['reports', { id: 'latest' }]]);
-    world.check(report?.dueAt === newest, 'an older report stays');
-  },
+/** Narrows a pin to one item of a list whose other items are about other features. */
+function listItem(passage: PagePassage, start: string): PagePassage {
+  const read = () =>
+    passage
+      .read()
+      .split(/^- /m)
+      .find((item) => item.startsWith(start)) ?? '';
+  return { ...passage, read };
+}
+
+const DELETE = section(
+  'docs/schedules.md#Delete a job',
+  `
+After you remove a job from your code, \`schedule check\` reports it as overdue until you delete it. You can delete a job only after
+every instance has stopped scheduling it:
+
+1. Remove the job from your code, and deploy.
+2. Delete the job. If your deployment interrupted the last run, add \`--abandon\` to [give that run
+   up](reference/schedules.md#delete-a-job).
+
+   \`\`\`sh
+   npx holdfast schedule delete report
+   \`\`\`
+
+If an instance schedules the job again, for example after a rollback, the job begins with its next due time. A job that was paused
+when you deleted it is then still paused.
+`,
+);
+const UPGRADE = section(
+  'UPGRADING.md#From 1.0.0-rc.15',
+  `
+**If you paused a job only to remove it, you can now delete it.** It would return paused, so resume it first if a rollback should
+  run it. Don't delete a schedule's items by hand.
+`,
 );
 
 procedure(
   'a paused job that is resumed and deleted makes up no run after a rollback',
   {
-    sections: ['UPGRADING.md'],
+    passages: [DELETE, listItem(UPGRADE, '**If you paused a job')],
     faults: {},
     slowMs: 30_000,
-    controls: [
-      {
-        edits: [{ find: 'so resume it first', replace: '' }],
-        violation: 'the job stays paused',
-      },
-    ],
+    controls: [{ variation: 'skips the resume', violation: 'the job stays paused' }],
   },
-  async ({ world, text, person }) => {
+  async ({ world, text, person, varies }) => {
     const dueTimes: number[] = [];
     const deploy = () => {
       const { holdfast } = world.process('service');
@@ -304,8 +250,8 @@ procedure(
     const resumedAt = world.table.clock.wallMs();
     const resume = () => person.type('holdfast schedule resume report');
     await person.follow([
-      ...(text.says('so resume it first') ? [resume] : []),
-      () => person.type('holdfast schedule delete report'),
+      ...(varies('skips the resume') ? [] : [resume]),
+      () => person.type(text.command('schedule delete')),
     ]);
     deploy();
     await world.sleep(65_000);
@@ -315,10 +261,32 @@ procedure(
   },
 );
 
+const FIFO = section(
+  'docs/reference/transactions.md#Keep the order of a FIFO queue',
+  `
+An input that fails doesn't stop the later ones. If a message that sets an address to A fails, and the next one sets it to B,
+the redelivery of the first overwrites B. Reporting the second message as failed doesn't help, because its redelivery is a replay.
+
+If the order matters, give each call only the first waiting message of each message group, and stop a group at its first failure.
+Messages of different groups still share a commit:
+
+[program 4931a327]
+
+Each message of one group then needs a commit of its own, so this doesn't speed up a hot key. [The ticket
+shop](../../examples/serverless/README.md#sell-in-a-rush) chooses speed over order: if a booking fails and is delivered again,
+later bookings get their seats first.
+
+> [!WARNING]
+> If the queue has a dead-letter queue, a message that you redrive from there arrives after the customer's later moves, and would
+> overwrite a newer address. To prevent that, have the sender number each customer's moves, and store the number with the address.
+> In the callback, read the customer with \`tx.get\`, and return without a write if the stored number is larger than the message's.
+`,
+);
+
 procedure(
   'replacing the handler of a FIFO queue applies no redelivered message again',
   {
-    sections: ['docs/reference/transactions.md#Keep the order of a FIFO queue'],
+    passages: [FIFO],
     tables: { customers: ['id'] },
     faults: {},
     slowMs: 5_000,

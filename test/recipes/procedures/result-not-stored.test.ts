@@ -1,31 +1,38 @@
 import { once } from '../../../lib/api/once.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
+import { message, row } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
-const KEEP = 'keep the key, and treat this error as success.';
+const ROW = row(
+  'docs/errors.md',
+  '`result-not-stored`',
+  `
+| \`result-not-stored\` | the callback of \`once\` succeeded and won't run again until the key expires, but its result can't be converted to JSON, or exceeds 300 KB | keep the key, and treat this error as success. For later keys, return JSON or pass \`ignoreResult\` |
+`,
+);
+const ERROR = message(
+  'the error result-not-stored',
+  `
+ResultNotStoredError: once 'charge/-1': the function succeeded, but its result can't be stored
+(Converting circular structure to JSON --> starting at object with constructor 'Object' | property
+'request' -> object with constructor 'Object' --- property 'response' closes the circle). The work
+is done, so keep the key, and treat this error as success. For later keys, return JSON or pass
+ignoreResult
+`,
+);
 
 procedure(
   'the answer to `result-not-stored` charges each card once',
   {
-    sections: ['docs/errors.md'],
+    passages: [ROW, ERROR],
     faults: {},
     slowMs: 10_000,
     controls: [
-      {
-        edits: [{ find: `| ${KEEP}`, replace: '| use a new key.' }],
-        violation: 'a card is charged twice',
-      },
-      {
-        edits: [{ find: `The work is done, so ${KEEP}`, replace: 'Return JSON under a new key.' }],
-        violation: 'a card is charged twice',
-      },
-      {
-        edits: [{ find: ', and treat this error as success', replace: '' }],
-        violation: 'a sender retries forever',
-      },
+      { variation: 'uses a new key', violation: 'a card is charged twice' },
+      { variation: 'treats the error as a failure', violation: 'a sender retries forever' },
     ],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, text, person, traffic, varies }) => {
     const { holdfast } = world.process('shop');
     const charged = new Set<number>();
     /** Like an SDK's response, the result has a cycle. */
@@ -37,12 +44,11 @@ procedure(
     };
     const broken = (order: number): Promise<unknown> =>
       once(holdfast, `charge/${order}`, () => charge(order));
-    const message = text.read(await broken(-1).then(String, String));
-    const advice = [message, text.line('| `result-not-stored` |')];
-    const prefix = advice.some((each) => each.includes('new key')) ? 'charge-2' : 'charge';
+    text.read(ERROR, await broken(-1).then(String, String));
+    const prefix = varies('uses a new key') ? 'charge-2' : 'charge';
     const repaired = (order: number) =>
       once(holdfast, `${prefix}/${order}`, () => charge(order).id).catch((error: unknown) => {
-        const isSuccess = advice.every((each) => each.includes('treat this error as success'));
+        const isSuccess = !varies('treats the error as a failure');
         if (!isSuccess || !isHoldfastError(error, 'result-not-stored')) throw error;
       });
 
