@@ -27,6 +27,7 @@ import { ResizingWorkload } from './workloads/resizing.ts';
 import { RolloutWorkload } from './workloads/rollout.ts';
 import { ScheduleWorkload } from './workloads/schedule.ts';
 import { ShardsWorkload } from './workloads/shards.ts';
+import { StuckWorkload } from './workloads/stuck/workload.ts';
 
 /** Workloads whose calls queue for sockets. */
 export const QUEUEING = [
@@ -76,6 +77,7 @@ export const WORKLOADS = {
   schedule: (random) => new ScheduleWorkload(random),
   'deleted-schedule': (random) => new DeletedScheduleWorkload(random),
   claims: (random) => new ClaimsWorkload(random),
+  stuck: (random) => new StuckWorkload(random),
   'slow-table': (random) => {
     const Chosen = random.pick([
       LockWorkload,

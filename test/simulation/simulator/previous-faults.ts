@@ -34,7 +34,12 @@ const FAULTS_OF_RC_3 = {
   'watch-ends-at-start': "an outage before its instance's first response ends a watch",
 } as const;
 
+const GAPS_OF_RC_17 = {
+  'stuck-limits': 'its calls take no stuckAfterMs',
+} as const;
+
 const GAPS_OF_RC_15 = {
+  ...GAPS_OF_RC_17,
   traces: 'its once() neither leaves nor reads the trace of a run that has died or failed',
 } as const;
 
@@ -103,6 +108,8 @@ const GAPS: ByRelease<Feature> = {
   '1.0.0-rc.13': GAPS_OF_RC_15,
   '1.0.0-rc.14': GAPS_OF_RC_15,
   '1.0.0-rc.15': GAPS_OF_RC_15,
+  '1.0.0-rc.16': GAPS_OF_RC_17,
+  '1.0.0-rc.17': GAPS_OF_RC_17,
 };
 
 /** What every second client of a run uses: today's code like the others, or an earlier release. */
