@@ -116,9 +116,11 @@ async function makeFrontPage(): Promise<void> {
     UpdateExpression: 'SET newest = :newest',
     ExpressionAttributeValues: { ':newest': newest?.number },
   };
+  // The SDK has no time limit, so a silent connection would keep the lock forever.
+  const abortSignal = AbortSignal.timeout(5_000);
   try {
     // If this process was paused in the meantime, another one may have saved a newer page.
-    await documents.send(new UpdateCommand(hold.fence(update)));
+    await documents.send(new UpdateCommand(hold.fence(update)), { abortSignal });
     log('page-saved', 'saves a new front page', { token });
   } catch (error) {
     if (!(error instanceof ConditionalCheckFailedException)) throw error;

@@ -1,6 +1,6 @@
 import { onChanges } from 'holdfast/functions';
 import { group } from 'holdfast/group';
-import { documents, holdfast, settings, TableName } from './shop.ts';
+import { documents, holdfast, settings, TableName, timeLimit } from './shop.ts';
 
 /** Keeps the item of a status page up to date: seats on offer, and ticket printers online. */
 export const handler = holdfast.handler(
@@ -22,6 +22,6 @@ function refresh(): Promise<void> {
     if (stale) throw new Error('the settings could not be read');
     const { members } = await group(holdfast, 'printers').view();
     const Item = { id: 'status', seats: value.seats, printers: members.map(({ id }) => id) };
-    await documents.put(hold.fence({ TableName, Item }));
+    await documents.put(hold.fence({ TableName, Item }), timeLimit());
   });
 }

@@ -6,6 +6,8 @@ import * as v from 'valibot';
 
 export const TableName = process.env.DATA_TABLE as string;
 export const documents = DynamoDBDocument.from(new DynamoDBClient());
+/** The SDK has no time limit, so a silent connection would keep a lock until Lambda's timeout. */
+export const timeLimit = () => ({ abortSignal: AbortSignal.timeout(5_000) });
 
 // `coordination.connect` has put the table and the namespace into the environment.
 export const holdfast = new Holdfast();

@@ -1,7 +1,7 @@
 import type { SQSBatchItemFailure, SQSEvent } from 'aws-lambda';
 import type { Hold } from 'holdfast';
 import type { Order } from './queue.ts';
-import { documents, holdfast, TableName } from './shop.ts';
+import { documents, holdfast, TableName, timeLimit } from './shop.ts';
 
 /** Adds orders to their customers' invoices. SQS delivers only the failed ones again. */
 export const handler = holdfast.handler(async ({ Records }: SQSEvent) => {
@@ -28,6 +28,7 @@ async function bill(hold: Hold, id: string, order: Order): Promise<void> {
     const input = { TableName, Key: { id }, ExpressionAttributeValues: { ':entries': entries } };
     return documents.update(
       hold.fence({ ...input, UpdateExpression, ReturnValues: 'ALL_NEW' as const }),
+      timeLimit(),
     );
   };
   // Reads by a fenced write, so that no earlier holder can change the invoice from here on.
