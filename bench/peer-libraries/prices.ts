@@ -1,8 +1,6 @@
 import { MONTH_HOURS } from '../../lib/core/table/prices.ts';
 import type { Results } from '../fleet-size/fleet/results.ts';
 
-const FLEETS = [10, 100, 1_000];
-
 /** List prices in us-east-1, November 2026. This one is for Valkey; Redis costs $0.032. */
 const CACHE_T4G_SMALL_HOUR = 0.0256;
 const T4G_SMALL_HOUR = 0.0168;
@@ -24,14 +22,14 @@ const PRICES: Readonly<Record<string, (results: Results, size: number) => number
   'ZooKeeper, 3 × t4g.medium': () => 3 * (MONTH_HOURS * T4G_MEDIUM_HOUR + DISK),
 };
 
-/** Returns the cells of the comparison page's table, with its heading. */
-export function priceTable(results: Results): string[][] {
+/** Returns the cells of a table for fleets of these sizes, with its heading. */
+export function priceTable(results: Results, sizes: readonly number[]): string[][] {
   const whole = (value = Number.NaN) => Math.round(value).toLocaleString('en-US');
   return [
-    ['', ...FLEETS.map((size) => `${whole(size)} processes`)],
+    ['', ...sizes.map((size) => `${whole(size)} processes`)],
     ...Object.entries(PRICES).map(([name, priceOf]) => [
       name,
-      ...FLEETS.map((size) => `$${whole(priceOf(results, size))}`),
+      ...sizes.map((size) => `$${whole(priceOf(results, size))}`),
     ]),
   ];
 }

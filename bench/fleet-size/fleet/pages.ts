@@ -73,9 +73,10 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
       month: tableOf(costs, [10, ...CLIFF, 100, 1_000]),
       delays: tableOf(delays, SIZES),
       churn: tableOf(churn, [...SIZES, 3_000]),
+      prices: markdownOf(priceTable(results, SIZES)),
       jobs: jobsTableOf(results),
     }),
-    fill('docs/comparison.md', { prices: markdownOf(priceTable(results)) }),
+    fill('docs/comparison.md', { prices: markdownOf(priceTable(results, [100])) }),
     [
       'bench/results/fleet-cost.svg',
       plotOf('Cents a month for each process', costs, (size) => 100 / size),

@@ -59,7 +59,8 @@ export const members: Scenario = {
     dollars: { label: 'member and follower of one group', unit: '$' },
     ceiling: { label: 'members of a group, with leases of 15 s', unit: '' },
     ceilingUnshared: {
-      label: 'members that all follow, in a deploy without shared queries',
+      label:
+        'members that also follow their group, during a deployment without a cached member list',
       unit: '',
     },
   },
