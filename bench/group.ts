@@ -1,5 +1,6 @@
 /**
- * Measures what a group costs, how fast all watchers learn of a death, and how large groups can be:
+ * Measures what a group costs, how fast all watchers learn of a death, how large groups can be, and
+ * how many requests a broken server gets:
  *
  *   npm run bench -- group                  all sections
  *   npm run bench -- group detection        one of them
@@ -9,6 +10,7 @@
  * Exits with 1 if a target is missed. A quick run says which ones it can't judge.
  */
 import { runBenchmark } from './common/run-benchmark.ts';
+import { brokenServers } from './group/broken-servers.ts';
 import { cost } from './group/cost.ts';
 import { detection, runMember } from './group/detection.ts';
 import { firstView } from './group/first-view.ts';
@@ -17,4 +19,4 @@ import { sizes } from './group/sizes.ts';
 
 const [, , role, work] = process.argv;
 if (role === '--worker') await runMember(JSON.parse(work ?? '{}'));
-else await runBenchmark('group', [cost, detection, sizes, picks, firstView]);
+else await runBenchmark('group', [cost, detection, sizes, picks, firstView, brokenServers]);
