@@ -1,12 +1,43 @@
+import type { HeldResource } from '../../../tools/admin/overview.ts';
+import { message, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
-import { commandsIn } from './text.ts';
+
+const STEPS = section(
+  'docs/operations.md#Free the lock of a stopped holder',
+  `
+If the holder has stopped, you don't have to wait for its lease to expire:
+
+1. Find the holder's id with \`npx holdfast show lock deploy\`.
+2. Make sure that the holder's process has stopped. Otherwise, it would work beside the next holder.
+3. Free the lock. With the id, a late or repeated command spares the next holder:
+
+   \`\`\`sh
+   npx holdfast end lock deploy <id> --immediate
+   \`\`\`
+
+In the following two cases, \`end\` frees the lock immediately, before the holder's signal aborts:
+
+- You pass \`--immediate\`, or \`{ immediate: true }\`. Until the old holder's process notices that it has lost the lock, other
+  calls that are waiting in that process can still acquire the lock.
+- The hold was [exported to another process](reference/handoff.md) and not yet adopted, or acquired in Lambda without
+  \`holdfast.handler\`. Such a hold isn't renewed, so the holder isn't notified. It can believe that it has the lock until the lease expires.
+`,
+);
+const ADVICE = message(
+  'the output of end for a dead holder',
+  `
+Told <id> to release it. Others can acquire it when the holder has noticed, even if its work goes on, or when its lease is over.
+It is still held. If the holder is dead, it stays so until {*}, for {*} s more.
+If you know that this holder has stopped, \`holdfast end lock deploy <id> --immediate\` frees it now.
+`,
+);
 
 /** The person takes the command from the page, or from the output of an earlier `end`. */
 for (const source of ['page', 'output']) {
   procedure(
     `\`end --immediate\` from the ${source} spares the next holder`,
     {
-      sections: ['docs/operations.md#Take a lock back'],
+      passages: [STEPS, ...(source === 'output' ? [ADVICE] : [])],
       faults: {},
       slowMs: 30_000,
       controls: [
@@ -20,11 +51,14 @@ for (const source of ['page', 'output']) {
       const dead = world.process('ci-7');
       await dead.holdfast.lock('deploy').acquire();
       dead.kill();
-      const [{ id } = { id: '' }] = (await world.observer().lock('deploy').explain()).holders;
-      const told = await person.type('holdfast end lock deploy');
-      // With a placeholder, one edit fits both sources.
-      const [advised = ''] = commandsIn(text.read(told.text.replaceAll(id, '<id>')));
-      const command = source === 'page' ? text.command('--immediate') : advised;
+      const { data } = await person.type(text.command('show lock'));
+      const id = (data as HeldResource).holders[0]?.id ?? '';
+      const readAdvice = async () => {
+        const told = await person.type(`holdfast end lock deploy ${id}`);
+        // With a placeholder, one edit fits both sources.
+        return text.read(ADVICE, told.text.replaceAll(id, '<id>'))[0] ?? '';
+      };
+      const command = source === 'page' ? text.command('--immediate') : await readAdvice();
 
       const signals: AbortSignal[] = [];
       for (const label of ['ci-8', 'ci-9']) {

@@ -1,26 +1,58 @@
 import { rateLimit } from '../../../lib/api/rate-limit.ts';
 import { quota } from '../../../lib/api/sharing.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
+import { row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
 
 /** So long that no unit returns during a play. */
 const DAY_MS = 86_400_000;
 
+const RESET = row(
+  'docs/operations.md',
+  'is rate limited',
+  `
+| a user is rate limited | \`show rate-limit logins user/7\` shows why, and \`reset rate-limit logins user/7\` restores the user's allowance |
+`,
+);
+const OPTIONS = section(
+  'docs/reference/rate-limits.md#Options',
+  `
+| option | meaning | allowed values |
+|---|---|---|
+| \`limit\` | the units that are added to a bucket in each period | up to a billion |
+| \`perMs\` | the length of the period | one second to 366 days |
+| \`burst\` | the size of the bucket, which is \`limit\` by default | at most one year's worth of refilled units |
+
+One call can take at most \`burst\` units. A key can be up to 800 bytes long.
+
+Changing the options can reset your buckets. This depends on the *refill time*, \`burst × perMs / limit\`, which is how
+long an empty bucket takes to fill. If the refill time changes, each key gets a new, full bucket, while old
+processes use the old one. Otherwise, each key
+keeps its bucket. For example, if you don't set \`burst\` and change only \`limit\`, a half-full bucket stays half full.
+`,
+);
+const NEW_QUOTA = section(
+  'docs/share-work.md#Change the limit of a quota',
+  `
+Processes with the old limit and processes with the new limit count their usage separately, so together they can use the sum of both
+limits. If that sum is too high, follow these steps, also for a rollback:
+
+1. Stop all processes that have the old limit.
+2. Wait for \`perMs\`.
+3. Start the processes with the new limit.
+`,
+);
+
 procedure(
   'each reset of a rate limit gives one key one bucket',
   {
-    sections: ['docs/operations.md'],
+    passages: [RESET],
     faults: { duplicated: 0.2, 'answer-lost': 0.05 },
     slowMs: 20_000,
-    controls: [
-      {
-        edits: [{ find: 'reset rate-limit logins user/7', replace: 'reset rate-limit logins' }],
-        violation: 'the user stays blocked',
-      },
-    ],
+    controls: [{ variation: 'omits the key', violation: 'the user stays blocked' }],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const servers = new Servers(world, { limit: 3, perMs: DAY_MS });
     const allowed: string[] = [];
     const countOf = (key: string) => allowed.filter((each) => each === key).length;
@@ -32,7 +64,9 @@ procedure(
     );
     await world.sleep(20_000);
     const before = countOf('user/7');
-    const command = /`(reset rate-limit[^`]*)`/.exec(text.line('is rate limited'))?.[1];
+    // The table's commands lack the program's name, by which `text.command` finds a command.
+    const [, printed = ''] = /`(reset [^`]*)`/.exec(RESET.read()) ?? [];
+    const command = varies('omits the key') ? printed.replace(' user/7', '') : printed;
     let resets = 0;
     await person.follow([
       async () => {
@@ -50,17 +84,12 @@ procedure(
 procedure(
   'a new limit with the same refill time gives no key a second bucket',
   {
-    sections: ['docs/reference/rate-limits.md#Options'],
+    passages: [OPTIONS],
     faults: {},
     slowMs: 10_000,
-    controls: [
-      {
-        edits: [{ find: 'change only `limit`', replace: 'change only `perMs`' }],
-        violation: 'a second bucket',
-      },
-    ],
+    controls: [{ variation: 'changes perMs', violation: 'a second bucket' }],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const old = { limit: 4, perMs: DAY_MS };
     const servers = new Servers(world, old);
     let allowed = 0;
@@ -69,7 +98,7 @@ procedure(
         if ((await rateLimit(holdfast, 'mails', options).tryTake('user/7')).allowed) allowed += 1;
       }),
     );
-    const changed = text.says('change only `limit`') ? { limit: 2 } : { perMs: 2 * DAY_MS };
+    const changed = varies('changes perMs') ? { perMs: 2 * DAY_MS } : { limit: 2 };
     const run = () => servers.deploy({ ...old, ...changed });
     await person.follow([{ run, undo: () => servers.deploy(old) }]);
     await stop();
@@ -80,18 +109,15 @@ procedure(
 procedure(
   'a new quota keeps the calls below the higher limit',
   {
-    sections: ['docs/share-work.md#Quotas'],
+    passages: [NEW_QUOTA],
     faults: {},
     slowMs: 5_000,
     controls: [
-      {
-        edits: [{ find: 'first stop the old processes', replace: '' }],
-        violation: 'too many calls',
-      },
-      { edits: [{ find: ', and wait for `perMs`', replace: '' }], violation: 'too many calls' },
+      { variation: 'leaves the old processes running', violation: 'too many calls' },
+      { variation: 'skips the wait', violation: 'too many calls' },
     ],
   },
-  async ({ world, text, person, traffic }) => {
+  async ({ world, person, traffic, varies }) => {
     const perMs = 20_000;
     const servers = new Servers(world, 12);
     const quotas = new WeakMap<object, ReturnType<typeof quota>>();
@@ -111,8 +137,8 @@ procedure(
     );
     const deploy = async (limit: number) => {
       await world.sleep(10_000);
-      if (text.says('first stop the old processes')) await servers.stop();
-      if (text.says('wait for `perMs`')) await world.sleep(perMs);
+      if (!varies('leaves the old processes running')) await servers.stop();
+      if (!varies('skips the wait')) await world.sleep(perMs);
       await servers.deploy(limit);
     };
     await person.follow([{ run: () => deploy(9), undo: () => deploy(12) }]);
