@@ -1,12 +1,73 @@
 import { once, onceControl } from '../../../lib/api/once.ts';
 import { schedule, scheduleControl } from '../../../lib/api/schedule.ts';
-import { isHoldfastError } from '../../../lib/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
 import { pasteBlock } from '../blocks.ts';
+import { section } from '../passage.ts';
 import type { World } from '../world.ts';
+import { PaymentService } from './payment-service.ts';
 import { procedure } from './procedure.ts';
+import { listKeys } from './unfinished-keys.ts';
 
-const sections = ['docs/restore.md'];
+const STOPPING = section(
+  'docs/restore.md#1. Stop your applications',
+  `
+Stop every application that uses the old table. If both tables were in use, the same lock could have a holder in each.
+`,
+);
+const SEQUENCES = section(
+  'docs/restore.md#4. Move the sequences forward',
+  `
+A restore resets each sequence to an earlier number, so the sequence would issue duplicates. In each namespace, advance
+every sequence past the last number that it issued. If a sequence was first used after the restore point, advance it by name.
+It isn't in the restored table, so \`--all\` skips it. If the old table is still readable, run \`holdfast ls sequence\` on it
+to see each sequence's next number.
+
+\`--to\` takes the next number to issue. For example, if the last invoice in your own data is 48213:
+
+\`\`\`sh
+npx holdfast --table coordination-2 --namespace <namespace> sequence advance invoices --to 48214
+\`\`\`
+
+Alternatively, if gaps are acceptable in all your sequences, advance them with one command. \`--by\` says how many numbers
+to skip. Skip more numbers than your busiest sequence could have advanced since the restore point, including its gaps:
+
+\`\`\`sh
+npx holdfast --table coordination-2 --namespace <namespace> sequence advance --all --by 10000000
+\`\`\`
+`,
+);
+const SCHEDULES = section(
+  'docs/restore.md#Check the schedules',
+  `
+The restored table has no record of job runs after the restore point, so Holdfast treats those runs as missed. Before you start
+your applications:
+
+1. Check each job's \`catchUp\` option, which decides whether the job repeats those runs.
+2. Repeat each pause and each resume from after the restore point, as with \`npx holdfast schedule pause purge\`.
+3. If the command finds no such schedule, the job was first started after the restore point. Pause it with the following script,
+   which first registers the job. Pass the same name, cron expression, and options as your application, including \`dialect\` and \`timeZone\`.
+
+[program 985bdda5]
+
+Use the script only for a job that the restored table lacks. For another job, its empty callback could take the place of a missed run.
+`,
+);
+const KEYS = section(
+  'docs/restore.md#Check the idempotency keys',
+  `
+The restored table lacks the keys of \`once\` and \`transact\` from after the restore point, so a repeated request runs again.
+**Don't redrive requests from that period.** Before you start your applications:
+
+1. For each key that you forgot after the restore point, check in your own data whether its work has run again since.
+2. If the work hasn't run again, forget the key again with \`npx holdfast forget once <key>\`, because the restore has brought its record back.
+3. Repeat each [cancellation](reference/idempotency.md#cancel-a-payment-in-doubt) that you made after the restore point.
+4. List the keys that show as \`died\` or \`failed\`, with \`npx holdfast ls once --unfinished\`.
+5. Look up each listed key in your own data, because its work may have succeeded after the restore point. **If it has succeeded,
+   don't cancel the key**, which would refund a completed payment. The key stays listed until its record expires, or a retry succeeds.
+
+When your applications run again, [settle](idempotency.md#settle-the-payments-that-are-in-doubt) the other listed keys.
+`,
+);
 
 /** Returns a function that takes the table back to this moment. */
 function backUp({ table: { engine } }: World): () => void {
@@ -20,7 +81,7 @@ function backUp({ table: { engine } }: World): () => void {
 procedure(
   'no invoice number repeats after a restore',
   {
-    sections,
+    passages: [STOPPING, SEQUENCES],
     faults: {},
     controls: [
       { edits: [{ find: ' --namespace <namespace>', replace: '' }], violation: 'a number repeats' },
@@ -53,23 +114,21 @@ procedure(
 procedure(
   'a job that is newer than the backup stays paused',
   {
-    sections,
+    passages: [SCHEDULES],
     faults: {},
     controls: [
-      {
-        edits: [{ find: 'that throws `schedule-missing`, so run', replace: '' }],
-        violation: 'the paused job runs',
-      },
+      { variation: 'skips the script', violation: 'the paused job runs' },
+      { edits: [{ find: "dialect: 'quartz',", replace: '' }], violation: 'the script throws' },
     ],
   },
-  async ({ world, text, person }) => {
-    const [name, cron] = ['purge', '* * * * *'];
+  async ({ world, text, person, varies }) => {
+    // Due every minute, in a range that wraps, which the standard dialect refuses.
+    const [name, cron] = ['purge', '0 * 3-2 * * ?'];
+    const options = { dialect: 'quartz', timeZone: 'Europe/Berlin' } as const;
     let runs = 0;
     const serve = async (meanwhile?: () => Promise<unknown>) => {
       const { holdfast } = world.table.process('service');
-      schedule(holdfast, name, cron, () => {
-        runs += 1;
-      });
+      schedule(holdfast, name, cron, () => (runs += 1), options);
       await world.sleep(70_000);
       await meanwhile?.();
       await holdfast.close();
@@ -81,14 +140,14 @@ procedure(
     restore();
     runs = 0;
 
-    const register = async (error: unknown) => {
-      if (!isHoldfastError(error, 'schedule-missing')) throw error;
-      const [, script] = /so run `(.*?)` in a script/.exec(text.line('schedule(holdfast')) ?? [];
-      if (script === undefined) return;
-      await using holdfast = world.table.process('script').holdfast;
-      await pasteBlock(script)({ holdfast, schedule, name, cron });
+    const script = pasteBlock(text.code('job.pause()').replace('0 0 3 L-3 * ?', cron));
+    const pauseAgain = async () => {
+      const { exitCode } = await person.type(text.command('schedule pause'));
+      if (exitCode === 0 || varies('skips the script')) return;
+      const { holdfast } = world.table.process('script');
+      await script({ holdfast }).catch(() => world.check(false, 'the script throws'));
     };
-    await person.follow([() => pause().catch(register)]);
+    await person.follow([pauseAgain]);
     await serve();
     world.check(runs === 0, 'the paused job runs');
   },
@@ -97,20 +156,14 @@ procedure(
 procedure(
   'a key that was forgotten after the backup runs its work once more',
   {
-    sections,
+    passages: [KEYS],
     faults: {},
     controls: [
-      {
-        edits: [{ find: 'A later `forget` is undone too. Repeat it', replace: '' }],
-        violation: 'the work never runs again',
-      },
-      {
-        edits: [{ find: 'has run since', replace: '' }],
-        violation: 'the work runs too often',
-      },
+      { variation: 'forgets no key', violation: 'the work never runs again' },
+      { variation: 'forgets every key', violation: 'the work runs too often' },
     ],
   },
-  async ({ world, text, person }) => {
+  async ({ world, text, person, varies }) => {
     const { holdfast } = world.process('service');
     const runs = { retried: 0, waiting: 0 };
     const keys = ['retried', 'waiting'] as const;
@@ -123,12 +176,56 @@ procedure(
     restore();
 
     const forgetAgain = async () => {
-      if (!text.says('`forget` is undone too. Repeat it')) return;
-      const isSpared = (key: keyof typeof runs) => text.says('has run since') && runs[key] > 1;
-      for (const key of keys) if (!isSpared(key)) await person.type(`holdfast forget once ${key}`);
+      if (varies('forgets no key')) return;
+      for (const key of keys) {
+        if (runs[key] > 1 && !varies('forgets every key')) continue;
+        await person.type(text.command('forget once').replace('<key>', key));
+      }
     };
     await person.follow([() => forgetAgain().then(() => Promise.all(keys.map(request)))]);
     world.check(runs.waiting >= 2, 'the work never runs again');
     world.check(Math.max(runs.retried, runs.waiting) <= 2, 'the work runs too often');
+  },
+);
+
+procedure(
+  'after a restore, a completed payment stays paid, and a cancelled one stays cancelled',
+  {
+    passages: [KEYS],
+    faults: {},
+    controls: [
+      { variation: 'trusts the list', violation: 'a completed payment is refunded' },
+      { variation: 'repeats no cancellation', violation: 'a cancelled order counts as paid' },
+    ],
+  },
+  async ({ world, text, person, varies }) => {
+    const service = new PaymentService(world);
+    await service.pay('retried', 'lost');
+    await service.pay('abandoned', 'lost');
+    const running = service.pay('running');
+    await world.sleep(400);
+    const restore = backUp(world);
+    await Promise.all([running, service.pay('retried')]);
+    await service.pay('cancelled', 'lost');
+    await service.cancel('payment/cancelled');
+    restore();
+
+    if (!varies('repeats no cancellation')) await service.cancel('payment/cancelled');
+    const listed = await listKeys({ world, text, person });
+    world.check(listed.length === 3, 'the completed payments are not listed');
+    const open = listed.filter(
+      (key) => varies('trusts the list') || !service.payments.paid.has(key),
+    );
+    // The requests are gone, so to settle a key is to cancel it.
+    await person.follow([() => Promise.all(open.map((key) => service.cancel(key)))]);
+
+    for (const key of ['payment/retried', 'payment/running']) {
+      world.check(service.countKept(key) === 1, 'a completed payment is refunded');
+    }
+    world.check(service.countKept('payment/abandoned') === 0, 'the refund is lost');
+    world.check(
+      (await service.pay('cancelled')) === 'cancelled',
+      'a cancelled order counts as paid',
+    );
   },
 );

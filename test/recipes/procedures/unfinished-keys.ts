@@ -1,0 +1,20 @@
+import { vi } from 'vitest';
+import type { OnceStatus } from '../../../lib/extras/jobs/once-control.ts';
+import * as scanning from '../../../tools/admin/scan-table.ts';
+import type { Play } from './play.ts';
+
+/**
+ * Types the passage's `ls once --unfinished`, and returns the keys that it lists. A virtual table
+ * has no scan, so the command gets all rows as one page. It then reads each key's status itself.
+ */
+export async function listKeys({
+  world,
+  text,
+  person,
+}: Pick<Play, 'world' | 'text' | 'person'>): Promise<string[]> {
+  using _scan = vi.spyOn(scanning, 'scanTable').mockImplementation(async function* () {
+    yield { kind: 'page', items: world.table.engine.tables.itemsOf('memory'), next: undefined };
+  });
+  const { data } = await person.type(text.command('ls once'));
+  return (data as readonly OnceStatus[]).map(({ key }) => key);
+}
