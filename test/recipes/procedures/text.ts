@@ -87,7 +87,7 @@ export class Text {
 }
 
 /** Finds the commands of `holdfast` in a page or a message, without `npx` and comments. */
-export function commandsIn(text: string): string[] {
+function commandsIn(text: string): string[] {
   const found = text.matchAll(/(?:^ *|`)(?:npx (?:--no -- )?)?(holdfast [^`\n]+)/gm);
   return Array.from(found, ([, command = '']) => command.replace(/ +# .*/, ''));
 }
