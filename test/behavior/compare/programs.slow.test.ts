@@ -76,6 +76,24 @@ test.each<[ProgramName, RegExp[]]>([
     'unfinished',
     [/follows .*"failed"/, /follows .*"died"/, /clears true/, /follows undefined/, /returns false/],
   ],
+  [
+    'busyForget',
+    [
+      /"condition":"#\w+\.#\w+ ?<= ?:\w+"/,
+      /sees .*"errorMessage":"no route"/,
+      /returns "invalid-argument"/,
+    ],
+  ],
+  [
+    'schemaLimits',
+    [
+      /writes back .*"size":6/,
+      /mixes schemas "item-invalid"/,
+      /renames "item-invalid"/,
+      /overfills "transaction-too-large"/,
+    ],
+  ],
+  ['unstoredFailure', [/returns .*"failed"/]],
   ['deletedSchedule', [/tries .*schedule-in-use/, /deletes true/, /deletes false/]],
   ['onReplay', [/ replays /, /throws .*the callback has failed/]],
 ])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {

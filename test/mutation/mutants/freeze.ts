@@ -108,4 +108,25 @@ export const FREEZE_MUTANTS = [
     find: '[name, valueAt(output, [name])]',
     replace: '[name, 1 + Number(valueAt(output, [name]))]',
   },
+  {
+    name: 'busy-forget-reads-again',
+    realBug: '`forget()` reads a busy key once more before it removes each trace',
+    file: 'lib/extras/jobs/forget-runs.ts',
+    find: 'for (const name of left) {',
+    replace: 'for (const name of left) {\n    await held.read(true);',
+  },
+  {
+    name: 'unstored-failure-is-on-record-longer',
+    realBug: 'A rule is tuned, and a failure whose error was not stored stays twice as long',
+    file: 'lib/extras/jobs/once-call.ts',
+    find: 'Math.max(this.#traceMs, COPIES_MS)',
+    replace: 'Math.max(this.#traceMs, 2 * COPIES_MS)',
+  },
+  {
+    name: 'schemas-are-checked-once',
+    realBug: "A typed table saves the check of an earlier schema against a later one's defaults",
+    file: 'lib/transaction/schema/checked-run.ts',
+    find: 'outdated = [...passed];',
+    replace: 'outdated = [];',
+  },
 ] as const satisfies readonly Mutant[];

@@ -116,6 +116,58 @@ export const EFFECTS = {
         },
     }),
   }),
+  /** An operator clears a key whose retries keep failing, and misspells the option after a success. */
+  busyForget: program({
+    since: '1.0.0-rc.17',
+    spanMaxMs: 10_000,
+    callsMax: 2,
+    draw: (dice, { wayMs }) => ({ afterMs: wayMs * dice.logUniform(12, 40) }),
+    deploy: (world, { afterMs }) => ({
+      start:
+        ({ holdfast, clock }) =>
+        async ({ id }, options) => {
+          const { lib, trace } = world;
+          const other = world.startService(`retries/${id}`);
+          const connect = () => Promise.reject(new AggregateError([new Error('no route')]));
+          const retry = async () => {
+            for (let round = 0; round < 8; round += 1) {
+              await lib
+                .once(other.holdfast, id, connect, { keepMs: 60_000 })
+                .catch(() => undefined);
+            }
+          };
+          void retry();
+          await sleep(clock, afterMs);
+          const control = lib.onceControl(holdfast, id);
+          trace.note(`${id} clears`, await control.forget({ ...options, unfinished: true }));
+          await sleep(clock, 1_000);
+          trace.note(`${id} sees`, await control.status({ ...options, content: true }));
+          await lib.once(holdfast, id, () => 'paid', options);
+          const misspelled = { ...options, unfinshed: true };
+          return control.forget(misspelled).catch(({ code }) => code);
+        },
+    }),
+  }),
+  /** The error of a run never reaches the table, so only its release keeps the failure on record. */
+  unstoredFailure: program({
+    since: '1.0.0-rc.17',
+    spanMaxMs: 10_000,
+    callsMax: 1,
+    draw: () => ({}),
+    deploy: (world) => ({
+      start:
+        ({ holdfast, clock }) =>
+        async ({ id }, options) => {
+          const other = world.startService(`first/${id}`);
+          const hasError = (call: object) => JSON.stringify(call).includes('no route');
+          world.networks.at(-1)?.onEvery({ kind: 'drop' }, hasError);
+          const connect = () => Promise.reject(new Error('no route'));
+          await world.lib.once(other.holdfast, id, connect, { keepMs: 1_000 }).catch(String);
+          await sleep(clock, 5_000);
+          return world.lib.onceControl(holdfast, id).status(options);
+        },
+    }),
+  }),
   transact: transacting({ isKeyed: false }),
   keyedTransact: transacting({ isKeyed: true }),
   groupCommit: program({

@@ -209,6 +209,29 @@ const RECORDS = {
     note('sells', await shop.transact(sell, options));
     return shop.transact((tx) => stock.get(tx, { id: key }), options);
   }),
+  /** Writes back an item with the default of a union, and tries items that a typed table refuses. */
+  schemaLimits: visiting('1.0.0-rc.17', async ({ lib, holdfast, id, note }, options) => {
+    const base = z.object({ id: z.string() });
+    const pack = z.union([z.object({ size: z.number().default(6) }), z.string()]);
+    const packs = lib.typedTable('items', { schema: base.extend({ pack }).strict() }).keyedBy('id');
+    const tags = z.record(z.string().toLowerCase(), z.number()).default({});
+    const tagged = lib.typedTable('items', { schema: base.extend({ tags }) }).keyedBy('id');
+    const shop = lib.transactions(holdfast, { tables: packs.definition });
+    const attempt = async (what: string, body: (tx: Transaction) => unknown) =>
+      note(what, await shop.transact(body, options).catch(({ code }) => code));
+    await attempt('stores', (tx) => tx.put('items', { id, pack: {} }));
+    await attempt('writes back', async (tx) => {
+      const item = await packs.get(tx, { id });
+      if (item !== undefined) packs.put(tx, item);
+      return item;
+    });
+    await attempt('mixes schemas', (tx) => {
+      packs.update(tx, { id }, { set: { pack: 'box' } });
+      tagged.update(tx, { id }, { remove: ['tags'] });
+    });
+    await attempt('renames', (tx) => tagged.put(tx, { id, tags: { Tea: 1 } }));
+    await attempt('overfills', (tx) => tagged.put(tx, { id, tags: { ['X'.repeat(500_000)]: 1 } }));
+  }),
   /** An import takes its numbers at once, and keeps a name while it runs. */
   importing: visiting(
     '1.0.0-rc.3',
