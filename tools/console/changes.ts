@@ -1,3 +1,4 @@
+import { type MemberStatus, statusOf } from '../admin/member-status.ts';
 import { CLAIMS, type HeldResource, type Overview, type SessionView } from '../admin/overview.ts';
 
 /** A difference between two scans of the table. The page turns it into a sentence. */
@@ -16,7 +17,7 @@ export interface Change {
     | 'ended'
     | 'joined'
     | 'left'
-    | 'draining'
+    | MemberStatus
     | 'published'
     | 'rollout'
     | 'run';
@@ -100,14 +101,14 @@ function memberChanges(before: Overview, after: Overview): Change[] {
   return pairs(before.groups, after.groups, ({ name }) => name).flatMap(([old, now]) => {
     const group = { kind: 'group', name: now?.name ?? old?.name ?? '' };
     const [left, joined] = differenceOf(old?.members, now?.members, ({ id }) => id);
-    const states = new Map(old?.members.map(({ id, state }) => [id, state]));
-    const drained = (now?.members ?? []).filter(
-      ({ id, state }) => state === 'draining' && states.get(id) === 'active',
+    const statuses = new Map(old?.members.map((member) => [member.id, statusOf(member)]));
+    const changed = (now?.members ?? []).filter(
+      (member) => statuses.has(member.id) && statuses.get(member.id) !== statusOf(member),
     );
     return [
       ...left.map(({ id }): Change => ({ ...group, event: 'left', from: id })),
       ...joined.map(({ id }): Change => ({ ...group, event: 'joined', to: id })),
-      ...drained.map(({ id }): Change => ({ ...group, event: 'draining', to: id })),
+      ...changed.map((member): Change => ({ ...group, event: statusOf(member), to: member.id })),
     ];
   });
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../lib/api/once.ts';
 import { claims } from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
+import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import { names } from '../../../lib/naming/index.ts';
@@ -18,6 +19,7 @@ import { transactions } from '../../../lib/transaction/index.ts';
 import { setTarget } from '../../../tools/admin/shell-command.ts';
 import { startConsole } from '../../../tools/console/console.ts';
 import { abandonSchedule } from '../../support/features/abandoned-schedule.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 import { startLargeTable } from '../../support/tables/large-table.ts';
 import { barriersOf, openConsole, startBrowser } from './support/browser.ts';
 
@@ -552,5 +554,28 @@ describe('orientation in the console', { timeout: TIME_LIMIT_MS }, () => {
     await follow(page, 'Idempotency keys');
     await page.getByRole('button', { name: 'Scan for unfinished keys' }).click({ trial: true });
     expect(await page.getByText('As of').count()).toBe(0);
+  });
+});
+
+describe('groups in the console', { timeout: TIME_LIMIT_MS }, () => {
+  it('shows which member is sick, and which shuts down, also on a phone', async () => {
+    allowWarning('HOLDFAST_CHECK_FAILING');
+    const images = group(join('server'), 'images');
+    let isHealthy = true;
+    await images.join({ id: 'fine', address: '10.0.0.7:8080' });
+    await images.join({ id: 'sick', address: '10.0.0.8:8080', check: () => isHealthy });
+    const stopping = await images.join({ id: 'stops', address: '10.0.0.9:8080' });
+    const page = await openConsole(browser, url);
+    await follow(page, 'Groups');
+    await page.getByRole('cell', { name: 'stops' }).waitFor();
+    isHealthy = false;
+    void stopping.drain(TIME_LIMIT_MS);
+    const cell = page.getByRole('cell', { name: 'unhealthy' });
+    await cell.waitFor({ timeout: 60_000 });
+    const badges = await page.locator('td .badge').allTextContents();
+    expect(badges).toEqual(['active', 'unhealthy', 'draining']);
+    expect(await barriersOf(page)).toEqual([]);
+    await page.setViewportSize(PHONE);
+    expect(await cell.evaluate((it) => it.scrollWidth - it.clientWidth)).toBe(0);
   });
 });

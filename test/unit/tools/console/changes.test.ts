@@ -87,3 +87,14 @@ it('reports members and living sessions', () => {
   // The row of an ended session stays for days.
   expect(events(session(200), session(50))).toEqual([['ended', 'a']]);
 });
+
+it('tells a member that falls sick or recovers from one that shuts down', () => {
+  const group = (state: string, unhealthy?: true) => ({
+    groups: [{ name: 'resizers', members: [{ id: 'a', state, unhealthy }] }],
+  });
+  const sick = group('draining', true);
+  expect(changes(group('active'), sick)).toMatchObject([{ event: 'unhealthy', to: 'a' }]);
+  expect(changes(sick, sick)).toEqual([]);
+  expect(changes(sick, group('active'))).toMatchObject([{ event: 'active' }]);
+  expect(changes(sick, group('draining'))).toMatchObject([{ event: 'draining' }]);
+});
