@@ -5,6 +5,7 @@ import { TransactionsWorkload } from './transactions/workload.ts';
 import type { Workload, WorkloadFactory } from './workload.ts';
 import { longHolds, quickTurns, variedCalls } from './workloads/careless-callers/styles.ts';
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
+import { CheckedGroupWorkload } from './workloads/checked-group/workload.ts';
 import { ClaimsWorkload } from './workloads/claims/workload.ts';
 import { ConfigWorkload } from './workloads/config.ts';
 import { CrowdWorkload } from './workloads/crowd.ts';
@@ -61,6 +62,7 @@ export const WORKLOADS = {
   group: (random) => new GroupWorkload(random),
   'large-group': (random) => new GroupWorkload(random, { isLarge: true }),
   'frugal-group': (random) => new GroupWorkload(random, { isFrugal: true }),
+  'checked-group': (random) => new CheckedGroupWorkload(random),
   config: (random) => new ConfigWorkload(random),
   partitions: (random) => new PartitionsWorkload(random),
   quota: (random) => new QuotaWorkload(random),

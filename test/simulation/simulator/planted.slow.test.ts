@@ -47,12 +47,15 @@ const IDLE = only(
 const TURNS = untidy({ leasesMs: [30_000] }, quickTurns);
 const FOOTPRINT = { workload: WORKLOADS.footprint };
 const DELETING = { workload: WORKLOADS['deleted-schedule'] };
+const CHECKED = { workload: WORKLOADS['checked-group'] };
 const RESIZING = { workload: WORKLOADS.resizing };
 const UNSWEPT: Search = { workload: (random) => new GroupWorkload(random, { isUnswept: true }) };
 const LATE_JOINS = only(
   { rates: { duplicated: 0.8 }, lateness: { fromMs: 0, toMs: 15_000 } },
   { workload: WORKLOADS.group },
 );
+
+const LOST_CHANGES = only({ rates: { 'request-dropped': 0.6 } }, CHECKED);
 
 const ONCE: Search = { workload: WORKLOADS.once };
 
@@ -92,6 +95,18 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ],
   ['group-reader-waits-for-a-sweep', 'convergence', 'views-differ', UNSWEPT],
   ['group-left-row-deleted', 'freshness', 'view-older-than-revision', LATE_JOINS],
+  ['join-skips-the-first-check', 'health', 'joined-unready', CHECKED],
+  ['one-pass-revives-a-member', 'health', 'needless-change', CHECKED],
+  ['scattered-failures-add-up', 'health', 'needless-change', CHECKED],
+  ['checks-outlive-drain', 'health', 'checked-after-stop', CHECKED],
+  ['group-change-given-up', 'avoidance', 'wrong-health', LOST_CHANGES],
+  ['hung-check-is-awaited', 'avoidance', 'wrong-health', CHECKED],
+  [
+    'failing-check-is-not-published',
+    'avoidance',
+    'wrong-health',
+    { ...CHECKED, fleet: '1.0.0-rc.17' },
+  ],
   ['old-number-on-another-slot', 'exclusion', 'two-holders', { workload: WORKLOADS['kept-names'] }],
   ['resized-count-refused', 'declarations', 'size-refused', RESIZING],
   [

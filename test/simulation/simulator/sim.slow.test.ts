@@ -54,6 +54,10 @@ const PLANS: Readonly<Record<string, Plan>> = {
     operations: 1_000,
     traffic: { rareJoins: 5, cacheWrites: 10, cacheFaults: 2 },
   },
+  'checked-group': {
+    ...{ seeds: 4, operations: 600, facts: 400 },
+    traffic: { outs: 4, returns: 1, flaps: 10, hangs: 2, drains: 2 },
+  },
   partitions: { seeds: 3, operations: 600, traffic: { grants: 5, errors: 1 } },
   quota: { seeds: 4, operations: 600, traffic: { uses: 10 } },
   holdings: { seeds: 5, operations: 400, traffic: { grants: 20, adopted: 1, atOnce: 1 } },
