@@ -1,6 +1,23 @@
 import { describe, expect, test } from 'vitest';
+import type { Balancer } from '../../../lib/group/index.ts';
 import { GroupStage, Told } from '../../support/features/groups.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 import { EARLIER, load } from './releases.ts';
+
+const KEYS = Array.from({ length: 100 }, (_, index) => `photo/${index}`);
+
+function ownersOf(servers: Balancer): string[] {
+  return KEYS.map((key) => servers.owner(key).id);
+}
+
+/** Returns the ids of the members that get requests or own keys. */
+function usedBy(servers: Balancer): string[] {
+  const picked = KEYS.map(() => {
+    using pick = servers.pick();
+    return pick.member.id;
+  });
+  return [...new Set([...picked, ...ownersOf(servers)])].sort();
+}
 
 describe.each(EARLIER)('followed and swept by %s alone', (_, folder) => {
   const previous = { Holdfast: load(folder, '').Holdfast };
@@ -18,5 +35,42 @@ describe.each(EARLIER)('followed and swept by %s alone', (_, folder) => {
     a.die();
     await stage.advance(40_000);
     expect(told.words).toEqual(['snapshot', 'expired a']);
+  });
+});
+
+describe.each(EARLIER)('followed by %s and by this release', (_, folder) => {
+  const { Holdfast, group } = load(folder, '', '/group');
+
+  test('both avoid a member that fails its check, and agree on owners', async () => {
+    allowWarning('HOLDFAST_CHECK_FAILING');
+    const stage = new GroupStage();
+    let sick: readonly string[] = [];
+    const [a, b, c] = await stage.processes('a', 'b', 'c');
+    const enter = (each: typeof a) =>
+      stage.enters(each, { check: () => !sick.includes(each.label) });
+    await enter(a);
+    await enter(b);
+    const last = await enter(c);
+    const earlier = group(stage.process('earlier', { library: { Holdfast } }).holdfast, 'it');
+    const today = stage.group(stage.process('today'));
+    await stage.run(Promise.all([earlier.follow(), today.follow()]));
+    const balancers = { earlier: earlier.balancer(), today: today.balancer() };
+    const expectUsed = async (...ids: string[]) => {
+      await stage.advance(20_000);
+      expect(usedBy(balancers.earlier)).toEqual(ids);
+      expect(usedBy(balancers.today)).toEqual(ids);
+      expect(ownersOf(balancers.earlier)).toEqual(ownersOf(balancers.today));
+    };
+
+    await expectUsed('a', 'b', 'c');
+    sick = ['a'];
+    await expectUsed('b', 'c');
+    sick = ['a', 'b', 'c'];
+    await expectUsed('a', 'b', 'c');
+    // Only this release can tell the member that shuts down from the sick ones.
+    void last.drain(30_000);
+    await expectUsed('a', 'b', 'c');
+    sick = ['b'];
+    await expectUsed('a');
   });
 });
