@@ -45,7 +45,7 @@ with \`HOLDFAST_NAMESPACE\` set to each of your namespaces.
 7. **Latches, barriers, semaphore sizes, and rate limits** have returned to their state at the restore point. Repeat any
    \`countDown()\` and \`resize()\` calls that were made after that point.
 8. **Subscribers.** If a subscriber stores the \`sequence\` numbers of events, [delete the stored
-   numbers](reference/events.md#duplicates-and-order). New events can reuse the numbers of lost changes, so the subscriber would ignore them.
+   numbers](reference/events.md#reset-the-stored-sequence-numbers). New events can reuse the numbers of lost changes, so the subscriber would ignore them.
 9. **Workflows.** Stop each execution of a workflow or a durable function that [reserved a lock](reference/handoff.md), or exported it
    again, after the restore point. It may no longer have that lock.
 10. Start the applications.
