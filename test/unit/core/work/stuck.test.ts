@@ -29,8 +29,9 @@ describe.each(Object.entries(WITH_CALLBACK))('a callback of %s', (_, call) => {
     let first: AnyHold | undefined;
     const work = async (hold: AnyHold) => {
       first ??= hold;
+      const { reportProgress } = hold;
       await sleep(clock, 30_000);
-      hold.reportProgress();
+      reportProgress();
       await hang();
     };
     new Call(call(real, holdfast, work, LIMIT));
