@@ -8,6 +8,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { writeOutsidePages } from './outside-pages.mjs';
 
 const [command = 'build', ...options] = process.argv.slice(2);
 const site = fileURLToPath(new URL('.', import.meta.url));
@@ -23,6 +24,7 @@ if (command === 'build') {
 if (command !== 'preview') {
   const { writeApi } = await import('./api/write.mjs');
   await writeApi();
+  writeOutsidePages();
 }
 const vitepress = `${site}node_modules/vitepress/bin/vitepress.js`;
 execFileSync(process.execPath, [vitepress, command, site, ...options], { stdio: 'inherit' });

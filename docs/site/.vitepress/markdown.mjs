@@ -2,6 +2,7 @@
 import { posix } from 'node:path';
 import { slug } from 'github-slugger';
 import { listImports } from '../imports.mjs';
+import { OUTSIDE_PAGES } from '../outside-pages.mjs';
 
 /** @import { MarkdownOptions, MarkdownRenderer } from 'vitepress' */
 /** @typedef {ReturnType<MarkdownRenderer['parse']>[number]} Token */
@@ -18,6 +19,14 @@ export function markdownOptions(repository) {
     anchor: { slugify: (heading) => slug(heading) },
     // On GitHub, braces are text, and no attributes.
     attrs: { disable: true },
+    codeTransformers: [
+      {
+        // On a busy machine, Shiki's time limit would leave the rest of a line in one color.
+        preprocess(_code, options) {
+          options.tokenizeTimeLimit = 0;
+        },
+      },
+    ],
     config(md) {
       md.use(linkApi).use(linkFiles, repository).use(labelCells).use(anchorRows).use(drawDiagrams);
     },
@@ -77,23 +86,39 @@ function drawDiagrams(md) {
 }
 
 /**
- * A README is its folder's index, and what is not part of the site is in the repository.
+ * Points each link to a file at the file's page, or else at the repository. If there is neither, the
+ * link loses its target, which the check of links reports.
  *
  * @param {MarkdownRenderer} md
  * @param {string | undefined} repository
  */
 function linkFiles(md, repository) {
   md.core.ruler.push('link-files', ({ tokens, env }) => {
+    const outside = OUTSIDE_PAGES.find(({ page }) => page === env.relativePath);
+    const folder = posix.dirname(outside?.file ?? `docs/${env.relativePath}`);
     for (const token of tokens.flatMap(({ children }) => children ?? [])) {
       const href = token.type === 'link_open' ? token.attrGet('href') : null;
-      if (href === null || /^([a-z]+:|#)/.test(href)) continue;
-      const target = posix.join('docs', posix.dirname(env.relativePath), href);
-      const isPage = target.startsWith('docs/') && /\.md(#|$)/.test(target);
-      if (isPage) token.attrSet('href', href.replace(/\bREADME\.md/, 'index.md'));
-      else if (repository) token.attrSet('href', `${repository}/blob/main/${target}`);
-      else token.attrs = [['title', `${target} in the repository`]];
+      if (!href || /^([a-z]+:|#)/.test(href)) continue;
+      const [path = '', anchor = ''] = href.split(/(?=#)/);
+      const target = posix.join(path.startsWith('/') ? 'docs' : folder, path);
+      const page = pageOf(target);
+      if (page !== undefined) token.attrSet('href', `/${page}${anchor}`);
+      else if (repository) token.attrSet('href', `${repository}/blob/main/${target}${anchor}`);
+      else token.attrs = [];
     }
   });
+}
+
+/**
+ * @param {string} path of a file in the repository, or of a folder, which shows its README
+ * @returns {string | undefined}
+ */
+function pageOf(path) {
+  if (/^docs\/.*\.md$/.test(path)) {
+    return posix.relative('docs', path).replace(/README\.md$/, 'index.md');
+  }
+  const readme = posix.join(path, 'README.md');
+  return OUTSIDE_PAGES.find(({ file }) => file === path || file === readme)?.page;
 }
 
 /**

@@ -7,6 +7,8 @@ const ORIGIN = 'https://site.invalid';
 
 /** Each of these has one fault, on a site below `/base/` that has only this page. */
 const CONTROLS = [
+  '<a title="a file">text</a>',
+  '<a href="">text</a>',
   '<a href="missing.html">',
   '<a href="#missing">',
   '<a href="./#missing">',
@@ -20,8 +22,8 @@ const CONTROLS = [
 ];
 
 /**
- * Finds each link that leads to no file or no anchor of the site, and each resource that is missing
- * or on another host.
+ * Finds each link that has no target, or leads to no file or no anchor of the site, and each
+ * resource that is missing or on another host.
  *
  * @param {ReadonlyMap<string, Page>} site every file, by the path of its address
  * @returns {string[]}
@@ -36,12 +38,13 @@ export function checkLinks(site) {
 
 /** @param {ReadonlyMap<string, Page>} site */
 function problemsOf(site) {
-  return [...site].flatMap(([path, { links, resources }]) => {
+  return [...site].flatMap(([path, { links, targetless, resources }]) => {
     const resolve = (/** @type {string} */ address) => new URL(address, ORIGIN + path);
     const loaded = resources.map(resolve).filter(({ protocol }) => protocol !== 'data:');
     const foreign = loaded.filter(({ origin }) => origin !== ORIGIN);
     const own = [...links.map(resolve), ...loaded].filter(({ origin }) => origin === ORIGIN);
     return [
+      ...targetless.map((text) => `${path} has a link without a target: "${text}"`),
       ...foreign.map(({ href }) => `${path} loads from another host: ${href}`),
       ...own
         .filter((address) => !exists(site, address))

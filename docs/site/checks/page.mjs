@@ -6,6 +6,7 @@ import { Parser } from 'htmlparser2';
  * @typedef {object} Page
  * @property {Set<string>} anchors
  * @property {string[]} links what a reader can follow
+ * @property {string[]} targetless the text of each link that has no address
  * @property {string[]} resources what the browser loads by itself
  */
 
@@ -18,14 +19,18 @@ const STYLE_ADDRESS = /(?:url\(\s*["']?|@import\s*["'])([^"')\s]+)/g;
  */
 export function parsePage(path, text) {
   /** @type {Page} */
-  const page = { anchors: new Set(), links: [], resources: [] };
+  const page = { anchors: new Set(), links: [], targetless: [], resources: [] };
   if (path.endsWith('.css')) page.resources.push(...addressesInStyle(text));
   if (!/\.(html|svg)$/.test(path)) return page;
   let tag = '';
+  /** @type {string | undefined} */
+  let targetless;
   const parser = new Parser({
     onopentag(name, { id, href, src, srcset, poster, data, style = '' }) {
       tag = name;
       if (id !== undefined) page.anchors.add(id);
+      // An `a` with only an id is an anchor.
+      if (name === 'a' && !(href ?? id)) targetless = '';
       if (href !== undefined) (name === 'a' ? page.links : page.resources).push(href);
       const sources = srcset?.split(',').map((source) => source.trim().split(' ')[0]) ?? [];
       const loaded = [src, poster, data, ...sources, ...addressesInStyle(style)];
@@ -33,6 +38,12 @@ export function parsePage(path, text) {
     },
     ontext(content) {
       if (tag === 'style') page.resources.push(...addressesInStyle(content));
+      if (targetless !== undefined) targetless += content;
+    },
+    onclosetag(name) {
+      if (name !== 'a' || targetless === undefined) return;
+      page.targetless.push(targetless);
+      targetless = undefined;
     },
   });
   parser.end(text);

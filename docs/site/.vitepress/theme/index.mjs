@@ -1,3 +1,4 @@
+import { onContentUpdated } from 'vitepress';
 import theme from 'vitepress/theme';
 import { defineAsyncComponent } from 'vue';
 import './manual.css';
@@ -11,4 +12,18 @@ export default {
   enhanceApp({ app }) {
     app.component('MermaidDiagram', Diagram);
   },
+  setup() {
+    // The theme marks the current link only after the page has been mounted.
+    onContentUpdated(() => requestAnimationFrame(revealCurrentLink));
+  },
 };
+
+/** Scrolls only the sidebar. `scrollIntoView` could also move the page away from its anchor. */
+function revealCurrentLink() {
+  const sidebar = document.querySelector('.VPSidebar');
+  const link = sidebar?.querySelector('.is-active');
+  if (!sidebar || !link) return;
+  const { top, bottom } = link.getBoundingClientRect();
+  const coveredHeight = document.querySelector('.VPNavBar')?.clientHeight ?? 0;
+  if (top < coveredHeight || bottom > innerHeight) sidebar.scrollTop += top - innerHeight / 2;
+}

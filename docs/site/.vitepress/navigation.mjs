@@ -1,0 +1,68 @@
+/** The site has three parts: the guides, the reference, and the API. Each has its own sidebar. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { listImports, ROOT } from '../imports.mjs';
+
+/** @import { DefaultTheme } from 'vitepress' */
+/** @typedef {{ text: string, items: { text: string, link: string }[] }} Group */
+
+const RELEASES = [
+  { text: 'Changelog', link: '/changelog' },
+  { text: 'Upgrade steps', link: '/upgrading' },
+];
+
+/**
+ * @param {string} version of the package
+ * @param {string | undefined} repository its address
+ * @returns {Pick<DefaultTheme.Config, 'nav' | 'sidebar'>}
+ */
+export function navigation(version, repository) {
+  const groups = readContents();
+  const reference = groups.filter(({ text }) => /^(Reference|Design)/.test(text));
+  const guides = groups.filter((group) => !reference.includes(group));
+  const imports = listImports().map(({ name }) => ({ text: name, link: `/api/${name}` }));
+  return {
+    nav: [
+      { text: 'Guides', link: '/install', activeMatch: `^(${linksOf(guides).join('|')})$` },
+      {
+        text: 'Reference',
+        link: '/entry-points',
+        activeMatch: `^(${linksOf(reference).join('|')})$`,
+      },
+      { text: 'API', link: '/api/', activeMatch: '^/api/' },
+      { text: 'Errors', link: '/errors' },
+      {
+        text: version,
+        // A link with an icon can ask another host for the picture.
+        items: [...RELEASES, ...(repository ? [{ text: 'Repository', link: repository }] : [])],
+      },
+    ],
+    sidebar: {
+      '/api/': [{ text: 'API', items: imports }],
+      // Some pages of the reference are in the guides' folder, so each page is named.
+      ...Object.fromEntries(linksOf(reference).map((link) => [`${link}.md`, reference])),
+      '/': [...guides, { text: 'Releases', items: RELEASES }],
+    },
+  };
+}
+
+/** @returns {Group[]} the table of contents, as the manual itself has it */
+function readContents() {
+  const [, ...parts] = readFileSync(join(ROOT, 'docs/README.md'), 'utf8').split(/^## /m);
+  return parts.map((part) => ({
+    text: part.slice(0, part.indexOf('\n')),
+    collapsed: false,
+    items: Array.from(
+      part.matchAll(/^- \[([^\]]+)\]\(([^)]+)\.md\)/gm),
+      ([, title = '', page = '']) => ({
+        text: title.replace(/`([^`]+)`/g, '<code>$1</code>'),
+        link: `/${page.replace(/README$/, '')}`,
+      }),
+    ),
+  }));
+}
+
+/** @param {readonly Group[]} groups */
+function linksOf(groups) {
+  return groups.flatMap(({ items }) => items.map(({ link }) => link));
+}
