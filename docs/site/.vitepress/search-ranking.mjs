@@ -29,18 +29,25 @@ export const options = {
 export const searchOptions = {
   boost: { title: 4, text: 2, titles: 1 },
   prefix: (term) => !term.startsWith('==='),
-  fuzzy: (term) => (term.startsWith('===') ? false : 0.2),
+  // One edit makes a short word a different one: "IAM" would find "SAM".
+  fuzzy: (term) => (term.startsWith('===') || term.length <= 3 ? false : 0.2),
   // Fewer edits than the mark of a whole name has characters, so that no word matches one.
   maxFuzzy: 2,
   boostDocument: (address, term, stored) => {
     const isApi = address.includes('/api/holdfast');
     const depth = Array.isArray(stored?.titles) ? stored.titles.length : 0;
+    // The notes on releases name many features, but describe what earlier releases did.
+    if (depth > 0 && /\/(changelog|upgrading)\.html/.test(address)) return 0.15;
     // The first title of an API page is its import, so a symbol is at depth 1, and a member at 2.
     const isMember = isApi && depth > 1;
+    const isGuide = !isApi && depth === 0 && !address.includes('/reference/');
+    // A word in a guide's title is the subject of the whole guide, as in "Schedules (cron jobs)".
+    const title = String(stored?.title).toLowerCase();
+    if (isGuide && term.length > 3 && title.includes(term)) return 2.5;
     // For a question in words, the manual has the answer more often than the API pages.
     if (!term.startsWith('===')) return isMember ? 0.15 : isApi ? 0.4 : 1;
     if (/\/(errors|options)\.html#row-/.test(address)) return 40;
-    if (!isApi) return depth === 0 && !address.includes('/reference/') ? 40 : 12;
+    if (!isApi) return isGuide ? 40 : 12;
     // Of several symbols with one name, most users mean the core's, and fewest the tools'.
     const isCore = /\/api\/holdfast(\/[\w-]+-[A-Z]\w+)?\.html/.test(address);
     const isTool = /\/api\/holdfast\/(testing|local|infra)\b/.test(address);

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import MiniSearch from 'minisearch';
 import { options, searchOptions } from '../.vitepress/search-ranking.mjs';
 
-/** What a user would type, and its definition, which must be among the first three results. */
+/** What a user would type, and the section that must be among the first three results. */
 const DEFINITIONS = {
   once: 'api/holdfast/once.html#once',
   keepMs: 'api/holdfast/once/interface-OnceOptions.html#property-keepms',
@@ -16,6 +16,14 @@ const DEFINITIONS = {
   rateLimit: 'api/holdfast/rate-limit.html#ratelimit',
   requestTimeoutMs: 'options.html#row-requesttimeoutms',
   HOLDFAST_UNGUARDED_COMMIT: 'errors.html#row-holdfast_unguarded_commit',
+  'IAM policy': 'provisioning.html#iam-policy',
+  GDPR: 'operations.html#keep-personal-data-out-of-the-table',
+  'debug logging': 'operations.html#debug-logging',
+  'health check': 'membership.html#add-a-health-check',
+  hangs: 'stuck-work.html#work-that-hangs',
+  cron: 'schedules.html#schedules-cron-jobs',
+  'lock stuck': 'locks.html#free-a-stuck-lock',
+  changelog: 'changelog.html#changelog',
 };
 /** A page that only points to others. The check must report that the search doesn't find it. */
 const CONTROL = { once: 'once.html#once' };
