@@ -19,6 +19,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/integration/processes/command-line-wrappers.slow.test.ts',
   'test/integration/processes/photo-site.slow.test.ts',
   'test/integration/processes/story.slow.test.ts',
+  'test/integration/processes/stuck.slow.test.ts',
   'test/stack/account/cleanup.slow.test.ts',
 
   // It waits in real time for brokers that don't answer.
