@@ -1,4 +1,4 @@
-/** Every public asynchronous call against what `docs/errors.md` says about stacks. */
+/** Every public asynchronous call against what `contributing/behavior.md` says about stacks. */
 import { describe, expect, test } from 'vitest';
 import type { Failure } from '../../lib/core/table/engine.ts';
 import { loadLibrary } from '../mutation/load.ts';

@@ -60,10 +60,14 @@ or lost the lock
 `,
 );
 
+interface Host extends VirtualEnvironment {
+  readonly label: string;
+}
+
 /** A job that pays for the period of its `dueAt`, with that time as its idempotency key. */
 class Payouts {
   /** The processes in which the job's code is running. */
-  readonly busy = new Set<VirtualEnvironment>();
+  readonly busy = new Set<Host>();
   readonly finished = new Set<number>();
   readonly #keyOfPeriod = new Map<number, number>();
   readonly #world: World;
@@ -72,7 +76,7 @@ class Payouts {
     this.#world = world;
   }
 
-  async run(host: VirtualEnvironment, dueAt: number): Promise<void> {
+  async run(host: Host, dueAt: number): Promise<void> {
     const period = Math.floor(dueAt / PERIOD_MS);
     this.#world.check(this.busy.size === 0, 'two runs overlap');
     this.#world.check(!this.finished.has(dueAt), 'a finished run repeats');
@@ -89,7 +93,7 @@ class Payouts {
     const hosts = [...this.busy];
     for (const host of hosts) host.kill();
     this.busy.clear();
-    return hosts.map(({ holdfast }) => holdfast.label);
+    return hosts.map(({ label }) => label);
   }
 }
 
@@ -129,7 +133,8 @@ procedure(
     const options = { catchUp, attempts: 2, onError: (error: unknown) => errors.push(error) };
     const start = (holdfast: Holdfast, job: Job) =>
       schedule(holdfast, 'report', '*/2 * * * *', job, options);
-    for (const host of ['a', 'b', 'c', 'd'].map((label) => world.process(label))) {
+    const boot = (label: string): Host => ({ ...world.process(label), label });
+    for (const host of ['a', 'b', 'c', 'd'].map(boot)) {
       start(host.holdfast, (_, dueAt) => payouts.run(host, dueAt));
     }
     const dead: string[] = [];
@@ -142,7 +147,7 @@ procedure(
     const type = (has: string) => person.type(text.command(has));
     const show = async () => parseShown((await type('schedule show')).text);
     const failedAt = Date.parse((await show()).runs[0]?.DUE ?? '');
-    const script = world.process('script');
+    const script = boot('script');
     const handled = new Set<number>();
     const callCode = async (times: readonly number[]) => {
       for (const dueAt of times.filter((each) => !handled.has(each))) {
