@@ -31,7 +31,12 @@ guarantee(
 
 guarantee(
   'join() refuses a check whose result is truthy, but not true',
-  { without: ['check-that-cannot-pass-waits', 'truthy-check-passes'] },
+  {
+    without: {
+      'check-that-cannot-pass-waits': 'areRefused',
+      'truthy-check-passes': 'sendsNothing',
+    },
+  },
   async (library) => {
     const stage = new GroupStage(library);
     const a = stage.process('a');
@@ -40,7 +45,7 @@ guarantee(
     );
     await stage.advance(100);
     const areRefused = calls.every(({ error }) => Object(error).code === 'invalid-argument');
-    return areRefused && a.sent.length === 0;
+    return { areRefused, sendsNothing: a.sent.length === 0 };
   },
 );
 

@@ -30,11 +30,11 @@ async function startServer(library?: Library, leaseMs = 15_000) {
 guarantee(
   'only three contrary checks in a row change the health of a member',
   {
-    without: [
-      'failing-check-is-not-published',
-      'scattered-failures-add-up',
-      'one-pass-revives-a-member',
-    ],
+    without: {
+      'failing-check-is-not-published': 'followsTheRule',
+      'scattered-failures-add-up': 'followsTheRule',
+      'one-pass-revives-a-member': 'followsTheRule',
+    },
   },
   async (library) => {
     const { stage, server, status, warnings } = await startServer(library);
@@ -46,7 +46,7 @@ guarantee(
       await stage.advance(PERIOD_MS);
       seen += status() === 'active' ? '+' : '-';
     }
-    return seen === healths && warnings.length === 2;
+    return { followsTheRule: seen === healths, warnsEachTime: warnings.length === 2 };
   },
 );
 
@@ -128,10 +128,10 @@ guarantee(
 );
 
 for (const [ending, without] of [
-  ['drain', 'aborted-check-counts'],
-  ['close', 'aborted-check-counts'],
-  ['leave', 'checks-outlive-leave'],
-  ['replacement', 'checks-outlive-replacement'],
+  ['drain', { 'aborted-check-counts': 'isQuiet' }],
+  ['close', { 'aborted-check-counts': 'isQuiet' }],
+  ['leave', { 'checks-outlive-leave': 'haveEnded' }],
+  ['replacement', { 'checks-outlive-replacement': 'haveEnded' }],
 ] as const) {
   guarantee(`a ${ending} ends the checks, without a warning`, { without }, async (library) => {
     const { stage, a, server, membership, signals, warnings } = await startServer(library);
@@ -142,7 +142,11 @@ for (const [ending, without] of [
     if (ending === 'leave') void membership.leave();
     if (ending === 'replacement') await stage.enters(stage.process('new'), { id: 'a' });
     await stage.advance(30_000);
-    return signals.length === 2 && signals[1]?.aborted === true && warnings.length === 0;
+    return {
+      haveEnded: signals.length === 2,
+      isAborted: signals[1]?.aborted === true,
+      isQuiet: warnings.length === 0,
+    };
   });
 }
 
