@@ -1,6 +1,6 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
-import { describeTable } from '../../lib/core/table/dynamo/create-table.ts';
+import { describeTable } from '../../lib/core/table/dynamo/describe-table.ts';
 import { DOLLARS, monthOnDemand, monthProvisioned } from '../../lib/core/table/prices.ts';
 import { resolveTableName } from '../../lib/core/table/table-name.ts';
 import { InvalidArgumentError } from '../../lib/core/util/errors.ts';

@@ -1,6 +1,6 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
-import { describeTable, type TableFacts } from '../../lib/core/table/dynamo/create-table.ts';
+import { describeTable, type TableFacts } from '../../lib/core/table/dynamo/describe-table.ts';
 import { TTL_ATTRIBUTE } from '../../lib/core/table/schema.ts';
 import { formatCommand } from '../admin/shell-command.ts';
 import { columns } from '../admin/text.ts';

@@ -1,6 +1,6 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
-import { describeTable } from '../../lib/core/table/dynamo/create-table.ts';
+import { describeTable } from '../../lib/core/table/dynamo/describe-table.ts';
 import type { CommandResult } from './result.ts';
 
 /** `table create`: creates the table, or checks the existing one. */

@@ -1,26 +1,18 @@
-import type * as Sdk from '@aws-sdk/client-dynamodb';
-import type { DynamoDBClient, KeySchemaElement, TableDescription } from '@aws-sdk/client-dynamodb';
+import type { KeySchemaElement, TableDescription } from '@aws-sdk/client-dynamodb';
 import { type Clock, sleep, systemClock } from '../../util/clock.ts';
 import { HoldfastError } from '../../util/errors.ts';
-import { errorOf } from '../failure.ts';
 import { PARTITION_KEY, SORT_KEY, TTL_ATTRIBUTE } from '../schema.ts';
 import { type ConnectionOptions, DynamoConnection } from './connection.ts';
-import { failureOfRead, TABLE_KEY } from './errors.ts';
-import { logCall } from './request-log.ts';
-
-/** A client, and the SDK package with its commands. */
-interface Service {
-  readonly client: DynamoDBClient;
-  readonly sdk: typeof Sdk;
-}
-
-interface Operations {
-  CreateTable: { input: Sdk.CreateTableInput; output: unknown };
-  DescribeTable: { input: Sdk.DescribeTableInput; output: Sdk.DescribeTableOutput };
-  DescribeTimeToLive: { input: Sdk.DescribeTimeToLiveInput; output: Sdk.DescribeTimeToLiveOutput };
-  UpdateTable: { input: Sdk.UpdateTableInput; output: unknown };
-  UpdateTimeToLive: { input: Sdk.UpdateTimeToLiveInput; output: unknown };
-}
+import {
+  explained,
+  invalidTable,
+  keyOf,
+  nameOf,
+  type Service,
+  send,
+  unlessUnsupportedOrDone,
+} from './control-plane.ts';
+import { TABLE_KEY } from './errors.ts';
 
 /** Options for creating a table. */
 interface CreateTableOptions {
@@ -64,79 +56,6 @@ export async function createTable(
   } finally {
     connection.close();
   }
-}
-
-/** Settings and size of a table. */
-export interface TableFacts {
-  readonly arn: string;
-  readonly status: string;
-  /** `pk (S, HASH), sk (S, RANGE)` if the library can use the table. */
-  readonly key: string;
-  readonly billing: string;
-  /** Updated by DynamoDB every six hours, like `bytes`. */
-  readonly items: number;
-  readonly bytes: number;
-  /** Images in the records of the stream, or `undefined` without a stream. */
-  readonly stream: string | undefined;
-  /** Attribute by which DynamoDB deletes old rows, if it does. */
-  readonly timeToLive: string | undefined;
-}
-
-/**
- * Describes a table. The policy for operators allows this, the one for applications does not.
- *
- * @throws `table-missing`, `access-denied`, `store-unavailable`
- */
-export async function describeTable(
-  connection: DynamoConnection,
-  tableName: string,
-): Promise<TableFacts> {
-  try {
-    const client = await connection.client();
-    const service = { client, sdk: await import('@aws-sdk/client-dynamodb') };
-    const named = { TableName: tableName };
-    const { Table: table = {} } = await send(service, 'DescribeTable', named);
-    const ttl = await unlessUnsupportedOrDone(send(service, 'DescribeTimeToLive', named));
-    const { TimeToLiveStatus, AttributeName } = ttl?.TimeToLiveDescription ?? {};
-    return {
-      arn: table.TableArn ?? '',
-      status: table.TableStatus ?? '',
-      key: keyOf(table),
-      billing: table.BillingModeSummary?.BillingMode ?? 'PROVISIONED',
-      items: table.ItemCount ?? 0,
-      bytes: table.TableSizeBytes ?? 0,
-      stream: table.StreamSpecification?.StreamViewType,
-      timeToLive: /^ENABL/.test(TimeToLiveStatus ?? '') ? AttributeName : undefined,
-    };
-  } catch (error) {
-    throw explained(error, `describe table '${tableName}'`, tableName);
-  }
-}
-
-/** Sends a request with the SDK's retries, and logs it. */
-function send<Name extends keyof Operations>(
-  { client, sdk }: Service,
-  operation: Name,
-  input: Operations[Name]['input'] & { readonly TableName: string },
-): Promise<Operations[Name]['output']> {
-  // All commands are sent in the same way.
-  const Command = sdk[`${operation}Command`] as typeof Sdk.DescribeTableCommand;
-  return logCall(operation, input.TableName, client.send(new Command(input)));
-}
-
-/** Converts an error of the SDK to one of this library. */
-function explained(error: unknown, operation: string, tableName: string): HoldfastError {
-  if (error instanceof HoldfastError) return error;
-  const failure = failureOfRead({ error, table: tableName, sent: true });
-  if (failure.reason !== 'invalid-request') return errorOf(operation, failure);
-  // Here, an invalid request means that DynamoDB does not accept the table's name.
-  return invalidTable(`table: ${failure.message}`, { cause: error });
-}
-
-function invalidTable(message: string, options?: ErrorOptions): HoldfastError {
-  return Object.assign(new HoldfastError('invalid-argument', message, options), {
-    argument: 'table',
-  });
 }
 
 async function createOrAccept(service: Service, tableName: string): Promise<void> {
@@ -197,15 +116,6 @@ async function describe(
   }
 }
 
-function keyOf({ AttributeDefinitions = [], KeySchema = [] }: TableDescription): string {
-  const types = new Map(
-    AttributeDefinitions.map(({ AttributeName, AttributeType }) => [AttributeName, AttributeType]),
-  );
-  return KeySchema.map(
-    ({ AttributeName: name, KeyType }) => `${name} (${types.get(name)}, ${KeyType})`,
-  ).join(', ');
-}
-
 function requireOurKey(table: TableDescription, tableName: string): void {
   const found = keyOf(table);
   if (found === TABLE_KEY) return;
@@ -244,27 +154,4 @@ async function enableTimeToLive(service: Service, tableName: string): Promise<vo
     TimeToLiveSpecification: { Enabled: true, AttributeName: TTL_ATTRIBUTE },
   });
   await unlessUnsupportedOrDone(enabling);
-}
-
-/**
- * Errors of emulators for operations and settings they do not support, and of DynamoDB for a change
- * that another process has just made.
- */
-const UNSUPPORTED_OR_DONE = [
-  'UnknownOperationException',
-  'ValidationException',
-  'ResourceInUseException',
-];
-
-async function unlessUnsupportedOrDone<T>(work: Promise<T>): Promise<T | undefined> {
-  try {
-    return await work;
-  } catch (error) {
-    if (UNSUPPORTED_OR_DONE.includes(nameOf(error))) return undefined;
-    throw error;
-  }
-}
-
-function nameOf(error: unknown): string {
-  return error instanceof Error ? error.name : '';
 }
