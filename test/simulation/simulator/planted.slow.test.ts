@@ -57,6 +57,7 @@ const LATE_JOINS = only(
 
 const LOST_CHANGES = only({ rates: { 'request-dropped': 0.6 } }, CHECKED);
 
+const STUCK: Search = { workload: WORKLOADS.stuck };
 const ONCE: Search = { workload: WORKLOADS.once };
 
 /** Each planted bug, the check and the anomaly that must expose it, and where to search. */
@@ -130,6 +131,10 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['takeover-replaces-the-first-death', 'traces', 'erased-trace', ONCE],
   ['unstarted-run-traced', 'traces', 'false-trace', ONCE],
   ['earlier-run-untold', 'traces', 'untold', ONCE],
+  ['stuck-limit-ignored', 'liveness', '', only({}, STUCK)],
+  ['stuck-hold-not-lost', 'limits', 'kept', STUCK],
+  ['progress-ignored', 'limits', 'early', STUCK],
+  ['stuck-hold-released-at-once', 'exclusion', 'two-holders', { ...STUCK, fleet: '1.0.0-rc.17' }],
   ['place-never-passed-on', 'sockets', 'place-lost', queueing('lock')],
   ['sent-commit-taken-for-unsent', 'lists', 'violation', queueing('transactions')],
 ];
