@@ -36,8 +36,8 @@ export const HOLDABLE_MUTANTS = [
     name: 'expired-release-unreported',
     realBug: 'with a short lease, a shutdown reports success although no release has arrived',
     file: 'lib/core/holdable/holds.ts',
-    find: 'grant.isReleaseUnconfirmed',
-    replace: 'grant.isReleaseInDoubt',
+    find: '=> grant.isReleaseUnconfirmed',
+    replace: '=> grant.isReleaseInDoubt',
   },
   {
     name: 'group-heartbeat-inherited',
