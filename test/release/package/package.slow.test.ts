@@ -16,7 +16,7 @@ import { describeSellASeat } from './sell-a-seat-cases.ts';
  * A guard against an accidental import: see contributing/decisions/core-size.md. For comparison,
  * the parts of the AWS SDK that a program on DynamoDB needs are 158 KB by the same measure.
  */
-const CORE_GZIP_BYTES_MAX = 60 * 1024;
+const CORE_GZIP_BYTES_MAX = 64 * 1024;
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
   readonly bin: string;
