@@ -178,6 +178,8 @@ A barrier's later rounds would wait forever for a party that has crashed and nev
 
 1. Create a barrier with a new name, and with the number of parties that go on: \`barrier(holdfast, newName, { parties })\`.
 2. Count the new barrier's rounds from 0, whichever round the job has reached: \`arrive({ id, round: 0 })\`.
+
+A barrier needs at least two parties. If only one party is left, it goes on without a barrier.
 `,
 );
 
