@@ -24,8 +24,8 @@ job's code yourself instead:
    npx holdfast schedule pause report
    \`\`\`
 
-3. Repeat this command until no run has the outcome \`running\`. Don't wait for a run whose instance has died, because that run
-   restarts only after the pause.
+3. Repeat this command until no run has the outcome \`running\`. Don't wait for a scheduled run whose instance has died, because
+   that run restarts only when you resume the job. Do wait for a run from \`runNow()\`, which restarts even during a pause.
 
    \`\`\`sh
    npx holdfast schedule show report
@@ -35,14 +35,14 @@ job's code yourself instead:
 5. Also call the code for each due time that has passed since the job's last scheduled run, because the job will skip those. In the
    output of step 3, a scheduled run has \`-\` under \`REQUESTED BY\`. **Omit this step if the job has \`catchUp: 'all'\`**, because such a
    job makes up those runs itself.
-6. Resume the job. Until you do, it never runs, and \`schedule check\` doesn't fail.
+6. Resume the job. Until you do, no scheduled run starts, and \`schedule check\` doesn't fail.
 
    \`\`\`sh
    npx holdfast schedule resume report
    \`\`\`
 
 7. Unless the job has \`catchUp: 'all'\`, check whether another due time passed between steps 5 and 6. The command of step 3 shows
-   the end of the pause as \`Resumed\`. If so, go back to step 2, and call your code only for the due times that are still missing.
+   the end of the pause as \`Resumed\`. If one did pass, go back to step 2, and call your code only for the due times that are still missing.
 `,
 );
 const ROW = row(

@@ -115,7 +115,7 @@ After you [restore the table from a backup](../restore.md#5-check-what-else-was-
 lost changes. A subscriber that has stored those numbers would ignore the new events. Before you start your applications again:
 
 1. Wait until your subscribers have finished their pending retries.
-2. [Replay the events in their dead-letter queues](monitoring.md#events), and wait until they have been handled.
+2. [Replay the events in their dead-letter queues](monitoring.md#replay-a-subscribers-events), and wait until they have been handled.
 3. Delete all \`sequence\` values that the subscribers have stored. Do this last, because a retry or a replay would store an old
    value again.
 
