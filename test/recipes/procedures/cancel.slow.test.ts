@@ -36,7 +36,7 @@ Don't use this function for a payment whose own key contains \`/cancel/"\` or \`
 ### Finish an interrupted cancellation
 
 If [\`cancel\`](#cancel-a-payment-in-doubt) throws, or its script is stopped, retries may already get the answer although nothing has been
-refunded.
+refunded. Use the same script again, with \`HOLDFAST_TABLE\` and \`HOLDFAST_NAMESPACE\` set to your service's values:
 
 1. Wait for a minute, so that the lock of a stopped script has expired.
 2. Run \`npx holdfast ls once --unfinished\`. It lists an interrupted call as \`<key>/cancel/<answer>\`.

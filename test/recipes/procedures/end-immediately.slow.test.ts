@@ -15,12 +15,8 @@ If the holder has stopped, you don't have to wait for its lease to expire:
    npx holdfast end lock deploy <id> --immediate
    \`\`\`
 
-In the following two cases, \`end\` frees the lock immediately, before the holder's signal aborts:
-
-- You pass \`--immediate\`, or \`{ immediate: true }\`. Until the old holder's process notices that it has lost the lock, other
-  calls that are waiting in that process can still acquire the lock.
-- The hold was [exported to another process](reference/handoff.md) and not yet adopted, or acquired in Lambda without
-  \`holdfast.handler\`. Such a hold isn't renewed, so the holder isn't notified. It can believe that it has the lock until the lease expires.
+With \`--immediate\`, or \`{ immediate: true }\` in code, \`end\` frees the lock before the holder's signal aborts. If the old holder's
+process is still running, other calls that are waiting in that process can acquire the lock until the process notices the loss.
 `,
 );
 const ADVICE = message(

@@ -43,6 +43,10 @@ limited. A process that has died or frozen stays listed for up to a minute. \`ex
 If the holder is dead or can't reach the table, the next process waits until the lease expires. \`end\` prints the expiration
 time.
 
+**If a hold isn't renewed, \`end\` frees it immediately, and doesn't notify its holder.** That applies to a hold that was [exported to
+another process](reference/handoff.md) and not yet adopted, or acquired in Lambda without \`holdfast.handler\`. Its holder can believe
+that it has the lock until the lease expires.
+
 Never free a lock by deleting its item from the table. The holder would believe that it still had the lock, for up to 10
 minutes, or for the rest of its lease if the hold isn't renewed.
 `,

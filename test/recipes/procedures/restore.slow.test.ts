@@ -40,7 +40,7 @@ const SCHEDULES = section(
   'docs/restore.md#Check the schedules',
   `
 The restored table has no record of job runs after the restore point, so Holdfast treats those runs as missed. Before you start
-your applications:
+your applications, follow these steps in each namespace, with \`HOLDFAST_TABLE\` set to the restored table:
 
 1. Check each job's \`catchUp\` option, which decides whether the job repeats those runs.
 2. Repeat each pause and each resume from after the restore point, as with \`npx holdfast schedule pause purge\`.
@@ -56,7 +56,8 @@ const KEYS = section(
   'docs/restore.md#Check the idempotency keys',
   `
 The restored table lacks the keys of \`once\` and \`transact\` from after the restore point, so a repeated request runs again.
-**Don't redrive requests from that period.** Before you start your applications:
+**Don't redrive requests from that period.** Before you start your applications, follow these steps in each namespace, with
+\`HOLDFAST_TABLE\` set to the restored table:
 
 1. For each key that you forgot after the restore point, check in your own data whether its work has run again since.
 2. If the work hasn't run again, forget the key again with \`npx holdfast forget once <key>\`, because the restore has brought its record back.
