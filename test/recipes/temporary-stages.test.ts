@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import type { Edit } from './load.ts';
-import { section } from './passage.ts';
+import { expectUnchanged, section } from './passage.ts';
 import { Text } from './procedures/text.ts';
 
 type Values = Readonly<Record<string, string>>;
@@ -72,6 +72,41 @@ template are then deleted with the stack. **Don't write the value \`true\` into 
 `,
 );
 
+const PROTECT_AGAIN = section(
+  'UPGRADING.md#Protect a Serverless stage again',
+  `
+If your \`serverless.yml\` sets \`Preview\` to \`'true'\` in \`stackParameters\`, **every stage that you deployed with that file has lost its
+deletion protection, and \`serverless remove\` would delete its table.** Follow these steps for each stage that must keep its data. Use
+that stage's account and Region in each command.
+
+1. Find the table's name, which is the stack output \`TableName\`:
+
+   \`\`\`sh
+   serverless info --stage production --verbose
+   \`\`\`
+
+2. Check the table. It is protected only if this command prints \`true\`:
+
+   \`\`\`sh
+   aws dynamodb describe-table --table-name <TableName> --query Table.DeletionProtectionEnabled --output json
+   \`\`\`
+
+3. In \`serverless.yml\`, remove \`Preview\` from \`stackParameters\`. If it stays, it overrides the next step.
+4. Replace the \`resources\` line with [the new lines for temporary stages](docs/provisioning.md#temporary-stages). If the stage uses
+   \`restored.json\` after a restore, keep that file instead of \`table.json\`.
+5. Deploy the stage, without \`--param preview=true\`. The stage keeps its table and its data:
+
+   \`\`\`sh
+   serverless deploy --stage production
+   \`\`\`
+
+6. Repeat step 2, which must now print \`true\`.
+
+Follow steps 3 to 5 even if you have turned the protection on by hand, because only a deployment makes the stack retain the table.
+Deploying an older \`serverless.yml\`, as in a rollback, removes the protection again.
+`,
+);
+
 const PROTECTED = { policy: 'Retain', isProtected: true };
 const TEMPORARY = { policy: 'Delete', isProtected: false };
 
@@ -107,6 +142,12 @@ describe('stages of the Serverless Framework that share one file', () => {
 
   test('lose their table only if they are temporary', () => {
     expect(deploy('pr-42', 'new')).toEqual(TEMPORARY);
+    expect(deploy('production', 'existing')).toEqual(PROTECTED);
+  });
+
+  test('are protected again by the upgrade steps, unless the stack parameter stays', () => {
+    expectUnchanged(PROTECT_AGAIN);
+    expect(deploy('production', 'existing', withStackParameter)).toEqual(TEMPORARY);
     expect(deploy('production', 'existing')).toEqual(PROTECTED);
   });
 

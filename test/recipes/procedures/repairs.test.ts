@@ -199,7 +199,8 @@ const REPAIR = section(
 
 1. Move the other application to another table. Don't move Holdfast, because its sequences would start over in an empty table.
 2. Stop all your processes that use Holdfast's table. Otherwise, deleting a lock's item could give the lock a second holder.
-3. Delete the damaged item. Fill in its partition key and its sort key:
+3. Delete the damaged item. Fill in its partition key \`pk\` and its sort key \`sk\`. If the error doesn't show both, take them from
+   the other application's write, or from the item in the DynamoDB console:
 
    \`\`\`sh
    aws dynamodb delete-item --table-name "$HOLDFAST_TABLE" --key '{"pk":{"S":"<pk>"},"sk":{"S":"<sk>"}}'
