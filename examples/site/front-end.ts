@@ -8,7 +8,8 @@ import { ConditionalCheckFailedException, DynamoDBClient } from '@aws-sdk/client
 import { DynamoDBDocumentClient, UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { isHoldfastError } from 'holdfast';
 import type { Transaction } from 'holdfast/transaction';
-import { ALBUMS, COPIES, loadPicture, log, openSite, storePicture } from './site.ts';
+import { COPIES, loadPicture, storePicture } from './pictures.ts';
+import { ALBUMS, log, openSite } from './site.ts';
 
 /** Quota that a full album gets from the reserve. */
 const PORTION_BYTES = 20_000;
@@ -53,7 +54,7 @@ async function respond(request: IncomingMessage): Promise<Reply> {
   if ((imageServers.current?.members.length ?? 0) < COPIES) return { status: 503, body: '' };
   const path = (request.url ?? '').slice(1);
   if (request.method === 'GET') {
-    const picture = await loadPicture(servers, path);
+    const picture = await loadPicture(imageServers, servers, path);
     return picture === undefined ? { status: 404, body: '' } : { status: 200, body: picture };
   }
   if (!ALBUMS.some((album) => album === path)) return { status: 404, body: '' };
@@ -138,6 +139,9 @@ async function tellLimits(): Promise<void> {
 
 async function tellMembers(): Promise<void> {
   for await (const event of imageServers.watch()) {
+    const active = event.view.members.filter(({ state }) => state === 'active');
+    const addresses = active.map(({ address }) => address);
+    log('active', `knows ${active.length} active image servers`, { addresses });
     if (event.type !== 'expired' && event.type !== 'left') continue;
     const { id, address } = event.member;
     // A dead server's successor can take its name, and so remove it before it expires.

@@ -1,29 +1,33 @@
 /** An image server: stores pictures. One of them is the leader, and makes all thumbnails. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Leadership } from 'holdfast';
 import type { Slot } from 'holdfast/naming';
 import { schedule } from 'holdfast/schedule';
-import { ALBUMS, loadPicture, log, logAs, openSite } from './site.ts';
+import { Disk } from './disk.ts';
+import { loadPicture } from './pictures.ts';
+import { ALBUMS, log, logAs, openSite } from './site.ts';
 
 /** The shortest lease, so that a short outage is enough to cost a server its name. */
 const NAME_LEASE_MS = 3_000;
+/** A leader whose loop hangs for this long gives way to the next one. */
+const STUCK_AFTER_MS = 60_000;
 
 const { holdfast, site, serverNumbers, imageServers } = openSite();
-const pictures = new Map<string | undefined, Buffer>();
+const disk = new Disk();
 let lastName: string | undefined;
 
 const server = createServer(async (request, response) => {
+  const path = request.url ?? '/';
   if (request.method === 'PUT') {
-    // A sender can die during its upload. Uncaught, that error would end this process too.
-    const body = await buffer(request).catch(() => undefined);
-    if (body !== undefined) pictures.set(request.url, body);
+    response.writeHead(await store(path, request)).end();
+    return;
   }
-  const picture = pictures.get(request.url);
+  const picture = disk.read(path);
   response.writeHead(picture === undefined ? 404 : 200).end(picture);
 });
 server.listen(0, '127.0.0.1');
@@ -51,7 +55,9 @@ const servers = imageServers.balancer();
 for (;;) {
   try {
     // Campaigns again after a loss, but ends if the callback throws, even the table's error.
-    await holdfast.election('thumbnails').lead(address, makeThumbnails);
+    await holdfast
+      .election('thumbnails')
+      .lead(address, makeThumbnails, { stuckAfterMs: STUCK_AFTER_MS });
     break;
   } catch (error) {
     log('failed', `can't make thumbnails: ${error}`);
@@ -59,14 +65,29 @@ for (;;) {
   }
 }
 
+/** Writes an uploaded picture to the disk, and returns the status of the response. */
+async function store(path: string, request: IncomingMessage): Promise<number> {
+  // A sender can die during its upload. Uncaught, that error would end this process too.
+  const picture = await buffer(request).catch(() => undefined);
+  if (picture === undefined) return 400;
+  if (!disk.tryWrite(path, picture)) {
+    log('disk-full', 'has no space for a picture', { path });
+    return 507;
+  }
+  log('stored', 'stores a picture', { path });
+  return 201;
+}
+
 /** Is in the group for as long as this server has the slot's number, which makes its name. */
 async function serveAs(slot: Slot, joined: () => void): Promise<void> {
   const id = `img-${slot.number}`;
-  await using _member = await imageServers.join({ id, address, signal: slot.signal });
+  // A full disk doesn't stop the heartbeat, so only this check makes front ends avoid the server.
+  const check = () => disk.tryWrite('probe', Buffer.alloc(1));
+  await using _member = await imageServers.join({ id, address, check, signal: slot.signal });
   const text = id === lastName ? 'has its name back' : 'takes this name';
   lastName = id;
   logAs(id);
-  log('named', `${text}, and joins the group`);
+  log('named', `${text}, and joins the group`, { address });
   joined();
   await slot.whenEnded();
   if (slot.ended !== undefined) log('unnamed', 'has lost its name, and leaves the group');
@@ -74,24 +95,29 @@ async function serveAs(slot: Slot, joined: () => void): Promise<void> {
 
 /** Photo numbers have no gaps, so a new leader continues after the last number. */
 async function makeThumbnails(leadership: Leadership): Promise<void> {
-  const { term } = leadership;
+  const { term, signal } = leadership;
   log('leading', 'leads, and makes the thumbnails', { term });
-  const [before] = await site.read([['site', { id: 'thumbnails' }]]);
-  for (let next = Number(before?.upTo ?? 0) + 1; !leadership.signal.aborted; ) {
-    const [photo] = await site.read([['site', { id: `photo/${next}` }]]);
-    const picture = photo && (await loadPicture(servers, `${photo.picture}`));
+  const [before] = await site.read([['site', { id: 'thumbnails' }]], { signal });
+  for (let next = Number(before?.upTo ?? 0) + 1; !signal.aborted; ) {
+    // Also without a new photo, because a leader that has nothing to do is not stuck.
+    leadership.reportProgress();
+    const [photo] = await site.read([['site', { id: `photo/${next}` }]], { signal });
+    const picture = photo && (await loadPicture(imageServers, servers, `${photo.picture}`));
     // There is no new photo, or this process does not know the servers that have its picture yet.
     if (picture === undefined) {
-      await delay(200);
+      await delay(200, undefined, { signal });
       continue;
     }
     // Stands in for a thumbnail.
     const thumbnail = createHash('sha256').update(picture).digest('hex');
-    await site.transact((tx) => {
-      tx.guard(leadership);
-      tx.update('site', { id: `photo/${next}` }, { set: { thumbnail, term } });
-      tx.update('site', { id: 'thumbnails' }, { set: { upTo: next } });
-    });
+    await site.transact(
+      (tx) => {
+        tx.guard(leadership);
+        tx.update('site', { id: `photo/${next}` }, { set: { thumbnail, term } });
+        tx.update('site', { id: 'thumbnails' }, { set: { upTo: next } });
+      },
+      { signal },
+    );
     next += 1;
   }
 }

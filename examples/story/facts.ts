@@ -1,4 +1,4 @@
-/** Checks by the table and the logs that the site solved each of the six problems. */
+/** Checks by the table and the logs that the site solved each problem. */
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocumentClient, paginateScan } from '@aws-sdk/lib-dynamodb';
 import type { GroupMember } from 'holdfast/group';
@@ -17,6 +17,12 @@ export interface Evidence {
   readonly raised: { readonly at: number; readonly fromKb: number };
   /** The image server that was killed. */
   readonly killed: { readonly address: string };
+  /** The server whose disk was full, and the uploads while the front ends knew about that. */
+  readonly fullDisk: {
+    readonly label: string;
+    readonly avoidedAt: number;
+    readonly uploads: readonly Upload[];
+  };
   /** The image servers before the outage, and afterwards. */
   readonly names: Readonly<Record<'before' | 'after', readonly GroupMember[]>>;
 }
@@ -39,6 +45,7 @@ export async function gatherFacts(evidence: Evidence): Promise<readonly Fact[]> 
     naming(photos, evidence),
     configuration(evidence),
     membership(evidence),
+    healthChecks(evidence),
     locks(evidence),
     transactions(items, photos, evidence),
     leaderElection(photos, evidence),
@@ -85,6 +92,20 @@ function membership({ log, uploads, killed, seen }: Evidence): Fact {
     problem: 'membership',
     held: told.length >= 2 && seen === uploads.length,
     proof: `${told.length} front ends noticed the death of a server; ${pictures}`,
+  };
+}
+
+function healthChecks({ log, fullDisk }: Evidence): Fact {
+  const { uploads, avoidedAt } = fullDisk;
+  const own = log.filter(({ label }) => label === fullDisk.label);
+  const refused = new Set(own.flatMap(({ topic, path }) => (topic === 'disk-full' ? path : [])));
+  const misled = uploads.filter(({ sha256 }) => refused.has(`/${sha256}`)).length;
+  const later = own.filter(({ topic, at }) => topic === 'stored' && at > avoidedAt).length;
+  const meanwhile = `${misled} of ${uploads.length} uploads went to an unhealthy server`;
+  return {
+    problem: 'health checks',
+    held: misled === 0 && later > 0,
+    proof: `${meanwhile}; it got ${later} after its return`,
   };
 }
 

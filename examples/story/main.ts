@@ -1,5 +1,5 @@
 /**
- * `npm start`: runs a photo site of real processes on this machine, and shows how it survives three
+ * `npm start`: runs a photo site of real processes on this machine, and shows how it survives four
  * failures. With `--keep`, the site keeps running until Ctrl+C.
  */
 import { setTimeout as delay } from 'node:timers/promises';
@@ -13,6 +13,8 @@ import { Visitors } from './visitors.ts';
 import { type Entry, until, Workers } from './workers.ts';
 
 const OUTAGE_MS = 4_000;
+/** Each would go to the full disk with a chance of two in three, if nobody avoided it. */
+const UPLOADS_BESIDE_FULL_DISK = 12;
 
 if (process.platform === 'win32') {
   console.error('The demo needs Linux, macOS, or WSL, because it pauses processes with SIGSTOP.');
@@ -47,10 +49,12 @@ const killed = await killTheLeader();
 const raised = await raiseTheLimit();
 await stopWhoHoldsTheLock();
 await workers.entry('leading', ({ at }) => at > killed.at);
+const fullDisk = await fillADisk();
 const names = await takeTheTableAway();
 const seen = await close(killed.address);
 const { log } = workers;
-const facts = await gatherFacts({ log, uploads: visitors.uploads, seen, killed, raised, names });
+const { uploads } = visitors;
+const facts = await gatherFacts({ log, uploads, seen, killed, raised, fullDisk, names });
 process.exitCode = timeline.conclude(facts) ? 0 : 1;
 
 if (process.argv.includes('--keep')) {
@@ -120,6 +124,45 @@ async function catchAtWork(): Promise<Entry & { readonly goOn: () => void }> {
     if (Date.now() < begun.at + Number(begun.takesMs)) return { ...begun, goOn };
     // On a busy machine, the signal can arrive after the page was saved.
     goOn();
+  }
+}
+
+/** Fills an image server's disk until the front ends avoid it, and waits for the server's return. */
+async function fillADisk() {
+  await listServers();
+  const { label, who, address } = await until('an image server has a name', () =>
+    workers.log.findLast(({ topic }) => topic === 'named'),
+  );
+  await untilFrontEnds('use', address);
+  // At their usual pace, visitors would leave the leader hundreds of thumbnails to catch up on.
+  const { pauseMs } = visitors;
+  visitors.pauseMs = 600;
+  timeline.tell(who, 'has a full disk, but its heartbeat goes on', 'failure');
+  const free = workers.fillDisk(label);
+  await untilFrontEnds('avoid', address);
+  timeline.tell(who, 'fails its health check: both front ends avoid it', 'recovery');
+  const avoidedAt = Date.now();
+  const uploads = await until('the other servers take photos', () => {
+    const since = visitors.uploads.filter(({ sentAt }) => sentAt > avoidedAt);
+    return since.length >= UPLOADS_BESIDE_FULL_DISK ? since : undefined;
+  });
+  timeline.tell('operator', `frees the disk of ${who}`);
+  free();
+  await untilFrontEnds('use', address);
+  await workers.entry('stored', (entry) => entry.label === label && entry.at > avoidedAt);
+  timeline.tell(who, 'passes its health check, and gets pictures again', 'recovery');
+  visitors.pauseMs = pauseMs;
+  return { label, avoidedAt, uploads };
+}
+
+/** Waits until every front end has heard that the server is active, or that it isn't. */
+async function untilFrontEnds(verb: 'use' | 'avoid', address: unknown): Promise<void> {
+  for (const web of workers.frontEnds.keys()) {
+    await until(`the front ends ${verb} the image server at ${address}`, () => {
+      const known = workers.log.findLast(({ who, topic }) => who === web && topic === 'active');
+      const isActive = Array.isArray(known?.addresses) && known.addresses.includes(address);
+      return isActive === (verb === 'use') || undefined;
+    });
   }
 }
 

@@ -53,7 +53,8 @@ export class Timeline {
     }
     const broken = facts.flatMap(({ held, problem }) => (held ? [] : problem));
     const seconds = ((Date.now() - this.#startMs) / 1_000).toFixed(0);
-    if (broken.length === 0) this.write(`\nAll six are solved, after ${seconds} seconds.`, 'green');
+    if (broken.length === 0)
+      this.write(`\nAll seven are solved, after ${seconds} seconds.`, 'green');
     else this.write(`\nBroken after ${seconds} seconds: ${broken.join(', ')}.`, 'red');
     return broken.length === 0;
   }

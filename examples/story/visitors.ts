@@ -4,6 +4,9 @@ import { ALBUMS } from '../site/site.ts';
 
 /** A photo whose upload was confirmed. */
 export interface Upload {
+  /** Time of the first attempt. */
+  readonly sentAt: number;
+  /** Time of the confirmation. */
   readonly at: number;
   readonly number: number;
   readonly bytes: number;
@@ -16,6 +19,8 @@ const PATIENCE_MS = 10_000;
 /** Simulated visitors, who upload photos and retry until they get a response. */
 export class Visitors {
   readonly uploads: Upload[] = [];
+  /** Time that each visitor waits between two uploads. */
+  pauseMs = 0;
   readonly #frontEnds: ReadonlyMap<string, string>;
   #visits: readonly Promise<void>[] = [];
   #home = new AbortController();
@@ -26,8 +31,9 @@ export class Visitors {
   }
 
   come(count: number, pauseMs: number): void {
+    this.pauseMs = pauseMs;
     this.#home = new AbortController();
-    this.#visits = Array.from({ length: count }, () => this.#visit(pauseMs, this.#home.signal));
+    this.#visits = Array.from({ length: count }, () => this.#visit(this.#home.signal));
   }
 
   /** Resolves when the last upload of every visitor is confirmed. */
@@ -49,17 +55,18 @@ export class Visitors {
     return right;
   }
 
-  async #visit(pauseMs: number, home: AbortSignal): Promise<void> {
+  async #visit(home: AbortSignal): Promise<void> {
     while (!home.aborted) {
       const album = ALBUMS[randomInt(ALBUMS.length)];
       const picture = randomBytes(randomInt(1_000, 8_000));
       // Identifies the photo if it has to be sent again.
       const key = randomUUID();
       const request = { method: 'POST', headers: { 'idempotency-key': key }, body: picture };
+      const sentAt = Date.now();
       const { status, body } = await this.#ask(`/${album}`, request);
-      const known = { at: Date.now(), number: Number(body), bytes: picture.length };
+      const known = { sentAt, at: Date.now(), number: Number(body), bytes: picture.length };
       if (status === 201) this.uploads.push({ ...known, sha256: sha256Of(picture) });
-      await delay(pauseMs);
+      await delay(this.pauseMs);
     }
   }
 

@@ -70,7 +70,9 @@ export class Workers {
     this.#started.set(kind, number);
     const label = kind === 'table' ? kind : `${kind}-${number}`;
     const program = fileURLToPath(new URL(`../${PROGRAMS[kind]}.js`, import.meta.url));
-    const child = spawn(process.execPath, ['--import', LIFELINE, program], {
+    // The timeline has its own line for a failing check.
+    const flags = ['--import', LIFELINE, '--disable-warning=HOLDFAST_CHECK_FAILING'];
+    const child = spawn(process.execPath, [...flags, program], {
       env: { ...process.env, LABEL: label },
       stdio: ['pipe', 'pipe', 'inherit'],
     });
@@ -102,6 +104,13 @@ export class Workers {
   /** Kills a process with SIGKILL, so that it can't release anything. */
   kill(label: string): void {
     this.#processes.get(label)?.kill('SIGKILL');
+  }
+
+  /** Fills the disk of an image server. Returns how to free it. */
+  fillDisk(label: string): () => void {
+    const toggle = () => void this.#processes.get(label)?.kill('SIGUSR2');
+    toggle();
+    return toggle;
   }
 
   /** Pauses a process with SIGSTOP, like a long garbage collection. Returns how to resume it. */

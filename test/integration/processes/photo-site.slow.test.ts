@@ -1,15 +1,18 @@
 /** The requests that the visitors of `npm start` never send. */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import { createServer } from 'node:http';
+import { type AddressInfo, connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
+import { loadPicture } from '../../../examples/site/pictures.ts';
 import { type Entry, until } from '../../../examples/story/workers.ts';
 import { config } from '../../../lib/config/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { applyEdit, type Edit } from '../../recipes/load.ts';
+import { GroupStage } from '../../support/features/groups.ts';
 import { killProcess, startProcess } from '../../support/system/processes.ts';
 
 type Bugs = Readonly<Record<string, readonly Edit[]>>;
@@ -127,4 +130,30 @@ test('without its protections, each of those uploads damages the photo site', as
     frontPage: 5,
     survives: false,
   });
+});
+
+/** Loads a picture from an active and a draining server, which respond with these statuses. */
+async function loadFrom(statuses: Readonly<Record<'active' | 'draining', number>>) {
+  const stage = new GroupStage();
+  for (const [state, status] of Object.entries(statuses)) {
+    const server = createServer((_, response) => response.writeHead(status).end(state));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const membership = await stage.enters(stage.process(state), { address });
+    if (state === 'draining') void membership.drain(60_000);
+  }
+  const images = stage.group(stage.process('front end'));
+  await stage.run(images.follow());
+  await stage.advance(5_000);
+  return (await loadPicture(images, images.balancer(), 'picture'))?.toString();
+}
+
+test('a picture loads from a draining server that has its only copy', async () => {
+  expect(await loadFrom({ active: 404, draining: 200 })).toBe('draining');
+});
+
+test('a picture counts as missing only if no server has responded with a 5xx', async () => {
+  expect(await loadFrom({ active: 404, draining: 404 })).toBeUndefined();
+  await expect(loadFrom({ active: 500, draining: 404 })).rejects.toThrow('responded with 500');
 });

@@ -9,7 +9,7 @@ import { expectFound } from '../../mutation/control.ts';
 import { bundlePlanted } from '../../mutation/load.ts';
 import { runProcess, startProcess } from '../../support/system/processes.ts';
 
-/** For busy machines. An idle one takes a fifth of this. */
+/** For busy machines. An idle one takes a third of this. */
 const TIMEOUT_MS = 180_000;
 
 /** Starts the same program as `npm start`, with a bug in the library of the front ends. */
@@ -38,7 +38,7 @@ describe.concurrent('the story of npm start', { timeout: TIMEOUT_MS }, () => {
     ]);
     expect(code, output).toBe(1);
     const verdicts = verdictsIn(output);
-    expect(verdicts, output).toHaveLength(6);
+    expect(verdicts, output).toHaveLength(7);
     const shown = verdictsIn(readFileSync('README.md', 'utf8'));
     expect(shown.map(wordingOf), "the README's output").toEqual(verdicts.map(wordingOf));
     const broken = verdicts.filter((line) => line.includes('BROKEN'));
