@@ -9,7 +9,16 @@ export type ProofJob = SimulateJob | ExploreJob;
 /** Seeds of each workload: on today's release alone, and beside each earlier one. */
 const SEEDS = { current: 275, mixed: 50 } as const;
 /** These draw the most options from the seed, so they need more seeds to cover the combinations. */
-const VARIED = ['untidy', 'lambda', 'once', 'schedule', 'quota', 'partitions', 'few-sockets'];
+const VARIED = [
+  'untidy',
+  'lambda',
+  'once',
+  'schedule',
+  'quota',
+  'partitions',
+  'few-sockets',
+  'stuck',
+];
 const VARIED_SEEDS = 1_000;
 /** Number of requests per seed while faults happen. */
 const OPERATIONS = 600;
