@@ -133,7 +133,7 @@ describe('a schedule', () => {
       throw Object.assign(new Error(), { message: { code: 7 } });
     });
     await pass(fleet, 90 * MINUTE_MS);
-    const failed = { outcome: 'failed', error: '[object Object]' };
+    const failed = { outcome: 'failed', error: 'code 7' };
     expect(await fleet.stage.run(running.history())).toMatchObject([failed, failed]);
   });
 
