@@ -65,7 +65,7 @@ export function apiSurface(folder: string, wanted?: ReadonlySet<string>) {
       }
       visit(`${path}()`, signature.getReturnType(), depth + 1);
     }
-    const isBuildable = depth === 0 && !(type.symbol?.flags & ts.SymbolFlags.Class);
+    const isBuildable = depth === 0 && !isMadeByLibrary(type);
     if (isBuildable) objects.add(path);
     for (const member of type.getProperties()) {
       if (/#|^prototype$/.test(member.name) || !isOwn(member.declarations?.[0])) continue;
@@ -87,6 +87,15 @@ export function apiSurface(folder: string, wanted?: ReadonlySet<string>) {
     project.getSourceFileOrThrow(fileName).forget();
   }
   return { paths, objects, required, marks };
+}
+
+/**
+ * True for a class, and for a type that inherits the `grant` of a hold, such as `SharedHold`. A
+ * program can't make a grant, so its fake of such a type needs a cast, which survives new members.
+ */
+function isMadeByLibrary(type: ts.Type): boolean {
+  const grant = type.getProperty('grant');
+  return Boolean(type.symbol?.flags & ts.SymbolFlags.Class || (grant && isInternal(grant)));
 }
 
 function isInternal(declared: ts.Symbol | ts.Signature): boolean {
