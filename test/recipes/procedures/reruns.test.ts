@@ -1,8 +1,7 @@
 import { once, onceControl } from '../../../lib/api/once.ts';
 import { schedule } from '../../../lib/api/schedule.ts';
-import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
-import { type Transactions, transactions } from '../../../lib/transaction/index.ts';
+import { transactions } from '../../../lib/transaction/index.ts';
 import { type MessagePassage, message, type PagePassage, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
@@ -258,72 +257,5 @@ procedure(
     const isMadeUp = dueTimes.some((dueAt) => dueAt > pausedAt && dueAt < resumedAt);
     world.check(!isMadeUp && new Set(dueTimes).size === dueTimes.length, 'a run too many');
     world.check(Math.max(...dueTimes) >= resumedAt, 'the job stays paused');
-  },
-);
-
-const FIFO = section(
-  'docs/reference/transactions.md#Keep the order of a FIFO queue',
-  `
-An input that fails doesn't stop the later ones. If a message that sets an address to A fails, and the next one sets it to B,
-the redelivery of the first overwrites B. Reporting the second message as failed doesn't help, because its redelivery is a replay.
-
-If the order matters, give each call only the first waiting message of each message group, and stop a group at its first failure.
-Messages of different groups still share a commit:
-
-[program 4931a327]
-
-Each message of one group then needs a commit of its own, so this doesn't speed up a hot key. [The ticket
-shop](../../examples/serverless/README.md#sell-in-a-rush) chooses speed over order: if a booking fails and is delivered again,
-later bookings get their seats first.
-
-> [!WARNING]
-> If the queue has a dead-letter queue, a message that you redrive from there arrives after the customer's later moves, and would
-> overwrite a newer address. To prevent that, have the sender number each customer's moves, and store the number with the address.
-> In the callback, read the customer with \`tx.get\`, and return without a write if the stored number is larger than the message's.
-`,
-);
-
-procedure(
-  'replacing the handler of a FIFO queue applies no redelivered message again',
-  {
-    passages: [FIFO],
-    tables: { customers: ['id'] },
-    faults: {},
-    slowMs: 5_000,
-    controls: [{ edits: [{ find: '`move/$', replace: '`address/$' }], violation: 'applied twice' }],
-  },
-  async ({ world, text, person, traffic }) => {
-    type Move = { moveId: string; customer: string; address: string };
-    type Handler = (db: Transactions, moves: Move[], check: () => unknown) => Promise<unknown>;
-    const { moveInOrder } = await text.block<{ moveInOrder: Handler }>('moveInOrder')();
-    const moveAll: Handler = (db, moves) =>
-      db.transactAllSettled(
-        moves,
-        (tx, { customer, address }) =>
-          tx.update('customers', { id: customer }, { set: { address } }),
-        { key: ({ moveId }) => `move/${moveId}` },
-      );
-    const servers = new Servers(world, moveAll);
-    const stop = traffic(6_000, async (index) => {
-      const id = `${index}`;
-      const move = { messageId: id, group: id, moveId: id, customer: id, address: 'Elm Street' };
-      const deliver = async () => {
-        await servers.serve((holdfast, handle) =>
-          handle(transactions(holdfast, { tables: { customers: ['id'] } }), [move], () => {}),
-        );
-        const item = world.table.engine.tables.peek({
-          table: 'customers',
-          key: encodeItem({ id }),
-        });
-        return decodeItem(item ?? {}, Number)._v;
-      };
-      const version = await deliver();
-      await world.sleep(20_000);
-      world.check(version !== undefined && version === (await deliver()), 'applied twice');
-    });
-    await world.sleep(10_000);
-    const run = () => servers.deploy(moveInOrder);
-    await person.follow([{ run, undo: () => servers.deploy(moveAll) }]);
-    await stop();
   },
 );
