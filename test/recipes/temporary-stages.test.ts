@@ -91,7 +91,8 @@ that stage's account and Region in each command.
    aws dynamodb describe-table --table-name <TableName> --query Table.DeletionProtectionEnabled --output json
    \`\`\`
 
-3. In \`serverless.yml\`, remove \`Preview\` from \`stackParameters\`. If it stays, it overrides the next step.
+3. In \`serverless.yml\`, remove \`Preview\` from \`stackParameters\`. If it stays, it overrides the next step. Also remove the
+   \`configValidationMode\` line, because the next step adds it again.
 4. Replace the \`resources\` line with [the new lines for temporary stages](docs/provisioning.md#temporary-stages). If the stage uses
    \`restored.json\` after a restore, keep that file instead of \`table.json\`.
 5. Deploy the stage, without \`--param preview=true\`. The stage keeps its table and its data:
@@ -114,6 +115,11 @@ describe('stages of the Serverless Framework that share one file', () => {
   const withStackParameter: Edit = {
     find: 'resources:',
     replace: `provider: { stackParameters: [{ ParameterKey: Preview, ParameterValue: 'true' }] }
+   resources:`,
+  };
+  const withValidationMode: Edit = {
+    find: 'resources:',
+    replace: `configValidationMode: warn
    resources:`,
   };
 
@@ -145,9 +151,10 @@ describe('stages of the Serverless Framework that share one file', () => {
     expect(deploy('production', 'existing')).toEqual(PROTECTED);
   });
 
-  test('are protected again by the upgrade steps, unless the stack parameter stays', () => {
+  test('are protected again by the upgrade steps, unless a line of the old recipe stays', () => {
     expectUnchanged(PROTECT_AGAIN);
     expect(deploy('production', 'existing', withStackParameter)).toEqual(TEMPORARY);
+    expect(() => deploy('production', 'existing', withValidationMode)).toThrow('must be unique');
     expect(deploy('production', 'existing')).toEqual(PROTECTED);
   });
 
