@@ -7,7 +7,7 @@ import { atFullSize, atLeast, atMost, type Figure, type Section } from '../commo
 const SERVERS = ['a', 'b', 'c', 'd', 'e'];
 const SEEDS = { quick: 1, full: 3 } as const;
 const SECONDS = { quick: 20, full: 600 } as const;
-/** Too few requests for the balancer of one execution environment to eject a server. */
+/** So few requests that the balancer of one execution environment rarely ejects a server. */
 const REQUESTS_PER_ENVIRONMENT = 10;
 const PERCENT_WITH_CHECK_MAX = 1;
 
