@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runProcess, startProcess } from '../../support/system/processes.ts';
+import { freePort } from '../../support/system/servers.ts';
 import { type Consumer, installPackage } from './consumer.ts';
 import { codeBlocks } from './markdown.ts';
 
@@ -82,13 +83,14 @@ it('`holdfast dev` loads a function in TypeScript, or says how', async () => {
   const modules = listModules();
   write('changes.ts', "enum Kind { A }\nexport { onChange as handler } from './functions.js';");
   const program = join(consumer.packageFolder, 'dist/lib/cli/main.mjs');
-  const command = [program, 'dev', '--port', '0', '--handler', 'changes.ts'];
+  const command = [program, 'dev', '--handler', 'changes.ts', '--port'];
+  const onFreePorts = async () => [...command, `${await freePort(3)}`];
   const options = { cwd: consumer.folder, env: { ...process.env, NODE_PATH: '' } };
-  const { stderr } = await runProcess(process.execPath, command, options);
+  const { stderr } = await runProcess(process.execPath, await onFreePorts(), options);
   expect(stderr).toContain('npm install --save-dev esbuild');
 
   link('esbuild');
-  const dev = startProcess(process.execPath, command, options);
+  const dev = startProcess(process.execPath, await onFreePorts(), options);
   const [printed] = await Promise.race([once(dev.stdout, 'data'), once(dev, 'exit')]);
   expect(`${printed}`).toMatch(/HOLDFAST_TABLE='?coordination'?\n.*HOLDFAST_NAMESPACE='?default/);
   expect(`${printed}`).not.toContain('AWS_LAMBDA');
