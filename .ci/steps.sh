@@ -114,12 +114,17 @@ pack() {
   step 120 'packing' node scripts/run.mjs test/release/package/pack-dist.ts "$HOLDFAST_PACKAGE"
 }
 
+# The README's commands must pass whatever a user's shell has set.
+as_user=(node .ci/with-user-settings.mjs)
+
 fast_tests() {
   expect_report test
-  step 600 'npm test, with Node alone' env PATH="$(node_alone test)" npm test
+  step 600 'npm test, with Node alone' env PATH="$(node_alone test)" "${as_user[@]}" npm test
 }
 
-demo() { step 120 'npm start, with Node alone' env PATH="$(node_alone start)" npm start; }
+demo() {
+  step 120 'npm start, with Node alone' env PATH="$(node_alone start)" "${as_user[@]}" npm start
+}
 
 slow_tests() {
   expect_report slow
