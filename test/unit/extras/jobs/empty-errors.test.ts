@@ -51,7 +51,7 @@ test.each([
   const job = schedule(holdfast, 'export', '* * * * *', fail);
   await stage.until(() => warnings.length > 0);
   await stage.advance(1_000);
-  expect(warnings).toEqual([reason]);
+  expect(warnings).toEqual([reason, expect.stringContaining(`a run has failed: ${reason}`)]);
   const { lastError } = await stage.run(job.status());
   expect(lastError?.message).toBe(reason || status?.errorName);
 });
