@@ -251,3 +251,26 @@ test('a check costs no request, and a change of health two write units', async (
   await stage.advance(30_000);
   expect(stage.ledger.bill()).toEqual({ requests: 2, readUnits: 0, writeUnits: 2 });
 });
+
+test('an unhealthy member warns of a new cause after a minute, and never of the same one', async () => {
+  const { stage, server, warnings } = await startServer();
+  server.check = () => Promise.reject(new Error('no database'));
+  await stage.advance(15_000);
+  server.check = () => Promise.reject(new Error('no disk'));
+  await stage.advance(45_000);
+  expect(warnings).toEqual([expect.stringContaining('no database')]);
+  await stage.advance(300_000);
+  expect(warnings.slice(1)).toEqual([expect.stringContaining('no disk')]);
+});
+
+test('a check whose every error differs warns after 0, 1, 3, and 7 minutes', async () => {
+  const { stage, server, signals, warnings } = await startServer();
+  server.check = () => Promise.reject(new Error(`request ${signals.length} failed`));
+  await stage.advance(15_000);
+  const counts = [];
+  for (let minute = 0; minute < 8; minute += 1) {
+    counts.push(warnings.length);
+    await stage.advance(60_000);
+  }
+  expect(counts).toEqual([1, 2, 2, 3, 3, 3, 3, 4]);
+});
