@@ -289,6 +289,33 @@ test.each(Object.entries(REPEATING))('%s goes on within 80 s of a hang', async (
   expect(warnings).toEqual([expect.stringContaining('exceeded stuckAfterMs')]);
 });
 
+test.each(Object.entries(REPEATING))(
+  'the warning of %s names only inner holds',
+  async (_, call) => {
+    const warnings = captureWarnings();
+    const stage = new Stage(real);
+    const { holdfast } = stage.process('own');
+    new Call(holdfast.lock('beside').using(hang));
+    const work = async () => {
+      await holdfast.lock('released').using(() => {});
+      await holdfast.lock('outbox').using(() => real.once(holdfast, 'mail/1', hang));
+    };
+    new Call(call(real, holdfast, work, LIMIT));
+    await stage.until(() => warnings.length > 0);
+    expect(warnings[0]).toContain("still holds lock 'outbox', once 'mail/1'. ");
+  },
+);
+
+test('the warning of a stuck leader names three inner holds, and counts the others', async () => {
+  const warnings = captureWarnings();
+  const stage = new Stage(real);
+  const { holdfast } = stage.process('own');
+  const work = () => Promise.all([...'abcde'].map((name) => holdfast.lock(name).using(hang)));
+  new Call(REPEATING.lead(real, holdfast, work, LIMIT));
+  await stage.until(() => warnings.length > 0);
+  expect(warnings[0]).toContain("lock 'a', lock 'b', lock 'c' and 2 more. ");
+});
+
 test('a stuck leader queues behind its standby', async () => {
   allowWarning('HOLDFAST_STUCK');
   const stage = new Stage(real);
