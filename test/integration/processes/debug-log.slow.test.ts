@@ -60,3 +60,32 @@ describe.each(['direct', 'sdk'])('the debug log of requests on the %s path', (pa
     expect(on.log).not.toContain('secret');
   });
 });
+
+describe('the debug log on a virtual table', () => {
+  const LIKE_WORKERD = `process.getBuiltinModule('node:util').debuglog = () =>
+    Object.assign((...words) => console.error(...words), { enabled: true })`;
+
+  /** @param preload makes Node behave like another runtime */
+  async function logOf(NODE_DEBUG: string | undefined, preload = ''): Promise<string> {
+    const program = await bundle('test/integration/processes/debug-log-virtual-program.ts');
+    const env = { ...process.env, NODE_DEBUG, NODE_NO_WARNINGS: '1' };
+    const command = ['--import', `data:text/javascript,${encodeURIComponent(preload)}`, program];
+    return (await promisify(execFile)(process.execPath, command, { env })).stderr;
+  }
+
+  test("names the part of a hold, and each change of a member's health", async () => {
+    const log = await logOf('hold*');
+    expect(log).toMatch(/slot#0+ of slots 'workers': held$/m);
+    expect(log.match(/\w*healthy$/gm)).toEqual(['unhealthy', 'healthy']);
+  });
+
+  test("needs its name in NODE_DEBUG although the runtime's log is always on", async () => {
+    expect(await logOf(undefined, LIKE_WORKERD)).toBe('');
+    expect(await logOf('http,net', LIKE_WORKERD)).toBe('');
+    expect(await logOf('net,HOLDFAST', LIKE_WORKERD)).toContain("'workers'");
+  });
+
+  test('is off on a runtime without node:util', async () => {
+    expect(await logOf('holdfast', 'process.getBuiltinModule = () => undefined')).toBe('');
+  });
+});
