@@ -21,6 +21,9 @@ async function traceOf(lib: Library, id: string): Promise<string> {
   return (await observe(lib, drawScenario(id))).events.join('\n');
 }
 
+const stuckIn = (...calls: string[]) =>
+  calls.map((call) => new RegExp(` ${call} loses .*"isStuck":true`));
+
 test.each<[ProgramName, RegExp[]]>([
   [
     'claims',
@@ -96,6 +99,44 @@ test.each<[ProgramName, RegExp[]]>([
   ['unstoredFailure', [/returns .*"failed"/]],
   ['deletedSchedule', [/tries .*schedule-in-use/, /deletes true/, /deletes false/]],
   ['onReplay', [/ replays /, /throws .*the callback has failed/]],
+  [
+    'stuckUsing',
+    [
+      ...stuckIn('lock', 'semaphore', 'shards', 'reader', 'writer', 'locks', 'slot'),
+      /succeeds "in time"/,
+      /succeeds "late"/,
+      /throws "late"/,
+      /hangs "late"/,
+    ],
+  ],
+  [
+    'stuckService',
+    [...stuckIn('lead', 'keep', 'partitions', 'schedule'), /warning "HOLDFAST_STUCK"/],
+  ],
+  [
+    'stuckOnce',
+    [
+      ...stuckIn('once'),
+      /throws "late"/,
+      /hangs "late"/,
+      /throws "after its lease"/,
+      /returns "repeated"/,
+    ],
+  ],
+  [
+    'lateSuccess',
+    [/"isStuck":true.* succeeds "late".* returns "done"/s, /succeeds "after its lease"/],
+  ],
+  [
+    'healthCheck',
+    [
+      /checks "false"/,
+      /checks "error"/,
+      /checks "hang"/,
+      /warning "HOLDFAST_CHECK_FAILING"/,
+      /sees [^\n]*"draining".* sees [^\n]*"active"/s,
+    ],
+  ],
 ])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {
   let missing = outcomes;
   for (const id of sampleOf(program)) {

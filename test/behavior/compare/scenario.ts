@@ -12,6 +12,7 @@ import { BUSY } from './programs/busy.ts';
 import { CLAIMS } from './programs/claims.ts';
 import { DEPLOYS } from './programs/deploys.ts';
 import { EFFECTS } from './programs/effects.ts';
+import { HANGS } from './programs/hangs.ts';
 import { HOLDS } from './programs/holds.ts';
 import { LIMITS } from './programs/limits.ts';
 import { MEETINGS } from './programs/meetings.ts';
@@ -35,6 +36,7 @@ export const PROGRAMS = {
   ...ADAPTERS,
   ...AIMED,
   ...BUSY,
+  ...HANGS,
 };
 
 export type ProgramName = keyof typeof PROGRAMS;

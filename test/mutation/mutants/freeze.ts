@@ -129,4 +129,34 @@ export const FREEZE_MUTANTS = [
     find: 'outdated = [...passed];',
     replace: 'outdated = [];',
   },
+  {
+    name: 'stuck-limit-is-checked-later',
+    realBug:
+      'A rule is tuned, and the limit of a callback that has reported progress is checked later',
+    file: 'lib/core/work/stuck.ts',
+    find: 'startTimer(Math.ceil(leftMs), check)',
+    replace: 'startTimer(stuckAfterMs, check)',
+  },
+  {
+    name: 'stuck-warning-repeats-sooner',
+    realBug: 'A rule is tuned, and a leader that hangs again warns again within seconds',
+    file: 'lib/core/work/stuck-warning.ts',
+    find: 'WARN_AGAIN_MS = 60_000',
+    replace: 'WARN_AGAIN_MS = 1_000',
+  },
+  {
+    name: 'late-success-is-stored-later',
+    realBug: '`once` pauses before it stores the late success of a stuck run',
+    file: 'lib/extras/jobs/once-call.ts',
+    find: 'const value = await running;',
+    replace:
+      'const value = await running;\nawait new Promise((go) => hold.grant.row.client.clock.startTimer(50, go));',
+  },
+  {
+    name: 'health-is-checked-more-often',
+    realBug: 'A rule is tuned, and a member runs its check every two seconds',
+    file: 'lib/group/health-check.ts',
+    find: 'PERIOD_MS = 3_000',
+    replace: 'PERIOD_MS = 2_000',
+  },
 ] as const satisfies readonly Mutant[];

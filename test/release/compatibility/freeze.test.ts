@@ -147,6 +147,10 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['queue-ignores-stages', 'queuedBatch', /sockets=[2-4].*\+ .* (get|write|transactWrite) /s],
   ['timeout-waits-for-fewer-turns', 'blockedBatch', /blockMs=\d.*\+ \d/s],
   ['queued-call-gets-less-time', 'queuedInOutage', /sockets=[2-4].*\+ \d/s],
+  ['stuck-limit-is-checked-later', 'stuckUsing', /- .* loses .*"isStuck":true/],
+  ['stuck-warning-repeats-sooner', 'stuckService', /\+ .* warning "HOLDFAST_STUCK"/],
+  ['late-success-is-stored-later', 'lateSuccess', /- .* (write |warning "HOLDFAST_RETURNED)/],
+  ['health-is-checked-more-often', 'healthCheck', /\+ .* checks /],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
   const released = await movedBaseline();
   const [changed, unchanged] = [await changedToday(bug), await changedToday()];
