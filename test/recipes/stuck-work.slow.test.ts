@@ -125,6 +125,30 @@ describe('lead', () => {
     await expect(table.clock.run(leading, 120_000)).rejects.toMatchObject({ code });
   });
 
+  test('goes on if its loop catches the error of an inner lock with the same limit', async () => {
+    captureWarnings();
+    const table = new VirtualTable();
+    const { holdfast } = table.process('worker');
+    let rounds = 0;
+    const round = () => {
+      rounds += 1;
+      return rounds === 1 ? hang() : sleep(table.clock, 30_000);
+    };
+    const work = async (leadership: Hold) => {
+      const { signal } = leadership;
+      while (!signal.aborted) {
+        leadership.reportProgress();
+        await holdfast
+          .lock('it')
+          .using(round, { ...LIMIT, signal })
+          .catch(QUIET.error);
+      }
+    };
+    void holdfast.election('it').lead(1, work, LIMIT);
+    await table.clock.advance(150_000);
+    expect(rounds).toBeGreaterThan(2);
+  });
+
   test('lets processes take turns if they never report progress', async () => {
     captureWarnings();
     const table = new VirtualTable();
