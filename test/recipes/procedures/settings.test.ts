@@ -265,14 +265,23 @@ const NOT_ABORTED = section(
   `
 When the alarm \`RolloutNotAborted\` fires:
 
-1. Abort the rollout, with the name of your document in place of \`limits\`:
+1. Find the version that was rolling out when your own alarm fired. Use the name of your document in place of \`limits\`:
 
    \`\`\`sh
-   npx holdfast config rollout limits abort
+   npx holdfast config history limits
    \`\`\`
 
-2. To find the cause, read the logs of the Lambda function that attempted the abort.
-3. Delete the message about this rollout from the SQS queue that the alarm monitors. Don't purge the queue, because that could
+2. Abort the rollout of that version, which is 8 in this example:
+
+   \`\`\`sh
+   npx holdfast config rollout limits abort --version 8
+   \`\`\`
+
+   If a newer version has been published, the command refuses. **Don't repeat it without \`--version\`**, which could abort the
+   rollout of a fix. Check that the newer version corrects the fault.
+
+3. To find the cause, read the logs of the Lambda function that attempted the abort.
+4. Delete the message about this rollout from the SQS queue that the alarm monitors. Don't purge the queue, because that could
    hide another failed abort.
 `,
 );
@@ -296,7 +305,7 @@ procedure(
       .sleep(world.random.between(0, 90_000))
       .then(() => deadLetters.add('prices'));
     await person.follow([
-      () => person.type(text.command('config rollout')),
+      () => person.type(text.command('config rollout').replace('8', '2')),
       () => (varies('purges the queue') ? deadLetters.clear() : deadLetters.delete('limits')),
     ]);
     await second;
@@ -304,5 +313,28 @@ procedure(
       const isAborted = (await rollout.status())?.state === 'aborted';
       world.check(isAborted || deadLetters.has(name), 'a bad rollout goes on unnoticed');
     }
+  },
+);
+
+procedure(
+  'answering RolloutNotAborted late spares the rollout of the fix',
+  {
+    passages: [NOT_ABORTED],
+    faults: {},
+    controls: [{ edits: [{ find: ' --version 8', replace: '' }], violation: 'the fix is aborted' }],
+  },
+  async ({ world, text, person }) => {
+    const limits = config<string>(world.observer(), 'limits');
+    const rollout = { steps: [{ percent: 50, forMs: 5_000 }] };
+    await limits.publish('good');
+    const { version } = await limits.publish('bad', { rollout });
+    const fixing = world.sleep(20_000).then(() => limits.publish('fixed', { rollout }));
+    await person.follow([
+      () => person.type(text.command('config history')),
+      () => person.type(text.command('config rollout').replace('8', `${version}`)),
+    ]);
+    await fixing;
+    await world.sleep(10_000);
+    world.check((await limits.get({ maxAgeMs: 0 })).value === 'fixed', 'the fix is aborted');
   },
 );
