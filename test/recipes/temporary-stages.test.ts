@@ -67,8 +67,20 @@ template are then deleted with the stack. **Don't write the value \`true\` into 
 2. Set the parameter only when you deploy a temporary stack:
 
    \`\`\`sh
-   sam deploy --stack-name photos-pr-42 --parameter-overrides Preview=true
+   sam deploy --stack-name photos-pr-42 --resolve-s3 --s3-prefix photos-pr-42 \\
+     --capabilities CAPABILITY_IAM CAPABILITY_AUTO_EXPAND --parameter-overrides Preview=true
    \`\`\`
+
+   **Don't add \`--guided\`**, which saves \`Preview=true\` in \`samconfig.toml\` for every stack, including production. If that file
+   names a bucket, leave out \`--resolve-s3\`.
+
+3. When you no longer need the temporary stack, delete it:
+
+   \`\`\`sh
+   sam delete --stack-name photos-pr-42 --s3-prefix photos-pr-42
+   \`\`\`
+
+**Give each stack its own \`--s3-prefix\`.** \`sam delete\` deletes all files under the prefix, and production needs its files for a rollback.
 `,
 );
 
@@ -183,6 +195,26 @@ describe('stacks of SAM that share one template', () => {
   test('control: a literal value unprotects production', () => {
     expect(deploy('production', { find: '!Ref Preview', replace: "'true'" })).toEqual(TEMPORARY);
   });
+
+  /**
+   * Returns the prefix that `sam delete` empties, if a section of `samconfig.toml` has production's
+   * bucket and prefix. Without a bucket of its own, the command reads both from the deployed template.
+   */
+  function emptiedPrefix(configured: 'deploy' | 'global', ...edits: Edit[]) {
+    const command = new Text([SAM], edits).code(
+      configured === 'global' ? 'sam delete' : 'sam deploy',
+    );
+    return /--s3-prefix (\S+)/.exec(command)?.[1] ?? 'production';
+  }
+
+  test.each(['deploy', 'global'] as const)(
+    "spare production's files only with their own prefix, beside the %s settings",
+    (configured) => {
+      const withoutPrefix = { find: '--s3-prefix photos-pr-42', replace: '' };
+      expect(emptiedPrefix(configured)).toBe('photos-pr-42');
+      expect(emptiedPrefix(configured, withoutPrefix)).toBe('production');
+    },
+  );
 });
 
 function readTemplate(path: string): Template {
