@@ -9,7 +9,7 @@ If the holder has stopped, you don't have to wait for its lease to expire:
 
 1. Find the holder's id with \`npx holdfast show lock deploy\`.
 2. Make sure that the holder's process has stopped. Otherwise, it would work beside the next holder.
-3. Free the lock. With the id, a late or repeated command spares the next holder:
+3. Free the lock. With the id, a late or repeated command spares a holder in another process:
 
    \`\`\`sh
    npx holdfast end lock deploy <id> --immediate
@@ -31,7 +31,7 @@ If you know that this holder has stopped, \`holdfast end lock deploy <id> --imme
 /** The person takes the command from the page, or from the output of an earlier `end`. */
 for (const source of ['page', 'output']) {
   procedure(
-    `\`end --immediate\` from the ${source} spares the next holder`,
+    `\`end --immediate\` from the ${source} spares a holder in another process`,
     {
       passages: [STEPS, ...(source === 'output' ? [ADVICE] : [])],
       faults: {},

@@ -22,7 +22,10 @@ const TAKING_BACK = introduction(
    \`\`\`
 
 **Always pass the holder's id.** Without it, \`end\` revokes the current hold, so a late or retried command can revoke
-the next holder's. To have a stuck holder give up its lock without an operator, set [\`stuckAfterMs\`](stuck-work.md).
+the next holder's. With the id, the command spares a holder in another process. However, the next caller in the same process can
+inherit the id during [that process's turn](reference/holds.md#turns), and then loses the lock.
+
+To have a stuck holder give up its lock without an operator, set [\`stuckAfterMs\`](stuck-work.md).
 
 The id begins with a label that identifies the holder's process. For a Lambda function, use the label to [find its
 logs](reference/lambda.md#from-a-holder-to-its-logs).
@@ -169,7 +172,7 @@ extend each claim no more often than the last column shows.
 );
 
 procedure(
-  'taking a lock back spares the next holder',
+  'taking a lock back spares a holder in another process',
   {
     passages: [TAKING_BACK],
     faults: {},
