@@ -26,7 +26,8 @@ A bundle leaves them out. If you deploy \`node_modules\`, as in a container imag
    npm install --save-prod mqtt
    \`\`\`
 
-3. In your production build, install with both options:
+3. In your production build, install with both options. In a container image, first copy Holdfast's tarball along with
+   \`package.json\` and the lock file:
 
    \`\`\`sh
    npm ci --omit=dev --omit=optional
