@@ -125,3 +125,31 @@ promise<Promise<unknown>>(
     }
   },
 );
+
+promise<Promise<unknown>>(
+  'a worker skips a taken job silently, but logs an outage of the locks',
+  {
+    block,
+    tables,
+    faults: {},
+    controls: [
+      { find: ' && error.cause === undefined', replace: '', violation: 'the outage is silent' },
+      { find: 'isTaken(error) || ', replace: '', violation: 'a taken job is logged' },
+    ],
+  },
+  async (world, worker) => {
+    await world.observer().lock('job/7').acquire();
+    const { holdfast, network } = world.table.process('worker');
+    const documents = { scan: async () => ({ Items: [{ id: '7' }] }) };
+    let errors = 0;
+    void worker(
+      { holdfast, documents, process: new EventEmitter(), console: { error: () => (errors += 1) } },
+      { 'node:timers/promises': { setTimeout: (ms: number) => world.sleep(ms) } },
+    );
+    await world.sleep(8_000);
+    world.check(errors === 0, 'a taken job is logged');
+    network.isolate();
+    await world.sleep(8_000);
+    world.check(errors > 0, 'the outage is silent');
+  },
+);

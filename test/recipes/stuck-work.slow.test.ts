@@ -149,18 +149,24 @@ describe('lead', () => {
     expect(rounds).toBeGreaterThan(2);
   });
 
-  test('lets processes take turns if they never report progress', async () => {
-    captureWarnings();
+  test.each([
+    { turnMs: 30_000, warns: false },
+    { turnMs: 3_600_000, warns: true },
+  ])('takes turns of $turnMs ms, and warns only at the limit', async ({ turnMs, warns }) => {
+    const warnings = captureWarnings();
     const table = new VirtualTable();
     let terms = '';
-    for (const label of ['a', 'b']) {
+    const takeTurns = async (label: string) => {
+      const election = table.process(label).holdfast.election('it');
       const work = ({ signal }: Hold) => {
         terms += label;
-        return sleep(table.clock, 3_600_000, signal);
+        return sleep(table.clock, turnMs, signal);
       };
-      void table.process(label).holdfast.election('it').lead(label, work, LIMIT);
-    }
+      while (terms.length < 4) await election.lead(label, work, LIMIT);
+    };
+    for (const label of ['a', 'b']) void takeTurns(label);
     await table.clock.advance(200_000);
-    expect(terms).toMatch(/^(abab|baba)$/);
+    expect(terms).toMatch(/^(abab|baba)/);
+    expect(warnings.length > 0).toBe(warns);
   });
 });
