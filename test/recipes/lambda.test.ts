@@ -5,7 +5,12 @@ interface Batch {
   readonly Records: readonly { readonly messageId: string }[];
 }
 
-promise<(event: Batch, context: never) => Promise<{ batchItemFailures: readonly unknown[] }>>(
+type Handler = (event: Batch, context: never) => Promise<{ batchItemFailures: readonly unknown[] }>;
+
+const isTimeout = (error: unknown) =>
+  error instanceof InvocationError && error.reason === 'timed-out';
+
+promise<Handler>(
   'a handler that checks its remaining time reports its undone records before the timeout',
   {
     names: ['handler', 'RESERVE_MS'],
@@ -37,9 +42,41 @@ promise<(event: Batch, context: never) => Promise<{ batchItemFailures: readonly 
     const Records = Array.from({ length: 20 }, (_, index) => ({ messageId: `${index}` }));
     const send = () =>
       invoke({ Records }).catch((error: unknown) => {
-        if (!(error instanceof InvocationError && error.reason === 'timed-out')) throw error;
+        if (!isTimeout(error)) throw error;
         world.check(false, 'timed out');
       });
     await world.callers(2, 30_000, () => world.deliver(send));
+  },
+);
+
+promise<Handler>(
+  'a handler whose last step hangs fails before the timeout',
+  {
+    names: ['handler', 'RESERVE_MS'],
+    faults: {},
+    controls: [
+      { find: ', { stuckAfterMs: STEP_MS }', replace: '', violation: 'timed out' },
+      { find: 'hold.reportProgress();', replace: '', violation: 'a healthy step fails' },
+    ],
+  },
+  async (world, recipe) => {
+    let steps = 0;
+    // The third step begins just before the reserve.
+    const setTimeout = () => {
+      steps += 1;
+      return steps < 3 ? world.sleep(2_900) : new Promise(() => {});
+    };
+    const indexer = world.table.function<Batch, unknown>(
+      'indexer',
+      ({ holdfast }) => {
+        const handler = recipe({ holdfast }, { 'node:timers/promises': { setTimeout } });
+        return (event, context) => handler(event, context as never);
+      },
+      { timeoutMs: 12_000 },
+    );
+    const Records = ['a', 'b', 'c'].map((messageId) => ({ messageId }));
+    const error = await indexer.invoke({ Records }).catch((thrown: unknown) => thrown);
+    world.check(!isTimeout(error), 'timed out');
+    world.check(steps === 3, 'a healthy step fails');
   },
 );

@@ -18,8 +18,14 @@ because they are also optional peer dependencies of Holdfast. \`sam build\` keep
 
 A bundle leaves them out. If you deploy \`node_modules\`, as in a container image, leave them out with these steps:
 
-1. Check that your application needs no optional dependency of any package, because step 3 omits all of those. Some packages install
-   their native binaries that way. If you need one, keep \`npm ci --omit=dev\`.
+1. List the optional dependencies of your packages, because step 3 omits all of them:
+
+   \`\`\`sh
+   npm query .prod.optional
+   \`\`\`
+
+   If your application needs one of those, such as the native binary of \`sharp\`, stop here, and keep \`npm ci --omit=dev\`.
+
 2. Move each peer dependency that you use in production, such as \`mqtt\` or \`@opentelemetry/api\`, out of \`devDependencies\`:
 
    \`\`\`sh
@@ -68,6 +74,20 @@ test('the steps for production install only what the application needs', () => {
   expect(run(text.code('npm ci'))).toEqual(['holdfast', SDK, 'mqtt']);
 });
 
+test('the first step lists a native binary that production would lose, and no tool', () => {
+  for (const [name, binary] of [
+    [SDK, 'native'],
+    ['esbuild', 'tool'],
+  ] as const) {
+    const optionalDependencies = { [binary]: `file:${join(folder, 'empty', binary)}` };
+    writeManifest(`empty/${binary}`, { name: binary, version: '1.0.0' });
+    writeManifest(`empty/${name}`, { name, version: '3.9999.0', optionalDependencies });
+  }
+  run('npm install');
+  const listed = JSON.parse(outputOf(new Text([STEPS]).code('npm query')));
+  expect(listed).toMatchObject([{ name: 'native' }]);
+});
+
 test('control: --omit=dev alone keeps the tools that are peers', () => {
   run('npm install');
   expect(run('npm ci --omit=dev')).toEqual(['holdfast', SDK, ...PEER_TOOLS]);
@@ -97,11 +117,15 @@ function writeManifest(path: string, manifest: object): void {
 
 /** Runs a command of npm, and returns the packages that are then installed. */
 function run(command: string): string[] {
+  outputOf(command);
+  return PACKAGES.filter((name) => existsSync(join(folder, 'node_modules', name)));
+}
+
+function outputOf(command: string): string {
   const [, ...words] = command
     .trim()
     .replace(/@[\d.]+/g, '')
     .split(' ');
   const local = words.map((word) => (PACKAGES.includes(word) ? `./empty/${word}` : word));
-  execFileSync('npm', [...local, ...OFFLINE], { cwd: folder, stdio: 'pipe' });
-  return PACKAGES.filter((name) => existsSync(join(folder, 'node_modules', name)));
+  return execFileSync('npm', [...local, ...OFFLINE], { cwd: folder, stdio: 'pipe' }).toString();
 }
