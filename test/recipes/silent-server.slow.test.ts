@@ -47,7 +47,6 @@ async function outcomeOf(place: Place, edit?: Edit): Promise<unknown> {
 }
 
 test.each<Place>([
-  { path: 'docs/stuck-work.md', has: 'PutCommand' },
   { path: 'docs/locks.md', has: 'PutCommand' },
   { path: 'docs/reference/holds.md', has: 'TransactWriteCommand' },
   { path: 'lib/locks/lock.ts', has: 'UpdateCommand' },

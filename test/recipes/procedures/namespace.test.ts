@@ -4,6 +4,7 @@ import { Holdfast } from '../../../lib/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
 import { message, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
+import { SEQUENCES } from './sequence-steps.ts';
 
 /** The library emits each message once in a process, so each run needs another namespace. */
 let runs = 0;
@@ -84,13 +85,8 @@ const SWITCH = section(
 If you must switch, treat the new namespace or table like a restored backup that is empty:
 
 1. Stop every application that uses the old one. Otherwise, the same lock could have a holder in each.
-2. In the new one, advance each sequence past the last number that it issued. Name each sequence, because \`--all\` finds none there.
-   For example, if the last invoice in your own data is 48213:
-
-   \`\`\`sh
-   npx holdfast --table <table> --namespace <namespace> sequence advance invoices --to 48214
-   \`\`\`
-
+2. [Advance each sequence](restore.md#4-move-the-sequences-forward), with the new values in \`--table\` and \`--namespace\`. Name each
+   sequence, because \`--all\` finds none there.
 3. Go through [the checklist of a restore](restore.md#5-check-what-else-was-undone) to create your other data again, such as names,
    claims, and configuration.
 4. Start the applications with the new namespace or table.
@@ -100,7 +96,7 @@ If you must switch, treat the new namespace or table like a restored backup that
 procedure(
   'changing the namespace repeats no number',
   {
-    passages: [SWITCH],
+    passages: [SWITCH, SEQUENCES],
     faults: {},
     slowMs: 5_000,
     controls: [
@@ -128,8 +124,8 @@ procedure(
     };
     const advance = () => {
       const command = text
-        .command('sequence advance')
-        .replace('<table>', 'memory')
+        .command('advance invoices')
+        .replace('coordination-2', 'memory')
         .replace('<namespace>', 'shop');
       return person.type(command.replace('48214', `${Math.max(...numbers) + 1}`));
     };
