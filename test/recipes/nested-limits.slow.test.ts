@@ -24,11 +24,11 @@ promise<Payments>(
     controls: [
       {
         // Each hold still has its own limit, but the lock is inside `once`.
-        find: `${LOCK}\n    ({ signal }) => ${ONCE}`,
-        replace: `${ONCE} ({ signal }) => ${LOCK}`,
+        find: `${LOCK}\n    ({ signal }) => ${ONCE} () => charge(signal), { keepMs,`,
+        replace: `${ONCE} ({ signal }) => ${LOCK}() => charge(signal), {`,
         violation: 'charged twice',
       },
-      { find: '{ signal, stuckAfterMs }', replace: '{ signal }', violation: 'never charged' },
+      { find: 'signal, stuckAfterMs }', replace: 'signal }', violation: 'never charged' },
     ],
   },
   async (world, recipe) => {
@@ -57,8 +57,8 @@ promise<Payments>(
     faults,
     controls: [
       {
-        find: '{ signal, stuckAfterMs })',
-        replace: '{ signal, stuckAfterMs: 30_000 }).catch(() => {})',
+        find: 'signal, stuckAfterMs })',
+        replace: 'signal, stuckAfterMs: 30_000 }).catch(() => {})',
         violation: 'two charges run',
       },
     ],
