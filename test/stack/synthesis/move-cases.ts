@@ -38,8 +38,8 @@ export function describeMove(): void {
 
     /** Returns what CloudFormation knows the stack, the table, and the bus by. */
     function synthesize(place: Place, { stackName, eventBusName }: Names) {
-      const stack = new Stack(...place(createApp()), { stackName });
-      new Holdfast(stack, 'Coordination', { fanOut: { eventBusName } });
+      const stack = new Stack(...place(createApp()), stackName ? { stackName } : {});
+      new Holdfast(stack, 'Coordination', { fanOut: eventBusName ? { eventBusName } : true });
       const { template } = (Stage.of(stack) as Stage).synth().getStackByName(stack.stackName);
       const resources = Object.entries((template as StackTemplate).Resources);
       const [table, bus] = ['AWS::DynamoDB::GlobalTable', 'AWS::Events::EventBus'].map((type) =>
