@@ -425,7 +425,12 @@ export const WITHOUT_LIMITS: Readonly<Record<string, RegExp>> = {
 
 /** Published calls that the matrix doesn't make, with the reason. */
 export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
-  'sends no request': ['Hold.whenEnded', 'LocksHold.whenEnded', 'Balancer.using'],
+  'sends no request': [
+    'Hold.whenEnded',
+    'LocksHold.whenEnded',
+    'Balancer.using',
+    'Balancer.withRetries',
+  ],
   'is a rule of the matrix itself': ['Holdfast.close'],
   'waits in suspensions of a durable function, as test/integration/durable shows': ['usingDurably'],
   'only wraps a handler': ['asInvocation'],

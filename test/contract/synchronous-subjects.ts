@@ -50,6 +50,7 @@ export const SYNCHRONOUS: Readonly<Record<string, Subject>> = {
   'Group.balancer': call(async (c) => (await balancer(c)).pick()),
   'Balancer.pick': call(async (c) => (await balancer(c)).pick({})),
   'Balancer.using': call(async (c) => (await balancer(c)).using(c.work)),
+  'Balancer.withRetries': call(async (c) => (await balancer(c)).withRetries(c.work, {})),
   'Balancer.owners': call(async (c) => (await balancer(c)).owners('key', 1)),
   rateLimit: call(({ lib, holdfast }) => lib.rateLimit(holdfast, 'it', RATE).tryTake('a')),
   quota: call(({ lib, holdfast, work }) => lib.quota(holdfast, 'it', RATE).use(1, work)),

@@ -26,6 +26,7 @@ import { FUNCTIONS_FANOUT_MUTANTS } from './mutants/functions/fanout.ts';
 import { FUNCTIONS_GARBAGE_MUTANTS } from './mutants/functions/garbage.ts';
 import { FUNCTIONS_SENTINEL_MUTANTS } from './mutants/functions/sentinel.ts';
 import { FUNCTIONS_MUTANTS } from './mutants/functions.ts';
+import { GROUP_RETRIES_MUTANTS } from './mutants/group/retries.ts';
 import { GROUP_MUTANTS } from './mutants/group.ts';
 import { DURABLE_MUTANTS } from './mutants/integrations/durable.ts';
 import { MQTT_MUTANTS } from './mutants/integrations/mqtt.ts';
@@ -75,6 +76,7 @@ export const MUTANTS = [
   ...FUNCTIONS_GARBAGE_MUTANTS,
   ...FUNCTIONS_SENTINEL_MUTANTS,
   ...GROUP_MUTANTS,
+  ...GROUP_RETRIES_MUTANTS,
   ...DURABLE_MUTANTS,
   ...MQTT_MUTANTS,
   ...LOCAL_MUTANTS,

@@ -15,6 +15,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'needs an HTTP server, and begins invocations as asInvocation does': ['webAdapter'],
   "needs the durable SDK's runner, which works in real time": ['usingDurably'],
   'sends no request': [
+    'Balancer.withRetries',
     'ExactNumber.toString',
     'Hold.fence',
     'Hold.guard',
