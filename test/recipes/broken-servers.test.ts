@@ -70,6 +70,39 @@ promise<Promise<unknown>>(
   },
 );
 
+promise<Promise<unknown>>(
+  'the check of a disk that hangs blocks only one thread, and passes again afterward',
+  {
+    block: { path: 'docs/membership.md', has: 'statfs' },
+    faults: {},
+    controls: [
+      {
+        find: '() => (pending ??= hasRoom().finally(() => (pending = undefined)))',
+        replace: "async () => (await fs.statfs('.')).bavail > 1_000",
+        violation: 'several threads blocked',
+      },
+      { find: '.finally(', replace: '.catch(', violation: 'not draining' },
+    ],
+  },
+  async (world, block) => {
+    const disk: { hang?: Promise<void>; blocked: number } = { blocked: 0 };
+    const statfs = async () => {
+      disk.blocked += 1;
+      await disk.hang;
+      disk.blocked -= 1;
+      return { bavail: 5_000 };
+    };
+    const images = group(world.process('server').holdfast, 'images');
+    await block({ images, fs: { statfs } });
+    disk.hang = world.sleep(30_000);
+    for (const state of ['draining', 'active']) {
+      await world.sleep(25_000);
+      world.check(disk.blocked <= 1, 'several threads blocked');
+      world.check((await images.view()).members[0]?.state === state, `not ${state}`);
+    }
+  },
+);
+
 test('throttled writes delay the invocation of findServers by closeTimeoutMs', async () => {
   const findServers = findRecipe<(servers: Group) => Promise<unknown>>(['findServers'])();
   const table = new VirtualTable();
