@@ -9,7 +9,7 @@ import { DynamoDBDocumentClient, UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { isHoldfastError } from 'holdfast';
 import type { Transaction } from 'holdfast/transaction';
 import { COPIES, loadPicture, storePicture } from './pictures.ts';
-import { ALBUMS, log, openSite } from './site.ts';
+import { ALBUMS, log, openSite, serverName } from './site.ts';
 
 /** Quota that a full album gets from the reserve. */
 const PORTION_BYTES = 20_000;
@@ -142,11 +142,10 @@ async function tellMembers(): Promise<void> {
     const active = event.view.members.filter(({ state }) => state === 'active');
     const addresses = active.map(({ address }) => address);
     log('active', `knows ${active.length} active image servers`, { addresses });
-    if (event.type !== 'expired' && event.type !== 'left') continue;
-    const { id, address } = event.member;
-    // A dead server's successor can take its name, and so remove it before it expires.
-    const isReplaced = event.view.members.some((now) => now.id === id && now.address !== address);
-    if (event.type === 'expired' || isReplaced)
-      log('members', `sends nothing to the dead ${id} any more`, { address });
+    if (event.type !== 'expired') continue;
+    const { address } = event.member;
+    // After an outage, a server's old id can expire although the server has joined with a new id.
+    if (event.view.members.some((member) => member.address === address)) continue;
+    log('members', `sends nothing to the dead ${serverName(event.member)} any more`, { address });
   }
 }

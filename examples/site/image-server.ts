@@ -80,14 +80,16 @@ async function store(path: string, request: IncomingMessage): Promise<number> {
 
 /** Is in the group for as long as this server has the slot's number, which makes its name. */
 async function serveAs(slot: Slot, joined: () => void): Promise<void> {
-  const id = `img-${slot.number}`;
+  const name = `img-${slot.number}`;
+  // With the same id, the next server of this name could hide the crash of this server.
+  const id = `${name}/${slot.token}`;
   // A full disk doesn't stop the heartbeat, so only this check makes front ends avoid the server.
   const check = () => disk.tryWrite('probe', Buffer.alloc(1));
   await using _member = await imageServers.join({ id, address, check, signal: slot.signal });
-  const text = id === lastName ? 'has its name back' : 'takes this name';
-  lastName = id;
-  logAs(id);
-  log('named', `${text}, and joins the group`, { address });
+  const text = name === lastName ? 'has its name back' : 'takes this name';
+  lastName = name;
+  logAs(name);
+  log('named', `${text}, and joins the group`, { id, address });
   joined();
   await slot.whenEnded();
   if (slot.ended !== undefined) log('unnamed', 'has lost its name, and leaves the group');

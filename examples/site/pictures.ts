@@ -6,7 +6,8 @@ export const COPIES = 2;
 /** Stores a picture on two servers, so that none is lost when one of them dies. */
 export async function storePicture(servers: Balancer, id: string, picture: Buffer): Promise<void> {
   let copies = 0;
-  for (const { address } of servers.owners(id, 10)) {
+  // After an outage, a server can be listed under its old and its new id, but it has only one disk.
+  for (const address of new Set(servers.owners(id, 10).map((owner) => owner.address))) {
     const request = { method: 'PUT', body: picture, signal: timeout() };
     const response = await fetch(`http://${address}/${id}`, request).catch(() => undefined);
     if (response?.ok) copies += 1;

@@ -1,7 +1,7 @@
 /** Setup shared by all processes of the photo site. The variable `LABEL` has the process's label. */
 import { Holdfast } from 'holdfast';
 import { config } from 'holdfast/config';
-import { group } from 'holdfast/group';
+import { type GroupMember, group } from 'holdfast/group';
 import { sequence, slots } from 'holdfast/naming';
 import { transactions } from 'holdfast/transaction';
 import { z } from 'zod';
@@ -31,6 +31,11 @@ export function openSite(label = process.env.LABEL) {
     serverNumbers: slots(holdfast, 'image-servers', { size: 16 }),
     imageServers: group(holdfast, 'image-servers', { pollMs: 1_000 }),
   };
+}
+
+/** Returns an image server's name, such as `img-3` for the id `img-3/17`. */
+export function serverName({ id }: Pick<GroupMember, 'id'>): string {
+  return id.replace(/\/.*/, '');
 }
 
 /** Events in the site's log. */

@@ -2,6 +2,7 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocumentClient, paginateScan } from '@aws-sdk/lib-dynamodb';
 import type { GroupMember } from 'holdfast/group';
+import { serverName } from '../site/site.ts';
 import type { Upload } from './visitors.ts';
 import type { Entry } from './workers.ts';
 
@@ -57,8 +58,8 @@ function naming(photos: readonly Item[], { uploads, names }: Evidence): Fact {
   const isRight = photos.every((photo, index) => {
     return numberOf(photo) === index + 1 && photo.picture === pictures.get(index + 1);
   });
-  const kept = names.before.filter(({ id, address }) =>
-    names.after.some((now) => now.id === id && now.address === address),
+  const kept = names.before.filter((old) =>
+    names.after.some((now) => serverName(now) === serverName(old) && now.address === old.address),
   );
   const isKept = kept.length === names.before.length;
   const servers = `${kept.length} of ${names.before.length} servers kept their names`;

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { loadPicture } from '../../../examples/site/pictures.ts';
+import { loadPicture, storePicture } from '../../../examples/site/pictures.ts';
 import { type Entry, until } from '../../../examples/story/workers.ts';
 import { config } from '../../../lib/config/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
@@ -132,14 +132,19 @@ test('without its protections, each of those uploads damages the photo site', as
   });
 });
 
+/** Starts a server that always gives one response, and returns its address. */
+async function serve(status: number, body: string): Promise<string> {
+  const server = createServer((_, response) => response.writeHead(status).end(body));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
 /** Loads a picture from an active and a draining server, which respond with these statuses. */
 async function loadFrom(statuses: Readonly<Record<'active' | 'draining', number>>) {
   const stage = new GroupStage();
   for (const [state, status] of Object.entries(statuses)) {
-    const server = createServer((_, response) => response.writeHead(status).end(state));
-    await once(server.listen(0, '127.0.0.1'), 'listening');
-    onTestFinished(() => void server.close());
-    const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const address = await serve(status, state);
     const membership = await stage.enters(stage.process(state), { address });
     if (state === 'draining') void membership.drain(60_000);
   }
@@ -156,4 +161,14 @@ test('a picture loads from a draining server that has its only copy', async () =
 test('a picture counts as missing only if no server has responded with a 5xx', async () => {
   expect(await loadFrom({ active: 404, draining: 404 })).toBeUndefined();
   await expect(loadFrom({ active: 500, draining: 404 })).rejects.toThrow('responded with 500');
+});
+
+test('a server that is listed under two ids counts as one copy of a picture', async () => {
+  const stage = new GroupStage();
+  const address = await serve(201, '');
+  for (const id of ['img-0/1', 'img-0/2']) await stage.enters(stage.process(id), { address });
+  const images = stage.group(stage.process('front end'));
+  await stage.run(images.follow());
+  const storing = storePicture(images.balancer(), 'picture', Buffer.from('picture'));
+  await expect(storing).rejects.toThrow('only 1 image servers');
 });
