@@ -1,7 +1,7 @@
-/** An image server: stores pictures. One of them is the leader, and makes all thumbnails. */
+/** An image server: stores and scales pictures. One of them leads, and saves all thumbnails. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage } from 'node:http';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -9,7 +9,7 @@ import type { Leadership } from 'holdfast';
 import type { Slot } from 'holdfast/naming';
 import { schedule } from 'holdfast/schedule';
 import { Disk } from './disk.ts';
-import { loadPicture } from './pictures.ts';
+import { loadPicture, requestThumbnail } from './pictures.ts';
 import { ALBUMS, log, logAs, openSite } from './site.ts';
 
 /** The shortest lease, so that a short outage is enough to cost a server its name. */
@@ -23,12 +23,18 @@ let lastName: string | undefined;
 
 const server = createServer(async (request, response) => {
   const path = request.url ?? '/';
-  if (request.method === 'PUT') {
-    response.writeHead(await store(path, request)).end();
-    return;
+  // A sender can die during its upload. Uncaught, that error would end this process too.
+  const upload = await buffer(request).catch(() => undefined);
+  if (upload === undefined) {
+    response.writeHead(400).end();
+  } else if (request.method === 'PUT') {
+    response.writeHead(store(path, upload)).end();
+  } else if (request.method === 'POST') {
+    response.end(createHash('sha256').update(upload).digest('hex')); // Stands in for a thumbnail.
+  } else {
+    const picture = disk.read(path);
+    response.writeHead(picture === undefined ? 404 : 200).end(picture);
   }
-  const picture = disk.read(path);
-  response.writeHead(picture === undefined ? 404 : 200).end(picture);
 });
 server.listen(0, '127.0.0.1');
 await once(server, 'listening');
@@ -66,10 +72,7 @@ for (;;) {
 }
 
 /** Writes an uploaded picture to the disk, and returns the status of the response. */
-async function store(path: string, request: IncomingMessage): Promise<number> {
-  // A sender can die during its upload. Uncaught, that error would end this process too.
-  const picture = await buffer(request).catch(() => undefined);
-  if (picture === undefined) return 400;
+function store(path: string, picture: Buffer): number {
   if (!disk.tryWrite(path, picture)) {
     log('disk-full', 'has no space for a picture', { path });
     return 507;
@@ -110,8 +113,7 @@ async function makeThumbnails(leadership: Leadership): Promise<void> {
       await delay(200, undefined, { signal });
       continue;
     }
-    // Stands in for a thumbnail.
-    const thumbnail = createHash('sha256').update(picture).digest('hex');
+    const thumbnail = await requestThumbnail(servers, picture, signal);
     await site.transact(
       (tx) => {
         tx.guard(leadership);

@@ -2,6 +2,7 @@
 import type { Balancer, Group } from 'holdfast/group';
 
 export const COPIES = 2;
+const TIMEOUT_MS = 2_000;
 
 /** Stores a picture on two servers, so that none is lost when one of them dies. */
 export async function storePicture(servers: Balancer, id: string, picture: Buffer): Promise<void> {
@@ -16,7 +17,10 @@ export async function storePicture(servers: Balancer, id: string, picture: Buffe
   throw new Error(`only ${copies} image servers took the picture`);
 }
 
-/** Tries one server after another, because the group may have changed since the upload. */
+/**
+ * Tries one server after another, because the group may have changed since the upload. Only two
+ * servers have the picture, so `withRetries`, which picks any server, doesn't fit.
+ */
 export async function loadPicture(
   imageServers: Group,
   servers: Balancer,
@@ -39,6 +43,23 @@ export async function loadPicture(
   return undefined;
 }
 
+/** Any server can scale a picture, and doing so twice does no harm, so this request is retried. */
+export function requestThumbnail(
+  servers: Balancer,
+  picture: Buffer,
+  signal: AbortSignal,
+): Promise<string> {
+  return servers.withRetries(
+    async ({ address }, attemptSignal) => {
+      const request = { method: 'POST', body: picture, signal: attemptSignal };
+      const response = await fetch(`http://${address}/thumbnail`, request);
+      if (!response.ok) throw new Error(`${address} responded with ${response.status}`);
+      return response.text();
+    },
+    { attemptTimeoutMs: TIMEOUT_MS, signal },
+  );
+}
+
 function timeout(): AbortSignal {
-  return AbortSignal.timeout(2_000);
+  return AbortSignal.timeout(TIMEOUT_MS);
 }

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished, test } from 'vitest';
-import { loadPicture, storePicture } from '../../../examples/site/pictures.ts';
+import { loadPicture, requestThumbnail, storePicture } from '../../../examples/site/pictures.ts';
 import { type Entry, until } from '../../../examples/story/workers.ts';
 import { config } from '../../../lib/config/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
@@ -171,4 +171,15 @@ test('a server that is listed under two ids counts as one copy of a picture', as
   await stage.run(images.follow());
   const storing = storePicture(images.balancer(), 'picture', Buffer.from('picture'));
   await expect(storing).rejects.toThrow('only 1 image servers');
+});
+
+test('a thumbnail comes from another server if the first responds with an error', async () => {
+  const stage = new GroupStage();
+  await stage.enters(stage.process('a'), { address: await serve(500, 'error') });
+  await stage.enters(stage.process('b'), { address: await serve(200, 'thumbnail') });
+  const images = stage.group(stage.process('leader'));
+  await stage.run(images.follow());
+  const servers = images.balancer({ strategy: 'round-robin' });
+  const { signal } = new AbortController();
+  expect(await requestThumbnail(servers, Buffer.from('picture'), signal)).toBe('thumbnail');
 });
