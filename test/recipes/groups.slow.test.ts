@@ -56,17 +56,23 @@ function startServers(world: World, count: number) {
   });
 }
 
-promise<(send: (member: GroupMember) => Promise<void>) => Promise<void>>(
+promise<() => Promise<void>>(
   'a request tries up to three different members',
   {
-    names: ['withRetries'],
-    controls: [{ find: 'pick({ except })', replace: 'pick()', violation: 'live member not tried' }],
+    names: ['getThumbnailWithRetries'],
+    controls: [
+      {
+        find: 'servers.withRetries(',
+        replace: 'servers.using(',
+        violation: 'live member not tried',
+      },
+    ],
   },
   async (world, recipe) => {
     const [, ...doomed] = await startServers(world, 3);
     const request = world.services<void, void>(({ holdfast, sleep }) => {
       const images = group(holdfast, 'images');
-      const withRetries = recipe({ servers: images.balancer() });
+      const servers = images.balancer();
       const following = world.retry(() => images.follow());
       return async () => {
         await following;
@@ -77,7 +83,7 @@ promise<(send: (member: GroupMember) => Promise<void>) => Promise<void>>(
           await sleep(200);
           if (address !== '0') throw new Error('connection refused');
         };
-        await withRetries(send).catch((error: unknown) => {
+        await recipe({ servers, requestThumbnail: send })().catch((error: unknown) => {
           const isExcused = !wasAlwaysListed || isHoldfastError(error, 'no-member');
           world.check(isExcused, 'live member not tried');
         });

@@ -20,6 +20,7 @@ const DEFINITIONS = {
   GDPR: 'operations.html#keep-personal-data-out-of-the-table',
   'debug logging': 'operations.html#debug-logging',
   'health check': 'membership.html#add-a-health-check',
+  'retry a request': 'membership.html#retry-a-request-on-another-member',
   hangs: 'stuck-work.html#work-that-hangs',
   cron: 'schedules.html#schedules-cron-jobs',
   'lock stuck': 'locks.html#free-a-stuck-lock',
