@@ -333,6 +333,9 @@ const quota = ({ lib, holdfast }: Context) =>
   lib.quota(holdfast, 'it', { ...RATE, concurrency: 1 });
 const HOURLY = '0 * * * *';
 
+/** A due time that the history lacks. */
+const PAST_HOUR = Date.parse('2020-01-01T00:00Z');
+
 async function control(context: Context) {
   const { lib, holdfast } = context.other;
   const running = lib.schedule(holdfast, 'it', HOURLY, () => {});
@@ -367,6 +370,11 @@ const JOBS: Subjects = {
   'ScheduleControl.pause': on(control, (it, options) => it.pause(options), TIMED),
   'ScheduleControl.resume': on(control, (it, options) => it.resume(options), TIMED),
   'ScheduleControl.runNow': on(control, (it, options) => it.runNow(options), TIMED),
+  'ScheduleControl.retry': on(
+    control,
+    (it, options) => it.retry(PAST_HOUR, { ...options, force: true }),
+    TIMED,
+  ),
   'ScheduleControl.delete': on(control, (it, options) => it.delete(options), TIMED),
   'RunningSchedule.stop': onEach(
     async ({ lib, holdfast }, number) => lib.schedule(holdfast, `${number}`, HOURLY, () => {}),

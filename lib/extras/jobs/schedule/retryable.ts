@@ -1,0 +1,100 @@
+/** Decides which due times may run again, and says why the others may not. */
+
+import { escapeName } from '../../../core/util/escape.ts';
+import { firstDue, isOpen, startedRuns, TEXT_MAX } from './decide.ts';
+import { storedDueTimes } from './definition.ts';
+import { type Control, iso, KIND, type Run, type Schedule } from './rows.ts';
+
+/** A stuck run is stored like any failure, so only these words of its error tell it apart. */
+const STUCK_WORDS = 'has not ended or called reportProgress()';
+const FORCE = 'use the option force (--force on the command line)';
+const AGAIN = 'add the option `again` (--again on the command line)';
+
+/** The arguments of a call of `retry()`. */
+export interface Retry {
+  readonly name: string;
+  readonly dueAt: number;
+  readonly by: string;
+  readonly force: boolean;
+  readonly again: boolean;
+}
+
+/** Returns the due times whose last run has failed or was given up, oldest first. */
+export function failedDueTimes(history: Pick<Schedule, 'runs'>): readonly number[] {
+  const lastOutcomes = new Map(startedRuns(history).map((run) => [run.dueAt, run.outcome]));
+  return [...lastOutcomes]
+    .flatMap(([dueAt, outcome]) => (outcome === 'failed' || outcome === 'died' ? dueAt : []))
+    .sort((one, other) => one - other);
+}
+
+/** Says why a time can't run with any option. */
+export function findObstacle(
+  { name, dueAt }: Retry,
+  schedule: Schedule,
+  control: Control,
+  now: number,
+): string | undefined {
+  const last = lastRun(schedule, dueAt);
+  // A recorded time need not match the expression: it may be a manual run's, or an earlier zone's.
+  if (last !== undefined) {
+    return isOpen(last) ? `that run has not ended in ${escapeName(last.by)}` : undefined;
+  }
+  const failures = listFailures(schedule);
+  const { definition } = control;
+  const dueAfter = definition && storedDueTimes(name, definition);
+  if (!dueAfter) return `the history has no such run, and the due times are unknown. ${failures}`;
+  if (dueAfter(dueAt - 1) !== dueAt) {
+    const current = `'${escapeName(definition.cron)}' in ${escapeName(definition.timeZone)}`;
+    const advice =
+      'If a run was skipped under an earlier expression, request the time that the current one ' +
+      'has for the same period, provided that your job does the same work for it';
+    return `that is no due time of the current expression, ${current}. ${failures}. ${advice}`;
+  }
+  // A request settles all earlier due times, so the job would skip those that have yet to start.
+  // The future needs its own check, because a paused job may have no first due time.
+  const isAhead = dueAt > now || dueAt >= firstDue({ schedule, control, definition, dueAfter });
+  return isAhead ? `the job has not reached that time. ${failures}` : undefined;
+}
+
+/** Says why a retry could repeat finished work, unless the option for that risk is set. */
+export function findRisk({ dueAt, force, again }: Retry, schedule: Schedule): string | undefined {
+  const last = lastRun(schedule, dueAt);
+  if (last?.outcome === 'succeeded') return again ? undefined : describeSuccess(last);
+  if (force) return undefined;
+  if (last === undefined) return describeUnrecorded(schedule);
+  // A run that was given up can go on, and no one records its success.
+  return last.outcome === 'died' || mayBeStuck(last) ? describeGivenUp(last) : undefined;
+}
+
+function lastRun(schedule: Schedule, dueAt: number): Run | undefined {
+  return startedRuns(schedule).findLast((run) => run.dueAt === dueAt);
+}
+
+function mayBeStuck({ error = '' }: Run): boolean {
+  // A very long name pushes the words out of the stored error.
+  const isCutOff = error.length === TEXT_MAX && error.startsWith(`${KIND} '`);
+  return error.includes(STUCK_WORDS) || isCutOff;
+}
+
+function describeSuccess({ isRetry, by }: Run): string {
+  const fact = `${isRetry ? 'its retry' : 'that run'} has succeeded in ${escapeName(by)}`;
+  return `${fact}. Only if all its work must be done once more, ${AGAIN}`;
+}
+
+function describeUnrecorded(schedule: Schedule): string {
+  const advice = `If you are sure that this time was due, and its work is not done, ${FORCE}`;
+  return `the history has no such run. ${listFailures(schedule)}. ${advice}`;
+}
+
+function describeGivenUp({ outcome, by }: Run): string {
+  const fate = outcome === 'died' ? 'used up its attempts' : 'got stuck';
+  const doubt = `that run ${fate} in ${escapeName(by)}, and may still go on or have succeeded late`;
+  return `${doubt}. If it has stopped there, and its work is not done, ${FORCE}`;
+}
+
+/** Each refusal of an unrecorded time has this list, so that nobody forces a mistyped one. */
+function listFailures(schedule: Schedule): string {
+  const times = failedDueTimes(schedule).map(iso);
+  if (times.length === 0) return 'No failed run is on record';
+  return `The failed runs were due at ${times.join(', ')}`;
+}
