@@ -23,6 +23,7 @@ const DEFINITIONS = {
   'retry a request': 'membership.html#retry-a-request-on-another-member',
   hangs: 'stuck-work.html#work-that-hangs',
   cron: 'schedules.html#schedules-cron-jobs',
+  'rerun a job': 'schedules.html#rerun-a-job',
   'lock stuck': 'locks.html#free-a-stuck-lock',
   changelog: 'changelog.html#changelog',
 };

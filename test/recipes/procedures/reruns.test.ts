@@ -143,7 +143,7 @@ After \`HOLDFAST_RETURNED_AFTER_ABORT\`, Holdfast has recorded the interrupted w
 again only if the whole work is safe to repeat, because the callback starts from the beginning.
 
 - For \`once\`, [forget the key](idempotency.md#look-at-a-key-or-forget-it). The next call with that key runs the callback.
-- For a schedule, follow [the steps for a failed run](schedules.md#repeat-a-failed-run).
+- For a schedule, follow [the steps for a failed run](schedules.md#repeat-a-failed-run), with \`--again\`.
 `,
 );
 
