@@ -220,6 +220,33 @@ describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
     await page.getByRole('main').getByRole('link', { name: 'export' }).waitFor({ state: 'hidden' });
   });
 
+  it('shows a waiting retry, marks it once it has run, and can abandon one', async () => {
+    await abandonSchedule(operator, 'payouts');
+    const control = scheduleControl(operator, 'payouts');
+    const dueAt = (await control.pause()).runs.at(-1)?.dueAt ?? 0;
+    await control.retry(dueAt, { again: true, by: '<b>grace</b>' });
+    const page = await openConsole(browser, url);
+    await follow(page, 'Schedules', 'payouts');
+    await page.getByText(/Repeats the run that was due .* once the job is resumed/).waitFor();
+    expect(await barriersOf(page)).toEqual([]);
+
+    await control.resume();
+    const running = schedule(join('web-4/2'), 'payouts', '0 0 29 2 *', () => {});
+    await page.getByRole('row', { name: /by <b>grace<.b>.*retry.*succeeded.*web-4/ }).waitFor();
+    expect(await page.getByText('Waiting retry', { exact: true }).count()).toBe(0);
+    expect(await barriersOf(page)).toEqual([]);
+
+    await running.stop();
+    await control.retry(dueAt, { again: true });
+    await page.getByText('Waiting retry', { exact: true }).waitFor();
+    await confirm(page, 'Delete');
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText('waits for the retry requested by').waitFor();
+    await dialog.getByLabel('and the waiting retry').check();
+    await dialog.getByRole('button', { name: 'Delete' }).click();
+    await page.getByText(/was deleted at/).waitFor();
+  });
+
   it('ends a hold gently or at once, and shows who lost it', async () => {
     const { token } = await join('ci-7/4711').lock('stuck').acquire({ leaseMs: 600_000 });
     const page = await openConsole(browser, url);
