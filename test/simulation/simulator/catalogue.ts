@@ -25,6 +25,7 @@ import { PermitsWorkload } from './workloads/permits.ts';
 import { QuotaWorkload } from './workloads/quota.ts';
 import { RateLimitWorkload } from './workloads/rate-limit.ts';
 import { ResizingWorkload } from './workloads/resizing.ts';
+import { RetriedScheduleWorkload } from './workloads/retried-schedule.ts';
 import { RolloutWorkload } from './workloads/rollout.ts';
 import { ScheduleWorkload } from './workloads/schedule.ts';
 import { ShardsWorkload } from './workloads/shards.ts';
@@ -78,6 +79,7 @@ export const WORKLOADS = {
   crowd: (random) => new CrowdWorkload(random),
   schedule: (random) => new ScheduleWorkload(random),
   'deleted-schedule': (random) => new DeletedScheduleWorkload(random),
+  'retried-schedule': (random) => new RetriedScheduleWorkload(random),
   claims: (random) => new ClaimsWorkload(random),
   stuck: (random) => new StuckWorkload(random),
   'slow-table': (random) => {

@@ -47,6 +47,7 @@ const IDLE = only(
 const TURNS = untidy({ leasesMs: [30_000] }, quickTurns);
 const FOOTPRINT = { workload: WORKLOADS.footprint };
 const DELETING = { workload: WORKLOADS['deleted-schedule'] };
+const RERUNNING = { workload: WORKLOADS['retried-schedule'] };
 const CHECKED = { workload: WORKLOADS['checked-group'] };
 const RESIZING = { workload: WORKLOADS.resizing };
 const UNSWEPT: Search = { workload: (random) => new GroupWorkload(random, { isUnswept: true }) };
@@ -123,6 +124,12 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['schedule-deleted-in-use', 'deletions', 'deleted-in-use', DELETING],
   ['schedule-abandoned-unasked', 'deletions', 'open-run-erased', DELETING],
   ['schedule-deletion-ends-pause', 'deletions', 'pause-lost', DELETING],
+  ['schedule-retry-forces-a-success', 'retries', 'doubled', RERUNNING],
+  ['schedule-retry-passes-the-backlog', 'retries', 'skipped', RERUNNING],
+  ['schedule-retry-taken-for-another', 'retries', 'lost', RERUNNING],
+  ['schedule-retry-uses-an-attempt', 'retries', 'lost', RERUNNING],
+  ['schedule-retry-ignores-the-pause', 'retries', 'ran-while-paused', RERUNNING],
+  ['schedule-retry-beside-another', 'retries', 'two-retries', RERUNNING],
   ['sweep-for-every-key', 'footprints', 'superlinear', FOOTPRINT],
   ['idle-queues-kept', 'footprints', 'memory-grows', FOOTPRINT],
   ['listener-for-every-call', 'footprints', 'many-listeners', FOOTPRINT],

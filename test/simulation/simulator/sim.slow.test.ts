@@ -73,6 +73,10 @@ const PLANS: Readonly<Record<string, Plan>> = {
     ...{ seeds: 4, operations: 600 },
     traffic: { runs: 5, erased: 1, returns: 1, refusals: 1 },
   },
+  'retried-schedule': {
+    ...{ seeds: 4, operations: 1_000 },
+    traffic: { retries: 3, again: 2, inPause: 1, refusals: 40 },
+  },
 };
 
 /** Runs seeds, the last one twice, and throws the reports of failures. */
