@@ -19,7 +19,7 @@ const VALUES: Readonly<Record<string, unknown>> = {
 
 /** Options for which 'false' is as good a value as any. */
 const FREE_FORM =
-  /^(address|attribute|by|fallback|fingerprint|id|key|meta|note|owner|part|prefix|reason|zone)$/;
+  /^(address|attribute|by|fallback|fingerprint|id|key|meta|note|owner|part|prefix|reason|result|zone)$/;
 /** Options that no program gets by accident. */
 const SKIPPED = /^engine$/;
 /** Errors that would blame the table, or the data, for an argument. */

@@ -349,6 +349,14 @@ async function finished({ lib, holdfast, other }: Context) {
   return lib.onceControl(holdfast, 'it');
 }
 
+const CANCELLATION = {
+  result: 'cancelled',
+  isCompleted: () => false,
+  undo: () => {},
+  undoAfterMs: 0,
+  force: true,
+};
+
 /** Starts a call whose callback goes on until the returned function is called. */
 function busy(call: (context: Context, work: () => Promise<void>) => Promise<unknown>) {
   return (context: Context) =>
@@ -364,6 +372,10 @@ const JOBS: Subjects = {
   }),
   'OnceControl.status': on(finished, (it, options) => it.status(options), { takes: BOTH }),
   'OnceControl.forget': on(finished, (it, options) => it.forget(options), { takes: BOTH }),
+  'OnceControl.cancel': direct(
+    (c, options) => c.lib.onceControl(c.holdfast, 'it').cancel({ ...CANCELLATION, ...options }),
+    { takes: BOTH, occupy: busy(({ lib, holdfast }, work) => lib.once(holdfast, 'it', work)) },
+  ),
   'runCoordinator.shouldRun': direct((c) => c.lib.runCoordinator(c.holdfast).shouldRun('it')),
   'ScheduleControl.history': on(control, (it, options) => it.history(options), TIMED),
   'ScheduleControl.status': on(control, (it, options) => it.status(options), TIMED),

@@ -16,6 +16,7 @@ import { WORK_STUCK_MUTANTS } from './mutants/core/work/stuck.ts';
 import { WORK_MUTANTS } from './mutants/core/work.ts';
 import { ELECTION_MUTANTS } from './mutants/election.ts';
 import { BARRIER_MUTANTS } from './mutants/extras/barrier.ts';
+import { JOBS_CANCEL_MUTANTS } from './mutants/extras/jobs/cancel.ts';
 import { JOBS_SCHEDULE_MUTANTS } from './mutants/extras/jobs/schedule.ts';
 import { JOBS_UNFINISHED_MUTANTS } from './mutants/extras/jobs/unfinished.ts';
 import { JOBS_MUTANTS } from './mutants/extras/jobs.ts';
@@ -66,6 +67,7 @@ export const MUTANTS = [
   ...ELECTION_MUTANTS,
   ...BARRIER_MUTANTS,
   ...JOBS_MUTANTS,
+  ...JOBS_CANCEL_MUTANTS,
   ...JOBS_SCHEDULE_MUTANTS,
   ...JOBS_UNFINISHED_MUTANTS,
   ...RATE_LIMIT_MUTANTS,

@@ -26,6 +26,20 @@ describe.each(EARLIER)('an operator beside %s', (release, folder) => {
     expect(await pay('fourth')).toBe('third');
   });
 
+  test('cancels its failed payment, whose retries then skip the work', async () => {
+    const stage = new Stage();
+    const old = stage.process('old', { library: earlier }).holdfast;
+    const control = today.onceControl(stage.process('new').holdfast, 'it');
+    const pay = (work: () => unknown) => stage.run(earlier.once(old, 'it', work).catch(String));
+    await pay(() => Promise.reject(new Error('socket hang up')));
+    const options = { result: 'gone', isCompleted: () => false, undo() {}, undoAfterMs: 60_000 };
+    const call = control.cancel(options);
+    await stage.advance(1_000);
+    expect(await pay(() => 'paid')).toBe('gone');
+    expect(await stage.run(call)).toBe('cancelled');
+    expect(await pay(() => 'paid')).toBe('gone');
+  });
+
   test('deletes its job, which is seen again once it has returned', async () => {
     const stage = new Stage();
     const control = today.scheduleControl(stage.process('new').holdfast, 'it');

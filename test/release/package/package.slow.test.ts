@@ -167,15 +167,18 @@ describe('the package', () => {
     expect(outputFiles[0]?.text).not.toContain('attribute_not_exists');
   });
 
-  it('adds typed tables only to a program that imports them', async () => {
+  it.each([
+    ['typedTable', 'keyedBy', 'transactions', 'holdfast/transaction'],
+    ['onceControl', 'no run is on record', 'once', 'holdfast/once'],
+  ])('adds %s only to a program that imports it', async (optional, itsText, usual, entry) => {
     const bundleOf = async (name: string) => {
-      const contents = `export { ${name} } from 'holdfast/transaction';`;
+      const contents = `export { ${name} } from '${entry}';`;
       const stdin = { contents, resolveDir: consumer.folder };
       const { outputFiles } = await build({ stdin, bundle: true, platform: 'node', write: false });
       return outputFiles[0]?.text;
     };
-    expect(await bundleOf('typedTable')).toContain('keyedBy');
-    expect(await bundleOf('transactions')).not.toContain('keyedBy');
+    expect(await bundleOf(optional)).toContain(itsText);
+    expect(await bundleOf(usual)).not.toContain(itsText);
   });
 
   describeDeclarations(() => consumer);
