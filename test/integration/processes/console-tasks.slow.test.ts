@@ -3,6 +3,7 @@ import { DynamoDBClient, type ScanInput } from '@aws-sdk/client-dynamodb';
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import {
+  onceControl,
   onSchedule,
   rateLimit,
   once as runOnce,
@@ -338,6 +339,29 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     await runOnce(process, '"7"', () => Promise.reject(new RangeError(HOSTILE))).catch(String);
     await lookUp(page, { Key: '"7"' });
     await see(page, 'RangeError');
+  });
+
+  it('shows a canceled payment as canceled, and offers to forget it only when it is undone', async () => {
+    const process = join(MARKUP);
+    const key = `refund ${HOSTILE}`;
+    const fail = () => Promise.reject(new Error('503'));
+    const options = { result: 'order gone', isCompleted: () => false, undoAfterMs: 0 };
+    const cancel = (undo: () => unknown) => onceControl(process, key).cancel({ ...options, undo });
+    await runOnce(process, key, fail).catch(String);
+    await expect(cancel(fail)).rejects.toThrow('503');
+    const page = await openPhone('Idempotency keys');
+    await see(page, 'call cancel() again');
+    await follow(page, 'refund ');
+    await page.getByRole('button', { name: 'Show content' }).click();
+    await see(page, 'order gone');
+    await see(page, /^canceled, not undone$/);
+    expect(await page.getByRole('button', { name: 'Forget' }).count()).toBe(0);
+    expect(await barriersOf(page)).toEqual([]);
+    await cancel(() => {});
+    await see(page, /^canceled$/);
+    expect(await page.getByRole('main').textContent()).not.toContain('succeeded');
+    await confirm(page, 'Forget');
+    await see(page, /^forgotten$/);
   });
 
   it('warns that a payment without a record may have been made', async () => {

@@ -126,6 +126,33 @@ test('forget once --unfinished and the console clear a death, and spare a succes
   expect(keysOf(await unfinished())).toEqual([]);
 });
 
+test('a canceled key never reads as succeeded, and is listed until it is undone', async () => {
+  const options = { result: 'gone', isCompleted: () => false, undoAfterMs: 0 };
+  const cancel = (undo: () => unknown) =>
+    onceControl(holdfast, 'pay/7').cancel({ ...options, undo });
+  await fail('pay/7');
+  await expect(cancel(() => Promise.reject(new Error('503')))).rejects.toThrow('503');
+  const refused = await forgetOnce(holdfast, 'pay/7', { yes: true });
+  expect(refused).toMatchObject({ data: false, exitCode: 1 });
+  expect(await mutationsOf(holdfast).forget({ key: 'pay/7' })).toBe(false);
+  for (const { text } of [await unfinished(), await showOnce(holdfast, 'pay/7'), refused]) {
+    expect(text).toMatch(/canceled.*call cancel\(\) again/s);
+    expect(text).not.toMatch(/succeeded|To settle|forget once/);
+  }
+  await fail('pay/8');
+  expect((await unfinished()).text).toMatch(/call cancel\(\) again.*To settle.*forget once/s);
+
+  await cancel(() => {});
+  expect(keysOf(await unfinished())).toEqual(['pay/8']);
+  const spared = await forgetOnce(holdfast, 'pay/7', { yes: true, unfinished: true });
+  for (const { text } of [await showOnce(holdfast, 'pay/7'), spared]) {
+    expect(text).toMatch(/canceled.*is undone/s);
+    expect(text).not.toContain('succeeded');
+  }
+  await expect(forgetOnce(holdfast, 'pay/7')).rejects.toThrow('Forget the cancellation of pay/7?');
+  expect(await forgetOnce(holdfast, 'pay/7', { yes: true })).toMatchObject({ data: true });
+});
+
 test.each([
   ['lock', { unfinished: true }, '--unfinished'],
   [undefined, { unfinished: true }, '--unfinished'],
