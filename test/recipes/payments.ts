@@ -68,6 +68,7 @@ export class Payments {
     return {
       provider,
       markPaid: (order: string) => request('markPaid', () => this.paid.add(`payment/${order}`)),
+      isCompleted: (key: string) => this.paid.has(key),
       undo: (key: string) => request('undo', () => this.#undo(key)),
       charge: async ({ cents }: { cents: number }, key: string, signal: AbortSignal) =>
         respond(await provider.charge(key, cents, signal)),

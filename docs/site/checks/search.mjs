@@ -22,6 +22,7 @@ const DEFINITIONS = {
   'health check': 'membership.html#add-a-health-check',
   'retry a request': 'membership.html#retry-a-request-on-another-member',
   hangs: 'stuck-work.html#work-that-hangs',
+  refund: 'reference/idempotency.html#refund-a-payment',
   cron: 'schedules.html#schedules-cron-jobs',
   'rerun a job': 'schedules.html#rerun-a-job',
   'lock stuck': 'locks.html#free-a-stuck-lock',

@@ -1,10 +1,13 @@
-import type { VirtualEnvironment } from '../../../lib/testing/index.ts';
 import { findRecipe } from '../load.ts';
 import { type Luck, Payments } from '../payments.ts';
 import type { World } from '../world.ts';
 
 type Pay = (order: string, cents: number) => Promise<string>;
-export type Cancel = (key: string, answer: unknown) => Promise<string>;
+export type Cancel = (
+  key: string,
+  result: unknown,
+  options?: { force: boolean },
+) => Promise<string>;
 
 const startPay = findRecipe<Pay>(['pay', 'markPaid']);
 const startCancel = findRecipe<Cancel>(['cancel', 'undo']);
@@ -30,16 +33,10 @@ export class PaymentService {
     return await pay(order, 1_200).catch(String);
   }
 
-  cancel(key: string): Promise<string> {
-    return startCancel(...this.scopeOfCancel(this.#world.process('script')))(key, 'cancelled');
-  }
-
-  /** Returns the declarations and the modules with which `cancel` runs in this process. */
-  scopeOfCancel(process: VirtualEnvironment): [object, Record<string, unknown>] {
-    return [
-      { holdfast: process.holdfast, undo: this.payments.standIns(process).undo },
-      { 'node:timers/promises': { setTimeout: process.sleep } },
-    ];
+  cancel(key: string, { force = false } = {}): Promise<string> {
+    const process = this.#world.process('script');
+    const cancel = startCancel({ holdfast: process.holdfast, ...this.payments.standIns(process) });
+    return cancel(key, 'cancelled', { force });
   }
 
   /** Counts the charges that were not refunded. */

@@ -40,10 +40,11 @@ The restored table lacks the keys of \`once\` and \`transact\` from after the re
 
 1. For each key that you forgot after the restore point, check in your own data whether its work has run again since.
 2. If the work hasn't run again, forget the key again with \`npx holdfast forget once <key>\`, because the restore has brought its record back.
-3. Repeat each [cancellation](reference/idempotency.md#cancel-a-payment-in-doubt) that you made after the restore point.
+3. Repeat each [cancellation](reference/idempotency.md#cancel-a-payment-in-doubt) that you made or finished after the restore point. If the call
+   finds no record, check the key and the namespace, and [pass \`{ force: true }\`](reference/idempotency.md#cancel-a-key-without-a-record).
 4. List the keys that show as \`died\` or \`failed\`, with \`npx holdfast ls once --unfinished\`.
 5. Look up each listed key in your own data, because its work may have succeeded after the restore point. **If it has succeeded,
-   don't cancel the key**, which would refund a completed payment. The key stays listed until its record expires, or a retry succeeds.
+   don't cancel the key**, because only your \`isCompleted\` would prevent a refund. The key stays listed until its record expires, or a retry succeeds.
 
 When your applications run again, [settle](idempotency.md#settle-the-payments-that-are-in-doubt) the other listed keys.
 `,
@@ -174,7 +175,7 @@ procedure(
     passages: [KEYS],
     faults: {},
     controls: [
-      { variation: 'trusts the list', violation: 'a completed payment is refunded' },
+      { variation: 'never forces', violation: 'a cancelled order counts as paid' },
       { variation: 'repeats no cancellation', violation: 'a cancelled order counts as paid' },
     ],
   },
@@ -190,11 +191,17 @@ procedure(
     await service.cancel('payment/cancelled');
     restore();
 
-    if (!varies('repeats no cancellation')) await service.cancel('payment/cancelled');
+    if (!varies('repeats no cancellation')) {
+      const answer = await service.cancel('payment/cancelled').catch(String);
+      if (answer.includes('no run is on record') && !varies('never forces')) {
+        await service.cancel('payment/cancelled', { force: true });
+      }
+    }
     const listed = await listKeys({ world, text, person });
     world.check(listed.length === 3, 'the completed payments are not listed');
+    // For somebody who skips the lookup, the script's `isCompleted` makes it.
     const open = listed.filter(
-      (key) => varies('trusts the list') || !service.payments.paid.has(key),
+      (key) => person.habit === 'quick' || !service.payments.paid.has(key),
     );
     // The requests are gone, so to settle a key is to cancel it.
     await person.follow([() => Promise.all(open.map((key) => service.cancel(key)))]);

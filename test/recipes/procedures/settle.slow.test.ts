@@ -30,7 +30,7 @@ because completed work can be listed too.
 3. **If the work is still wanted and can safely run again, run it again**: redrive the message, or call your function, such as
    \`pay()\`, from a script. The run finishes the remaining steps, or charges the card if nobody has.
 4. Otherwise, or if you no longer have the request, [cancel the key](reference/idempotency.md#cancel-a-payment-in-doubt).
-   Every retry then skips the work.
+   Every retry then skips the work, and you can refund its charge.
 
 Don't [forget](#look-at-a-key-or-forget-it) a key to settle it. Its next retry would not look for an earlier charge.
 
@@ -46,6 +46,7 @@ const FORGETTING = section(
 The status has a \`state\`: \`running\`, \`died\`, \`succeeded\`, \`failed\`, or \`forgotten\`. \`died\` means that a run stored
 neither a result nor an error, because its process crashed, it exceeded \`stuckAfterMs\`, or a shutdown or Lambda's deadline interrupted it.
 With \`status({ content: true })\`, the status also contains the result or the error message.
+The status of [a canceled key](reference/idempotency.md#cancel-a-payment-in-doubt) also has \`cancellation\`, and its \`succeeded\` doesn't mean paid.
 
 \`forget()\` erases a key's record, so that the next call runs its callback again. Use it for work that you want to repeat, such as
 fetching [a shared result](#share-a-result) that is out of date:
