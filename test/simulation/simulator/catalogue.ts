@@ -3,6 +3,7 @@ import type { FaultProfile } from './faults.ts';
 import { FewSockets } from './few-sockets.ts';
 import { TransactionsWorkload } from './transactions/workload.ts';
 import type { Workload, WorkloadFactory } from './workload.ts';
+import { CancelWorkload } from './workloads/cancel/workload.ts';
 import { longHolds, quickTurns, variedCalls } from './workloads/careless-callers/styles.ts';
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
 import { CheckedGroupWorkload } from './workloads/checked-group/workload.ts';
@@ -71,6 +72,7 @@ export const WORKLOADS = {
   rollout: (random) => new RolloutWorkload(random),
   holdings: (random) => new HoldingsWorkload(random),
   once: (random) => new OnceWorkload(random),
+  cancel: (random) => new CancelWorkload(random),
   'hand-over': (random) => new UntidyWorkload(random, quickTurns),
   'long-holds': (random) => new UntidyWorkload(random, longHolds),
   resizing: (random) => new ResizingWorkload(random),

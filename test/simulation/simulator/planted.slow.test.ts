@@ -60,6 +60,7 @@ const LOST_CHANGES = only({ rates: { 'request-dropped': 0.6 } }, CHECKED);
 
 const STUCK: Search = { workload: WORKLOADS.stuck };
 const ONCE: Search = { workload: WORKLOADS.once };
+const CANCEL: Search = { workload: WORKLOADS.cancel };
 
 /** Each planted bug, the check and the anomaly that must expose it, and where to search. */
 const CONTROLS: readonly [MutantName, string, string, Search][] = [
@@ -138,6 +139,11 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['takeover-replaces-the-first-death', 'traces', 'erased-trace', ONCE],
   ['unstarted-run-traced', 'traces', 'false-trace', ONCE],
   ['earlier-run-untold', 'traces', 'untold', ONCE],
+  ['cancel-undoes-at-once', 'orders', 'lost-refund', { ...CANCEL, fleet: '1.0.0-rc.18' }],
+  ['cancel-asks-only-once', 'orders', 'completed-canceled', CANCEL],
+  ['pending-cancellation-unlisted', 'orders', 'lost-refund', CANCEL],
+  ['interrupted-run-reopens-nothing', 'orders', 'lost-refund', CANCEL],
+  ['cancellation-not-kept', 'orders', 'repeated', CANCEL],
   ['stuck-limit-ignored', 'liveness', '', only({}, STUCK)],
   ['stuck-hold-not-lost', 'limits', 'kept', STUCK],
   ['progress-ignored', 'limits', 'early', STUCK],
