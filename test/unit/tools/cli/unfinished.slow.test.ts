@@ -153,6 +153,16 @@ test('a canceled key never reads as succeeded, and is listed until it is undone'
   expect(await forgetOnce(holdfast, 'pay/7', { yes: true })).toMatchObject({ data: true });
 });
 
+test('forget once advises an end of the running callback that spares its retry', async () => {
+  let id: string | undefined;
+  const follow = () => end(holdfast, { kind: 'once', name: 'pay/7', id, immediate: false }, true);
+  await interrupt('pay/7', async () => {
+    id = /end once pay\/7 '?([^'`]+)/.exec((await forgetOnce(holdfast, 'pay/7')).text)?.[1];
+    expect((await showOnce(holdfast, 'pay/7')).text).toContain(`${id}, token`);
+  });
+  expect(await once(holdfast, 'pay/7', follow)).toMatchObject({ data: [], exitCode: 1 });
+});
+
 test.each([
   ['lock', { unfinished: true }, '--unfinished'],
   [undefined, { unfinished: true }, '--unfinished'],
