@@ -144,6 +144,9 @@ A rollback undoes all changes after the version that you restore, including your
 
 3. Read the changes, and confirm only if you want all of them.
 
+During a [staged rollout](rollouts.md#roll-out-a-change-in-stages), the rollback is refused, and prints the command that aborts
+that rollout. Run that command. Repeat the rollback only if the version from before the rollout is bad too.
+
 **Always pass \`--to\`.** Without it, the command republishes the version that applied before the newest one, skipping aborted
 rollouts. A second rollback, by a colleague or a retried script, can therefore bring the bad version back. If the newest version is
 identical to the one that it replaced, a rollback without \`--to\` changes nothing. The command then prints a warning that names the
@@ -189,6 +192,40 @@ procedure(
     await person.follow([undo]);
     await stop();
     world.check(isUndone === 'uploads' in (await checkFlags()), 'the output is wrong');
+  },
+);
+
+const STAGED = message(
+  'the refusal of a rollback during a rollout',
+  `
+holdfast: config 'limits': the rollout of version 8 is running; to take that version back, run
+\`holdfast config rollout limits abort --version 8\`
+`,
+);
+
+procedure(
+  'the advice of a rollback during a rollout takes the bad version back, and spares its fix',
+  {
+    passages: [ROLL_BACK, STAGED],
+    faults: {},
+    slowMs: 10_000,
+    controls: [
+      { edits: [{ find: 'abort', replace: 'finish' }], violation: 'the bad version stays' },
+      { edits: [{ find: ' --version 8', replace: '' }], violation: 'the fix is aborted' },
+    ],
+  },
+  async ({ world, text, person }) => {
+    const limits = config<string>(world.observer(), 'limits');
+    const rollout = { steps: [{ percent: 10, forMs: 600_000 }] };
+    for (let version = 1; version <= 7; version += 1) await limits.publish('good');
+    await limits.publish('bad', { rollout });
+    const refusal = await person.type(text.command('config rollback'));
+    const [advised = ''] = text.read(STAGED, refusal.text);
+    await person.follow([() => person.type(advised)]);
+    world.check((await limits.get({ maxAgeMs: 0 })).newestVersion === 7, 'the bad version stays');
+    await limits.publish('fixed', { rollout });
+    await person.type(advised);
+    world.check((await limits.rollout.status())?.state === 'running', 'the fix is aborted');
   },
 );
 

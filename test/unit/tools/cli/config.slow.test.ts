@@ -305,7 +305,9 @@ test('the advice of a failed --expect works, also after an aborted rollout', asy
   await document.publish(1);
   await document.publish(2, { rollout: { steps: [{ percent: 10, forMs: 60_000 }] } });
   for (const refused of [() => change(2), () => rollback(holdfast, 'a; b', 1, true)]) {
-    expect(await refusalOf(refused())).toContain("`holdfast config rollout 'a; b' abort`");
+    expect(await refusalOf(refused())).toContain(
+      "`holdfast config rollout 'a; b' abort --version 2`",
+    );
   }
   const older = steer(holdfast, 'a; b', 'abort', { expectedVersion: 1 });
   expect(await refusalOf(older)).toMatch(/expected version 1, found 2; .*config history/);
