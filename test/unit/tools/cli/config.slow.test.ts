@@ -8,17 +8,12 @@ import { config } from '../../../../lib/config/index.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
-import {
-  diff,
-  edit,
-  get,
-  history,
-  remove,
-  rollback,
-  rolloutStatus,
-  set,
-  steer,
-} from '../../../../tools/cli/config.ts';
+import { remove } from '../../../../tools/cli/config/delete.ts';
+import { edit } from '../../../../tools/cli/config/edit.ts';
+import { diff, get, history } from '../../../../tools/cli/config/read.ts';
+import { rollback } from '../../../../tools/cli/config/rollback.ts';
+import { rolloutStatus, steer } from '../../../../tools/cli/config/rollout.ts';
+import { set } from '../../../../tools/cli/config/set.ts';
 import { list } from '../../../../tools/cli/list.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 import { captureWarnings } from '../../../support/stage/warnings.ts';

@@ -1,0 +1,43 @@
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Holdfast } from '../../../lib/api/holdfast.ts';
+import { config } from '../../../lib/config/index.ts';
+import { formatCommand } from '../../admin/shell-command.ts';
+import { readInput, runEditor } from '../config-input.ts';
+import { type CommandResult, UNCHANGED } from '../result.ts';
+import { advising } from './advice.ts';
+import { pointOutSurprises } from './surprises.ts';
+import { baseOf } from './versions.ts';
+import { jsonOf, published } from './wording.ts';
+
+/** `config edit`: opens the document, or `{}`, in an editor and publishes the result. */
+export async function edit(
+  holdfast: Holdfast,
+  name: string,
+  note?: string,
+): Promise<CommandResult> {
+  const document = config(holdfast, name);
+  const base = await baseOf(holdfast, name);
+  const { value = {}, version } = base;
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-'));
+  const file = join(folder, 'document.json');
+  writeFileSync(file, `${jsonOf(value)}\n`);
+  let result = UNCHANGED;
+  try {
+    const edited = runEditor(file) ? await readInput(file) : value;
+    if (JSON.stringify(edited) !== JSON.stringify(value)) {
+      const publication = document.publish(edited, { expectedVersion: version, note });
+      const options = note === undefined ? [] : ['--note', note];
+      const editAgain = () =>
+        `Make your change again with \`${formatCommand('config edit', [name], { options })}\``;
+      result = published(await advising(name, publication, editAgain));
+      pointOutSurprises(name, base.value, edited);
+    }
+  } catch (error) {
+    console.error(`holdfast: your changes are still in ${file}`);
+    throw error;
+  }
+  rmSync(folder, { recursive: true });
+  return result;
+}

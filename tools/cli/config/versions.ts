@@ -1,0 +1,43 @@
+import type { Holdfast } from '../../../lib/api/holdfast.ts';
+import { chainOf } from '../../../lib/config/chain.ts';
+import type { Config } from '../../../lib/config/index.ts';
+import { standing } from '../../../lib/config/rollout.ts';
+import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
+import { escaped } from '../../admin/text.ts';
+import { placeOf } from '../changed-keys.ts';
+import type { CommandResult } from '../result.ts';
+import { missing } from './wording.ts';
+
+export async function newestOf(document: Config<unknown>): Promise<number> {
+  const [newest] = await document.history({ limit: 1 });
+  if (newest === undefined) throw missing(document.name);
+  return newest.version;
+}
+
+/**
+ * The version that the next one follows. During a rollout, a program may still get an older one.
+ */
+export async function baseOf(holdfast: Holdfast, name: string) {
+  const chain = chainOf(runtimeOf(holdfast), name);
+  const { version, document } = await chain.load(await chain.freshHead(), standing);
+  const value: unknown = document === undefined ? undefined : JSON.parse(document);
+  return { version, value };
+}
+
+export async function differences(
+  document: Config<unknown>,
+  before: number,
+  after: number,
+): Promise<CommandResult> {
+  const found = await document.diff(before, after);
+  const lines = found.flatMap((difference) => {
+    const path = placeOf(difference);
+    return [
+      ...('before' in difference
+        ? [`- ${path}: ${escaped(JSON.stringify(difference.before))}`]
+        : []),
+      ...('after' in difference ? [`+ ${path}: ${escaped(JSON.stringify(difference.after))}`] : []),
+    ];
+  });
+  return { data: found, text: lines.join('\n') };
+}
