@@ -2,9 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Holdfast } from '../../../lib/api/holdfast.ts';
-import { config } from '../../../lib/config/index.ts';
+import { config, type PublishOptions } from '../../../lib/config/index.ts';
+import { describeRejectedBase } from '../../admin/rejected-base.ts';
+import { findProjectSchema, type SchemaOptions } from '../../admin/schemas/project-schema.ts';
 import { formatCommand } from '../../admin/shell-command.ts';
 import { readInput, runEditor } from '../config-input.ts';
+import { inform, warn } from '../notices.ts';
 import { type CommandResult, UNCHANGED } from '../result.ts';
 import { advising } from './advice.ts';
 import { pointOutSurprises } from './surprises.ts';
@@ -15,7 +18,7 @@ import { jsonOf, published } from './wording.ts';
 export async function edit(
   holdfast: Holdfast,
   name: string,
-  note?: string,
+  { note, schema }: Pick<PublishOptions, 'note'> & Pick<SchemaOptions, 'schema'> = {},
 ): Promise<CommandResult> {
   const document = config(holdfast, name);
   const base = await baseOf(holdfast, name);
@@ -27,15 +30,17 @@ export async function edit(
   try {
     const edited = runEditor(file) ? await readInput(file) : value;
     if (JSON.stringify(edited) !== JSON.stringify(value)) {
+      await findProjectSchema(name, { schema, warn })?.check({ before: base.value, after: edited });
       const publication = document.publish(edited, { expectedVersion: version, note });
       const options = note === undefined ? [] : ['--note', note];
       const editAgain = () =>
         `Make your change again with \`${formatCommand('config edit', [name], { options })}\``;
       result = published(await advising(name, publication, editAgain));
       pointOutSurprises(name, base.value, edited);
+      warn(await describeRejectedBase(holdfast, name, { base: version, ...(await publication) }));
     }
   } catch (error) {
-    console.error(`holdfast: your changes are still in ${file}`);
+    inform(`your changes are still in ${file}`);
     throw error;
   }
   rmSync(folder, { recursive: true });

@@ -4,9 +4,10 @@ import { type Config, config } from '../../../lib/config/index.ts';
 import { describeRollout } from '../../../lib/config/rollout-machine.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { HoldfastError, isHoldfastError } from '../../../lib/core/util/errors.ts';
+import { describeRejections, readRejections } from '../../admin/rejections.ts';
 import { columns, escaped } from '../../admin/text.ts';
+import { warn } from '../notices.ts';
 import { outputClosed } from '../output.ts';
-import { describeRejections, readRejections } from '../rejections.ts';
 import type { CommandResult } from '../result.ts';
 import { whenStopped } from '../signals.ts';
 import { differences, newestOf } from './versions.ts';
@@ -27,8 +28,7 @@ export async function get(
       : await readVersion(holdfast, name, version);
   if (value === undefined) throw missing(name);
   const rejected = (await rejections).filter((each) => each.version === (version ?? each.version));
-  for (const line of describeRejections(name, rejected))
-    console.error(`holdfast: warning: ${line}`);
+  for (const line of describeRejections(name, rejected)) warn(line);
   return { data: value, text: jsonOf(value) };
 }
 

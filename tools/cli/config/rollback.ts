@@ -6,26 +6,35 @@ import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { HoldfastError } from '../../../lib/core/util/errors.ts';
 import { withOperatorAdvice } from '../../admin/operator-advice.ts';
 import { checkRollback, describeUndoneRollback } from '../../admin/rollback.ts';
+import { findProjectSchema, type SchemaOptions } from '../../admin/schemas/project-schema.ts';
 import { formatCommand } from '../../admin/shell-command.ts';
 import { printable } from '../../admin/text.ts';
+import { warn } from '../notices.ts';
 import { type CommandResult, confirm, UNCHANGED } from '../result.ts';
 import { adviseOnChange, advising, quoteOrder } from './advice.ts';
 import { baseOf, differences, newestOf } from './versions.ts';
 import { title } from './wording.ts';
 
+interface RollbackOptions extends Pick<SchemaOptions, 'schema'> {
+  readonly to?: number | undefined;
+  /** Skips the question. @default false */
+  readonly isSure?: boolean | undefined;
+  readonly note?: string | undefined;
+}
+
 /** `config rollback`: publishes an old version again, after showing the changes and asking. */
 export async function rollback(
   holdfast: Holdfast,
   name: string,
-  version: number | undefined,
-  isSure: boolean,
-  note?: string,
+  { to: version, isSure = false, note, schema }: RollbackOptions = {},
 ): Promise<CommandResult> {
   const document = config(holdfast, name);
   // Fails if the document doesn't exist.
   await newestOf(document);
+  const projectSchema = findProjectSchema(name, { schema, warn });
   // A script that pins a version gets the content it asked for, and needs no warning.
   if (isSure && version) {
+    await projectSchema?.checkRollback(holdfast, version);
     return restored(version, await advising(name, document.rollback({ to: version, note })));
   }
   const chain = chainOf(runtimeOf(holdfast), name);
@@ -33,6 +42,7 @@ export async function rollback(
   const to = version ?? (await document.rollbackTarget(head));
   const objection = objectionOfRollout(chain, head, { isUndoing: true });
   if (to === 0) throw noOlderVersion(name, objection);
+  await projectSchema?.checkRollback(holdfast, to);
   // A failed check must not prevent the rollback, which reports the table's errors itself.
   const warning = await checkRollback(holdfast, name, to, head).catch(() => undefined);
   if (warning !== undefined) warnOfTarget(warning);
@@ -78,5 +88,5 @@ function restored(to: number, { version }: { readonly version: number }): Comman
 }
 
 function warnOfTarget(warning: string): void {
-  console.error(`holdfast: warning: ${warning}. Choose a version with --to`);
+  warn(`${warning}. Choose a version with --to`);
 }

@@ -4,8 +4,8 @@ import { config, type RolloutControlOptions } from '../../../lib/config/index.ts
 import { describeRollout, type RolloutOrder } from '../../../lib/config/rollout-machine.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { HoldfastError } from '../../../lib/core/util/errors.ts';
+import { describeRejections, readRejections } from '../../admin/rejections.ts';
 import { escaped } from '../../admin/text.ts';
-import { describeRejections, readRejections } from '../rejections.ts';
 import { type CommandResult, warnOfDroppedNote } from '../result.ts';
 import { advising } from './advice.ts';
 import { title } from './wording.ts';

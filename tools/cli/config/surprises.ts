@@ -1,6 +1,8 @@
 import { differencesOf } from '../../../lib/config/document.ts';
+import { formatPath } from '../../admin/document/paths.ts';
 import { typeChangeOf } from '../../admin/document/types.ts';
-import { describeChangedKeys, placeOf } from '../changed-keys.ts';
+import { describeChangedKeys } from '../changed-keys.ts';
+import { inform, warn } from '../notices.ts';
 import { title } from './wording.ts';
 
 const TYPE_WARNINGS_MAX = 20;
@@ -10,17 +12,17 @@ const TYPE_WARNINGS_MAX = 20;
  * whose type has changed, which most schemas reject.
  */
 export function pointOutSurprises(name: string, before: unknown, after: unknown): void {
-  if (before === undefined) console.error(`holdfast: created the new ${title(name)}`);
+  if (before === undefined) inform(`created the new ${title(name)}`);
   const found = differencesOf(before, after);
-  for (const line of describeChangedKeys(found)) console.error(`holdfast: ${line}`);
+  for (const line of describeChangedKeys(found)) inform(line);
   const warnings = found.flatMap((difference) => {
     const change = typeChangeOf(difference);
     return change
-      ? [`${placeOf(difference)} was ${change.before}, and is now ${change.after}`]
+      ? [`${formatPath(difference.path)} was ${change.before}, and is now ${change.after}`]
       : [];
   });
   if (warnings.length > TYPE_WARNINGS_MAX) {
     warnings.splice(TYPE_WARNINGS_MAX, Infinity, 'further changes of type are not shown');
   }
-  for (const warning of warnings) console.error(`holdfast: warning: ${warning}`);
+  for (const warning of warnings) warn(warning);
 }

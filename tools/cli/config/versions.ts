@@ -3,9 +3,9 @@ import { chainOf } from '../../../lib/config/chain.ts';
 import type { Config } from '../../../lib/config/index.ts';
 import { standing } from '../../../lib/config/rollout.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
-import { escaped } from '../../admin/text.ts';
-import { placeOf } from '../changed-keys.ts';
+import { documentOf } from '../../admin/document/stored.ts';
 import type { CommandResult } from '../result.ts';
+import { formatDifferences } from './format-differences.ts';
 import { missing } from './wording.ts';
 
 export async function newestOf(document: Config<unknown>): Promise<number> {
@@ -19,9 +19,8 @@ export async function newestOf(document: Config<unknown>): Promise<number> {
  */
 export async function baseOf(holdfast: Holdfast, name: string) {
   const chain = chainOf(runtimeOf(holdfast), name);
-  const { version, document } = await chain.load(await chain.freshHead(), standing);
-  const value: unknown = document === undefined ? undefined : JSON.parse(document);
-  return { version, value };
+  const base = await chain.load(await chain.freshHead(), standing);
+  return { version: base.version, value: documentOf(base) };
 }
 
 export async function differences(
@@ -30,14 +29,5 @@ export async function differences(
   after: number,
 ): Promise<CommandResult> {
   const found = await document.diff(before, after);
-  const lines = found.flatMap((difference) => {
-    const path = placeOf(difference);
-    return [
-      ...('before' in difference
-        ? [`- ${path}: ${escaped(JSON.stringify(difference.before))}`]
-        : []),
-      ...('after' in difference ? [`+ ${path}: ${escaped(JSON.stringify(difference.after))}`] : []),
-    ];
-  });
-  return { data: found, text: lines.join('\n') };
+  return { data: found, text: formatDifferences(found).join('\n') };
 }

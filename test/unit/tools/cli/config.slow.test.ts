@@ -50,8 +50,10 @@ test('a document is published from a file, compared and rolled back', async () =
   expect((await diff(holdfast, 'limits', newest)).text).toBe(
     '- uploads: 10\n+ uploads: 20\n+ zones.1: "b"',
   );
-  await expect(rollback(holdfast, 'limits', undefined, false)).rejects.toThrow('--yes');
-  expect(await rollback(holdfast, 'limits', 1, true)).toMatchObject({ data: { version: 3 } });
+  await expect(rollback(holdfast, 'limits')).rejects.toThrow('--yes');
+  expect(await rollback(holdfast, 'limits', { to: 1, isSure: true })).toMatchObject({
+    data: { version: 3 },
+  });
   expect((await get(holdfast, 'limits')).data).toEqual({ uploads: 10, zones: ['a'] });
   const { text } = await history(holdfast, 'limits', 20);
   expect(text).toMatch(/^VERSION .*\n3 .* version 1 again\n2 .* -\n1 .* the first$/);
@@ -63,7 +65,7 @@ test('a rollback changes only what it has shown', async () => {
   const terminal = Object.assign(new PassThrough(), { isTTY: true });
   vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal as never);
   const shown = new Promise((resolve) => vi.spyOn(console, 'error').mockImplementation(resolve));
-  const late = rollback(holdfast, 'sizes', 1, false);
+  const late = rollback(holdfast, 'sizes', { to: 1 });
   expect(await shown).toBe('- the document: 2\n+ the document: 1');
   await sizes.publish(3);
   terminal.end('y\n');
@@ -75,13 +77,13 @@ test('a rollback that changes nothing names the last version that differs', asyn
   for (const size of [20, 0, 0]) await config(holdfast, 'repeated').publish(size);
   const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
   const warning = expect.stringMatching(/version 2 changes nothing.*differs is 1\b.*--to/);
-  await expect(rollback(holdfast, 'repeated', undefined, false)).rejects.toThrow('--yes');
+  await expect(rollback(holdfast, 'repeated')).rejects.toThrow('--yes');
   expect(printed).toHaveBeenCalledWith(warning);
   printed.mockClear();
-  expect((await rollback(holdfast, 'repeated', undefined, true)).data).toEqual({ version: 4 });
-  await rollback(holdfast, 'repeated', 1, true);
+  expect((await rollback(holdfast, 'repeated', { isSure: true })).data).toEqual({ version: 4 });
+  await rollback(holdfast, 'repeated', { to: 1, isSure: true });
   // A script that pins a version may run again.
-  await rollback(holdfast, 'repeated', 1, true);
+  await rollback(holdfast, 'repeated', { to: 1, isSure: true });
   expect(printed.mock.calls).toEqual([[warning]]);
   vi.restoreAllMocks();
 });
@@ -89,16 +91,18 @@ test('a rollback that changes nothing names the last version that differs', asyn
 test('a second rollback says that it undoes the first', async () => {
   for (const size of [10, 0]) await config(holdfast, 'twice').publish(size);
   const printed = vi.spyOn(console, 'error').mockImplementation(() => {});
-  await rollback(holdfast, 'twice', undefined, true);
+  await rollback(holdfast, 'twice', { isSure: true });
   expect(printed).not.toHaveBeenCalled();
-  await expect(rollback(holdfast, 'twice', undefined, false)).rejects.toThrow('--yes');
+  await expect(rollback(holdfast, 'twice')).rejects.toThrow('--yes');
   expect(printed).toHaveBeenCalledWith(expect.stringContaining('would undo a rollback'));
   printed.mockClear();
-  expect(await rollback(holdfast, 'twice', undefined, true)).toEqual({
+  expect(await rollback(holdfast, 'twice', { isSure: true })).toEqual({
     data: { version: 4 },
     text: 'Restored version 2. This is version 4.',
   });
-  expect((await rollback(holdfast, 'twice', 1, true)).text).toContain('Restored version 1.');
+  expect((await rollback(holdfast, 'twice', { to: 1, isSure: true })).text).toContain(
+    'Restored version 1.',
+  );
   expect(printed.mock.calls).toEqual([
     [expect.stringMatching(/undid a rollback: version 3 had restored version 1\b.*--to/)],
   ]);
@@ -113,7 +117,7 @@ test('a document begins in the editor, and its first version can be compared', a
   expect(await edit(holdfast, 'new')).toMatchObject({ data: { version: 1 } });
   vi.unstubAllEnvs();
   expect((await diff(holdfast, 'new', newest)).text).toBe('+ the document: {"a":"\\u009b"}');
-  await expect(rollback(holdfast, 'new', undefined, true)).rejects.toThrow(
+  await expect(rollback(holdfast, 'new', { isSure: true })).rejects.toThrow(
     /no older version.*config delete/,
   );
   expect((await get(holdfast, 'new')).text).toBe('{\n  "a": "\\u009b"\n}');
@@ -299,7 +303,10 @@ test('the advice of a failed --expect works, also after an aborted rollout', asy
     Number(/config history 'a; b'.*--expect (\d+)$/.exec(await refusalOf(refused))?.[1]);
   await document.publish(1);
   await document.publish(2, { rollout: { steps: [{ percent: 10, forMs: 60_000 }] } });
-  for (const refused of [() => change(2), () => rollback(holdfast, 'a; b', 1, true)]) {
+  for (const refused of [
+    () => change(2),
+    () => rollback(holdfast, 'a; b', { to: 1, isSure: true }),
+  ]) {
     expect(await refusalOf(refused())).toContain(
       "`holdfast config rollout 'a; b' abort --version 2`",
     );
@@ -321,7 +328,7 @@ test('an edit that comes too late keeps its file, and advises another edit', asy
   await stage.run(document.publish(1));
   vi.stubEnv('VISUAL', 'sed -i.before s/1/3/');
   using errors = vi.spyOn(console, 'error').mockReturnValue();
-  const refusal = refusalOf(edit(operator, 'raced', 'for Eve'));
+  const refusal = refusalOf(edit(operator, 'raced', { note: 'for Eve' }));
   await stage.run(document.publish(2));
   // The edited file is read in real time, and the virtual clock has nothing to do until then.
   const message = await vi.waitFor(() => stage.run(refusal), 10_000);
