@@ -24,8 +24,9 @@ export function adviseOnChange(name: string, retry?: (found: number) => string):
   const history = `see what has changed with \`${formatCommand('config history', [name])}\``;
   return {
     conflict: (found) => (retry === undefined ? history : `${history}. ${retry(found)}`),
+    // The abort comes first, because the staged version may be the reason for an urgent change.
     rolloutActive: (version) =>
-      `first run ${quoteOrder(name, 'finish', version)} or ${quoteOrder(name, 'abort', version)}`,
+      `first run ${quoteOrder(name, 'abort', version)} or ${quoteOrder(name, 'finish', version)}`,
     undoRollout: (version) =>
       `to take that version back, run ${quoteOrder(name, 'abort', version)}`,
   };

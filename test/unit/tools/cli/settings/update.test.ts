@@ -99,7 +99,7 @@ test('an update spreads neither a staged nor an aborted version', async () => {
   await fleet.run(fleet.colleague.publish({ ...OFF, uploads: 99 }, STAGED));
   for (const line of ['update limits payouts=false', 'set limits limits.json --dry-run']) {
     const { exitCode, text } = await fleet.type(line, { file: OFF });
-    expect([exitCode, text]).toEqual([1, expect.stringContaining('abort --version 2')]);
+    expect([exitCode, text]).toEqual([1, expect.stringMatching(/abort --version 2.*finish/)]);
   }
   await fleet.run(fleet.colleague.rollout.abort());
   await fleet.type('update limits payouts=false');
