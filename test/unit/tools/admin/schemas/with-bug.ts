@@ -1,0 +1,17 @@
+import { readFileSync } from 'node:fs';
+import { ModuleGraph } from '../../../../mutation/module-graph.ts';
+import { type Mutant, plant } from '../../../../mutation/mutant.ts';
+
+export type Bug = Pick<Mutant, 'file' | 'find' | 'replace'>;
+
+const FOLDER = 'tools/admin/schemas';
+const graphs = new Map<string, ModuleGraph>();
+
+/** Loads a file of the schema check with a bug. `test/mutation` lists only those of the library. */
+export async function loadWithBug<Exports>(entry: string, bug: Bug): Promise<Exports> {
+  const graph = graphs.get(entry) ?? (await ModuleGraph.of(`${FOLDER}/${entry}`));
+  graphs.set(entry, graph);
+  const path = `${FOLDER}/${bug.file}`;
+  const source = plant({ ...bug, name: bug.find, realBug: '' }, path, readFileSync(path, 'utf8'));
+  return (await graph.run([{ path, source }])) as Exports;
+}
