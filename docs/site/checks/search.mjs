@@ -26,6 +26,7 @@ const DEFINITIONS = {
   cron: 'schedules.html#schedules-cron-jobs',
   'rerun a job': 'schedules.html#rerun-a-job',
   'lock stuck': 'locks.html#free-a-stuck-lock',
+  'kill switch': 'command-line.html#change-one-setting-such-as-a-kill-switch',
   changelog: 'changelog.html#changelog',
 };
 /** A page that only points to others. The check must report that the search doesn't find it. */

@@ -128,7 +128,7 @@ const ROLL_BACK = section(
   'docs/command-line.md#Roll back a configuration',
   `
 A rollback undoes all changes after the version that you restore, including your colleagues' changes. To undo only one change,
-[edit the document](#change-a-configuration) instead.
+[set the old value](#change-a-configuration) instead.
 
 1. Find the last good version, which is 7 in this example:
 
