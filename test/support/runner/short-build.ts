@@ -8,6 +8,7 @@ export const IS_SHORT_BUILD = process.env.HOLDFAST_SHORT_BUILD === 'true';
 export const RELEASE_ONLY: readonly string[] = [
   // They need Chromium, mosquitto, zsh or fish.
   'test/integration/processes/command-line.slow.test.ts',
+  'test/integration/processes/console-schemas.slow.test.ts',
   'test/integration/processes/console-tasks.slow.test.ts',
   'test/integration/processes/console.slow.test.ts',
   'test/integration/processes/hints.slow.test.ts',
@@ -18,6 +19,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/integration/processes/command-line-signals.slow.test.ts',
   'test/integration/processes/command-line-wrappers.slow.test.ts',
   'test/integration/processes/photo-site.slow.test.ts',
+  'test/integration/processes/schema-modules.slow.test.ts',
   'test/integration/processes/story.slow.test.ts',
   'test/integration/processes/stuck.slow.test.ts',
   'test/stack/account/cleanup.slow.test.ts',
