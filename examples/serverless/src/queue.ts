@@ -1,6 +1,6 @@
 import { SQS } from '@aws-sdk/client-sqs';
 import * as v from 'valibot';
-import { Count } from './shop.ts';
+import { Count } from './schemas.ts';
 
 export type Order = { number: number; customer: string; seats: number };
 

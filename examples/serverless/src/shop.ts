@@ -2,7 +2,7 @@ import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
 import { Holdfast } from 'holdfast';
 import { config } from 'holdfast/config';
-import * as v from 'valibot';
+import { Settings } from './schemas.ts';
 
 export const TableName = process.env.DATA_TABLE as string;
 export const documents = DynamoDBDocument.from(new DynamoDBClient());
@@ -12,9 +12,7 @@ export const timeLimit = () => ({ abortSignal: AbortSignal.timeout(5_000) });
 // `coordination.connect` has put the table and the namespace into the environment.
 export const holdfast = new Holdfast();
 
-// Larger numbers are inexact, and couldn't be written to the table or read from it.
-export const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
 export const settings = config(holdfast, 'settings', {
-  schema: v.object({ ordersPerHour: Count, seats: Count }),
+  schema: Settings,
   fallback: { ordersPerHour: 20, seats: 100 },
 });

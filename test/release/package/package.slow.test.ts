@@ -11,6 +11,7 @@ import { describeAnnoyances, describeExamples, describeOutputs } from './example
 import { brokenLinks, readIfAny } from './markdown.ts';
 import { describeSchemaLibraries } from './schema-libraries-cases.ts';
 import { describeSellASeat } from './sell-a-seat-cases.ts';
+import { describeShopSettings } from './shop-settings-cases.ts';
 
 /**
  * A guard against an accidental import: see contributing/decisions/core-size.md. For comparison,
@@ -185,6 +186,7 @@ describe('the package', () => {
   describeSchemaLibraries(() => consumer);
   describeExamples(() => consumer);
   describeSellASeat(() => consumer);
+  describeShopSettings(() => consumer);
   describeAnnoyances(() => consumer);
   describeOutputs(() => consumer);
 });
