@@ -9,6 +9,7 @@
  * Exits with 1 if a target is missed. A quick run says which ones it can't judge.
  */
 import { runBenchmark } from './common/run-benchmark.ts';
+import { arrival } from './config/arrival.ts';
 import { cachedReads } from './config/cached-reads.ts';
 import { convergence } from './config/convergence.ts';
 import { firstGet, secondConnection } from './config/first-get.ts';
@@ -28,6 +29,7 @@ else {
     secondConnection,
     cachedReads,
     convergence,
+    arrival,
   ];
   await runBenchmark('config', sections);
 }
