@@ -2,7 +2,7 @@ import { once, onceControl } from '../../../lib/api/once.ts';
 import { schedule } from '../../../lib/api/schedule.ts';
 import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
-import { type MessagePassage, message, type PagePassage, row, section } from '../passage.ts';
+import { type MessagePassage, message, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
 
@@ -189,16 +189,6 @@ procedure(
   },
 );
 
-/** Narrows a pin to one item of a list whose other items are about other features. */
-function listItem(passage: PagePassage, start: string): PagePassage {
-  const read = () =>
-    passage
-      .read()
-      .split(/^- /m)
-      .find((item) => item.startsWith(start)) ?? '';
-  return { ...passage, read };
-}
-
 const DELETE = section(
   'docs/schedules.md#Delete a job',
   `
@@ -217,18 +207,18 @@ If an instance schedules the job again, for example after a rollback, the job be
 when you deleted it is then still paused.
 `,
 );
-const UPGRADE = section(
-  'UPGRADING.md#From 1.0.0-rc.15',
+const UPGRADE = row(
+  'UPGRADING.md#Runbooks',
+  'remove a job',
   `
-**If you paused a job only to remove it, you can now delete it.** It would return paused, so resume it first if a rollback should
-  run it. Don't delete a schedule's items by hand.
+| remove a job by pausing it | rc.15 | [Delete the job](docs/schedules.md#delete-a-job) instead, but never its items by hand. A paused job would return paused, so resume it first if a rollback should run it |
 `,
 );
 
 procedure(
   'a paused job that is resumed and deleted makes up no run after a rollback',
   {
-    passages: [DELETE, listItem(UPGRADE, '**If you paused a job')],
+    passages: [DELETE, UPGRADE],
     faults: {},
     slowMs: 30_000,
     controls: [{ variation: 'skips the resume', violation: 'the job stays paused' }],

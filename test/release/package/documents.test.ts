@@ -94,6 +94,8 @@ describe('addresses that a release has printed', () => {
       ...UPGRADE_ANCHORS.flatMap((id) => [`docs/upgrade.md#${id}`, `UPGRADING.md#${id}`]),
       ...['CHANGELOG.md#added', 'CHANGELOG.md#five-limits', 'UPGRADING.md#format-0'],
       ...['docs/upgrade.md#from-earlier-releases', 'UPGRADING.md#rows-in-earlier-releases'],
+      ...['UPGRADING.md#four-new-warnings', 'UPGRADING.md#while-old-processes-share-the-table'],
+      ...['UPGRADING.md#five-limits', 'UPGRADING.md#protect-a-serverless-stage-again'],
     ].map((address) => `[a](${address})`);
     expect(brokenLinks('README.md', links.join('\n'), readIfAny)).toEqual([]);
   });
@@ -110,11 +112,31 @@ describe('addresses that a release has printed', () => {
 });
 
 describe('the upgrade steps', () => {
-  it('are all in one file, with a section for each release', () => {
-    const sectionsOf = (path: string) =>
-      Array.from(readText(path).matchAll(/^## From (\d.*)$/gm), ([, release]) => release);
-    expect(sectionsOf('UPGRADING.md')).toEqual(expect.arrayContaining([...RELEASES, '0.1.0']));
-    expect(sectionsOf('docs/upgrade.md')).toEqual([]);
+  const newestFirst = ['any', ...RELEASES.map((each) => each.replace('1.0.0-', '')).reverse()];
+
+  /** Returns the rows that name no release, or that a reader who stops early would miss. */
+  function misplacedRows(table: string): string[] {
+    const rows = table.trim().split('\n').slice(2);
+    const ages = rows.map((row) => newestFirst.indexOf(row.split(' | ')[1] ?? ''));
+    return rows.filter((_, index) => (ages[index] ?? -1) < Math.max(0, ...ages.slice(0, index)));
+  }
+
+  it('are all in one file, with an anchor for each release', () => {
+    const links = RELEASES.map((each) => `[a](UPGRADING.md#from-${each.replaceAll('.', '')})`);
+    expect(brokenLinks('README.md', links.join('\n'), readIfAny)).toEqual([]);
+    expect(readText('docs/upgrade.md')).not.toMatch(/^## From |\| up to \|/m);
+  });
+
+  it('name a release in each row, with the newest first', () => {
+    const [steps = ''] = readText('UPGRADING.md').split('## From 0.1.0');
+    const tables = steps.match(/(^\|.*\n)+/gm) ?? [];
+    expect(tables.length).toBeGreaterThan(4);
+    expect(tables.flatMap(misplacedRows)).toEqual([]);
+  });
+
+  it.each(['rc.10', 'rc.0'])('are found misplaced with %s below rc.9', (release) => {
+    const row = `| b | ${release} | c |`;
+    expect(misplacedRows(`| head |\n|---|\n| a | rc.9 | c |\n${row}`)).toEqual([row]);
   });
 
   it('promise no unchanged application above their lists of changes', () => {
