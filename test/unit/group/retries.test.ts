@@ -19,9 +19,31 @@ guarantee(
   { without: 'retry-repeats-its-member' },
   async (library) => {
     const { call } = await openRetryStage({ library, zone: 'near' });
-    return (await call(refuse)).tried === 'abc';
+    return (await call(refuse, { maxAttempts: 4 })).tried.startsWith('abc');
   },
 );
+
+guarantee(
+  "no call fails while all six members of the client's zone refuse",
+  { without: 'retries-stay-in-a-broken-zone' },
+  async (library) => {
+    const { call } = await openRetryStage({ library, ids: 'abcdefgh', zone: 'far' });
+    const results = [];
+    while (results.length < 60) {
+      results.push((await call((member) => member.zone === 'near' || refuse(member))).result);
+    }
+    return results.every(Boolean);
+  },
+);
+
+test.each([
+  ['abcdef', 2, /^cd$/],
+  ['abcdef', 4, /^cde[ab]$/],
+  ['cdef', 3, /^cde$/],
+])('of %s, %i attempts in the zone of c go to %s', async (ids, maxAttempts, expected) => {
+  const { call } = await openRetryStage({ ids, zone: 'far' });
+  expect((await call(refuse, { maxAttempts })).tried).toMatch(expected);
+});
 
 test.each([
   [undefined, 'aaa'],
