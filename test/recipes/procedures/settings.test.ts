@@ -78,13 +78,15 @@ procedure(
 const REPAIR = section(
   'docs/reference/configuration.md#Repair a rejected version',
   `
+If you know which setting is invalid, correct it with [\`config update\`](../command-line.md#change-a-configuration). Otherwise:
+
 1. Run \`npx holdfast config edit limits\`, with the name of your document. The editor shows the newest version, even if your
    schema rejects it.
 2. Correct the invalid value, save the file, and close the editor.
 3. If the command fails because somebody else has published a version meanwhile, start again at step 1.
 
 Don't repair the document by publishing the \`value\` from \`get()\`, with \`newestVersion\` as \`expectedVersion\`. That value is from the
-last valid version, so you would discard every change after that version, including the correct ones. Don't use \`update\` either,
+last valid version, so you would discard every change after that version, including the correct ones. Don't call \`update()\` in code either,
 which would pass the rejected value to your callback.
 `,
 );

@@ -47,7 +47,8 @@ const FORGETTING = section(
 The status has a \`state\`: \`running\`, \`died\`, \`succeeded\`, \`failed\`, or \`forgotten\`. \`died\` means that a run stored
 neither a result nor an error, because its process crashed, it exceeded \`stuckAfterMs\`, or a shutdown or Lambda's deadline interrupted it.
 With \`status({ content: true })\`, the status also contains the result or the error message.
-The status of [a canceled key](reference/idempotency.md#cancel-a-payment-in-doubt) also has \`cancellation\`, and its \`succeeded\` doesn't mean paid.
+The status of [a canceled key](reference/idempotency.md#cancel-a-payment-in-doubt) also has \`cancellation\`. For such a key,
+\`succeeded\` means that the work was undone.
 
 \`forget()\` erases a key's record, so that the next call runs its callback again. Use it for work that you want to repeat, such as
 fetching [a shared result](#share-a-result) that is out of date:
