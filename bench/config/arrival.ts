@@ -1,7 +1,7 @@
 import { config } from '../../lib/config/index.ts';
 import { Holdfast } from '../../lib/index.ts';
 import { type Interceptor, intercept, VirtualTable } from '../../lib/testing/index.ts';
-import { waitAfter } from '../../tools/cli/settings/wait.ts';
+import { waitAfter } from '../../tools/cli/commands/config/status/wait.ts';
 import { atMost, exactly, type Figure, type Section } from '../common/report.ts';
 
 const [SMALL, LARGE] = [50, 500];

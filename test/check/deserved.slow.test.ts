@@ -26,7 +26,10 @@ describe('the checks that a change deserves', () => {
   it.each([
     ['lib/transaction/draft.ts', ['.ci/release transactions']],
     ['lib/naming/rows.ts', ['.ci/release slow proof', '.ci/release compatibility']],
-    ['tools/cli/show.ts', ['.ci/release tools && npm run test:slow -- integration/processes']],
+    [
+      'tools/cli/commands/holds/show.ts',
+      ['.ci/release tools && npm run test:slow -- integration/processes'],
+    ],
     ['lib/local/wire.ts', ['npm run test:slow -- conformance twin-engines']],
     ['test/unit/naming/ids.test.ts', []],
   ])('are for %s: %j', (path, commands) => {

@@ -46,7 +46,7 @@ export const ROWS: readonly Row[] = [
       '(lib|functions|infra)/(.*[/-])?(rows?|statements|index|options|deprecated)\\.ts',
       'lib/api/',
       'lib/core/table/(codec|format-0|key-names|schema)\\.',
-      'tools/cli/commands/',
+      'tools/cli/(program|parsing/guesses|commands/.*/(declare|options))\\.ts',
       'test/behavior/record\\.txt',
       'test/release/compatibility/',
     ),
@@ -72,7 +72,10 @@ export const ROWS: readonly Row[] = [
   },
   {
     subject: 'holdfast verify, or npm run verify:aws',
-    files: anyOf('tools/(admin/verify/|cli/verify|verify-aws/)', 'test/stack/account/'),
+    files: anyOf(
+      'tools/(admin/verify/|cli/(commands/diagnostics/)?verify|verify-aws/)',
+      'test/stack/account/',
+    ),
     parts: ['verify-aws'],
   },
   {
@@ -116,7 +119,10 @@ export const ROWS: readonly Row[] = [
   },
   {
     subject: "code that depends on Node's version",
-    files: anyOf('lib/core/util/(caller-frames|event-loop|real-timers)\\.', 'tools/cli/load-'),
+    files: anyOf(
+      'lib/core/util/(caller-frames|event-loop|real-timers)\\.',
+      'tools/cli/commands/servers/load-',
+    ),
     perhaps: PACKAGE,
     parts: ['slow-node-20', 'test-node-24', 'test-node-26'],
   },

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { advance, next } from '../../tools/cli/sequence.ts';
+import { advance, next } from '../../tools/cli/commands/sequence/sequence.ts';
 import { codeBlocks } from '../release/package/markdown.ts';
 import { Stage } from '../support/stage/stage.ts';
 import { runProcess } from '../support/system/processes.ts';

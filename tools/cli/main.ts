@@ -1,10 +1,10 @@
 #!/usr/bin/env node
 import { readFileSync } from 'node:fs';
-import { HandlerLoadError } from './handler-error.ts';
-import { tolerateClosedPipes } from './output.ts';
+import { HandlerLoadError } from './commands/servers/handler-error.ts';
+import { endWithNpm } from './processes/signals.ts';
 import { runProgram } from './program.ts';
-import { reportError, reportWarning } from './report-error.ts';
-import { endWithNpm } from './signals.ts';
+import { tolerateClosedPipes } from './terminal/output.ts';
+import { reportError, reportWarning } from './terminal/report-error.ts';
 
 /** The command line, `npx holdfast`. `docs/command-line.md` has examples. */
 

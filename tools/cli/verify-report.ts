@@ -6,8 +6,8 @@ import { withoutPassword } from '../admin/passwords.ts';
 import { setTarget, withTarget } from '../admin/shell-command.ts';
 import { lineOf, priceOf, reportOf } from '../admin/verify/report.ts';
 import { type Result, verify } from '../admin/verify/verify.ts';
-import { describeCheckout } from './checkout.ts';
-import { readAwsTarget } from './target.ts';
+import { readAwsTarget } from './aws/target.ts';
+import { describeCheckout } from './commands/diagnostics/checkout.ts';
 
 const USAGE = `Checks that a DynamoDB table does what Holdfast relies on.
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, it, vi } from 'vitest';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
-import { listProcesses } from '../../../tools/cli/process-list.ts';
+import { listProcesses } from '../../../tools/cli/processes/process-list.ts';
 import { killProcess, startProcess } from '../../support/system/processes.ts';
 import { passOn, serviceError, startWireServer } from '../../support/system/wire-server.ts';
 import { environmentFor } from './support/command-environment.ts';
@@ -126,7 +126,7 @@ function pluginFor(name: Variant): Plugin {
   return {
     name,
     setup: (build) =>
-      build.onLoad({ filter: new RegExp(`tools/cli/${file}\\.ts$`) }, ({ path }) => {
+      build.onLoad({ filter: new RegExp(`tools/cli/.*/${file}\\.ts$`) }, ({ path }) => {
         const source = readFileSync(path, 'utf8');
         if (!source.includes(text)) throw new Error(`${path} no longer contains ${text}`);
         return { contents: source.replaceAll(text, replacement), loader: 'ts' };

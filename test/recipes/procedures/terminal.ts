@@ -6,10 +6,10 @@ import { Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { intercept, type VirtualTable } from '../../../lib/testing/index.ts';
 import { setTarget } from '../../../tools/admin/shell-command.ts';
 import * as action from '../../../tools/cli/action.ts';
-import * as input from '../../../tools/cli/config-input.ts';
 import { runProgram } from '../../../tools/cli/program.ts';
-import { reportError } from '../../../tools/cli/report-error.ts';
-import * as result from '../../../tools/cli/result.ts';
+import * as input from '../../../tools/cli/terminal/read-input.ts';
+import { reportError } from '../../../tools/cli/terminal/report-error.ts';
+import * as result from '../../../tools/cli/terminal/result.ts';
 
 /** What a person does at the terminal. */
 export interface Keyboard {

@@ -24,7 +24,7 @@ test.each([
   {
     peer: 'aedes',
     exports: 'class {}',
-    source: 'tools/cli/broker.ts',
+    source: 'tools/cli/commands/servers/broker.ts',
     call: 'entry.startBroker(0)',
     says: /^returned undefined/,
   },

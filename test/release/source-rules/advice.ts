@@ -9,9 +9,9 @@ const HOLE = '…';
 /** Texts that name a command without advising to run it, or that have the user's options. */
 const EXCEPTIONS: Readonly<Record<string, RegExp>> = {
   'lib/core/util/copies.ts': /^holdfast … …$/,
-  'tools/cli/commands/run.ts': /holdfast semaphore resize <name> <permits>$/,
-  'tools/cli/operands.ts': /then the command: holdfast …$/,
-  'tools/cli/show.ts': /only for `show once`$|^`show …` takes one name/,
+  'tools/cli/commands/run/declare.ts': /holdfast semaphore resize <name> <permits>$/,
+  'tools/cli/parsing/operands.ts': /then the command: holdfast …$/,
+  'tools/cli/commands/holds/show.ts': /only for `show once`$|^`show …` takes one name/,
 };
 
 /**

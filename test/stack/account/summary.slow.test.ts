@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { VERSION } from '../../../lib/core/util/copies.ts';
-import { describeCheckout } from '../../../tools/cli/checkout.ts';
+import { describeCheckout } from '../../../tools/cli/commands/diagnostics/checkout.ts';
 import { summarize } from '../../../tools/verify-aws/summary.ts';
 
 test.each([

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { semaphore } from '../../../../lib/api/recipes.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
 import { endHold, inspect, inspectResource } from '../../../../tools/admin/inspect.ts';
-import { openSemaphore, resize } from '../../../../tools/cli/semaphore.ts';
+import { openSemaphore, resize } from '../../../../tools/cli/commands/run/semaphore.ts';
 
 test('operators see and use a semaphore with shards as one resource', async () => {
   await using holdfast = await localHoldfast();

@@ -1,10 +1,10 @@
 import { Option } from 'commander';
 import { expect, test } from 'vitest';
 import { operatorLabel } from '../../../../tools/admin/operator.ts';
-import { applyAwsOptions } from '../../../../tools/cli/aws-options.ts';
-import { refuseAmbiguousFlags } from '../../../../tools/cli/operands.ts';
+import { applyAwsOptions } from '../../../../tools/cli/aws/aws-options.ts';
+import { refuseAmbiguousFlags } from '../../../../tools/cli/parsing/operands.ts';
+import { parseDuration } from '../../../../tools/cli/parsing/values.ts';
 import { runProgram } from '../../../../tools/cli/program.ts';
-import { parseDuration } from '../../../../tools/cli/values.ts';
 
 test.each([
   ['lock deploy ./run.sh -s prod', 'lock deploy -- ./run.sh -s prod'],

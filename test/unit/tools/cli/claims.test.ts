@@ -7,13 +7,13 @@ import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts
 import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { OverviewBuilder } from '../../../../tools/admin/overview-builder.ts';
 import { setTarget } from '../../../../tools/admin/shell-command.ts';
-import { doctor } from '../../../../tools/cli/doctor.ts';
-import { end } from '../../../../tools/cli/held.ts';
-import { history } from '../../../../tools/cli/history.ts';
-import { list } from '../../../../tools/cli/list.ts';
-import { migrateTable } from '../../../../tools/cli/migrate.ts';
+import { doctor } from '../../../../tools/cli/commands/diagnostics/doctor.ts';
+import { end } from '../../../../tools/cli/commands/holds/held.ts';
+import { history } from '../../../../tools/cli/commands/holds/history.ts';
+import { list } from '../../../../tools/cli/commands/holds/list.ts';
+import { show } from '../../../../tools/cli/commands/holds/show.ts';
+import { migrateTable } from '../../../../tools/cli/commands/table/migrate.ts';
 import { runProgram } from '../../../../tools/cli/program.ts';
-import { show } from '../../../../tools/cli/show.ts';
 import { readOnly } from '../../../support/tables/read-only.ts';
 
 const NAME = 'jobs/acme#1';

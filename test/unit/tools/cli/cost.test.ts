@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Holdfast } from '../../../../lib/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
-import { cost } from '../../../../tools/cli/cost.ts';
+import { cost } from '../../../../tools/cli/commands/diagnostics/cost.ts';
 
 test('the monthly cost of a new table is based on the time since its creation', async () => {
   await using local = await startLocalTable();

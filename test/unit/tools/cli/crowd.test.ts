@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { counterOf } from '../../../../lib/core/hold/tickets.ts';
 import { OverviewBuilder } from '../../../../tools/admin/overview-builder.ts';
-import { show } from '../../../../tools/cli/held.ts';
+import { show } from '../../../../tools/cli/commands/holds/held.ts';
 import { HoldStage } from '../../../support/features/holds.ts';
 
 test('waiters that do not fit into the queue are counted, with and without a scan', async () => {

@@ -2,9 +2,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { group } from '../../../../lib/group/index.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
-import { leader, members } from '../../../../tools/cli/discovery.ts';
-import { next } from '../../../../tools/cli/sequence.ts';
-import { create, describe } from '../../../../tools/cli/table.ts';
+import { leader, members } from '../../../../tools/cli/commands/discovery/discovery.ts';
+import { next } from '../../../../tools/cli/commands/sequence/sequence.ts';
+import { create, describe } from '../../../../tools/cli/commands/table/table.ts';
 
 let holdfast: Holdfast;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Holdfast } from '../../../../lib/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
-import { doctor } from '../../../../tools/cli/doctor.ts';
+import { doctor } from '../../../../tools/cli/commands/diagnostics/doctor.ts';
 import { passOn, serviceError, startWireServer } from '../../../support/system/wire-server.ts';
 
 test('the doctor checks everything, or stops at the first problem', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { members } from '../../../../tools/cli/discovery.ts';
+import { members } from '../../../../tools/cli/commands/discovery/discovery.ts';
 import { GroupStage } from '../../../support/features/groups.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
 

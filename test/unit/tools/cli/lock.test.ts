@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import { expect, test, vi } from 'vitest';
 import { VirtualTable } from '../../../../lib/testing/index.ts';
-import { elect } from '../../../../tools/cli/lock.ts';
+import { elect } from '../../../../tools/cli/commands/run/lock.ts';
 
 const TERMS = { leaseMs: 15_000, value: '' };
 

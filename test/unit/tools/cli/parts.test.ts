@@ -6,7 +6,7 @@ import { Holdfast } from '../../../../lib/index.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
 import { slots } from '../../../../lib/naming/index.ts';
 import { intercept, MemoryEngine } from '../../../../lib/testing/index.ts';
-import { end, show } from '../../../../tools/cli/held.ts';
+import { end, show } from '../../../../tools/cli/commands/holds/held.ts';
 
 const untilAborted = ({ signal }: { readonly signal: AbortSignal }) =>
   new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));

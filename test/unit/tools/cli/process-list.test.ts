@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parsePsLine, parseStat } from '../../../../tools/cli/process-list.ts';
+import { parsePsLine, parseStat } from '../../../../tools/cli/processes/process-list.ts';
 
 function stat(name: string, state: string, ignored: number, caught = 0): string {
   const between = '0 -1 4194304 91 0 0 0 0 0 0 0 20 0 1 0 355 2990080 228 9 1 2 3 0 0 0 0';

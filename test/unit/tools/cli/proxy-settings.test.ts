@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ProxySettings } from '../../../../tools/cli/proxy-settings.ts';
+import { ProxySettings } from '../../../../tools/cli/aws/proxy-settings.ts';
 
 const PROXY = 'http://proxy.example.com:3128';
 

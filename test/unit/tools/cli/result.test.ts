@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { confirm } from '../../../../tools/cli/result.ts';
+import { confirm } from '../../../../tools/cli/terminal/result.ts';
 
 test.each([
   ['y\n', true],

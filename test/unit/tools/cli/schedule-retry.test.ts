@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test, vi } from 'vitest';
 import { onSchedule } from '../../../../lib/api/schedule.ts';
-import { parseTime } from '../../../../tools/cli/values.ts';
+import { parseTime } from '../../../../tools/cli/parsing/values.ts';
 import { runCommand } from '../../../recipes/procedures/terminal.ts';
 import { fail, failsOnceIn, PeriodicJob } from '../../../support/features/periodic-job.ts';
 import { Stage } from '../../../support/stage/stage.ts';

@@ -5,8 +5,8 @@ import { DELETED_CRON, putRevision } from '../../../../lib/extras/jobs/schedule/
 import { controlRow } from '../../../../lib/extras/jobs/schedule/versioned-row.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
 import { OverviewBuilder } from '../../../../tools/admin/overview-builder.ts';
-import { list } from '../../../../tools/cli/list.ts';
-import { check, control, remove, show } from '../../../../tools/cli/schedule.ts';
+import { list } from '../../../../tools/cli/commands/holds/list.ts';
+import { check, control, remove, show } from '../../../../tools/cli/commands/schedule/schedule.ts';
 import { abandonSchedule } from '../../../support/features/abandoned-schedule.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { localHoldfast } from '../../../../lib/local/index.ts';
-import { openSemaphore, resize } from '../../../../tools/cli/semaphore.ts';
+import { openSemaphore, resize } from '../../../../tools/cli/commands/run/semaphore.ts';
 
 test('lock -n names the command that resizes its semaphore, and works after it', async () => {
   await using holdfast = await localHoldfast();

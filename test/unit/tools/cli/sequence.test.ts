@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { localHoldfast } from '../../../../lib/local/index.ts';
-import { advance, next } from '../../../../tools/cli/sequence.ts';
+import { advance, next } from '../../../../tools/cli/commands/sequence/sequence.ts';
 
 test('sequence advance moves one sequence or all forward, and none back', async () => {
   await using holdfast = await localHoldfast();

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CopyFilter } from '../../../../tools/cli/signals.ts';
+import { CopyFilter } from '../../../../tools/cli/processes/signals.ts';
 
 test.each<[string, number, number[], number[]]>([
   ['a keypress and the copy from npm', 1, [0, 150], [0]],

@@ -5,7 +5,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startLocalTable } from '../../../../lib/local/index.ts';
 import { createTables } from '../../../../lib/local/stack/tables.ts';
-import { readTables } from '../../../../tools/cli/tables-file.ts';
+import { readTables } from '../../../../tools/cli/commands/servers/tables-file.ts';
 import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-tables-'));

@@ -4,9 +4,9 @@ import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { encodeItem } from '../../../../lib/core/table/codec.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts';
-import { end } from '../../../../tools/cli/held.ts';
-import { list } from '../../../../tools/cli/list.ts';
-import { forgetOnce, showOnce } from '../../../../tools/cli/once.ts';
+import { forgetOnce, showOnce } from '../../../../tools/cli/commands/clear/once.ts';
+import { end } from '../../../../tools/cli/commands/holds/held.ts';
+import { list } from '../../../../tools/cli/commands/holds/list.ts';
 import { createProgram } from '../../../../tools/cli/program.ts';
 import { mutationsOf, queriesOf } from '../../../../tools/console/api.ts';
 

@@ -1,7 +1,7 @@
 /** The command line beside a holder whose session can't be read. */
 import { expect, test } from 'vitest';
 import { inspectResource } from '../../../../tools/admin/inspect.ts';
-import { end, show } from '../../../../tools/cli/held.ts';
+import { end, show } from '../../../../tools/cli/commands/holds/held.ts';
 import { isForSession } from '../../../support/stage/request-name.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 

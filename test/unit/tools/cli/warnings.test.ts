@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { reportWarning } from '../../../../tools/cli/report-error.ts';
+import { reportWarning } from '../../../../tools/cli/terminal/report-error.ts';
 
 test("the command line prints Holdfast's warnings, and not those of the SDK", () => {
   using printed = vi.spyOn(console, 'error').mockImplementation(() => {});

@@ -5,7 +5,7 @@ import { group } from '../../../../../lib/group/index.ts';
 import { Holdfast } from '../../../../../lib/index.ts';
 import { startLocalTable } from '../../../../../lib/local/index.ts';
 import { names, sequence } from '../../../../../lib/naming/index.ts';
-import { doctor } from '../../../../../tools/cli/doctor.ts';
+import { doctor } from '../../../../../tools/cli/commands/diagnostics/doctor.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import {
   passOn,

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { type Config, type ConfigOptions, config } from '../../../../../lib/config/index.ts';
-import type { ReaderStatus } from '../../../../../tools/cli/settings/reader-state.ts';
+import type { ReaderStatus } from '../../../../../tools/cli/commands/config/status/reader-state.ts';
 import { type Keyboard, type Output, runCommand } from '../../../../recipes/procedures/terminal.ts';
 import { Stage } from '../../../../support/stage/stage.ts';
 import { allowWarning } from '../../../../support/stage/warnings.ts';

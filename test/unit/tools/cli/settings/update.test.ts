@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../../../lib/config/index.ts';
-import { applyEdits } from '../../../../../tools/cli/settings/apply-edits.ts';
-import { parseEdits } from '../../../../../tools/cli/settings/parse-edits.ts';
+import { applyEdits } from '../../../../../tools/cli/commands/config/update/apply-edits.ts';
+import { parseEdits } from '../../../../../tools/cli/commands/config/update/parse-edits.ts';
 import { Fleet, LIMITS, OFF, STAGED } from './fleet.ts';
 
 const START = { ...LIMITS, until: null, 'a.b': 1, a: { b: 1 } };

@@ -2,9 +2,9 @@ import { describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { chainOf } from '../../../../../lib/config/chain.ts';
 import { runtimeOf } from '../../../../../lib/core/runtime/runtime.ts';
-import { awaitReaders } from '../../../../../tools/cli/settings/await-readers.ts';
-import { formatStatus } from '../../../../../tools/cli/settings/format-status.ts';
-import * as signals from '../../../../../tools/cli/signals.ts';
+import { awaitReaders } from '../../../../../tools/cli/commands/config/status/await-readers.ts';
+import { formatStatus } from '../../../../../tools/cli/commands/config/status/format-status.ts';
+import * as signals from '../../../../../tools/cli/processes/signals.ts';
 import { Fleet, LIMITS, OFF, STAGED, SWITCH_OFF, statesIn } from './fleet.ts';
 
 const schema = z.object({ uploads: z.number().max(50, 'too \u001b[2J many') });

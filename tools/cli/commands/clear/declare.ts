@@ -1,0 +1,44 @@
+import { Argument, type Command } from 'commander';
+import {
+  FORGET_CAUTION,
+  FORGET_EFFECT,
+  RESET_EFFECT,
+  SETTLE_ADVICE,
+} from '../../../admin/wording.ts';
+import { printing } from '../../action.ts';
+
+const HELP_COLUMNS = 80;
+
+/** Declares `forget` and `reset`. */
+export function addClearingCommands(program: Command): void {
+  program
+    .command('forget')
+    .description('erase the record of a once, so that its work runs again')
+    .addArgument(new Argument('<kind>').choices(['once']))
+    .argument('<key>')
+    .option('--unfinished', 'only if it has died or failed: never erase a success')
+    .option('-y, --yes', 'do not ask')
+    .addHelpText('after', ({ command }) => {
+      const text = `\n${FORGET_EFFECT}\n\n${SETTLE_ADVICE} ${FORGET_CAUTION}`;
+      return command.createHelp().boxWrap(text, HELP_COLUMNS);
+    })
+    .action(
+      printing(async (holdfast, [, key = ''], options) =>
+        (await import('./once.ts')).forgetOnce(holdfast, key, options),
+      ),
+    );
+
+  program
+    .command('reset')
+    .description('fill the bucket of one key of a rate limit')
+    .addArgument(new Argument('<kind>').choices(['rate-limit']))
+    .argument('<name>')
+    .argument('[key]', 'default: the bucket of calls without a key')
+    .option('-y, --yes', 'do not ask')
+    .addHelpText('after', `\n${RESET_EFFECT}`)
+    .action(
+      printing(async (holdfast, [, name = '', key], options) =>
+        (await import('./rate-limit.ts')).resetKey(holdfast, { name, key }, options),
+      ),
+    );
+}

@@ -1,0 +1,28 @@
+import { differencesOf } from '../../../../lib/config/document.ts';
+import { formatPath } from '../../../admin/document/paths.ts';
+import { typeChangeOf } from '../../../admin/document/types.ts';
+import { inform, warn } from '../../terminal/notices.ts';
+import { describeChangedKeys } from './changed-keys.ts';
+import { title } from './wording.ts';
+
+const TYPE_WARNINGS_MAX = 20;
+
+/**
+ * Prints a note if the document or a key is new, as after a mistyped name, and warns of each value
+ * whose type has changed, which most schemas reject.
+ */
+export function pointOutSurprises(name: string, before: unknown, after: unknown): void {
+  if (before === undefined) inform(`created the new ${title(name)}`);
+  const found = differencesOf(before, after);
+  for (const line of describeChangedKeys(found)) inform(line);
+  const warnings = found.flatMap((difference) => {
+    const change = typeChangeOf(difference);
+    return change
+      ? [`${formatPath(difference.path)} was ${change.before}, and is now ${change.after}`]
+      : [];
+  });
+  if (warnings.length > TYPE_WARNINGS_MAX) {
+    warnings.splice(TYPE_WARNINGS_MAX, Infinity, 'further changes of type are not shown');
+  }
+  for (const warning of warnings) warn(warning);
+}

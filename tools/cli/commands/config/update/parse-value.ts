@@ -1,0 +1,41 @@
+import { HoldfastError } from '../../../../../lib/core/util/errors.ts';
+import { PUBLISHING_ADVICE } from '../../../../admin/document/advice.ts';
+import { DocumentChecks, type Path } from '../../../../admin/document/checks.ts';
+import { parseJson } from '../../../../admin/document/json.ts';
+import { formatPath } from '../../../../admin/document/paths.ts';
+import { warn } from '../../../terminal/notices.ts';
+
+const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i;
+const BOOLEAN = /^(true|false)$/;
+/** What an unset variable, a failed `jq`, and a `jq` without `-r` leave behind. */
+const DOUBTFUL_TEXT = /^(|null|".*")$/s;
+
+/** Parses JSON with the checks of a file. @throws `invalid-argument` */
+export function parseJsonValue(path: Path, text: string): unknown {
+  const source = `the value of ${formatPath(path)}`;
+  const checks = new DocumentChecks(source, text, PUBLISHING_ADVICE);
+  const value = parseJson(text, checks);
+  if (value === undefined) throw new HoldfastError('invalid-argument', `${source} is empty`);
+  for (const warning of checks.warnings) warn(warning);
+  return value;
+}
+
+/** Reads text as the type that a setting has now. `undefined` if that would take a guess. */
+export function parseLike(current: unknown, path: Path, text: string): unknown {
+  if (typeof current === 'string') return DOUBTFUL_TEXT.test(text) ? undefined : text;
+  const allows = (type: string) => current === null || typeof current === type;
+  if (allows('number') && NUMBER.test(text)) return parseJsonValue(path, text);
+  if (allows('boolean') && BOOLEAN.test(text)) return text === 'true';
+  if (current !== null || /^[[{]/.test(text)) return undefined;
+  return text === 'null' ? null : parseLike('', path, text);
+}
+
+/** Says what {@link parseLike} accepts for a setting. */
+export function describeExpected(current: unknown): string {
+  if (typeof current === 'number') return 'a number';
+  if (typeof current === 'boolean') return 'true or false';
+  if (typeof current === 'string') return 'text that is not empty, null, or in double quotes';
+  return current === null
+    ? 'a number, true, false, or plain text'
+    : 'a key inside of it, after a dot';
+}

@@ -1,0 +1,25 @@
+import type { Command } from 'commander';
+import { printing, WATCH } from '../../action.ts';
+
+/** Declares `leader` and `group`. */
+export function addDiscoveryCommands(program: Command): void {
+  program
+    .command('leader <election>')
+    .description('show the current leader; a dead one counts until its lease is over')
+    .option(...WATCH)
+    .action(
+      printing(async (holdfast, [name = '']) =>
+        (await import('./discovery.ts')).leader(holdfast, name),
+      ),
+    );
+
+  program
+    .command('group <name>')
+    .description('list the members of a group')
+    .option(...WATCH)
+    .action(
+      printing(async (holdfast, [name = '']) =>
+        (await import('./discovery.ts')).members(holdfast, name),
+      ),
+    );
+}

@@ -1,0 +1,35 @@
+import type { Holdfast } from '../../../../lib/api/holdfast.ts';
+import { HoldfastError } from '../../../../lib/core/util/errors.ts';
+import { CLAIMS } from '../../../admin/overview.ts';
+import { formatCommand } from '../../../admin/shell-command.ts';
+import type { CommandResult } from '../../terminal/result.ts';
+import { showOnce } from '../clear/once.ts';
+import { showRateLimit } from '../clear/rate-limit.ts';
+import { showClaims } from './claims.ts';
+import { show as showHeld } from './held.ts';
+import { parseKindOfPart, SHOWN_KINDS } from './kinds.ts';
+import { showName } from './name.ts';
+
+/** `show`: picks the view for a kind. */
+export async function show(
+  holdfast: Holdfast,
+  [word = '', name = '', key]: readonly string[],
+  options: { readonly content?: boolean },
+): Promise<CommandResult> {
+  const kind = parseKindOfPart(word, SHOWN_KINDS);
+  if (options.content && kind !== 'once') throw misuse('--content is only for `show once`');
+  if (kind === 'rate-limit') return showRateLimit(holdfast, { name, key });
+  if (kind === 'name') {
+    if (key === undefined) {
+      throw misuse(`give the directory and the name: ${formatCommand('show name users zoe')}`);
+    }
+    return showName(holdfast, name, key);
+  }
+  if (key !== undefined) throw misuse(`\`show ${kind}\` takes one name. Quote it if it has spaces`);
+  if (kind === CLAIMS) return showClaims(holdfast, name);
+  return kind === 'once' ? showOnce(holdfast, name, options) : showHeld(holdfast, word, name);
+}
+
+function misuse(message: string): HoldfastError {
+  return new HoldfastError('invalid-argument', message);
+}

@@ -1,0 +1,71 @@
+import { type Command, Option } from 'commander';
+import { printing, withHoldfast } from '../../action.ts';
+import { parseDuration, parseLease, parseWhole } from '../../parsing/values.ts';
+
+const SEMAPHORE_HELP = `
+-n uses a separate semaphore: "lock x -n 1" and "lock x" do not exclude each other.
+Its first use sets its size. To change it: holdfast semaphore resize <name> <permits>`;
+
+/** Declares `lock` and `elect`, which run another command, and `semaphore` for `lock -n`. */
+export function addRunCommands(program: Command): void {
+  const leaseOption = new Option(
+    '--lease <duration>',
+    'lease; an outage of over a third of it can stop the command',
+  )
+    .argParser(parseLease)
+    .default(30_000, '30s');
+
+  program
+    .command('lock <name> <command...>')
+    .description('run a command while holding a lock')
+    .usage('[options] <name> -- <command...>')
+    .option('--try', 'do not wait if the lock is taken')
+    .option(
+      '--timeout <duration>',
+      'stop waiting after this time, such as 90s or 5m',
+      parseDuration,
+    )
+    .option('-n, --permits <number>', 'use a semaphore with this many permits instead', parseWhole)
+    .addOption(leaseOption)
+    .addHelpText('after', SEMAPHORE_HELP)
+    .action(
+      withHoldfast(async (holdfast, [name = '', ...command], options) => {
+        const { lock } = await import('./lock.ts');
+        const { lease: leaseMs, permits, try: triesOnce, timeout } = options;
+        if (triesOnce === true && timeout !== undefined) {
+          console.error('holdfast: warning: --timeout is ignored, because --try does not wait');
+        }
+        const timeoutMs = triesOnce === true ? 0 : timeout;
+        return lock(holdfast, name, command, { leaseMs, timeoutMs, permits });
+      }),
+    );
+
+  program
+    .command('elect <name> <command...>')
+    .description('run a command while this process is the leader; campaign again after a loss')
+    .usage('[options] <name> -- <command...>')
+    .option('--value <text>', 'shown to others, such as an address', '')
+    .addOption(leaseOption)
+    .action(
+      withHoldfast(async (holdfast, [name = '', ...command], { lease: leaseMs, value }) =>
+        (await import('./lock.ts')).elect(holdfast, name, command, { leaseMs, value }),
+      ),
+    );
+
+  program
+    .command('semaphore')
+    .description('manage semaphores, such as those of lock -n')
+    .command('resize')
+    .description('change the number of permits for all processes')
+    .argument('<name>')
+    .argument('<permits>', 'new number of permits', parseWhole)
+    .action(
+      printing(async (holdfast, [name = '', permits]) =>
+        (await import('./semaphore.ts')).resize(holdfast, name, Number(permits)),
+      ),
+    );
+
+  program
+    .command('guard <command...>', { hidden: true })
+    .action(async (command: string[]) => (await import('./guard.ts')).guard(command));
+}

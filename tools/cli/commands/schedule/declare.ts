@@ -1,0 +1,81 @@
+import type { Command } from 'commander';
+import { DELETE_EFFECT, SCHEDULE_EFFECTS, type ScheduleAction } from '../../../admin/wording.ts';
+import { printing, WATCH } from '../../action.ts';
+import { parseDuration, parseTime } from '../../parsing/values.ts';
+
+/** Declares `schedule` and its subcommands. */
+export function addScheduleCommands(program: Command): void {
+  const schedules = program.command('schedule').description('monitor and control scheduled jobs');
+  schedules
+    .command('ls')
+    .alias('list')
+    .description('list all schedules with their states and last runs')
+    .option(...WATCH)
+    .action(
+      printing(async (holdfast) => (await import('../holds/list.ts')).list(holdfast, 'schedule')),
+    );
+  schedules
+    .command('show <name>')
+    .alias('status')
+    .description('show when a job is due, its last error and its runs')
+    .option(...WATCH)
+    .action(
+      printing(async (holdfast, [name = '']) =>
+        (await import('./schedule.ts')).show(holdfast, name),
+      ),
+    );
+  schedules
+    .command('check')
+    .description('exit with 1 if a job is overdue or failing (Lambda: failing only), 3 if unknown')
+    .argument('[names...]', 'default: all, which scans the table')
+    .option('--grace <duration>', 'time that a run may be late (default: 1m)', parseDuration)
+    .action(
+      printing(async (holdfast, names, { grace }) =>
+        (await import('./schedule.ts')).check(holdfast, names, grace),
+      ),
+    );
+  addControl(schedules, 'pause')
+    .description('start no more scheduled runs')
+    .option('--note <text>', 'reason, shown to other operators');
+  addControl(schedules, 'resume').description('end a pause');
+  addControl(schedules, 'run').description('run a job once now, also during a pause');
+  schedules
+    .command('retry <name>')
+    .description('repeat a failed run with its due time')
+    .requiredOption('--due <time>', 'due time of the run, such as 2030-03-18T03:00Z', parseTime)
+    .option('--wait', 'wait for the retry, and exit with 1 if it fails')
+    .option('--force', 'also if its outcome is unknown, or the history has no such run')
+    .option('--again', 'also if it has succeeded, which repeats all its work')
+    .addHelpText(
+      'after',
+      '\nOne of your instances runs the job again from its beginning, under its lock.',
+    )
+    .action(
+      printing(async (holdfast, [name = ''], options) =>
+        (await import('./retry.ts')).retry(holdfast, name, options.due, options),
+      ),
+    );
+  schedules
+    .command('delete <name>')
+    .alias('rm')
+    .description('delete a job that no process has any more')
+    .option('--abandon', 'give up runs that have not ended')
+    .option('-y, --yes', 'do not ask')
+    .addHelpText('after', `\n${DELETE_EFFECT}`)
+    .action(
+      printing(async (holdfast, [name = ''], options) =>
+        (await import('./schedule.ts')).remove(holdfast, name, options),
+      ),
+    );
+}
+
+function addControl(schedules: Command, action: ScheduleAction): Command {
+  return schedules
+    .command(`${action} <name>`)
+    .addHelpText('after', `\n${SCHEDULE_EFFECTS[action]}`)
+    .action(
+      printing(async (holdfast, [name = ''], { note }) =>
+        (await import('./schedule.ts')).control(holdfast, name, action, note),
+      ),
+    );
+}

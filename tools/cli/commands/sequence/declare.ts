@@ -1,0 +1,27 @@
+import type { Command } from 'commander';
+import { printing } from '../../action.ts';
+import { parseWhole } from '../../parsing/values.ts';
+
+/** Declares `sequence` and its subcommands. */
+export function addSequenceCommands(program: Command): void {
+  const sequences = program.command('sequence').description('take unique numbers');
+  sequences
+    .command('next <sequence>')
+    .description('take the next number')
+    .action(
+      printing(async (holdfast, [name = '']) =>
+        (await import('./sequence.ts')).next(holdfast, name),
+      ),
+    );
+  sequences
+    .command('advance [sequence]')
+    .description('move a sequence forward, for example after a restore')
+    .option('--to <number>', 'go on with this number, unless it is further already', parseWhole)
+    .option('--by <count>', 'skip this many numbers', parseWhole)
+    .option('--all', 'every sequence of the namespace; scans the table')
+    .action(
+      printing(async (holdfast, [name], options) =>
+        (await import('./sequence.ts')).advance(holdfast, name, options),
+      ),
+    );
+}

@@ -1,0 +1,73 @@
+import type { Holdfast } from '../../../lib/api/holdfast.ts';
+import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
+import { type InspectOptions, inspect } from '../../admin/inspect.ts';
+import { findNamespaces } from '../../admin/namespaces.ts';
+import type { Overview, OverviewList, ScanProgress } from '../../admin/overview.ts';
+import { formatCommand } from '../../admin/shell-command.ts';
+import { describeProgress, printable } from '../../admin/text.ts';
+import { describeWhereabouts } from '../../admin/wording.ts';
+
+const CLEAR_LINE = '\r\u001b[K';
+
+/** For each list, a command that takes the name of one entry. */
+const LOOKUPS: Readonly<Record<OverviewList, string>> = {
+  held: 'show lock <name>',
+  sessions: 'show lock <name>',
+  groups: 'group <name>',
+  documents: 'config get <name>',
+  schedules: 'schedule show <name>',
+  rateLimits: 'show rate-limit <name> <key>',
+  directories: 'show name <scope> <name>',
+  sequences: 'sequence advance <name>',
+  endings: 'history lock <name>',
+};
+
+/** Scans the table for an overview. */
+export function scan(
+  holdfast: Holdfast,
+  options: InspectOptions & { readonly only: OverviewList },
+): Promise<Overview> {
+  return withProgress(LOOKUPS[options.only], (progress) =>
+    inspect(holdfast, { ...options, ...progress }),
+  );
+}
+
+/**
+ * Runs a scan. On a terminal, a scan of several pages shows its progress on standard error.
+ *
+ * @param lookup a command that finds one entry without a scan
+ */
+export async function withProgress<Result>(
+  lookup: string,
+  run: (options: Pick<InspectOptions, 'onProgress'>) => Promise<Result>,
+): Promise<Result> {
+  if (process.stderr.isTTY !== true) return run({});
+  let advice = `With a name, no scan is needed: ${formatCommand(lookup)}\n`;
+  const onProgress = (progress: ScanProgress) => {
+    process.stderr.write(CLEAR_LINE + (progress.isLong ? advice : '') + describeProgress(progress));
+    if (progress.isLong) advice = '';
+  };
+  try {
+    return await run({ onProgress });
+  } finally {
+    process.stderr.write(CLEAR_LINE);
+  }
+}
+
+/** For a sentence which says that something was not found. */
+export function describePlace(holdfast: Holdfast): string {
+  const { table, namespace } = runtimeOf(holdfast).client;
+  return `in namespace ${printable(namespace)} of table ${printable(table)}`;
+}
+
+/** A line to append to an empty listing. Scans only once, however long `--watch` runs. */
+export async function explainEmpty(holdfast: Holdfast): Promise<string> {
+  const known = runtimeOf(holdfast).shared('whereabouts', (): { text?: string } => ({}));
+  known.text ??= describeWhereabouts(await findNamespaces(holdfast));
+  return `\n${known.text}`;
+}
+
+/** Lines to append to a listing, for the rows that it had to leave out. */
+export function damageReport(keys: readonly string[]): string {
+  return keys.map((key) => `\nThis row is damaged: ${printable(key)}`).join('');
+}
