@@ -1,6 +1,7 @@
 import { config } from '../../lib/config/index.ts';
 import { Holdfast } from '../../lib/index.ts';
 import { type Interceptor, intercept, VirtualTable } from '../../lib/testing/index.ts';
+import { contextOf } from '../../test/support/system/command-line.ts';
 import { waitAfter } from '../../tools/cli/commands/config/status/wait.ts';
 import { atMost, exactly, type Figure, type Section } from '../common/report.ts';
 
@@ -56,8 +57,8 @@ async function waitForFleet(size: number, seed: number): Promise<Wait> {
   [requests, units] = [0, 0];
   const startMs = table.clock.monotonicMs();
   const change = { data, text: '', paths: [['payouts']] };
-  const { exitCode = 0 } = await withoutProgress(() =>
-    table.clock.run(waitAfter(operator, 'limits', change, { wait: true })),
+  const { exitCode = 0 } = await table.clock.run(
+    waitAfter(contextOf(operator), 'limits', change, { wait: true }),
   );
   const endMs = table.clock.monotonicMs();
   const isRight = exitCode === 0 && readers.every(({ current }) => !current.payouts);
@@ -68,12 +69,6 @@ async function waitForFleet(size: number, seed: number): Promise<Wait> {
     requests,
     units,
   };
-}
-
-async function withoutProgress<Result>(work: () => Promise<Result>): Promise<Result> {
-  const { error } = console;
-  console.error = () => {};
-  return work().finally(() => Object.assign(console, { error }));
 }
 
 async function measure(size: number, runs: number): Promise<{ figures: Figure[]; units: number }> {

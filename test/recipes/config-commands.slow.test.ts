@@ -2,11 +2,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { config } from '../../lib/config/index.ts';
 import { startLocalStack } from '../../lib/local/index.ts';
-import { setTarget } from '../../tools/admin/shell-command.ts';
-import { runProgram } from '../../tools/cli/program.ts';
+import { TestCli } from '../support/system/command-line.ts';
 import { applyEdit, type Edit } from './load.ts';
 
 const stack = await startLocalStack();
@@ -17,12 +16,9 @@ beforeAll(() => {
   writeFileSync(file, '{ "from": "file" }');
   for (const [name, value] of Object.entries(stack.env)) vi.stubEnv(name, value);
   vi.stubEnv('AWS_LAMBDA_FUNCTION_NAME', undefined);
-  vi.spyOn(console, 'log').mockReturnValue();
-  vi.spyOn(console, 'error').mockReturnValue();
 });
 afterAll(() => {
   vi.unstubAllEnvs();
-  vi.restoreAllMocks();
   rmSync(folder, { recursive: true });
   return stack.stop();
 });
@@ -40,8 +36,8 @@ describe.each([
     const words = Array.from(applyEdit(line, edit).match(/'.*'|\S+/g) ?? [], (word) =>
       word.endsWith('.json') ? file : word,
     );
-    onTestFinished(() => setTarget({}));
-    await runProgram(verb === 'rollback' ? [...words, '--yes'] : words, 'test');
+    const cli = new TestCli({ environment: process.env });
+    await cli.run(verb === 'rollback' ? [...words, '--yes'] : words);
     return (await document.get({ maxAgeMs: 0 })).value.from;
   }
 

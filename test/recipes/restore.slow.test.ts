@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { advance, next } from '../../tools/cli/commands/sequence/sequence.ts';
 import { codeBlocks } from '../release/package/markdown.ts';
 import { Stage } from '../support/stage/stage.ts';
+import { contextOf } from '../support/system/command-line.ts';
 import { runProcess } from '../support/system/processes.ts';
 
 /** Without the indentation of numbered steps, which would hide their blocks. */
@@ -40,7 +41,7 @@ test('the first invoice after a restore follows the last one', async () => {
   const [, to] = /sequence advance invoices --to (\d+)/.exec(page) ?? [];
   const stage = new Stage();
   const { holdfast } = stage.process('operator');
-  await stage.run(advance(holdfast, 'invoices', { to: Number(to) }));
+  await stage.run(advance(contextOf(holdfast), 'invoices', { to: Number(to) }));
   expect((await stage.run(next(holdfast, 'invoices'))).data).toBe(Number(last) + 1);
 });
 

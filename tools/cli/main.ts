@@ -1,10 +1,11 @@
 #!/usr/bin/env node
 import { readFileSync } from 'node:fs';
 import { HandlerLoadError } from './commands/servers/handler-error.ts';
+import type { Cli } from './context.ts';
 import { endWithNpm } from './processes/signals.ts';
 import { runProgram } from './program.ts';
-import { tolerateClosedPipes } from './terminal/output.ts';
 import { reportError, reportWarning } from './terminal/report-error.ts';
+import { Terminal } from './terminal/terminal.ts';
 
 /** The command line, `npx holdfast`. `docs/command-line.md` has examples. */
 
@@ -12,13 +13,26 @@ const { version } = JSON.parse(
   readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'),
 ) as { readonly version: string };
 
-process.removeAllListeners('warning').on('warning', reportWarning);
-tolerateClosedPipes();
+const terminal = new Terminal();
+const cli: Cli = {
+  terminal,
+  environment: process.env,
+  open: async (options) => {
+    const { Holdfast } = await import('../../lib/api/holdfast.ts');
+    return new Holdfast(options);
+  },
+  setExitCode: (code) => {
+    process.exitCode = code;
+  },
+};
+
+process.removeAllListeners('warning').on('warning', (warning) => reportWarning(terminal, warning));
+terminal.tolerateClosedPipes();
 endWithNpm();
 try {
-  await runProgram(process.argv.slice(2), version);
+  await runProgram(cli, process.argv.slice(2), version);
 } catch (error) {
-  process.exitCode = reportError(error);
+  process.exitCode = reportError(terminal, error);
   // The user's module may have started a timer or opened a connection before it threw.
   if (error instanceof HandlerLoadError) process.exit();
 }

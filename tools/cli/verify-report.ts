@@ -8,6 +8,7 @@ import { lineOf, priceOf, reportOf } from '../admin/verify/report.ts';
 import { type Result, verify } from '../admin/verify/verify.ts';
 import { readAwsTarget } from './aws/target.ts';
 import { describeCheckout } from './commands/diagnostics/checkout.ts';
+import { Terminal } from './terminal/terminal.ts';
 
 const USAGE = `Checks that a DynamoDB table does what Holdfast relies on.
 
@@ -20,6 +21,7 @@ const USAGE = `Checks that a DynamoDB table does what Holdfast relies on.
   --bus        name of the stack's event bus, to check that it announces changes
   --report     file for the report (default: .build/verify.md)`;
 
+const terminal = new Terminal();
 const { values } = parseArgs({
   options: {
     table: { type: 'string' },
@@ -32,7 +34,7 @@ const { values } = parseArgs({
 });
 const { table, region, endpoint, namespace, bus, report } = values;
 if (table === undefined) {
-  console.error(USAGE);
+  terminal.printError(USAGE);
   process.exit(2);
 }
 
@@ -43,9 +45,9 @@ const results: Result[] = [];
 const clientConfig = { ...(region && { region }), ...(endpoint && { endpoint }) };
 const cost = await verify({ table, namespace, bus, clientConfig }, (result) => {
   results.push(result);
-  console.log(lineOf(result));
+  terminal.print(lineOf(result));
 }).catch((error: Error) => {
-  console.error(withTarget(error.message));
+  terminal.printError(withTarget(error.message));
   process.exit(1);
 });
 const where =
@@ -55,5 +57,5 @@ const where =
 const about = `${describeCheckout()}, ${new Date(systemClock.wallMs()).toISOString()}, ${where}, Node ${process.version}`;
 await mkdir(dirname(report), { recursive: true });
 await writeFile(report, reportOf('npm run verify', `${about}: ${priceOf(cost)}`, results));
-console.log(`${priceOf(cost)}. The report is in ${report}.`);
+terminal.print(`${priceOf(cost)}. The report is in ${report}.`);
 if (results.some(({ finding }) => finding.kind === 'broken')) process.exitCode = 1;

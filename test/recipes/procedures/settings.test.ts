@@ -1,4 +1,3 @@
-import { vi } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
@@ -182,8 +181,7 @@ procedure(
     let isUndone = false;
     const undo = async () => {
       // The command prints the differences before it asks.
-      const answer = async () => {
-        const shown = vi.mocked(console.error).mock.calls.join('\n');
+      const answer = async (_question: string, shown: string) => {
         await person.hesitate();
         return varies('confirms without reading') || !/flag\d/.test(shown);
       };

@@ -1,24 +1,21 @@
 /** Runs the real command line on a virtual table, one command at a time. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import type { Command } from 'commander';
-import { vi } from 'vitest';
 import { Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { intercept, type VirtualTable } from '../../../lib/testing/index.ts';
-import { setTarget } from '../../../tools/admin/shell-command.ts';
-import * as action from '../../../tools/cli/action.ts';
-import { runProgram } from '../../../tools/cli/program.ts';
-import * as input from '../../../tools/cli/terminal/read-input.ts';
 import { reportError } from '../../../tools/cli/terminal/report-error.ts';
-import * as result from '../../../tools/cli/terminal/result.ts';
+import type { CommandResult } from '../../../tools/cli/terminal/result.ts';
+import { TestCli, TestTerminal } from '../../support/system/command-line.ts';
 
 /** What a person does at the terminal. */
 export interface Keyboard {
   /** Answers the command's question. Time passes until it resolves. @default yes, at once */
-  readonly answer?: (question: string) => Promise<boolean>;
+  readonly answer?: (question: string, textAbove: string) => Promise<boolean>;
   /** Changes the file in the editor. */
   readonly edit?: (content: string) => string;
   /** The document in the file that the command names. */
   readonly file?: unknown;
+  /** Whether the command sees a terminal. `answer` works either way. @default false */
+  readonly isTTY?: boolean;
 }
 
 export interface Output {
@@ -29,15 +26,44 @@ export interface Output {
   readonly exitCode: number;
 }
 
+/** Takes its input from a {@link Keyboard}, without real I/O, which virtual time wouldn't await. */
+class ScriptedTerminal extends TestTerminal {
+  readonly #keyboard: Keyboard;
+  data: unknown;
+
+  constructor(keyboard: Keyboard) {
+    super(keyboard);
+    this.#keyboard = keyboard;
+  }
+
+  override async confirm(question: string): Promise<boolean> {
+    return this.#keyboard.answer?.(question, this.written.stderr) ?? true;
+  }
+
+  override edit(path: string): boolean {
+    const { edit } = this.#keyboard;
+    if (edit) writeFileSync(path, edit(readFileSync(path, 'utf8')));
+    return true;
+  }
+
+  override async *read(path: string): AsyncIterable<Uint8Array> {
+    const { file } = this.#keyboard;
+    yield file === undefined ? readFileSync(path) : Buffer.from(JSON.stringify(file));
+  }
+
+  override printResult({ data, text }: CommandResult): void {
+    this.data = data;
+    this.print(text);
+  }
+}
+
 /** Runs a line that begins with `holdfast`. There is only one table, so `--table` has no effect. */
 export async function runCommand(
   table: VirtualTable,
   line: string,
-  { answer = async () => true, edit = (content) => content, file }: Keyboard,
+  keyboard: Keyboard,
 ): Promise<Output> {
   const { clock, network, random } = table.connect();
-  const lines: string[] = [];
-  let outcome: Partial<result.CommandResult> = {};
   // A command loads its code before its first request, which must take no virtual time.
   let resume = () => {};
   void table.clock.standStill(() => new Promise<void>((resolve) => (resume = resolve)));
@@ -45,42 +71,19 @@ export async function runCommand(
     resume();
     return next();
   });
-  const printing: typeof action.printing =
-    (run) =>
-    async (...parts) => {
-      const command = parts.at(-1) as Command;
-      const options = command.optsWithGlobals();
-      const { namespace } = options;
-      await using holdfast = new Holdfast({ namespace, label: 'person', engine, clock, random });
-      outcome = await run(holdfast, command.args, options).finally(resume);
-    };
-  const { readInput } = input;
-  const spies = [
-    vi.spyOn(action, 'printing').mockImplementation(printing),
-    vi.spyOn(action, 'withHoldfast').mockReturnValue(async () => {
-      throw new Error(`only a command that prints a result runs in virtual time: ${line}`);
-    }),
-    vi.spyOn(console, 'error').mockImplementation((text) => void lines.push(text)),
-    vi.spyOn(result, 'confirm').mockImplementation(answer),
-    vi.spyOn(input, 'runEditor').mockImplementation((path) => {
-      writeFileSync(path, edit(readFileSync(path, 'utf8')));
-      return true;
-    }),
-    vi
-      .spyOn(input, 'readInput')
-      .mockImplementation(async (path) => file ?? table.clock.standStill(() => readInput(path))),
-  ];
-  try {
-    const words = Array.from(line.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
-    await runProgram(words.slice(1), 'test');
-  } catch (error) {
-    if (!isHoldfastError(error)) throw error;
-    outcome = { exitCode: reportError(error) };
-  } finally {
-    resume();
-    setTarget({});
-    for (const spy of spies) spy.mockRestore();
-  }
-  const { text = '', data, exitCode = 0 } = outcome;
-  return { text: [...lines, text].join('\n').trim(), data, exitCode };
+  const terminal = new ScriptedTerminal(keyboard);
+  const cli = new TestCli({
+    terminal,
+    open: async ({ namespace }) =>
+      new Holdfast({ namespace, label: 'person', engine, clock, random }),
+  });
+  const words = Array.from(line.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
+  const exitCode = await cli
+    .run(words.slice(1), (error) => {
+      if (!isHoldfastError(error)) throw error;
+      return reportError(terminal, error);
+    })
+    .finally(resume);
+  const { stdout, stderr } = terminal.written;
+  return { text: (stderr + stdout).trim(), data: terminal.data, exitCode };
 }

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
 import { createProgram } from '../../../tools/cli/program.ts';
+import { TestCli } from '../../support/system/command-line.ts';
 import { findHistoryInComments, hasHistory } from './history.ts';
 import { readDocuments } from './markdown.ts';
 
@@ -24,11 +25,11 @@ describe('earlier releases', () => {
   });
 
   it('appear in no --help', () => {
-    expect(listHelp(createProgram()).filter((help) => hasHistory(help))).toEqual([]);
+    expect(listHelp(createProgram(new TestCli())).filter((help) => hasHistory(help))).toEqual([]);
   });
 
   it("are found in a subcommand's description, option, and closing text", () => {
-    const program = createProgram();
+    const program = createProgram(new TestCli());
     const parent = program.command('parent');
     parent.command('first').summary('converts').description('converts the rows of 0.1.0');
     parent.command('second').option('--slow', 'as in earlier releases');

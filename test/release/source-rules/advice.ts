@@ -1,5 +1,6 @@
 import { withTarget } from '../../../tools/admin/shell-command.ts';
 import { createProgram } from '../../../tools/cli/program.ts';
+import { TestCli } from '../../support/system/command-line.ts';
 import { type Finding, finding, type SourceFile } from './source.ts';
 import { type Node, walk } from './walk.ts';
 
@@ -19,7 +20,7 @@ const EXCEPTIONS: Readonly<Record<string, RegExp>> = {
  * of the library pass if `withTarget` changes them, so the caller must have set a target.
  */
 export function checkAdvice(files: readonly SourceFile[]): Finding[] {
-  const names = createProgram()
+  const names = createProgram(new TestCli())
     .commands.map((command) => command.name())
     .join('|');
   const full = `\\bholdfast (?:(?:${names})\\b|--|${HOLE})`;

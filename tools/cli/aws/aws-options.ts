@@ -9,12 +9,6 @@ export interface AwsOptions {
 }
 
 /**
- * The environment as the user gave it, for child processes. `--profile` chooses the account of the
- * table, and must not send a deployment script there too.
- */
-export const INHERITED_ENVIRONMENT: Readonly<NodeJS.ProcessEnv> = { ...process.env };
-
-/**
  * Passes the options to the AWS SDK, with the precedence of the AWS CLI. Variables reach every
  * client that a command creates, and older versions of the SDK take a profile in no other way.
  *

@@ -6,6 +6,8 @@ import type { Overview, OverviewList, ScanProgress } from '../../admin/overview.
 import { formatCommand } from '../../admin/shell-command.ts';
 import { describeProgress, printable } from '../../admin/text.ts';
 import { describeWhereabouts } from '../../admin/wording.ts';
+import type { Context } from '../context.ts';
+import type { Terminal } from './terminal.ts';
 
 const CLEAR_LINE = '\r\u001b[K';
 
@@ -24,10 +26,10 @@ const LOOKUPS: Readonly<Record<OverviewList, string>> = {
 
 /** Scans the table for an overview. */
 export function scan(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   options: InspectOptions & { readonly only: OverviewList },
 ): Promise<Overview> {
-  return withProgress(LOOKUPS[options.only], (progress) =>
+  return withProgress(terminal, LOOKUPS[options.only], (progress) =>
     inspect(holdfast, { ...options, ...progress }),
   );
 }
@@ -38,19 +40,22 @@ export function scan(
  * @param lookup a command that finds one entry without a scan
  */
 export async function withProgress<Result>(
+  terminal: Terminal,
   lookup: string,
   run: (options: Pick<InspectOptions, 'onProgress'>) => Promise<Result>,
 ): Promise<Result> {
-  if (process.stderr.isTTY !== true) return run({});
+  if (!terminal.stderr.isTTY) return run({});
   let advice = `With a name, no scan is needed: ${formatCommand(lookup)}\n`;
   const onProgress = (progress: ScanProgress) => {
-    process.stderr.write(CLEAR_LINE + (progress.isLong ? advice : '') + describeProgress(progress));
+    terminal.stderr.write(
+      CLEAR_LINE + (progress.isLong ? advice : '') + describeProgress(progress),
+    );
     if (progress.isLong) advice = '';
   };
   try {
     return await run({ onProgress });
   } finally {
-    process.stderr.write(CLEAR_LINE);
+    terminal.stderr.write(CLEAR_LINE);
   }
 }
 

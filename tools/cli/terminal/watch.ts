@@ -1,8 +1,8 @@
 import { sleep, systemClock } from '../../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../../lib/core/util/errors.ts';
 import { escaped } from '../../admin/text.ts';
-import { outputClosed } from './output.ts';
 import type { CommandResult } from './result.ts';
+import type { Terminal } from './terminal.ts';
 
 /** Watching a table of 30 MB costs 70 cents per hour. */
 const PAUSE_MS = 5_000;
@@ -11,16 +11,22 @@ const PAUSE_MS = 5_000;
  * Repeats a command until a signal ends the process or its output is closed. On a terminal, each
  * result replaces the last one. In a pipe or as JSON, only results that differ are printed.
  */
-export async function watch(poll: () => Promise<CommandResult>, isJson: boolean): Promise<number> {
-  const isScreen = process.stdout.isTTY === true && !isJson;
+export async function watch(
+  terminal: Terminal,
+  poll: () => Promise<CommandResult>,
+  isJson: boolean,
+): Promise<number> {
+  const isScreen = terminal.stdout.isTTY === true && !isJson;
   let printed = '';
-  while (!outputClosed.aborted) {
+  while (!terminal.outputClosed.aborted) {
     const { data, text } = await poll().catch(outage);
     const facts = JSON.stringify(data, withoutBeats);
-    if (isScreen) console.clear();
-    if (isScreen || facts !== printed) console.log(isJson ? escaped(JSON.stringify(data)) : text);
+    if (isScreen) terminal.clear();
+    if (isScreen || facts !== printed) {
+      terminal.print(isJson ? escaped(JSON.stringify(data)) : text);
+    }
     printed = facts;
-    await sleep(systemClock, PAUSE_MS, outputClosed);
+    await sleep(systemClock, PAUSE_MS, terminal.outputClosed);
   }
   return 0;
 }

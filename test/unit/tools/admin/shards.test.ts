@@ -3,6 +3,7 @@ import { semaphore } from '../../../../lib/api/recipes.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
 import { endHold, inspect, inspectResource } from '../../../../tools/admin/inspect.ts';
 import { openSemaphore, resize } from '../../../../tools/cli/commands/run/semaphore.ts';
+import { contextOf } from '../../../support/system/command-line.ts';
 
 test('operators see and use a semaphore with shards as one resource', async () => {
   await using holdfast = await localHoldfast();
@@ -12,7 +13,7 @@ test('operators see and use a semaphore with shards as one resource', async () =
   expect((await inspect(holdfast)).held).toEqual([]);
   await using _first = await api.acquire({ permits: 2 });
   await using _second = await api.acquire({ permits: 2 });
-  await using _third = await (await openSemaphore(holdfast, resource.name, 9)).acquire();
+  await using _third = await (await openSemaphore(contextOf(holdfast), resource.name, 9)).acquire();
 
   const { held, unreadable } = await inspect(holdfast);
   expect([held.length, unreadable]).toEqual([1, []]);

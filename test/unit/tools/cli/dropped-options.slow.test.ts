@@ -3,14 +3,13 @@ import { schedule } from '../../../../lib/api/once.ts';
 import { config } from '../../../../lib/config/index.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
-import { runProgram } from '../../../../tools/cli/program.ts';
+import { TestCli } from '../../../support/system/command-line.ts';
 
 /** Starts a table, and returns a client and a function that runs a command on it. */
 async function startTable() {
   const local = await startLocalTable();
   const holdfast = new Holdfast({ table: 'coordination', clientConfig: local.clientConfig });
   onTestFinished(async () => {
-    vi.restoreAllMocks();
     vi.unstubAllEnvs();
     await holdfast.close();
     await local.stop();
@@ -26,18 +25,11 @@ async function startTable() {
     HOLDFAST_NAMESPACE: 'default',
   };
   for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
-  const stdout = vi.spyOn(console, 'log').mockImplementation(() => {});
-  const stderr = vi.spyOn(console, 'error').mockImplementation(() => {});
   const run = async (line: string) => {
-    stdout.mockClear();
-    stderr.mockClear();
-    const code = await runProgram(`--json ${line}`.split(' '), '1').then(
-      () => process.exitCode,
-      (error) => error.code,
-    );
-    process.exitCode = undefined;
-    const data = JSON.parse(stdout.mock.calls.join('\n') || 'null');
-    return { code, data, warnings: stderr.mock.calls.join('\n') };
+    const cli = new TestCli({ environment: process.env });
+    const code = await cli.run(`--json ${line}`.split(' ')).catch((error) => error.code);
+    const { stdout, stderr } = cli.terminal.written;
+    return { code, data: JSON.parse(stdout || 'null'), warnings: stderr.trimEnd() };
   };
   return { holdfast, run };
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { createProgram } from '../../../../tools/cli/program.ts';
+import { TestCli } from '../../../support/system/command-line.ts';
 
 const page = readFileSync('docs/reference/commands.md', 'utf8');
 
@@ -30,12 +31,12 @@ function listCommands(parent: Command, prefix = ''): string[][] {
 
 test('the reference lists exactly the commands and options of --help', () => {
   const rows = readRows('All commands');
-  expect(rows).toEqual(listCommands(createProgram()));
+  expect(rows).toEqual(listCommands(createProgram(new TestCli())));
   expect(rows).toContainEqual(['table migrate', '--dry-run']);
 });
 
 test('the reference lists exactly the options of every command', () => {
-  const program = createProgram().version('1');
+  const program = createProgram(new TestCli()).version('1');
   const options = program.createHelp().visibleOptions(program);
   expect(
     readRows('Options of every command').map((row) => row.filter((code) => code.startsWith('-'))),

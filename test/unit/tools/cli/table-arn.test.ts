@@ -1,6 +1,6 @@
 /** Synthesis tells some teams to put an ARN into `HOLDFAST_TABLE`. */
 import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { config } from '../../../../lib/config/index.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { type LocalStack, startLocalStack } from '../../../../lib/local/index.ts';
@@ -11,6 +11,7 @@ import { history } from '../../../../tools/cli/commands/holds/history.ts';
 import { list } from '../../../../tools/cli/commands/holds/list.ts';
 import { migrateTable } from '../../../../tools/cli/commands/table/migrate.ts';
 import { create, describe } from '../../../../tools/cli/commands/table/table.ts';
+import { contextOf, TestTerminal } from '../../../support/system/command-line.ts';
 
 const OWNER = '123456789012';
 const arnOf = (name: string) => `arn:aws:dynamodb:eu-central-1:${OWNER}:table/${name}`;
@@ -47,21 +48,25 @@ test('cost does not pass off the usage of the wrong account', async () => {
 });
 
 test('the other commands do by an ARN what they do by the name', async () => {
-  using stderr = vi.spyOn(console, 'error').mockReturnValue();
+  const terminal = new TestTerminal();
   await using byArn = open(ARN);
   await using _hold = await stack.holdfast.lock('door').acquire({ leaseMs: 600_000 });
   for (const command of [
-    (holdfast: Holdfast) => list(holdfast, undefined),
-    (holdfast: Holdfast) => list(holdfast, 'config'),
-    (holdfast: Holdfast) => show(holdfast, 'lock', 'door'),
-    (holdfast: Holdfast) => migrateTable(holdfast, true),
+    (holdfast: Holdfast) => list(contextOf(holdfast, { terminal }), undefined),
+    (holdfast: Holdfast) => list(contextOf(holdfast, { terminal }), 'config'),
+    (holdfast: Holdfast) => show(contextOf(holdfast, { terminal }), 'lock', 'door'),
+    (holdfast: Holdfast) => migrateTable(contextOf(holdfast, { terminal }), true),
     (holdfast: Holdfast) => describe(holdfast, holdfast === byArn ? ARN : 'coordination'),
   ]) {
     expect((await command(byArn)).data).toEqual((await command(stack.holdfast)).data);
   }
   expect((await create(byArn, ARN)).text).toContain('is ready');
-  expect(await doctor(byArn)).toMatchObject({ exitCode: 0 });
-  await end(byArn, { kind: 'lock', name: 'door', id: undefined, immediate: true }, true);
+  expect(await doctor(contextOf(byArn, { terminal }))).toMatchObject({ exitCode: 0 });
+  await end(
+    contextOf(byArn, { terminal }),
+    { kind: 'lock', name: 'door', id: undefined, immediate: true },
+    true,
+  );
   expect((await history(byArn, 'lock', 'door', 20)).data).toHaveLength(1);
-  expect(stderr.mock.calls.filter(([line]) => !line.startsWith('So far: '))).toEqual([]);
+  expect(terminal.takeErrors().filter((line) => !line.startsWith('So far: '))).toEqual([]);
 });

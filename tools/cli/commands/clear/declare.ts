@@ -6,11 +6,12 @@ import {
   SETTLE_ADVICE,
 } from '../../../admin/wording.ts';
 import { printing } from '../../action.ts';
+import type { Cli } from '../../context.ts';
 
 const HELP_COLUMNS = 80;
 
 /** Declares `forget` and `reset`. */
-export function addClearingCommands(program: Command): void {
+export function addClearingCommands(program: Command, cli: Cli): void {
   program
     .command('forget')
     .description('erase the record of a once, so that its work runs again')
@@ -23,8 +24,8 @@ export function addClearingCommands(program: Command): void {
       return command.createHelp().boxWrap(text, HELP_COLUMNS);
     })
     .action(
-      printing(async (holdfast, [, key = ''], options) =>
-        (await import('./once.ts')).forgetOnce(holdfast, key, options),
+      printing(cli, async (context, [, key = ''], options) =>
+        (await import('./once.ts')).forgetOnce(context, key, options),
       ),
     );
 
@@ -37,8 +38,8 @@ export function addClearingCommands(program: Command): void {
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', `\n${RESET_EFFECT}`)
     .action(
-      printing(async (holdfast, [, name = '', key], options) =>
-        (await import('./rate-limit.ts')).resetKey(holdfast, { name, key }, options),
+      printing(cli, async (context, [, name = '', key], options) =>
+        (await import('./rate-limit.ts')).resetKey(context, { name, key }, options),
       ),
     );
 }

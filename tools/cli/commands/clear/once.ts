@@ -21,7 +21,8 @@ import {
   NOTHING_UNFINISHED,
   SETTLE_ADVICE,
 } from '../../../admin/wording.ts';
-import { type CommandResult, confirm, EXIT, UNCHANGED } from '../../terminal/result.ts';
+import type { Context } from '../../context.ts';
+import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';
 import { damageReport, describePlace, explainEmpty, withProgress } from '../../terminal/scan.ts';
 
 /** `show once`: says what has happened under a key of `once` or of a transaction. */
@@ -90,10 +91,10 @@ function describeTransaction(
 
 /** `ls once --unfinished`: lists the keys that have died or failed, without their messages. */
 export async function listUnfinishedKeys(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   prefix: string | undefined,
 ): Promise<CommandResult> {
-  const { keys: data, unreadable } = await withProgress('show once <key>', (progress) =>
+  const { keys: data, unreadable } = await withProgress(terminal, 'show once <key>', (progress) =>
     listUnfinished(holdfast, { prefix, ...progress }),
   );
   const damage = damageReport(unreadable);
@@ -116,7 +117,7 @@ export async function listUnfinishedKeys(
 
 /** `forget once`: erases the result of a key, or the record of its runs that have died or failed. */
 export async function forgetOnce(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   key: string,
   { yes = false, unfinished = false } = {},
 ): Promise<CommandResult> {
@@ -147,7 +148,7 @@ export async function forgetOnce(
   const question = isUnfinished
     ? `Forget that ${title} has ${state}? It may have done its work. ${SETTLE_ADVICE} ${FORGET_CAUTION}`
     : `Forget the ${cancellation ? 'cancellation' : 'result'} of ${title}? ${FORGET_EFFECT}`;
-  if (!yes && !(await confirm(question))) return { ...UNCHANGED, data: false };
+  if (!yes && !(await terminal.confirm(question))) return { ...UNCHANGED, data: false };
   // Also without the flag: a retry may have succeeded while the operator was reading the question.
   const isForgotten = await control.forget({ unfinished: isUnfinished });
   if (isForgotten) return { data: true, text: `Forgotten. ${FORGET_EFFECT}` };

@@ -3,7 +3,8 @@ import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../../../ad
 import { formatCommand } from '../../../admin/shell-command.ts';
 import { formatFacts, isoTime, printable } from '../../../admin/text.ts';
 import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../../../admin/wording.ts';
-import { type CommandResult, confirm, EXIT, UNCHANGED } from '../../terminal/result.ts';
+import type { Context } from '../../context.ts';
+import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';
 import { describePlace } from '../../terminal/scan.ts';
 
 /** `show rate-limit`: shows what a key has left. */
@@ -20,11 +21,11 @@ export async function showRateLimit(
 
 /** `reset rate-limit`: fills the bucket of a key. */
 export async function resetKey(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   target: RateLimitKey,
   { yes = false } = {},
 ): Promise<CommandResult> {
-  if (!yes && !(await confirm(`Reset ${buildTitle(target)}? ${RESET_EFFECT}`))) {
+  if (!yes && !(await terminal.confirm(`Reset ${buildTitle(target)}? ${RESET_EFFECT}`))) {
     return { ...UNCHANGED, data: false };
   }
   if (await resetRateLimit(holdfast, target)) return { data: true, text: `Reset. ${RESET_EFFECT}` };

@@ -1,19 +1,18 @@
-import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { differencesOf, textOf } from '../../../../lib/config/document.ts';
 import { describeRejectedBase } from '../../../admin/rejected-base.ts';
-import { warn } from '../../terminal/notices.ts';
+import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { formatDifferences } from './format-differences.ts';
 
 /** `--dry-run`: shows what a value would change. @throws `config-too-large` */
 export async function showDryRun(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   name: string,
   base: { readonly version: number; readonly value: unknown },
   value: unknown,
 ): Promise<CommandResult> {
   textOf(name, value);
-  warn(await describeRejectedBase(holdfast, name, { base: base.version }));
+  terminal.warn(await describeRejectedBase(holdfast, name, { base: base.version }));
   const changes = differencesOf(base.value, value);
   const ending = `This was a dry run against version ${base.version}. Nothing was published.`;
   return {

@@ -1,4 +1,3 @@
-import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { chainOf } from '../../../../lib/config/chain.ts';
 import { config, type RolloutControlOptions } from '../../../../lib/config/index.ts';
 import { describeRollout, type RolloutOrder } from '../../../../lib/config/rollout-machine.ts';
@@ -6,7 +5,9 @@ import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { describeRejections, readRejections } from '../../../admin/rejections.ts';
 import { escaped } from '../../../admin/text.ts';
-import { type CommandResult, warnOfDroppedNote } from '../../terminal/result.ts';
+import type { Context } from '../../context.ts';
+import { warnOfDroppedNote } from '../../terminal/dropped-note.ts';
+import type { CommandResult } from '../../terminal/result.ts';
 import { advising } from './advice.ts';
 import { title } from './wording.ts';
 
@@ -14,41 +15,43 @@ const ORDERS_WITH_NOTES = 'only abort and finish keep one';
 
 /** `config rollout`: pauses, resumes, aborts or finishes the rollout of the newest version. */
 export async function steer(
-  holdfast: Holdfast,
+  context: Context,
   name: string,
   order: RolloutOrder,
   options: RolloutControlOptions = {},
 ): Promise<CommandResult> {
+  const { holdfast } = context;
   const change = await advising(name, config(holdfast, name).rollout[order](options));
-  if (options.note !== undefined) await warnIfNoteDropped(holdfast, name, order, options.note);
+  if (options.note !== undefined) await warnIfNoteDropped(context, name, order, options.note);
   return { data: change, text: `The rollout of version ${change.to} is ${change.state}.` };
 }
 
 /** A rollout keeps only the note of the order that has ended it. */
 async function warnIfNoteDropped(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   name: string,
   order: RolloutOrder,
   note: string,
 ): Promise<void> {
-  if (order === 'pause' || order === 'resume') return warnOfDroppedNote(ORDERS_WITH_NOTES);
+  if (order === 'pause' || order === 'resume')
+    return warnOfDroppedNote(terminal, ORDERS_WITH_NOTES);
   // The order has just read or written the head, so this sends no request.
   const { table, poller } = chainOf(runtimeOf(holdfast), name);
   const { state } = await table.send(() => poller.recent(Number.POSITIVE_INFINITY));
   const { outcome } = state.head;
   if (outcome !== undefined && outcome.note !== note) {
-    warnOfDroppedNote(`the rollout was ${outcome.state} already`);
+    warnOfDroppedNote(terminal, `the rollout was ${outcome.state} already`);
   }
 }
 
 /** `config rollout status`: tells how far a rollout has come, or how it ended. */
 export async function rolloutStatus(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   name: string,
   version?: number,
   note?: string,
 ): Promise<CommandResult> {
-  if (note !== undefined) warnOfDroppedNote(ORDERS_WITH_NOTES);
+  if (note !== undefined) warnOfDroppedNote(terminal, ORDERS_WITH_NOTES);
   const status = await config(holdfast, name).rollout.status({ version });
   if (status === undefined) {
     const which = version === undefined ? 'the newest version' : `version ${version}`;

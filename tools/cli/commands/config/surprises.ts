@@ -1,7 +1,7 @@
 import { differencesOf } from '../../../../lib/config/document.ts';
 import { formatPath } from '../../../admin/document/paths.ts';
 import { typeChangeOf } from '../../../admin/document/types.ts';
-import { inform, warn } from '../../terminal/notices.ts';
+import type { Terminal } from '../../terminal/terminal.ts';
 import { describeChangedKeys } from './changed-keys.ts';
 import { title } from './wording.ts';
 
@@ -11,10 +11,15 @@ const TYPE_WARNINGS_MAX = 20;
  * Prints a note if the document or a key is new, as after a mistyped name, and warns of each value
  * whose type has changed, which most schemas reject.
  */
-export function pointOutSurprises(name: string, before: unknown, after: unknown): void {
-  if (before === undefined) inform(`created the new ${title(name)}`);
+export function pointOutSurprises(
+  terminal: Terminal,
+  name: string,
+  before: unknown,
+  after: unknown,
+): void {
+  if (before === undefined) terminal.inform(`created the new ${title(name)}`);
   const found = differencesOf(before, after);
-  for (const line of describeChangedKeys(found)) inform(line);
+  for (const line of describeChangedKeys(found)) terminal.inform(line);
   const warnings = found.flatMap((difference) => {
     const change = typeChangeOf(difference);
     return change
@@ -24,5 +29,5 @@ export function pointOutSurprises(name: string, before: unknown, after: unknown)
   if (warnings.length > TYPE_WARNINGS_MAX) {
     warnings.splice(TYPE_WARNINGS_MAX, Infinity, 'further changes of type are not shown');
   }
-  for (const warning of warnings) warn(warning);
+  for (const warning of warnings) terminal.warn(warning);
 }

@@ -1,17 +1,18 @@
 import type { Command } from 'commander';
 import { printing, withHoldfast } from '../../action.ts';
+import type { Cli } from '../../context.ts';
 
 /** Declares `doctor`, `cost` and `verify`. */
-export function addDiagnosticCommands(program: Command): void {
+export function addDiagnosticCommands(program: Command, cli: Cli): void {
   program
     .command('doctor')
     .description('find out why a program cannot use the table')
-    .action(printing(async (holdfast) => (await import('./doctor.ts')).doctor(holdfast)));
+    .action(printing(cli, async (context) => (await import('./doctor.ts')).doctor(context)));
 
   program
     .command('cost')
     .description('estimate the monthly cost of the table from its usage in the last day')
-    .action(printing(async (holdfast) => (await import('./cost.ts')).cost(holdfast)));
+    .action(printing(cli, async ({ holdfast }) => (await import('./cost.ts')).cost(holdfast)));
 
   program
     .command('verify')
@@ -23,8 +24,8 @@ export function addDiagnosticCommands(program: Command): void {
       'also check that changes arrive on this event bus; waits up to 10 minutes',
     )
     .action(
-      withHoldfast(async (_holdfast, _parameters, { table, namespace, bus, json }) =>
-        (await import('./verify.ts')).check({ table, namespace, bus }, json === true),
+      withHoldfast(cli, async (context, _parameters, { table, namespace, bus, json }) =>
+        (await import('./verify.ts')).check(context, { table, namespace, bus }, json === true),
       ),
     );
 }

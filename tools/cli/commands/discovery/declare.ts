@@ -1,14 +1,15 @@
 import type { Command } from 'commander';
 import { printing, WATCH } from '../../action.ts';
+import type { Cli } from '../../context.ts';
 
 /** Declares `leader` and `group`. */
-export function addDiscoveryCommands(program: Command): void {
+export function addDiscoveryCommands(program: Command, cli: Cli): void {
   program
     .command('leader <election>')
     .description('show the current leader; a dead one counts until its lease is over')
     .option(...WATCH)
     .action(
-      printing(async (holdfast, [name = '']) =>
+      printing(cli, async ({ holdfast }, [name = '']) =>
         (await import('./discovery.ts')).leader(holdfast, name),
       ),
     );
@@ -18,7 +19,7 @@ export function addDiscoveryCommands(program: Command): void {
     .description('list the members of a group')
     .option(...WATCH)
     .action(
-      printing(async (holdfast, [name = '']) =>
+      printing(cli, async ({ holdfast }, [name = '']) =>
         (await import('./discovery.ts')).members(holdfast, name),
       ),
     );

@@ -3,7 +3,8 @@ import { inspectClaims, releaseClaim } from '../../../admin/claims.ts';
 import type { HeldResource, HolderView } from '../../../admin/overview.ts';
 import { columns, duration, isoTime, printable } from '../../../admin/text.ts';
 import { CLAIM_RISK, describeClaimRelease } from '../../../admin/wording.ts';
-import { type CommandResult, confirm, EXIT, UNCHANGED } from '../../terminal/result.ts';
+import type { Context } from '../../context.ts';
+import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';
 import { describePlace } from '../../terminal/scan.ts';
 
 /** Number of owners that a question names. */
@@ -40,7 +41,7 @@ export async function showClaims(holdfast: Holdfast, name: string): Promise<Comm
 
 /** `end claims`: releases the claim of one owner, or without an owner all claims of the name. */
 export async function endClaims(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   { name, owner }: { readonly name: string; readonly owner: string | undefined },
   { yes = false } = {},
 ): Promise<CommandResult> {
@@ -52,7 +53,7 @@ export async function endClaims(
   const named = chosen.slice(0, NAMED_MAX).map(({ id }) => printable(id));
   const more = chosen.length > NAMED_MAX ? ` and ${chosen.length - NAMED_MAX} more` : '';
   const question = `Take claims ${printable(name)} from ${named.join(', ')}${more}? ${CLAIM_RISK}`;
-  if (!yes && !(await confirm(question))) return { ...UNCHANGED, data: [] };
+  if (!yes && !(await terminal.confirm(question))) return { ...UNCHANGED, data: [] };
   const released: string[] = [];
   const lines: string[] = [];
   for (const claim of chosen) {

@@ -1,4 +1,3 @@
-import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { describeReason } from '../../../../lib/config/rollout-machine.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import type {
@@ -13,6 +12,7 @@ import { CLAIMS } from '../../../admin/overview.ts';
 import { describeRejections } from '../../../admin/rejections.ts';
 import { formatCommand } from '../../../admin/shell-command.ts';
 import { columns, duration, kindOf } from '../../../admin/text.ts';
+import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { damageReport, explainEmpty, scan } from '../../terminal/scan.ts';
 import { listUnfinishedKeys } from '../clear/once.ts';
@@ -80,20 +80,21 @@ interface ListOptions {
 
 /** `ls`: lists everything that is held, or everything of one kind. */
 export async function list(
-  holdfast: Holdfast,
+  context: Context,
   word: string | undefined,
   { unfinished, prefix }: ListOptions = {},
 ): Promise<CommandResult> {
+  const { holdfast } = context;
   const kind =
     word === undefined ? word : parseKind(word, [...ENDABLE_KINDS, ...Object.keys(LISTS)]);
-  if (unfinished && kind === 'once') return listUnfinishedKeys(holdfast, prefix);
+  if (unfinished && kind === 'once') return listUnfinishedKeys(context, prefix);
   if (unfinished || prefix !== undefined) {
     const flag = unfinished ? '--unfinished' : '--prefix';
     const command = formatCommand('ls once --unfinished');
     throw new HoldfastError('invalid-argument', `${flag} is only for \`${command}\``);
   }
   const only = LISTS[kind ?? ''] ?? 'held';
-  const overview = await scan(holdfast, { only });
+  const overview = await scan(context, { only });
   const { data, text } = FORMATS[only](overview, kind);
   const isEmpty = Array.isArray(data) && data.length === 0;
   const damage = damageReport(overview.unreadable);

@@ -1,12 +1,12 @@
 /** What `show` and `end` say about a name with several parts, such as slots. */
 
-import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import type { Resource } from '../../../../lib/core/request/client.ts';
 import { isHoldfastError } from '../../../../lib/core/util/errors.ts';
 import { inspectParts, type ViewOptions } from '../../../admin/inspect.ts';
 import type { HeldResource } from '../../../admin/overview.ts';
 import { formatCommand } from '../../../admin/shell-command.ts';
 import { kindOf, printable } from '../../../admin/text.ts';
+import type { Context } from '../../context.ts';
 
 /** Kinds whose name has holders besides those of its parts. */
 const KINDS_WITH_OWN_HOLDERS: readonly string[] = ['partitions', 'schedule'];
@@ -16,7 +16,7 @@ const CHOICES_MAX = 5;
 
 /** Reads the parts that are in use. A role that may not query still gets the name's own holders. */
 export async function readParts(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   resource: Resource,
   options?: ViewOptions,
 ): Promise<readonly HeldResource[]> {
@@ -25,7 +25,7 @@ export async function readParts(
   } catch (error) {
     const isOptional = KINDS_WITH_OWN_HOLDERS.includes(resource.kind);
     if (!isOptional || !isHoldfastError(error, 'access-denied')) throw error;
-    console.error('holdfast: warning: parts are left out, because reading them needs Query');
+    terminal.warn('parts are left out, because reading them needs Query');
     return [];
   }
 }

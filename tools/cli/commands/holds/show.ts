@@ -1,7 +1,7 @@
-import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { CLAIMS } from '../../../admin/overview.ts';
 import { formatCommand } from '../../../admin/shell-command.ts';
+import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { showOnce } from '../clear/once.ts';
 import { showRateLimit } from '../clear/rate-limit.ts';
@@ -12,10 +12,11 @@ import { showName } from './name.ts';
 
 /** `show`: picks the view for a kind. */
 export async function show(
-  holdfast: Holdfast,
+  context: Context,
   [word = '', name = '', key]: readonly string[],
   options: { readonly content?: boolean },
 ): Promise<CommandResult> {
+  const { holdfast } = context;
   const kind = parseKindOfPart(word, SHOWN_KINDS);
   if (options.content && kind !== 'once') throw misuse('--content is only for `show once`');
   if (kind === 'rate-limit') return showRateLimit(holdfast, { name, key });
@@ -27,7 +28,7 @@ export async function show(
   }
   if (key !== undefined) throw misuse(`\`show ${kind}\` takes one name. Quote it if it has spaces`);
   if (kind === CLAIMS) return showClaims(holdfast, name);
-  return kind === 'once' ? showOnce(holdfast, name, options) : showHeld(holdfast, word, name);
+  return kind === 'once' ? showOnce(holdfast, name, options) : showHeld(context, word, name);
 }
 
 function misuse(message: string): HoldfastError {

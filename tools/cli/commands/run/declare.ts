@@ -1,5 +1,6 @@
 import { type Command, Option } from 'commander';
 import { printing, withHoldfast } from '../../action.ts';
+import type { Cli } from '../../context.ts';
 import { parseDuration, parseLease, parseWhole } from '../../parsing/values.ts';
 
 const SEMAPHORE_HELP = `
@@ -7,7 +8,7 @@ const SEMAPHORE_HELP = `
 Its first use sets its size. To change it: holdfast semaphore resize <name> <permits>`;
 
 /** Declares `lock` and `elect`, which run another command, and `semaphore` for `lock -n`. */
-export function addRunCommands(program: Command): void {
+export function addRunCommands(program: Command, cli: Cli): void {
   const leaseOption = new Option(
     '--lease <duration>',
     'lease; an outage of over a third of it can stop the command',
@@ -29,14 +30,14 @@ export function addRunCommands(program: Command): void {
     .addOption(leaseOption)
     .addHelpText('after', SEMAPHORE_HELP)
     .action(
-      withHoldfast(async (holdfast, [name = '', ...command], options) => {
+      withHoldfast(cli, async (context, [name = '', ...command], options) => {
         const { lock } = await import('./lock.ts');
         const { lease: leaseMs, permits, try: triesOnce, timeout } = options;
         if (triesOnce === true && timeout !== undefined) {
-          console.error('holdfast: warning: --timeout is ignored, because --try does not wait');
+          context.terminal.warn('--timeout is ignored, because --try does not wait');
         }
         const timeoutMs = triesOnce === true ? 0 : timeout;
-        return lock(holdfast, name, command, { leaseMs, timeoutMs, permits });
+        return lock(context, name, command, { leaseMs, timeoutMs, permits });
       }),
     );
 
@@ -47,8 +48,8 @@ export function addRunCommands(program: Command): void {
     .option('--value <text>', 'shown to others, such as an address', '')
     .addOption(leaseOption)
     .action(
-      withHoldfast(async (holdfast, [name = '', ...command], { lease: leaseMs, value }) =>
-        (await import('./lock.ts')).elect(holdfast, name, command, { leaseMs, value }),
+      withHoldfast(cli, async (context, [name = '', ...command], { lease: leaseMs, value }) =>
+        (await import('./lock.ts')).elect(context, name, command, { leaseMs, value }),
       ),
     );
 
@@ -60,12 +61,12 @@ export function addRunCommands(program: Command): void {
     .argument('<name>')
     .argument('<permits>', 'new number of permits', parseWhole)
     .action(
-      printing(async (holdfast, [name = '', permits]) =>
+      printing(cli, async ({ holdfast }, [name = '', permits]) =>
         (await import('./semaphore.ts')).resize(holdfast, name, Number(permits)),
       ),
     );
 
   program
     .command('guard <command...>', { hidden: true })
-    .action(async (command: string[]) => (await import('./guard.ts')).guard(command));
+    .action(async (command: string[]) => (await import('./guard.ts')).guard(cli.terminal, command));
 }

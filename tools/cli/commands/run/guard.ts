@@ -4,6 +4,7 @@ import { getSystemErrorMap } from 'node:util';
 import { sleep, systemClock, type Timer } from '../../../../lib/core/util/clock.ts';
 import { exitCodeOf, OTHER_SIGNALS, STOP_SIGNALS } from '../../processes/signals.ts';
 import { EXIT } from '../../terminal/result.ts';
+import type { Terminal } from '../../terminal/terminal.ts';
 import { CommandProcesses, type Exit, type StopRecord } from './command-processes.ts';
 
 const PARENT_POLL_MS = 5;
@@ -18,7 +19,7 @@ export type GuardReport = 'started' | Exit;
  * group. The parent keeps sending the time that is left, in milliseconds, and its record of the
  * signals that it has sent. If the parent is killed or paused, the guard ends the command in time.
  */
-export function guard([file = '', ...parameters]: readonly string[]): void {
+export function guard(terminal: Terminal, [file = '', ...parameters]: readonly string[]): void {
   const processes = new CommandProcesses(process.pid);
   let hasRecord = false;
   let timer: Timer | undefined;
@@ -36,7 +37,7 @@ export function guard([file = '', ...parameters]: readonly string[]): void {
       hasRecord = true;
       return;
     }
-    if (timer === undefined) void run(file, parameters).then(finish);
+    if (timer === undefined) void run(terminal, file, parameters).then(finish);
     timer?.cancel();
     timer = systemClock.startTimer(message, () => processes.kill());
   });
@@ -47,9 +48,9 @@ export function guard([file = '', ...parameters]: readonly string[]): void {
   });
 }
 
-async function run(file: string, parameters: readonly string[]): Promise<Exit> {
+async function run(terminal: Terminal, file: string, parameters: readonly string[]): Promise<Exit> {
   if (file === '') {
-    console.error("holdfast: the command's name is empty: check the first word after --");
+    terminal.printError("holdfast: the command's name is empty: check the first word after --");
     return [EXIT.notFound, null];
   }
   try {
@@ -61,7 +62,9 @@ async function run(file: string, parameters: readonly string[]): Promise<Exit> {
   } catch (error) {
     const { code, errno = 0, message } = error as NodeJS.ErrnoException;
     const [, meaning] = getSystemErrorMap().get(errno) ?? [];
-    console.error(`holdfast: ${file}: ${message}${meaning === undefined ? '' : ` (${meaning})`}`);
+    terminal.printError(
+      `holdfast: ${file}: ${message}${meaning === undefined ? '' : ` (${meaning})`}`,
+    );
     return [code === 'ENOENT' ? EXIT.notFound : EXIT.notExecutable, null];
   }
 }

@@ -3,7 +3,6 @@ import { once } from 'node:events';
 import type { SharedHold } from '../../../../lib/core/hold/hold.ts';
 import { deriveAbort } from '../../../../lib/core/util/abort.ts';
 import { sleep, systemClock } from '../../../../lib/core/util/clock.ts';
-import { INHERITED_ENVIRONMENT } from '../../aws/aws-options.ts';
 import { exitCodeOf, OTHER_SIGNALS, onStop } from '../../processes/signals.ts';
 import { CommandProcesses, type Exit } from './command-processes.ts';
 import type { GuardReport } from './guard.ts';
@@ -64,12 +63,13 @@ export async function runUnder(
   leaseMs: number,
   command: readonly string[],
   signals: SignalRelay,
+  environment: Readonly<NodeJS.ProcessEnv>,
 ): Promise<RunResult> {
   const [node = '', program = ''] = process.argv;
   const guard = spawn(node, [program, 'guard', '--', ...command], {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
     detached: true,
-    env: { ...INHERITED_ENVIRONMENT, HOLDFAST_TOKEN: `${hold.token}` },
+    env: { ...environment, HOLDFAST_TOKEN: `${hold.token}` },
   });
   const guardExit = once(guard, 'exit');
   // The guard could not be started. Awaiting its exit throws the reason.

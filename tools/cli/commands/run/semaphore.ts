@@ -6,6 +6,7 @@ import { parseLayout } from '../../../../lib/locks/shards/layout.ts';
 import { readHeldRow } from '../../../admin/inspect.ts';
 import { formatCommand } from '../../../admin/shell-command.ts';
 import { printable } from '../../../admin/text.ts';
+import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT } from '../../terminal/result.ts';
 
 /**
@@ -15,7 +16,7 @@ import { type CommandResult, EXIT } from '../../terminal/result.ts';
  * @throws `count-mismatch`
  */
 export async function openSemaphore(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   name: string,
   permits: number,
 ): Promise<Semaphore> {
@@ -29,7 +30,7 @@ export async function openSemaphore(
   if (permits === current) return semaphore(holdfast, name, { permits: declared });
   const mismatch = `semaphore ${printable(name)} has ${current} permits, not ${permits}`;
   if (permits === declared) {
-    console.error(`holdfast: ${mismatch}, because it was resized`);
+    terminal.printError(`holdfast: ${mismatch}, because it was resized`);
     return asked;
   }
   const command = formatCommand('semaphore resize', [name, `${permits}`]);

@@ -1,10 +1,11 @@
 import type { Command } from 'commander';
 import { DELETE_EFFECT, SCHEDULE_EFFECTS, type ScheduleAction } from '../../../admin/wording.ts';
 import { printing, WATCH } from '../../action.ts';
+import type { Cli } from '../../context.ts';
 import { parseDuration, parseTime } from '../../parsing/values.ts';
 
 /** Declares `schedule` and its subcommands. */
-export function addScheduleCommands(program: Command): void {
+export function addScheduleCommands(program: Command, cli: Cli): void {
   const schedules = program.command('schedule').description('monitor and control scheduled jobs');
   schedules
     .command('ls')
@@ -12,7 +13,9 @@ export function addScheduleCommands(program: Command): void {
     .description('list all schedules with their states and last runs')
     .option(...WATCH)
     .action(
-      printing(async (holdfast) => (await import('../holds/list.ts')).list(holdfast, 'schedule')),
+      printing(cli, async (context) =>
+        (await import('../holds/list.ts')).list(context, 'schedule'),
+      ),
     );
   schedules
     .command('show <name>')
@@ -20,7 +23,7 @@ export function addScheduleCommands(program: Command): void {
     .description('show when a job is due, its last error and its runs')
     .option(...WATCH)
     .action(
-      printing(async (holdfast, [name = '']) =>
+      printing(cli, async ({ holdfast }, [name = '']) =>
         (await import('./schedule.ts')).show(holdfast, name),
       ),
     );
@@ -30,15 +33,15 @@ export function addScheduleCommands(program: Command): void {
     .argument('[names...]', 'default: all, which scans the table')
     .option('--grace <duration>', 'time that a run may be late (default: 1m)', parseDuration)
     .action(
-      printing(async (holdfast, names, { grace }) =>
-        (await import('./schedule.ts')).check(holdfast, names, grace),
+      printing(cli, async (context, names, { grace }) =>
+        (await import('./schedule.ts')).check(context, names, grace),
       ),
     );
-  addControl(schedules, 'pause')
+  addControl(schedules, cli, 'pause')
     .description('start no more scheduled runs')
     .option('--note <text>', 'reason, shown to other operators');
-  addControl(schedules, 'resume').description('end a pause');
-  addControl(schedules, 'run').description('run a job once now, also during a pause');
+  addControl(schedules, cli, 'resume').description('end a pause');
+  addControl(schedules, cli, 'run').description('run a job once now, also during a pause');
   schedules
     .command('retry <name>')
     .description('repeat a failed run with its due time')
@@ -51,8 +54,8 @@ export function addScheduleCommands(program: Command): void {
       '\nOne of your instances runs the job again from its beginning, under its lock.',
     )
     .action(
-      printing(async (holdfast, [name = ''], options) =>
-        (await import('./retry.ts')).retry(holdfast, name, options.due, options),
+      printing(cli, async (context, [name = ''], options) =>
+        (await import('./retry.ts')).retry(context, name, options.due, options),
       ),
     );
   schedules
@@ -63,19 +66,19 @@ export function addScheduleCommands(program: Command): void {
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', `\n${DELETE_EFFECT}`)
     .action(
-      printing(async (holdfast, [name = ''], options) =>
-        (await import('./schedule.ts')).remove(holdfast, name, options),
+      printing(cli, async (context, [name = ''], options) =>
+        (await import('./schedule.ts')).remove(context, name, options),
       ),
     );
 }
 
-function addControl(schedules: Command, action: ScheduleAction): Command {
+function addControl(schedules: Command, cli: Cli, action: ScheduleAction): Command {
   return schedules
     .command(`${action} <name>`)
     .addHelpText('after', `\n${SCHEDULE_EFFECTS[action]}`)
     .action(
-      printing(async (holdfast, [name = ''], { note }) =>
-        (await import('./schedule.ts')).control(holdfast, name, action, note),
+      printing(cli, async (context, [name = ''], { note }) =>
+        (await import('./schedule.ts')).control(context, name, action, note),
       ),
     );
 }

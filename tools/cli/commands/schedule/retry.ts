@@ -1,4 +1,3 @@
-import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../../../lib/core/util/errors.ts';
@@ -10,6 +9,7 @@ import type { ScheduleStatus } from '../../../../lib/extras/jobs/schedule/status
 import { formatCommand } from '../../../admin/shell-command.ts';
 import { printable } from '../../../admin/text.ts';
 import { obstacleOf } from '../../../admin/wording.ts';
+import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT } from '../../terminal/result.ts';
 
 const POLL_MS = 2_000;
@@ -21,7 +21,7 @@ const UNAVAILABLE: CommandResult = {
 
 /** `schedule retry`: repeats the run of a due time. */
 export async function retry(
-  holdfast: Holdfast,
+  { holdfast, terminal }: Context,
   name: string,
   dueAt: number,
   { wait = false, force = false, again = false } = {},
@@ -31,7 +31,7 @@ export async function retry(
   let printed = '';
   while (wait && progress.exitCode === undefined) {
     // Uses standard error, so that the output stays JSON.
-    if (progress.text !== printed) console.error(progress.text);
+    if (progress.text !== printed) terminal.printError(progress.text);
     printed = progress.text;
     await sleep(runtimeOf(holdfast).client.clock, POLL_MS);
     progress = await readProgress(job, dueAt);

@@ -1,15 +1,16 @@
 import type { Command } from 'commander';
 import { printing } from '../../action.ts';
+import type { Cli } from '../../context.ts';
 import { parseWhole } from '../../parsing/values.ts';
 
 /** Declares `sequence` and its subcommands. */
-export function addSequenceCommands(program: Command): void {
+export function addSequenceCommands(program: Command, cli: Cli): void {
   const sequences = program.command('sequence').description('take unique numbers');
   sequences
     .command('next <sequence>')
     .description('take the next number')
     .action(
-      printing(async (holdfast, [name = '']) =>
+      printing(cli, async ({ holdfast }, [name = '']) =>
         (await import('./sequence.ts')).next(holdfast, name),
       ),
     );
@@ -20,8 +21,8 @@ export function addSequenceCommands(program: Command): void {
     .option('--by <count>', 'skip this many numbers', parseWhole)
     .option('--all', 'every sequence of the namespace; scans the table')
     .action(
-      printing(async (holdfast, [name], options) =>
-        (await import('./sequence.ts')).advance(holdfast, name, options),
+      printing(cli, async (context, [name], options) =>
+        (await import('./sequence.ts')).advance(context, name, options),
       ),
     );
 }

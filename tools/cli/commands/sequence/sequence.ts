@@ -3,6 +3,7 @@ import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { sequence } from '../../../../lib/naming/index.ts';
 import { transactions } from '../../../../lib/transaction/index.ts';
 import { escaped } from '../../../admin/text.ts';
+import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { scan } from '../../terminal/scan.ts';
 
@@ -21,10 +22,11 @@ interface AdvanceOptions {
 
 /** `sequence advance`: moves one sequence forward, or all in the namespace. */
 export async function advance(
-  holdfast: Holdfast,
+  context: Context,
   only: string | undefined,
   { to, by, all = false }: AdvanceOptions,
 ): Promise<CommandResult> {
+  const { holdfast } = context;
   if (all === (only !== undefined)) {
     throw new HoldfastError('invalid-argument', 'give either the name of a sequence or --all');
   }
@@ -32,7 +34,7 @@ export async function advance(
     throw new HoldfastError('invalid-argument', 'give either --to or --by');
   }
   const chosen =
-    only === undefined ? (await scan(holdfast, { only: 'sequences' })).sequences : [{ name: only }];
+    only === undefined ? (await scan(context, { only: 'sequences' })).sequences : [{ name: only }];
   const moved: { name: string; before: number; next: number }[] = [];
   for (const { name } of chosen) {
     const numbers = sequence(holdfast, name);

@@ -8,6 +8,7 @@ import {
 import type { Advice } from '../../../admin/document/advice.ts';
 import { printable } from '../../../admin/text.ts';
 import { readInput } from '../../terminal/read-input.ts';
+import type { Terminal } from '../../terminal/terminal.ts';
 
 type Entry = readonly [name: string, definition: unknown];
 
@@ -28,10 +29,14 @@ const ADVICE: Advice = {
  *
  * @throws `invalid-argument` or `config-too-large`, with the expected shape of the file
  */
-export async function readTables(file: string): Promise<Record<string, LocalTableDefinition>> {
+export async function readTables(
+  terminal: Terminal,
+  file: string,
+): Promise<Record<string, LocalTableDefinition>> {
   try {
     const tables = new Map<string, LocalTableDefinition>();
-    for (const [name, definition] of listEntries(await readInput(file, { advice: ADVICE }), file)) {
+    const content = await readInput(terminal, file, { advice: ADVICE });
+    for (const [name, definition] of listEntries(content, file)) {
       if (tables.has(name)) throw invalid(`${file} defines the table ${printable(name)} twice`);
       tables.set(name, parseDefinition(name, definition));
     }

@@ -1,19 +1,22 @@
-import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { type MigrationReport, migrate } from '../../../admin/migrate/migrate.ts';
 import { columns } from '../../../admin/text.ts';
+import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT } from '../../terminal/result.ts';
 
 const PROGRESS_MS = 1_000;
 
 /** `table migrate`: converts the rows of version 0.1.0, and lists those that it can't convert. */
-export async function migrateTable(holdfast: Holdfast, dryRun: boolean): Promise<CommandResult> {
+export async function migrateTable(
+  { holdfast, terminal }: Context,
+  dryRun: boolean,
+): Promise<CommandResult> {
   const { clock } = runtimeOf(holdfast).client;
   let nextMs = 0;
   const onProgress = (report: MigrationReport) => {
     if (clock.monotonicMs() < nextMs) return;
     nextMs = clock.monotonicMs() + PROGRESS_MS;
-    console.error(`So far: ${summaryOf(report, dryRun)}`);
+    terminal.printError(`So far: ${summaryOf(report, dryRun)}`);
   };
   const report = await migrate(holdfast, { dryRun, onProgress });
   const data = { dryRun, ...report };

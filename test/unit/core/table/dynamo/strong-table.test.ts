@@ -7,6 +7,7 @@ import { startLocalTable } from '../../../../../lib/local/index.ts';
 import { names, sequence } from '../../../../../lib/naming/index.ts';
 import { doctor } from '../../../../../tools/cli/commands/diagnostics/doctor.ts';
 import { guarantee } from '../../../../mutation/control.ts';
+import { contextOf } from '../../../../support/system/command-line.ts';
 import {
   passOn,
   serviceError,
@@ -100,9 +101,9 @@ describe('on a strongly consistent table where one write in three has a conflict
   test('the doctor finds no problem', async () => {
     table.every = 0;
     const text = expect.stringMatching(/replicas +strongly consistent/);
-    expect(await doctor(holdfast)).toMatchObject({ text, exitCode: 0 });
+    expect(await doctor(contextOf(holdfast))).toMatchObject({ text, exitCode: 0 });
     table.isDescribed = false;
-    expect(await doctor(holdfast)).toMatchObject({ exitCode: 0 });
+    expect(await doctor(contextOf(holdfast))).toMatchObject({ exitCode: 0 });
   });
 
   test('locks go from one process to the next, each with a larger token', async () => {

@@ -4,7 +4,7 @@ import { operatorLabel } from '../../../../../tools/admin/operator.ts';
 import { applyAwsOptions } from '../../../../../tools/cli/aws/aws-options.ts';
 import { refuseAmbiguousFlags } from '../../../../../tools/cli/parsing/operands.ts';
 import { parseDuration } from '../../../../../tools/cli/parsing/values.ts';
-import { runProgram } from '../../../../../tools/cli/program.ts';
+import { TestCli } from '../../../../support/system/command-line.ts';
 
 test.each([
   ['lock deploy ./run.sh -s prod', 'lock deploy -- ./run.sh -s prod'],
@@ -12,7 +12,7 @@ test.each([
   ['elect x --value a node --version', 'elect x --value a -- node --version'],
   ['lock x npm test -- a$b', "lock x -- npm test -- 'a$b'"],
 ])('`%s` is ambiguous', async (line, corrected) => {
-  await expect(runProgram(line.split(' '), '1')).rejects.toThrow(`holdfast ${corrected}`);
+  await expect(new TestCli().run(line.split(' '))).rejects.toThrow(`holdfast ${corrected}`);
 });
 
 test.each([

@@ -1,9 +1,10 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { reportWarning } from '../../../../../tools/cli/terminal/report-error.ts';
+import { TestTerminal } from '../../../../support/system/command-line.ts';
 
 test("the command line prints Holdfast's warnings, and not those of the SDK", () => {
-  using printed = vi.spyOn(console, 'error').mockImplementation(() => {});
-  reportWarning({ name: 'NodeDeprecationWarning', message: 'upgrade Node' });
-  reportWarning({ name: 'HoldfastWarning', message: 'check the endpoint' });
-  expect(printed.mock.calls).toEqual([['holdfast: warning: check the endpoint']]);
+  const terminal = new TestTerminal();
+  reportWarning(terminal, { name: 'NodeDeprecationWarning', message: 'upgrade Node' });
+  reportWarning(terminal, { name: 'HoldfastWarning', message: 'check the endpoint' });
+  expect(terminal.takeErrors()).toEqual(['holdfast: warning: check the endpoint']);
 });

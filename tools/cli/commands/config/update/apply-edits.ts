@@ -3,6 +3,7 @@ import type { Path } from '../../../../admin/document/checks.ts';
 import { formatPath, isWithin, withValue } from '../../../../admin/document/paths.ts';
 import { refusal } from '../../../../admin/document/refusal.ts';
 import type { CopiedDefault } from '../../../../admin/schemas/judge-change.ts';
+import type { Terminal } from '../../../terminal/terminal.ts';
 import type { Edit } from './parse-edits.ts';
 import { type ResolvedEdit, resolveEdit, type Settings } from './resolve-edit.ts';
 
@@ -18,8 +19,12 @@ interface AppliedEdits {
 }
 
 /** Applies all edits, or throws. Their order has no meaning. */
-export function applyEdits(settings: Settings, edits: readonly Edit[]): AppliedEdits {
-  const resolved = edits.map((edit) => resolveEdit(settings, edit));
+export function applyEdits(
+  terminal: Terminal,
+  settings: Settings,
+  edits: readonly Edit[],
+): AppliedEdits {
+  const resolved = edits.map((edit) => resolveEdit(terminal, settings, edit));
   refuseOverlap(resolved);
   const absences = resolved.flatMap(({ absence }) => absence ?? []);
   const effective = resolved.filter(({ absence }) => absence === undefined);

@@ -1,5 +1,6 @@
 import { HoldfastError } from '../../../../../lib/core/util/errors.ts';
 import { excerpt } from '../../../../admin/document/checks.ts';
+import type { Terminal } from '../../../terminal/terminal.ts';
 import { parseJsonValue } from './parse-value.ts';
 
 /** A change of one setting, as it was typed. `parts` are the pieces of its key between the dots. */
@@ -18,12 +19,16 @@ const ASSIGNMENT = /^((?:\\.|[^\\=])+)=(.*)$/s;
 const PART = /(?:\\.|[^\\.])+/gs;
 
 /** Parses the arguments of `config update`. @throws `invalid-argument` */
-export function parseEdits(words: readonly string[], options: EditOptions): readonly Edit[] {
+export function parseEdits(
+  terminal: Terminal,
+  words: readonly string[],
+  options: EditOptions,
+): readonly Edit[] {
   const { setJson = [], unset = [] } = options;
   const edits = [
     ...words.map(splitAssignment).map((each): Edit => ({ kind: 'text', ...each })),
     ...setJson.map(splitAssignment).map(({ parts, text }): Edit => {
-      return { kind: 'json', parts, value: parseJsonValue(parts, text) };
+      return { kind: 'json', parts, value: parseJsonValue(terminal, parts, text) };
     }),
     ...unset.map((key): Edit => ({ kind: 'unset', parts: splitKey(key) })),
   ];

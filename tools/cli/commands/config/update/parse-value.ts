@@ -3,7 +3,7 @@ import { PUBLISHING_ADVICE } from '../../../../admin/document/advice.ts';
 import { DocumentChecks, type Path } from '../../../../admin/document/checks.ts';
 import { parseJson } from '../../../../admin/document/json.ts';
 import { formatPath } from '../../../../admin/document/paths.ts';
-import { warn } from '../../../terminal/notices.ts';
+import type { Terminal } from '../../../terminal/terminal.ts';
 
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i;
 const BOOLEAN = /^(true|false)$/;
@@ -11,23 +11,23 @@ const BOOLEAN = /^(true|false)$/;
 const DOUBTFUL_TEXT = /^(|null|".*")$/s;
 
 /** Parses JSON with the checks of a file. @throws `invalid-argument` */
-export function parseJsonValue(path: Path, text: string): unknown {
+export function parseJsonValue(terminal: Terminal, path: Path, text: string): unknown {
   const source = `the value of ${formatPath(path)}`;
   const checks = new DocumentChecks(source, text, PUBLISHING_ADVICE);
   const value = parseJson(text, checks);
   if (value === undefined) throw new HoldfastError('invalid-argument', `${source} is empty`);
-  for (const warning of checks.warnings) warn(warning);
+  for (const warning of checks.warnings) terminal.warn(warning);
   return value;
 }
 
 /** Reads text as the type that a setting has now. `undefined` if that would take a guess. */
-export function parseLike(current: unknown, path: Path, text: string): unknown {
+export function parseLike(terminal: Terminal, current: unknown, path: Path, text: string): unknown {
   if (typeof current === 'string') return DOUBTFUL_TEXT.test(text) ? undefined : text;
   const allows = (type: string) => current === null || typeof current === type;
-  if (allows('number') && NUMBER.test(text)) return parseJsonValue(path, text);
+  if (allows('number') && NUMBER.test(text)) return parseJsonValue(terminal, path, text);
   if (allows('boolean') && BOOLEAN.test(text)) return text === 'true';
   if (current !== null || /^[[{]/.test(text)) return undefined;
-  return text === 'null' ? null : parseLike('', path, text);
+  return text === 'null' ? null : parseLike(terminal, '', path, text);
 }
 
 /** Says what {@link parseLike} accepts for a setting. */

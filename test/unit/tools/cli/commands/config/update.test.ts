@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { config } from '../../../../../../lib/config/index.ts';
 import { applyEdits } from '../../../../../../tools/cli/commands/config/update/apply-edits.ts';
 import { parseEdits } from '../../../../../../tools/cli/commands/config/update/parse-edits.ts';
+import { TestTerminal } from '../../../../../support/system/command-line.ts';
 import { Fleet, LIMITS, OFF, STAGED } from './fleet.ts';
 
 const START = { ...LIMITS, until: null, 'a.b': 1, a: { b: 1 } };
@@ -67,8 +68,9 @@ test('a key with dots that is gone already stops no other change', async () => {
 
 test("a change inside a schema's default stores that object, and no other default", () => {
   const schema = { output: { uploads: 1, flags: { chat: true, search: true } } };
-  const edits = parseEdits(['flags.chat=false'], {});
-  const { after } = applyEdits({ name: 'limits', stored: {}, schema }, edits);
+  const terminal = new TestTerminal();
+  const edits = parseEdits(terminal, ['flags.chat=false'], {});
+  const { after } = applyEdits(terminal, { name: 'limits', stored: {}, schema }, edits);
   expect(after).toEqual({ flags: { chat: false, search: true } });
 });
 

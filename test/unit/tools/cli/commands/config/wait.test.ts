@@ -5,6 +5,7 @@ import { runtimeOf } from '../../../../../../lib/core/runtime/runtime.ts';
 import { awaitReaders } from '../../../../../../tools/cli/commands/config/status/await-readers.ts';
 import { formatStatus } from '../../../../../../tools/cli/commands/config/status/format-status.ts';
 import * as signals from '../../../../../../tools/cli/processes/signals.ts';
+import { TestTerminal } from '../../../../../support/system/command-line.ts';
 import { Fleet, LIMITS, OFF, STAGED, SWITCH_OFF, statesIn } from './fleet.ts';
 
 const schema = z.object({ uploads: z.number().max(50, 'too \u001b[2J many') });
@@ -149,7 +150,7 @@ test.each([
     const operator = fleet.process('operator');
     operator.isCutOff = () => true;
     const chain = chainOf(runtimeOf(operator.holdfast), 'limits');
-    const waiting = awaitReaders(chain, { version: 1 }, { wait: true });
+    const waiting = awaitReaders(new TestTerminal(), chain, { version: 1 }, { wait: true });
     await fleet.advance(outageMs);
     operator.isCutOff = () => false;
     expect(formatStatus(await fleet.run(waiting))).toMatchObject({

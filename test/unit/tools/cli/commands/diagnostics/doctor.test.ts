@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { Holdfast } from '../../../../../../lib/index.ts';
 import { startLocalTable } from '../../../../../../lib/local/index.ts';
 import { doctor } from '../../../../../../tools/cli/commands/diagnostics/doctor.ts';
+import { contextOf } from '../../../../../support/system/command-line.ts';
 import {
   passOn,
   serviceError,
@@ -13,7 +14,7 @@ test('the doctor checks everything, or stops at the first problem', async () => 
   const { clientConfig } = local;
   await using holdfast = new Holdfast({ table: 'coordination', clientConfig });
   await holdfast.createTable();
-  const { data, exitCode } = await doctor(holdfast);
+  const { data, exitCode } = await doctor(contextOf(holdfast));
   expect(data).toMatchObject([
     { about: 'region', kind: 'fine' },
     { about: 'credentials', kind: 'fine' },
@@ -28,16 +29,16 @@ test('the doctor checks everything, or stops at the first problem', async () => 
   // No command could turn on a stream or a time to live here, so it must not be advised.
   const elsewhere = { ...clientConfig, region: 'eu-west-1' };
   await using remote = new Holdfast({ table: 'coordination', clientConfig: elsewhere });
-  expect((await doctor(remote)).text).not.toContain('table create');
+  expect((await doctor(contextOf(remote))).text).not.toContain('table create');
 
   await using lost = new Holdfast({ table: 'missing', clientConfig });
-  const { text, exitCode: code } = await doctor(lost);
+  const { text, exitCode: code } = await doctor(contextOf(lost));
   expect(text).toMatch(/\nproblem +permissions .*npx holdfast table create[^\n]*$/);
   expect(code).toBe(1);
 
   const nowhere = { ...clientConfig, endpoint: 'http://127.0.0.1:1' };
   await using alone = new Holdfast({ table: 'coordination', clientConfig: nowhere });
-  expect((await doctor(alone)).text).toMatch(/is `npx holdfast dev` running\?$/);
+  expect((await doctor(contextOf(alone))).text).toMatch(/is `npx holdfast dev` running\?$/);
 });
 
 const Replicas = [{ RegionName: 'eu-west-1' }, { RegionName: 'eu-west-2' }];
@@ -84,7 +85,7 @@ test.each([
     });
     const clientConfig = { ...wire.client, region: 'eu-west-1' };
     await using holdfast = new Holdfast({ table: 'coordination', clientConfig });
-    const { text } = await doctor(holdfast);
+    const { text } = await doctor(contextOf(holdfast));
     await wire.close();
     expect(text).toMatch(found);
   },
@@ -100,7 +101,7 @@ test('the doctor says what to use in place of an emulator without transactions',
       : passOn({ client: local.clientConfig }, request),
   );
   await using holdfast = new Holdfast({ table: 'coordination', clientConfig: wire.client });
-  const { text, exitCode } = await doctor(holdfast);
+  const { text, exitCode } = await doctor(contextOf(holdfast));
   await wire.close();
   expect(text).toMatch(/\nadvice +transactions +missing.*npx holdfast dev/);
   expect(exitCode).toBe(0);

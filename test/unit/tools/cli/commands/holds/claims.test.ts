@@ -1,19 +1,17 @@
-import { PassThrough } from 'node:stream';
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { claims } from '../../../../../../lib/api/recipes.ts';
 import { encodeItem } from '../../../../../../lib/core/table/codec.ts';
 import { Holdfast } from '../../../../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../../../../lib/local/index.ts';
 import { VirtualTable } from '../../../../../../lib/testing/index.ts';
 import { OverviewBuilder } from '../../../../../../tools/admin/overview-builder.ts';
-import { setTarget } from '../../../../../../tools/admin/shell-command.ts';
 import { doctor } from '../../../../../../tools/cli/commands/diagnostics/doctor.ts';
 import { end } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { history } from '../../../../../../tools/cli/commands/holds/history.ts';
 import { list } from '../../../../../../tools/cli/commands/holds/list.ts';
 import { show } from '../../../../../../tools/cli/commands/holds/show.ts';
 import { migrateTable } from '../../../../../../tools/cli/commands/table/migrate.ts';
-import { runProgram } from '../../../../../../tools/cli/program.ts';
+import { contextOf, runWords, TestTerminal } from '../../../../../support/system/command-line.ts';
 import { readOnly } from '../../../../../support/tables/read-only.ts';
 
 const NAME = 'jobs/acme#1';
@@ -46,16 +44,16 @@ async function take(...all: readonly string[]): Promise<void> {
 test('ls lists owners and their ends, also if nothing else is held', async () => {
   await take('job-1', 'job-2');
   for (const word of [undefined, 'claims', 'claim']) {
-    expect((await list(holdfast, word)).text.split('\n')).toEqual([
+    expect((await list(contextOf(holdfast), word)).text.split('\n')).toEqual([
       expect.stringMatching(/^KIND +OWNER +FOR +ENDS IN +NAME$/),
       expect.stringMatching(/^claims +job-1 +\d+ s +15 min +jobs\/acme#1$/),
       expect.stringMatching(/^claims +job-2 /),
     ]);
   }
   await using _hold = await holdfast.lock(NAME).acquire();
-  const { text, data } = await list(holdfast, undefined);
+  const { text, data } = await list(contextOf(holdfast), undefined);
   expect(text).toMatch(/^KIND +HELD BY.*\nlock .*\n\nKIND +OWNER/);
-  expect((await list(holdfast, 'lock')).text).not.toContain('job-1');
+  expect((await list(contextOf(holdfast), 'lock')).text).not.toContain('job-1');
   // Scripts that read the entries of holds find the same fields in those of claims.
   const [lock, claimed] = data as readonly { readonly holders: readonly object[] }[];
   expect(Object.keys(claimed ?? {})).toEqual(Object.keys(lock ?? {}));
@@ -65,38 +63,44 @@ test('ls lists owners and their ends, also if nothing else is held', async () =>
 });
 
 test('show has what explain() and ls have, and exits with 1 without a claim', async () => {
-  expect(await show(holdfast, ['claims', NAME], {})).toMatchObject({ data: null, exitCode: 1 });
+  expect(await show(contextOf(holdfast), ['claims', NAME], {})).toMatchObject({
+    data: null,
+    exitCode: 1,
+  });
   await take('job-1');
   const [{ token, until } = { token: 0, until: 0 }] = (await jobs().explain()).holders;
-  const { text, data, exitCode } = await show(holdfast, ['claims', NAME], {});
+  const { text, data, exitCode } = await show(contextOf(holdfast), ['claims', NAME], {});
   expect(text).toMatch(new RegExp(`\n${token} +\\S+ +${new Date(until).toISOString()} +job-1$`));
-  expect([[data], exitCode]).toEqual([(await list(holdfast, 'claims')).data, undefined]);
+  expect([[data], exitCode]).toEqual([(await list(contextOf(holdfast), 'claims')).data, undefined]);
 });
 
 test('end asks, and releases one owner or all', async () => {
   await take('job-1', 'job-2', 'job-3');
-  await expect(end(holdfast, ending('job-1'), false)).rejects.toThrow(/not told.*--yes/);
+  await expect(end(contextOf(holdfast), ending('job-1'), false)).rejects.toThrow(/not told.*--yes/);
   for (const other of ['job', 'JOB-1', '']) {
-    expect(await end(holdfast, ending(other), true)).toMatchObject({ data: [], exitCode: 1 });
+    expect(await end(contextOf(holdfast), ending(other), true)).toMatchObject({
+      data: [],
+      exitCode: 1,
+    });
   }
-  expect(await end(holdfast, ending('job-2'), true)).toMatchObject({ data: ['job-2'] });
+  expect(await end(contextOf(holdfast), ending('job-2'), true)).toMatchObject({ data: ['job-2'] });
   expect(await owners()).toEqual(['job-1', 'job-3']);
-  expect((await end(holdfast, ending(undefined), true)).data).toEqual(['job-1', 'job-3']);
-  expect((await list(holdfast, undefined)).text).toMatch(/^Nothing is held/);
-  expect((await list(holdfast, 'claims')).text).toMatch(/^No claim is held/);
+  expect((await end(contextOf(holdfast), ending(undefined), true)).data).toEqual([
+    'job-1',
+    'job-3',
+  ]);
+  expect((await list(contextOf(holdfast), undefined)).text).toMatch(/^Nothing is held/);
+  expect((await list(contextOf(holdfast), 'claims')).text).toMatch(/^No claim is held/);
 });
 
 test('end spares a claim that its owner has taken anew while the question was open', async () => {
   await take('job-1');
-  const terminal = Object.assign(new PassThrough(), { isTTY: true });
-  const screen = new PassThrough();
-  using _stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(terminal as never);
-  using _stderr = vi.spyOn(process, 'stderr', 'get').mockReturnValue(screen as never);
-  const result = end(holdfast, ending('job-1'), false);
-  await new Promise((resolve) => screen.once('data', resolve));
+  const terminal = new TestTerminal({ isTTY: true });
+  const result = end(contextOf(holdfast, { terminal }), ending('job-1'), false);
+  await new Promise((resolve) => terminal.stderr.once('data', resolve));
   await jobs().release({ owner: 'job-1' });
   await take('job-1');
-  terminal.end('y\n');
+  terminal.stdin.end('y\n');
   expect(await result).toMatchObject({ exitCode: 1, text: expect.stringContaining('already') });
   expect(await owners()).toEqual(['job-1']);
 });
@@ -106,11 +110,11 @@ test.each(['\u001b[2J\u202e\n', '__proto__', 'free', ' a.b[0] '])(
   async (owner) => {
     await take(owner);
     const texts = [
-      (await list(holdfast, undefined)).text,
-      (await show(holdfast, ['claims', NAME], {})).text,
-      await end(holdfast, ending(owner), false).then(String, String),
-      (await end(holdfast, ending(owner), true)).text,
-      (await end(holdfast, ending(owner), true)).text,
+      (await list(contextOf(holdfast), undefined)).text,
+      (await show(contextOf(holdfast), ['claims', NAME], {})).text,
+      await end(contextOf(holdfast), ending(owner), false).then(String, String),
+      (await end(contextOf(holdfast), ending(owner), true)).text,
+      (await end(contextOf(holdfast), ending(owner), true)).text,
     ];
     for (const text of texts) {
       expect(text).toContain(JSON.stringify(owner).slice(1, -1).replace('\u202e', '\\u202e'));
@@ -144,29 +148,28 @@ test('read-only credentials show claims beside an expired one, and release none'
   await clock.run(jobs(writer).tryAcquire({ owner: 'long', leaseMs: LEASE_MS }));
   await clock.run(jobs(writer).tryAcquire({ owner: 'short', leaseMs: 1 }));
   await clock.advance(10_000);
-  const { data } = await clock.run(show(reader, ['claims', NAME], {}));
+  const { data } = await clock.run(show(contextOf(reader), ['claims', NAME], {}));
   expect(data).toMatchObject({ holders: [{ id: 'long' }] });
-  await expect(clock.run(end(reader, ending('long'), true))).rejects.toMatchObject({
+  await expect(clock.run(end(contextOf(reader), ending('long'), true))).rejects.toMatchObject({
     code: 'access-denied',
   });
 });
 
 test('doctor and table migrate take claims for current rows', async () => {
   await take('job-1');
-  using _progress = vi.spyOn(console, 'error').mockReturnValue();
-  expect((await migrateTable(holdfast, false)).data).toMatchObject({ converted: 0, removed: 0 });
-  expect((await doctor(holdfast)).text).toMatch(/row format +current/);
+  expect((await migrateTable(contextOf(holdfast), false)).data).toMatchObject({
+    converted: 0,
+    removed: 0,
+  });
+  expect((await doctor(contextOf(holdfast))).text).toMatch(/row format +current/);
   expect(await owners()).toEqual(['job-1']);
 });
 
 test('a command that does not fit claims says what to type', async () => {
   await expect(history(holdfast, 'claims', NAME, 20)).rejects.toThrow('show claims');
-  await expect(show(holdfast, ['claims/jobs', 'a'], {})).rejects.toThrow('put a space');
+  await expect(show(contextOf(holdfast), ['claims/jobs', 'a'], {})).rejects.toThrow('put a space');
 });
 
 test.each(['show', 'end'])('the shell completes the kind for %s', async (command) => {
-  using write = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  onTestFinished(() => setTarget({}));
-  await runProgram(['complete', '--', command, 'cl'], '1');
-  expect(write.mock.calls).toEqual([['claims']]);
+  expect((await runWords(['complete', '--', command, 'cl'])).stdout).toBe('claims');
 });

@@ -3,6 +3,7 @@ import { counterOf } from '../../../../../../lib/core/hold/tickets.ts';
 import { OverviewBuilder } from '../../../../../../tools/admin/overview-builder.ts';
 import { show } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { HoldStage } from '../../../../../support/features/holds.ts';
+import { contextOf } from '../../../../../support/system/command-line.ts';
 
 test('waiters that do not fit into the queue are counted, with and without a scan', async () => {
   const stage = new HoldStage();
@@ -18,7 +19,7 @@ test('waiters that do not fit into the queue are counted, with and without a sca
   expect(new OverviewBuilder().add(items, 0).build(stage.clock.wallMs()).held).toMatchObject([
     { moreWaiting },
   ]);
-  expect((await stage.run(show(holdfast, 'lock', 'it'))).text).toContain(
+  expect((await stage.run(show(contextOf(holdfast), 'lock', 'it'))).text).toContain(
     `about ${moreWaiting} more`,
   );
 });

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { schedule } from '../../../../../../lib/api/once.ts';
 import { partitions } from '../../../../../../lib/extras/sharing/partitions.ts';
 import { quota } from '../../../../../../lib/extras/sharing/quota.ts';
@@ -7,22 +7,23 @@ import { localHoldfast } from '../../../../../../lib/local/index.ts';
 import { slots } from '../../../../../../lib/naming/index.ts';
 import { intercept, MemoryEngine } from '../../../../../../lib/testing/index.ts';
 import { end, show } from '../../../../../../tools/cli/commands/holds/held.ts';
+import { contextOf, TestTerminal } from '../../../../../support/system/command-line.ts';
 
 const untilAborted = ({ signal }: { readonly signal: AbortSignal }) =>
   new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
 
 const endWhole = (holdfast: Holdfast, kind: string, id?: string) =>
-  end(holdfast, { kind, name: 'x', id, immediate: true }, true);
+  end(contextOf(holdfast), { kind, name: 'x', id, immediate: true }, true);
 
 test('show lists the slots that are held, and end only says how to choose one', async () => {
   await using holdfast = await localHoldfast();
   const idle = { data: null, exitCode: 1, text: 'Nobody holds slots x.' };
-  expect(await show(holdfast, 'slots', 'x')).toEqual(idle);
+  expect(await show(contextOf(holdfast), 'slots', 'x')).toEqual(idle);
   const held = [];
   while (held.length < 7) held.push(await slots(holdfast, 'x', { size: 8 }).acquire());
   await held.shift()?.release();
 
-  const { text, data, exitCode } = await show(holdfast, 'slots', 'x');
+  const { text, data, exitCode } = await show(contextOf(holdfast), 'slots', 'x');
   expect(exitCode).toBe(0);
   expect(text).toMatch(/^KIND +TOKEN.*(\nslots\/slot#0000[1-6] .*){6}$/);
   expect(data).toMatchObject({
@@ -39,13 +40,13 @@ test('show lists the slots that are held, and end only says how to choose one', 
   expect((await endWhole(holdfast, 'slots', last)).text).toMatch(/end:\n.*slot#00006' x \S+$/);
   expect((await endWhole(holdfast, 'slots', 'other')).text).toBe('other does not hold slots x.');
   for (const slot of held) expect(await slot.release()).toEqual({ outcome: 'released' });
-  expect(await show(holdfast, 'slots', 'x')).toEqual(idle);
+  expect(await show(contextOf(holdfast), 'slots', 'x')).toEqual(idle);
 });
 
 test('show and end find the pools of a quota', async () => {
   await using holdfast = await localHoldfast();
   await quota(holdfast, 'x', { limit: 9, perMs: 100, concurrency: 2 }).use(1, async () => {
-    expect((await show(holdfast, 'quota', 'x')).text).toContain('\nquota/2 calls ');
+    expect((await show(contextOf(holdfast), 'quota', 'x')).text).toContain('\nquota/2 calls ');
     expect((await endWhole(holdfast, 'quota')).text).toContain("end 'quota/2 calls' x");
   });
 });
@@ -55,7 +56,9 @@ test('show adds the partitions to their members, and end still ends only the mem
   const stop = new AbortController();
   const serving = partitions(holdfast, 'x', untilAborted, { count: 2, signal: stop.signal });
   await expect
-    .poll(async () => (await show(holdfast, 'partitions', 'x')).data, { timeout: 10_000 })
+    .poll(async () => (await show(contextOf(holdfast), 'partitions', 'x')).data, {
+      timeout: 10_000,
+    })
     .toMatchObject({ holders: [{}], parts: [{ part: 'partition#0' }, { part: 'partition#1' }] });
   expect(await endWhole(holdfast, 'partitions')).toEqual({
     data: [expect.any(String)],
@@ -67,12 +70,14 @@ test('show adds the partitions to their members, and end still ends only the mem
 
 test('show and end find the overlapping runs of a schedule', async () => {
   await using holdfast = await localHoldfast();
-  expect((await show(holdfast, 'schedule', 'x')).text).toContain('`holdfast schedule show x`');
+  expect((await show(contextOf(holdfast), 'schedule', 'x')).text).toContain(
+    '`holdfast schedule show x`',
+  );
   const stop = new AbortController();
   const work = () => untilAborted(stop);
   const running = schedule(holdfast, 'x', '* * * * * *', work, { overlap: true });
   await expect
-    .poll(async () => (await show(holdfast, 'schedule', 'x')).text, { timeout: 10_000 })
+    .poll(async () => (await show(contextOf(holdfast), 'schedule', 'x')).text, { timeout: 10_000 })
     .toContain('\nschedule/run#');
   expect((await endWhole(holdfast, 'schedule')).text).toContain("end 'schedule/run#");
   stop.abort();
@@ -86,8 +91,12 @@ test('a role that may not query still sees a schedule, and is not told that slot
     operation === 'query' ? { kind: 'failed', failure } : next(),
   );
   await using holdfast = new Holdfast({ table: 'coordination', engine });
-  using warnings = vi.spyOn(console, 'error').mockImplementation(() => {});
-  expect(await show(holdfast, 'schedule', 'x')).toMatchObject({ exitCode: 1 });
-  expect(warnings.mock.calls).toEqual([[expect.stringContaining('needs Query')]]);
-  await expect(show(holdfast, 'slots', 'x')).rejects.toMatchObject({ code: 'access-denied' });
+  const terminal = new TestTerminal();
+  expect(await show(contextOf(holdfast, { terminal }), 'schedule', 'x')).toMatchObject({
+    exitCode: 1,
+  });
+  expect(terminal.takeErrors()).toEqual([expect.stringContaining('needs Query')]);
+  await expect(show(contextOf(holdfast, { terminal }), 'slots', 'x')).rejects.toMatchObject({
+    code: 'access-denied',
+  });
 });

@@ -4,6 +4,7 @@ import { inspectResource } from '../../../../../../tools/admin/inspect.ts';
 import { end, show } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { isForSession } from '../../../../../support/stage/request-name.ts';
 import { Stage } from '../../../../../support/stage/stage.ts';
+import { contextOf } from '../../../../../support/system/command-line.ts';
 
 const THROTTLED = { kind: 'reject', reason: 'throttled' } as const;
 const LOCK = { kind: 'lock', name: 'deploy' };
@@ -28,21 +29,23 @@ test('one failed read of its session does not show a living holder as expired', 
 test('show fails instead of showing a holder as expired that it could not check', async () => {
   const { stage, holdfast, network } = await begin(60_000);
   network.onEvery(THROTTLED, isCheck);
-  const shown = stage.run(show(holdfast, 'lock', 'deploy'));
+  const shown = stage.run(show(contextOf(holdfast), 'lock', 'deploy'));
   await expect(shown).rejects.toMatchObject({ code: 'store-unavailable' });
 });
 
 test('show needs no session for a holder in its first lease', async () => {
   const { stage, holdfast, network } = await begin(7_000);
   const fault = network.onEvery(THROTTLED, isCheck);
-  expect(await stage.run(show(holdfast, 'lock', 'deploy'))).toMatchObject({ exitCode: 0 });
+  expect(await stage.run(show(contextOf(holdfast), 'lock', 'deploy'))).toMatchObject({
+    exitCode: 0,
+  });
   expect(fault.hit).toBe(true);
 });
 
 test('end works without reading the session, and does not call the holder expired', async () => {
   const { stage, hold, holdfast, network } = await begin(60_000);
   network.onEvery(THROTTLED, isCheck);
-  const { text } = await stage.run(end(holdfast, { ...LOCK, id: undefined }, true));
+  const { text } = await stage.run(end(contextOf(holdfast), { ...LOCK, id: undefined }, true));
   expect(text).toContain('It is still held. If the holder is dead, it stays so until its lease is');
   await stage.until(() => hold.signal.aborted);
 });

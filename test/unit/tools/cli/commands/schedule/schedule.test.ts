@@ -15,6 +15,7 @@ import {
 import { abandonSchedule } from '../../../../../support/features/abandoned-schedule.ts';
 import { Stage } from '../../../../../support/stage/stage.ts';
 import { allowWarning } from '../../../../../support/stage/warnings.ts';
+import { contextOf } from '../../../../../support/system/command-line.ts';
 import { Fleet, HOUR_MS, pass } from '../../../../extras/jobs/fleet.ts';
 
 test('an operator finds a failing job, pauses it, runs it once and resumes it', async () => {
@@ -26,46 +27,56 @@ test('an operator finds a failing job, pauses it, runs it once and resumes it', 
   });
   const { holdfast } = stage.process('ada');
   await pass(fleet, HOUR_MS);
-  expect(await stage.run(check(holdfast, ['it']))).toMatchObject({
+  expect(await stage.run(check(contextOf(holdfast), ['it']))).toMatchObject({
     exitCode: 1,
     text: 'it: failing. Last error: "disk\\u001b full"',
   });
 
-  await stage.run(control(holdfast, 'it', 'pause', 'new disk'));
+  await stage.run(control(contextOf(holdfast), 'it', 'pause', 'new disk'));
   await pass(fleet, HOUR_MS);
-  expect(await stage.run(check(holdfast, ['it']))).toMatchObject({ exitCode: 0 });
-  await stage.run(control(holdfast, 'it', 'run'));
+  expect(await stage.run(check(contextOf(holdfast), ['it']))).toMatchObject({ exitCode: 0 });
+  await stage.run(control(contextOf(holdfast), 'it', 'run'));
   await pass(fleet, 32_000);
   expect(fleet.runs).toHaveLength(2);
   const { text } = await stage.run(show(holdfast, 'it'));
   expect(text).toMatch(/Paused .* by ada: new disk\nLast error .* by web: "disk/);
   expect(text).toMatch(/succeeded .* web +ada /);
 
-  await stage.run(control(holdfast, 'it', 'resume'));
-  expect(await stage.run(check(holdfast, ['it']))).toMatchObject({ exitCode: 0, text: 'it: ok.' });
-  await expect(stage.run(check(holdfast, ['typo']))).rejects.toMatchObject({
+  await stage.run(control(contextOf(holdfast), 'it', 'resume'));
+  expect(await stage.run(check(contextOf(holdfast), ['it']))).toMatchObject({
+    exitCode: 0,
+    text: 'it: ok.',
+  });
+  await expect(stage.run(check(contextOf(holdfast), ['typo']))).rejects.toMatchObject({
     code: 'schedule-missing',
   });
 });
 
 test('a job without a process is overdue, and an unknown one is not healthy', async () => {
   await using holdfast = await localHoldfast();
-  expect(await check(holdfast, [])).toMatchObject({ exitCode: 3 });
+  expect(await check(contextOf(holdfast), [])).toMatchObject({ exitCode: 3 });
   await abandonSchedule(holdfast, 'report');
-  expect((await list(holdfast, 'schedules')).text).toMatch(
+  expect((await list(contextOf(holdfast), 'schedules')).text).toMatch(
     /\noverdue +0 \* \* \* \* +Europe\/Berlin .* ago .* report$/,
   );
-  expect(await check(holdfast, [])).toMatchObject({ exitCode: 1, data: [{ overdue: true }] });
-  expect(await check(holdfast, [], 48 * HOUR_MS)).toMatchObject({ exitCode: 0 });
-  expect((await control(holdfast, 'report', 'run')).text).toContain('No process has this');
+  expect(await check(contextOf(holdfast), [])).toMatchObject({
+    exitCode: 1,
+    data: [{ overdue: true }],
+  });
+  expect(await check(contextOf(holdfast), [], 48 * HOUR_MS)).toMatchObject({ exitCode: 0 });
+  expect((await control(contextOf(holdfast), 'report', 'run')).text).toContain(
+    'No process has this',
+  );
 
   // 1.0.0-rc.1 writes only this row.
   const { client } = runtimeOf(holdfast);
   const address = client.addressOf({ kind: 'schedule', name: 'old', part: 'schedule' });
   const row = { revision: 0, upTo: 0, runs: [] };
   await client.write(putRevision(address, row), () => undefined);
-  expect(await check(holdfast, ['old'])).toMatchObject({ exitCode: 3 });
-  expect((await control(holdfast, 'old', 'pause')).text).toMatch(/without effect.*rc\.1/);
+  expect(await check(contextOf(holdfast), ['old'])).toMatchObject({ exitCode: 3 });
+  expect((await control(contextOf(holdfast), 'old', 'pause')).text).toMatch(
+    /without effect.*rc\.1/,
+  );
 });
 
 test('a function that is no longer invoked passes the check, which says why', async () => {
@@ -74,7 +85,9 @@ test('a function that is no longer invoked passes the check, which says why', as
   const event = { schedule: 'nightly', time: '2026-01-05T03:00:00Z' };
   await stage.run(handler(event, { getRemainingTimeInMillis: () => 30_000 }));
   await stage.clock.advance(48 * HOUR_MS);
-  expect(await stage.run(check(stage.process('ada').holdfast, ['nightly']))).toMatchObject({
+  expect(
+    await stage.run(check(contextOf(stage.process('ada').holdfast), ['nightly'])),
+  ).toMatchObject({
     exitCode: 0,
     text: expect.stringMatching(/nightly: ok. Last started at \S+ Missed runs aren't seen/),
   });
@@ -83,27 +96,37 @@ test('a function that is no longer invoked passes the check, which says why', as
 test('an operator deletes an overdue job as the check suggests, and no list has it', async () => {
   await using holdfast = await localHoldfast();
   await abandonSchedule(holdfast, 'report');
-  expect((await check(holdfast, [])).text).toContain('use `holdfast schedule delete report`');
-  await control(holdfast, 'report', 'pause');
-  expect((await check(holdfast, [])).text).not.toContain('delete');
-  await expect(remove(holdfast, 'report')).rejects.toThrow(/return paused. There is no terminal/);
-  expect(await remove(holdfast, 'report', { yes: true })).toMatchObject({
+  expect((await check(contextOf(holdfast), [])).text).toContain(
+    'use `holdfast schedule delete report`',
+  );
+  await control(contextOf(holdfast), 'report', 'pause');
+  expect((await check(contextOf(holdfast), [])).text).not.toContain('delete');
+  await expect(remove(contextOf(holdfast), 'report')).rejects.toThrow(
+    /return paused. There is no terminal/,
+  );
+  expect(await remove(contextOf(holdfast), 'report', { yes: true })).toMatchObject({
     data: true,
     exitCode: 0,
     text: expect.stringContaining('Deleted. It would return paused'),
   });
-  expect((await list(holdfast, 'schedules')).data).toEqual([]);
-  await expect(remove(holdfast, 'report', { yes: true })).rejects.toThrow(/deleted at.*paused/);
-  await expect(remove(holdfast, 'typo', { yes: true })).rejects.toThrow(/no process has started/);
+  expect((await list(contextOf(holdfast), 'schedules')).data).toEqual([]);
+  await expect(remove(contextOf(holdfast), 'report', { yes: true })).rejects.toThrow(
+    /deleted at.*paused/,
+  );
+  await expect(remove(contextOf(holdfast), 'typo', { yes: true })).rejects.toThrow(
+    /no process has started/,
+  );
 
   const event = { schedule: 'arn:aws:scheduler:::schedule/default/report', time: 'noon' };
   await onSchedule(holdfast, () => {})(event, { getRemainingTimeInMillis: () => 30_000 });
-  expect(await remove(holdfast, 'report', { yes: true })).toMatchObject({
+  expect(await remove(contextOf(holdfast), 'report', { yes: true })).toMatchObject({
     exitCode: 1,
     text: expect.stringContaining(`holdfast schedule delete ${event.schedule}`),
   });
-  expect(await remove(holdfast, event.schedule, { yes: true })).toMatchObject({ text: 'Deleted.' });
-  expect((await list(holdfast, 'schedules')).data).toEqual([]);
+  expect(await remove(contextOf(holdfast), event.schedule, { yes: true })).toMatchObject({
+    text: 'Deleted.',
+  });
+  expect((await list(contextOf(holdfast), 'schedules')).data).toEqual([]);
 });
 
 test('a deletion that has not finished does not look healthy', async () => {
@@ -115,7 +138,7 @@ test('a deletion that has not finished does not look healthy', async () => {
     ...rest,
     definition: definition && { ...definition, cron: DELETED_CRON, since: Date.now() },
   }));
-  expect(await check(holdfast, [])).toMatchObject({
+  expect(await check(contextOf(holdfast), [])).toMatchObject({
     exitCode: 3,
     text: expect.stringContaining('Its deletion has not finished'),
   });
@@ -133,6 +156,8 @@ test('the dead holder of an abandoned run is in no list after the deletion', asy
     return new OverviewBuilder().add(stage.tables.itemsOf('memory'), now).build(now).held;
   };
   expect(held()).toMatchObject([{ kind: 'schedule', name: 'it' }]);
-  await stage.run(remove(stage.process('ada').holdfast, 'it', { yes: true, abandon: true }));
+  await stage.run(
+    remove(contextOf(stage.process('ada').holdfast), 'it', { yes: true, abandon: true }),
+  );
   expect(held()).toEqual([]);
 });

@@ -2,11 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { startLocalTable } from '../../../../../../lib/local/index.ts';
 import { createTables } from '../../../../../../lib/local/stack/tables.ts';
 import { readTables } from '../../../../../../tools/cli/commands/servers/tables-file.ts';
 import { captureWarnings } from '../../../../../support/stage/warnings.ts';
+import { TestTerminal } from '../../../../../support/system/command-line.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-tables-'));
 const local = await startLocalTable();
@@ -32,10 +33,10 @@ const SCHEMA = {
 };
 const INPUT = { TableName: 'orders', BillingMode: 'PROVISIONED', ...SCHEMA };
 
-function read(content: unknown, name = 'tables.json') {
+function read(content: unknown, name = 'tables.json', terminal = new TestTerminal()) {
   const file = join(folder, name);
   writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content));
-  return readTables(file);
+  return readTables(terminal, file);
 }
 
 const create = (tables: object) => createTables(local.clientConfig, tables as never, '.data');
@@ -66,14 +67,13 @@ test.each([
 });
 
 test('--tables reads a numeric key in YAML without a warning', async () => {
-  const printed = vi.spyOn(console, 'error');
-  onTestFinished(() => printed.mockRestore());
+  const terminal = new TestTerminal();
   const text = `TableName: orders
 KeySchema: [{ AttributeName: id, KeyType: HASH }]
 AttributeDefinitions: [{ AttributeName: id, AttributeType: N }]`;
-  const { orders } = await read(text, 'tables.yaml');
+  const { orders } = await read(text, 'tables.yaml', terminal);
   expect(orders).toMatchObject({ AttributeDefinitions: typesOf('N', 'id') });
-  expect(printed).not.toHaveBeenCalled();
+  expect(terminal.takeErrors()).toEqual([]);
 });
 
 test('--tables copies an on-demand table from its description', async () => {
