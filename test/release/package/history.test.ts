@@ -1,6 +1,6 @@
 /** A first-time user meets no history. `declarations-cases.ts` checks the built doc comments. */
 import { readFileSync } from 'node:fs';
-import type { Command } from 'commander';
+import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { describe, expect, it } from 'vitest';
 import { createProgram } from '../../../tools/cli/program.ts';
 import { TestCli } from '../../support/system/command-line.ts';
@@ -8,7 +8,7 @@ import { findHistoryInComments, hasHistory } from './history.ts';
 import { readDocuments } from './markdown.ts';
 
 /** Returns all that `--help` prints, for a command and for each one below it. */
-function listHelp(command: Command): string[] {
+function listHelp(command: CommandUnknownOpts): string[] {
   let help = '';
   const writeOut = (text: string) => {
     help += text;

@@ -1,12 +1,12 @@
-import type { Command } from 'commander';
 import type { Target } from '../../admin/shell-command.ts';
+import type { Program } from '../parsing/global-options.ts';
 import type { AwsOptions } from './aws-options.ts';
 
 /**
  * Reads the application that the user has chosen. Variables count like options, because they are
  * often set for a single command.
  */
-export function readTarget(program: Command, environment: NodeJS.ProcessEnv): Target {
+export function readTarget(program: Program, environment: NodeJS.ProcessEnv): Target {
   const chosen = (name: 'table' | 'namespace'): string | undefined => {
     const value: string = program.getOptionValue(name);
     // An option with the default value must stay, because it may override a variable.
@@ -14,7 +14,7 @@ export function readTarget(program: Command, environment: NodeJS.ProcessEnv): Ta
     const option = program.options.find((each) => each.name() === name);
     return value === option?.defaultValue ? undefined : value;
   };
-  const place = readAwsTarget(program.opts<AwsOptions>(), environment);
+  const place = readAwsTarget(program.opts(), environment);
   return { table: chosen('table'), namespace: chosen('namespace'), ...place };
 }
 

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import type { Command } from 'commander';
+import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { expect, test } from 'vitest';
 import { createProgram } from '../../../../tools/cli/program.ts';
 import { TestCli } from '../../../support/system/command-line.ts';
@@ -16,7 +16,7 @@ function readRows(heading: string): string[][] {
 }
 
 /** Returns the usage, the aliases, and the options of each command that `--help` shows. */
-function listCommands(parent: Command, prefix = ''): string[][] {
+function listCommands(parent: CommandUnknownOpts, prefix = ''): string[][] {
   const visible = parent.createHelp().visibleCommands(parent);
   return parent.commands
     .filter((command) => visible.includes(command))

@@ -1,4 +1,4 @@
-import { Argument, type Command } from 'commander';
+import { Argument } from '@commander-js/extra-typings';
 import {
   FORGET_CAUTION,
   FORGET_EFFECT,
@@ -7,11 +7,12 @@ import {
 } from '../../../admin/wording.ts';
 import { printing } from '../../action.ts';
 import type { Cli } from '../../context.ts';
+import type { Program } from '../../parsing/global-options.ts';
 
 const HELP_COLUMNS = 80;
 
 /** Declares `forget` and `reset`. */
-export function addClearingCommands(program: Command, cli: Cli): void {
+export function addClearingCommands(program: Program, cli: Cli): void {
   program
     .command('forget')
     .description('erase the record of a once, so that its work runs again')
@@ -24,8 +25,8 @@ export function addClearingCommands(program: Command, cli: Cli): void {
       return command.createHelp().boxWrap(text, HELP_COLUMNS);
     })
     .action(
-      printing(cli, async (context, [, key = ''], options) =>
-        (await import('./once.ts')).forgetOnce(context, key, options),
+      printing(cli, async (context, [, key], { yes, unfinished }) =>
+        (await import('./once.ts')).forgetOnce(context, key, { yes, unfinished }),
       ),
     );
 
@@ -38,8 +39,8 @@ export function addClearingCommands(program: Command, cli: Cli): void {
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', `\n${RESET_EFFECT}`)
     .action(
-      printing(cli, async (context, [, name = '', key], options) =>
-        (await import('./rate-limit.ts')).resetKey(context, { name, key }, options),
+      printing(cli, async (context, [, name, key], { yes }) =>
+        (await import('./rate-limit.ts')).resetKey(context, { name, key }, { yes }),
       ),
     );
 }

@@ -1,8 +1,11 @@
-import type { Command, Option } from 'commander';
+import type { CommandUnknownOpts, Option } from '@commander-js/extra-typings';
 import { shellWord } from '../../../admin/text.ts';
 
 /** Completions for the last of `words`. Most are followed by a tab and a description. */
-export function candidatesFor(program: Command, words: readonly string[]): readonly string[] {
+export function candidatesFor(
+  program: CommandUnknownOpts,
+  words: readonly string[],
+): readonly string[] {
   // Everything after `--` belongs to the command to run.
   if (words.slice(0, -1).includes('--')) return [];
   const typed = words.slice(0, -1).filter((word) => !word.startsWith('-'));

@@ -1,8 +1,9 @@
-import { Argument, type Command } from 'commander';
+import { Argument } from '@commander-js/extra-typings';
 import type { Cli } from '../../context.ts';
+import type { Program } from '../../parsing/global-options.ts';
 
 /** Declares `completion`, and the hidden command that its scripts call. */
-export function addCompletionCommands(program: Command, { terminal }: Cli): void {
+export function addCompletionCommands(program: Program, { terminal }: Cli): void {
   program
     .command('completion')
     .description('print a completion script for your shell')
@@ -12,7 +13,7 @@ export function addCompletionCommands(program: Command, { terminal }: Cli): void
       terminal.print(scriptFor(shell, process.argv.slice(0, 2)));
     });
 
-  program.command('complete [words...]', { hidden: true }).action(async (words: string[]) => {
+  program.command('complete [words...]', { hidden: true }).action(async (words) => {
     const { candidatesFor } = await import('./completion.ts');
     terminal.stdout.write(candidatesFor(program, words).join('\n'));
   });

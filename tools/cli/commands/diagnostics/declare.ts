@@ -1,9 +1,9 @@
-import type { Command } from 'commander';
 import { printing, withHoldfast } from '../../action.ts';
 import type { Cli } from '../../context.ts';
+import type { Program } from '../../parsing/global-options.ts';
 
 /** Declares `doctor`, `cost` and `verify`. */
-export function addDiagnosticCommands(program: Command, cli: Cli): void {
+export function addDiagnosticCommands(program: Program, cli: Cli): void {
   program
     .command('doctor')
     .description('find out why a program cannot use the table')

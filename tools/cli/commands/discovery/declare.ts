@@ -1,15 +1,15 @@
-import type { Command } from 'commander';
 import { printing, WATCH } from '../../action.ts';
 import type { Cli } from '../../context.ts';
+import type { Program } from '../../parsing/global-options.ts';
 
 /** Declares `leader` and `group`. */
-export function addDiscoveryCommands(program: Command, cli: Cli): void {
+export function addDiscoveryCommands(program: Program, cli: Cli): void {
   program
     .command('leader <election>')
     .description('show the current leader; a dead one counts until its lease is over')
     .option(...WATCH)
     .action(
-      printing(cli, async ({ holdfast }, [name = '']) =>
+      printing(cli, async ({ holdfast }, [name]) =>
         (await import('./discovery.ts')).leader(holdfast, name),
       ),
     );
@@ -19,7 +19,7 @@ export function addDiscoveryCommands(program: Command, cli: Cli): void {
     .description('list the members of a group')
     .option(...WATCH)
     .action(
-      printing(cli, async ({ holdfast }, [name = '']) =>
+      printing(cli, async ({ holdfast }, [name]) =>
         (await import('./discovery.ts')).members(holdfast, name),
       ),
     );

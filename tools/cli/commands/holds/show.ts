@@ -13,8 +13,8 @@ import { showName } from './name.ts';
 /** `show`: picks the view for a kind. */
 export async function show(
   context: Context,
-  [word = '', name = '', key]: readonly string[],
-  options: { readonly content?: boolean },
+  [word, name, key]: readonly [kind: string, name: string, key?: string | undefined],
+  options: { readonly content?: boolean | undefined },
 ): Promise<CommandResult> {
   const { holdfast } = context;
   const kind = parseKindOfPart(word, SHOWN_KINDS);

@@ -1,6 +1,7 @@
-import { type Command, Option } from 'commander';
+import { Option } from '@commander-js/extra-typings';
 import { printing, withHoldfast } from '../../action.ts';
 import type { Cli } from '../../context.ts';
+import type { Program } from '../../parsing/global-options.ts';
 import { parseDuration, parseLease, parseWhole } from '../../parsing/values.ts';
 
 const SEMAPHORE_HELP = `
@@ -8,7 +9,7 @@ const SEMAPHORE_HELP = `
 Its first use sets its size. To change it: holdfast semaphore resize <name> <permits>`;
 
 /** Declares `lock` and `elect`, which run another command, and `semaphore` for `lock -n`. */
-export function addRunCommands(program: Command, cli: Cli): void {
+export function addRunCommands(program: Program, cli: Cli): void {
   const leaseOption = new Option(
     '--lease <duration>',
     'lease; an outage of over a third of it can stop the command',
@@ -30,7 +31,7 @@ export function addRunCommands(program: Command, cli: Cli): void {
     .addOption(leaseOption)
     .addHelpText('after', SEMAPHORE_HELP)
     .action(
-      withHoldfast(cli, async (context, [name = '', ...command], options) => {
+      withHoldfast(cli, async (context, [name, command], options) => {
         const { lock } = await import('./lock.ts');
         const { lease: leaseMs, permits, try: triesOnce, timeout } = options;
         if (triesOnce === true && timeout !== undefined) {
@@ -48,7 +49,7 @@ export function addRunCommands(program: Command, cli: Cli): void {
     .option('--value <text>', 'shown to others, such as an address', '')
     .addOption(leaseOption)
     .action(
-      withHoldfast(cli, async (context, [name = '', ...command], { lease: leaseMs, value }) =>
+      withHoldfast(cli, async (context, [name, command], { lease: leaseMs, value }) =>
         (await import('./lock.ts')).elect(context, name, command, { leaseMs, value }),
       ),
     );
@@ -61,12 +62,12 @@ export function addRunCommands(program: Command, cli: Cli): void {
     .argument('<name>')
     .argument('<permits>', 'new number of permits', parseWhole)
     .action(
-      printing(cli, async ({ holdfast }, [name = '', permits]) =>
-        (await import('./semaphore.ts')).resize(holdfast, name, Number(permits)),
+      printing(cli, async ({ holdfast }, [name, permits]) =>
+        (await import('./semaphore.ts')).resize(holdfast, name, permits),
       ),
     );
 
   program
     .command('guard <command...>', { hidden: true })
-    .action(async (command: string[]) => (await import('./guard.ts')).guard(cli.terminal, command));
+    .action(async (command) => (await import('./guard.ts')).guard(cli.terminal, command));
 }

@@ -1,11 +1,11 @@
-import type { Command } from 'commander';
-import { DELETE_EFFECT, SCHEDULE_EFFECTS, type ScheduleAction } from '../../../admin/wording.ts';
+import { DELETE_EFFECT, SCHEDULE_EFFECTS } from '../../../admin/wording.ts';
 import { printing, WATCH } from '../../action.ts';
 import type { Cli } from '../../context.ts';
+import type { CommandGroup, Program } from '../../parsing/global-options.ts';
 import { parseDuration, parseTime } from '../../parsing/values.ts';
 
 /** Declares `schedule` and its subcommands. */
-export function addScheduleCommands(program: Command, cli: Cli): void {
+export function addScheduleCommands(program: Program, cli: Cli): void {
   const schedules = program.command('schedule').description('monitor and control scheduled jobs');
   schedules
     .command('ls')
@@ -23,7 +23,7 @@ export function addScheduleCommands(program: Command, cli: Cli): void {
     .description('show when a job is due, its last error and its runs')
     .option(...WATCH)
     .action(
-      printing(cli, async ({ holdfast }, [name = '']) =>
+      printing(cli, async ({ holdfast }, [name]) =>
         (await import('./schedule.ts')).show(holdfast, name),
       ),
     );
@@ -33,15 +33,11 @@ export function addScheduleCommands(program: Command, cli: Cli): void {
     .argument('[names...]', 'default: all, which scans the table')
     .option('--grace <duration>', 'time that a run may be late (default: 1m)', parseDuration)
     .action(
-      printing(cli, async (context, names, { grace }) =>
+      printing(cli, async (context, [names], { grace }) =>
         (await import('./schedule.ts')).check(context, names, grace),
       ),
     );
-  addControl(schedules, cli, 'pause')
-    .description('start no more scheduled runs')
-    .option('--note <text>', 'reason, shown to other operators');
-  addControl(schedules, cli, 'resume').description('end a pause');
-  addControl(schedules, cli, 'run').description('run a job once now, also during a pause');
+  addControls(schedules, cli);
   schedules
     .command('retry <name>')
     .description('repeat a failed run with its due time')
@@ -54,8 +50,8 @@ export function addScheduleCommands(program: Command, cli: Cli): void {
       '\nOne of your instances runs the job again from its beginning, under its lock.',
     )
     .action(
-      printing(cli, async (context, [name = ''], options) =>
-        (await import('./retry.ts')).retry(context, name, options.due, options),
+      printing(cli, async (context, [name], { due, wait, force, again }) =>
+        (await import('./retry.ts')).retry(context, name, due, { wait, force, again }),
       ),
     );
   schedules
@@ -66,19 +62,39 @@ export function addScheduleCommands(program: Command, cli: Cli): void {
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', `\n${DELETE_EFFECT}`)
     .action(
-      printing(cli, async (context, [name = ''], options) =>
-        (await import('./schedule.ts')).remove(context, name, options),
+      printing(cli, async (context, [name], { abandon, yes }) =>
+        (await import('./schedule.ts')).remove(context, name, { abandon, yes }),
       ),
     );
 }
 
-function addControl(schedules: Command, cli: Cli, action: ScheduleAction): Command {
-  return schedules
-    .command(`${action} <name>`)
-    .addHelpText('after', `\n${SCHEDULE_EFFECTS[action]}`)
+function addControls(schedules: CommandGroup, cli: Cli): void {
+  schedules
+    .command('pause <name>')
+    .description('start no more scheduled runs')
+    .option('--note <text>', 'reason, shown to other operators')
+    .addHelpText('after', `\n${SCHEDULE_EFFECTS.pause}`)
     .action(
-      printing(cli, async (context, [name = ''], { note }) =>
-        (await import('./schedule.ts')).control(context, name, action, note),
+      printing(cli, async (context, [name], { note }) =>
+        (await import('./schedule.ts')).control(context, name, 'pause', note),
+      ),
+    );
+  schedules
+    .command('resume <name>')
+    .description('end a pause')
+    .addHelpText('after', `\n${SCHEDULE_EFFECTS.resume}`)
+    .action(
+      printing(cli, async (context, [name]) =>
+        (await import('./schedule.ts')).control(context, name, 'resume'),
+      ),
+    );
+  schedules
+    .command('run <name>')
+    .description('run a job once now, also during a pause')
+    .addHelpText('after', `\n${SCHEDULE_EFFECTS.run}`)
+    .action(
+      printing(cli, async (context, [name]) =>
+        (await import('./schedule.ts')).control(context, name, 'run'),
       ),
     );
 }

@@ -1,16 +1,16 @@
-import type { Command } from 'commander';
 import { printing } from '../../action.ts';
 import type { Cli } from '../../context.ts';
+import type { Program } from '../../parsing/global-options.ts';
 import { parseWhole } from '../../parsing/values.ts';
 
 /** Declares `sequence` and its subcommands. */
-export function addSequenceCommands(program: Command, cli: Cli): void {
+export function addSequenceCommands(program: Program, cli: Cli): void {
   const sequences = program.command('sequence').description('take unique numbers');
   sequences
     .command('next <sequence>')
     .description('take the next number')
     .action(
-      printing(cli, async ({ holdfast }, [name = '']) =>
+      printing(cli, async ({ holdfast }, [name]) =>
         (await import('./sequence.ts')).next(holdfast, name),
       ),
     );
@@ -21,8 +21,8 @@ export function addSequenceCommands(program: Command, cli: Cli): void {
     .option('--by <count>', 'skip this many numbers', parseWhole)
     .option('--all', 'every sequence of the namespace; scans the table')
     .action(
-      printing(cli, async (context, [name], options) =>
-        (await import('./sequence.ts')).advance(context, name, options),
+      printing(cli, async (context, [name], { to, by, all }) =>
+        (await import('./sequence.ts')).advance(context, name, { to, by, all }),
       ),
     );
 }

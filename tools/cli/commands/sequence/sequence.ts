@@ -15,9 +15,9 @@ export async function next(holdfast: Holdfast, name: string): Promise<CommandRes
 }
 
 interface AdvanceOptions {
-  readonly to?: number;
-  readonly by?: number;
-  readonly all?: boolean;
+  readonly to?: number | undefined;
+  readonly by?: number | undefined;
+  readonly all?: boolean | undefined;
 }
 
 /** `sequence advance`: moves one sequence forward, or all in the namespace. */

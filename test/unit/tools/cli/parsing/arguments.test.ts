@@ -1,4 +1,4 @@
-import { Option } from 'commander';
+import { Option } from '@commander-js/extra-typings';
 import { expect, test } from 'vitest';
 import { operatorLabel } from '../../../../../tools/admin/operator.ts';
 import { applyAwsOptions } from '../../../../../tools/cli/aws/aws-options.ts';
