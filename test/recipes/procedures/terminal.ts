@@ -4,7 +4,7 @@ import { Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { intercept, type VirtualTable } from '../../../lib/testing/index.ts';
 import { reportError } from '../../../tools/cli/terminal/report-error.ts';
 import type { CommandResult } from '../../../tools/cli/terminal/result.ts';
-import { TestCli, TestTerminal } from '../../support/system/command-line.ts';
+import { splitWords, TestCli, TestTerminal } from '../../support/system/command-line.ts';
 
 /** What a person does at the terminal. */
 export interface Keyboard {
@@ -77,9 +77,8 @@ export async function runCommand(
     open: async ({ namespace }) =>
       new Holdfast({ namespace, label: 'person', engine, clock, random }),
   });
-  const words = Array.from(line.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
   const exitCode = await cli
-    .run(words.slice(1), (error) => {
+    .run(splitWords(line).slice(1), (error) => {
       if (!isHoldfastError(error)) throw error;
       return reportError(terminal, error);
     })

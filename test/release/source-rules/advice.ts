@@ -11,6 +11,7 @@ const HOLE = '…';
 const EXCEPTIONS: Readonly<Record<string, RegExp>> = {
   'lib/core/util/copies.ts': /^holdfast … …$/,
   'tools/cli/commands/run/declare.ts': /holdfast semaphore resize <name> <permits>$/,
+  'tools/cli/parsing/format-examples.ts': /^ {2}# …\n {2}holdfast …$/,
   'tools/cli/parsing/operands.ts': /then the command: holdfast …$/,
   'tools/cli/commands/holds/show.ts': /only for `show once`$|^`show …` takes one name/,
 };

@@ -78,3 +78,8 @@ export function contextOf(
 ): Context {
   return { holdfast, terminal, environment, childEnvironment: environment };
 }
+
+/** Splits a line at spaces, except in single quotes. */
+export function splitWords(line: string): string[] {
+  return Array.from(line.matchAll(/'([^']*)'|\S+/g), ([word, quoted]) => quoted ?? word);
+}

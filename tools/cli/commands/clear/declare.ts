@@ -8,6 +8,7 @@ import {
 import { printing } from '../../action.ts';
 import type { Cli } from '../../context.ts';
 import type { Program } from '../../parsing/global-options.ts';
+import { EXAMPLES } from './examples.ts';
 
 const HELP_COLUMNS = 80;
 
@@ -24,6 +25,7 @@ export function addClearingCommands(program: Program, cli: Cli): void {
       const text = `\n${FORGET_EFFECT}\n\n${SETTLE_ADVICE} ${FORGET_CAUTION}`;
       return command.createHelp().boxWrap(text, HELP_COLUMNS);
     })
+    .addHelpText('after', EXAMPLES.forget)
     .action(
       printing(cli, async (context, [, key], { yes, unfinished }) =>
         (await import('./once.ts')).forgetOnce(context, key, { yes, unfinished }),
@@ -38,6 +40,7 @@ export function addClearingCommands(program: Program, cli: Cli): void {
     .argument('[key]', 'default: the bucket of calls without a key')
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', `\n${RESET_EFFECT}`)
+    .addHelpText('after', EXAMPLES.reset)
     .action(
       printing(cli, async (context, [, name, key], { yes }) =>
         (await import('./rate-limit.ts')).resetKey(context, { name, key }, { yes }),

@@ -1,6 +1,7 @@
 import { Argument } from '@commander-js/extra-typings';
 import type { Cli } from '../../context.ts';
 import type { Program } from '../../parsing/global-options.ts';
+import { EXAMPLES } from './examples.ts';
 
 /** Declares `completion`, and the hidden command that its scripts call. */
 export function addCompletionCommands(program: Program, { terminal }: Cli): void {
@@ -8,6 +9,7 @@ export function addCompletionCommands(program: Program, { terminal }: Cli): void
     .command('completion')
     .description('print a completion script for your shell')
     .addArgument(new Argument('<shell>').choices(['bash', 'zsh', 'fish'] as const))
+    .addHelpText('after', EXAMPLES.completion)
     .action(async (shell) => {
       const { scriptFor } = await import('./completion.ts');
       terminal.print(scriptFor(shell, process.argv.slice(0, 2)));

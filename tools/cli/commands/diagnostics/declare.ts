@@ -1,17 +1,20 @@
 import { printing, withHoldfast } from '../../action.ts';
 import type { Cli } from '../../context.ts';
 import type { Program } from '../../parsing/global-options.ts';
+import { EXAMPLES } from './examples.ts';
 
 /** Declares `doctor`, `cost` and `verify`. */
 export function addDiagnosticCommands(program: Program, cli: Cli): void {
   program
     .command('doctor')
     .description('find out why a program cannot use the table')
+    .addHelpText('after', EXAMPLES.doctor)
     .action(printing(cli, async (context) => (await import('./doctor.ts')).doctor(context)));
 
   program
     .command('cost')
     .description('estimate the monthly cost of the table from its usage in the last day')
+    .addHelpText('after', EXAMPLES.cost)
     .action(printing(cli, async ({ holdfast }) => (await import('./cost.ts')).cost(holdfast)));
 
   program
@@ -23,6 +26,7 @@ export function addDiagnosticCommands(program: Program, cli: Cli): void {
       '--bus <name>',
       'also check that changes arrive on this event bus; waits up to 10 minutes',
     )
+    .addHelpText('after', EXAMPLES.verify)
     .action(
       withHoldfast(cli, async (context, _parameters, { table, namespace, bus, json }) =>
         (await import('./verify.ts')).check(context, { table, namespace, bus }, json === true),

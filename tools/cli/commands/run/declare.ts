@@ -3,6 +3,7 @@ import { printing, withHoldfast } from '../../action.ts';
 import type { Cli } from '../../context.ts';
 import type { Program } from '../../parsing/global-options.ts';
 import { parseDuration, parseLease, parseWhole } from '../../parsing/values.ts';
+import { EXAMPLES } from './examples.ts';
 
 const SEMAPHORE_HELP = `
 -n uses a separate semaphore: "lock x -n 1" and "lock x" do not exclude each other.
@@ -30,6 +31,7 @@ export function addRunCommands(program: Program, cli: Cli): void {
     .option('-n, --permits <number>', 'use a semaphore with this many permits instead', parseWhole)
     .addOption(leaseOption)
     .addHelpText('after', SEMAPHORE_HELP)
+    .addHelpText('after', EXAMPLES.lock)
     .action(
       withHoldfast(cli, async (context, [name, command], options) => {
         const { lock } = await import('./lock.ts');
@@ -48,26 +50,33 @@ export function addRunCommands(program: Program, cli: Cli): void {
     .usage('[options] <name> -- <command...>')
     .option('--value <text>', 'shown to others, such as an address', '')
     .addOption(leaseOption)
+    .addHelpText('after', EXAMPLES.elect)
     .action(
       withHoldfast(cli, async (context, [name, command], { lease: leaseMs, value }) =>
         (await import('./lock.ts')).elect(context, name, command, { leaseMs, value }),
       ),
     );
 
+  addSemaphore(program, cli);
+
+  program
+    .command('guard <command...>', { hidden: true })
+    .action(async (command) => (await import('./guard.ts')).guard(cli.terminal, command));
+}
+
+function addSemaphore(program: Program, cli: Cli): void {
   program
     .command('semaphore')
     .description('manage semaphores, such as those of lock -n')
+    .addHelpText('after', EXAMPLES.semaphore)
     .command('resize')
     .description('change the number of permits for all processes')
     .argument('<name>')
     .argument('<permits>', 'new number of permits', parseWhole)
+    .addHelpText('after', EXAMPLES.resize)
     .action(
       printing(cli, async ({ holdfast }, [name, permits]) =>
         (await import('./semaphore.ts')).resize(holdfast, name, permits),
       ),
     );
-
-  program
-    .command('guard <command...>', { hidden: true })
-    .action(async (command) => (await import('./guard.ts')).guard(cli.terminal, command));
 }

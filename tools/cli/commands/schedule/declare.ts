@@ -3,15 +3,20 @@ import { printing, WATCH } from '../../action.ts';
 import type { Cli } from '../../context.ts';
 import type { CommandGroup, Program } from '../../parsing/global-options.ts';
 import { parseDuration, parseTime } from '../../parsing/values.ts';
+import { EXAMPLES } from './examples.ts';
 
 /** Declares `schedule` and its subcommands. */
 export function addScheduleCommands(program: Program, cli: Cli): void {
-  const schedules = program.command('schedule').description('monitor and control scheduled jobs');
+  const schedules = program
+    .command('schedule')
+    .description('monitor and control scheduled jobs')
+    .addHelpText('after', EXAMPLES.schedule);
   schedules
     .command('ls')
     .alias('list')
     .description('list all schedules with their states and last runs')
     .option(...WATCH)
+    .addHelpText('after', EXAMPLES.ls)
     .action(
       printing(cli, async (context) =>
         (await import('../holds/list.ts')).list(context, 'schedule'),
@@ -22,6 +27,7 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
     .alias('status')
     .description('show when a job is due, its last error and its runs')
     .option(...WATCH)
+    .addHelpText('after', EXAMPLES.show)
     .action(
       printing(cli, async ({ holdfast }, [name]) =>
         (await import('./schedule.ts')).show(holdfast, name),
@@ -32,6 +38,7 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
     .description('exit with 1 if a job is overdue or failing (Lambda: failing only), 3 if unknown')
     .argument('[names...]', 'default: all, which scans the table')
     .option('--grace <duration>', 'time that a run may be late (default: 1m)', parseDuration)
+    .addHelpText('after', EXAMPLES.check)
     .action(
       printing(cli, async (context, [names], { grace }) =>
         (await import('./schedule.ts')).check(context, names, grace),
@@ -49,6 +56,7 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
       'after',
       '\nOne of your instances runs the job again from its beginning, under its lock.',
     )
+    .addHelpText('after', EXAMPLES.retry)
     .action(
       printing(cli, async (context, [name], { due, wait, force, again }) =>
         (await import('./retry.ts')).retry(context, name, due, { wait, force, again }),
@@ -61,6 +69,7 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
     .option('--abandon', 'give up runs that have not ended')
     .option('-y, --yes', 'do not ask')
     .addHelpText('after', `\n${DELETE_EFFECT}`)
+    .addHelpText('after', EXAMPLES.delete)
     .action(
       printing(cli, async (context, [name], { abandon, yes }) =>
         (await import('./schedule.ts')).remove(context, name, { abandon, yes }),
@@ -74,6 +83,7 @@ function addControls(schedules: CommandGroup, cli: Cli): void {
     .description('start no more scheduled runs')
     .option('--note <text>', 'reason, shown to other operators')
     .addHelpText('after', `\n${SCHEDULE_EFFECTS.pause}`)
+    .addHelpText('after', EXAMPLES.pause)
     .action(
       printing(cli, async (context, [name], { note }) =>
         (await import('./schedule.ts')).control(context, name, 'pause', note),
@@ -83,6 +93,7 @@ function addControls(schedules: CommandGroup, cli: Cli): void {
     .command('resume <name>')
     .description('end a pause')
     .addHelpText('after', `\n${SCHEDULE_EFFECTS.resume}`)
+    .addHelpText('after', EXAMPLES.resume)
     .action(
       printing(cli, async (context, [name]) =>
         (await import('./schedule.ts')).control(context, name, 'resume'),
@@ -92,6 +103,7 @@ function addControls(schedules: CommandGroup, cli: Cli): void {
     .command('run <name>')
     .description('run a job once now, also during a pause')
     .addHelpText('after', `\n${SCHEDULE_EFFECTS.run}`)
+    .addHelpText('after', EXAMPLES.run)
     .action(
       printing(cli, async (context, [name]) =>
         (await import('./schedule.ts')).control(context, name, 'run'),

@@ -1,0 +1,24 @@
+import { formatExamples } from '../../parsing/format-examples.ts';
+
+export const EXAMPLES = {
+  ls: formatExamples({
+    'List everything that is held': 'ls',
+    'Follow all locks': 'ls lock --watch',
+    'Find the payments that have died or failed': 'ls once --unfinished --prefix payment/',
+  }),
+  show: formatExamples({
+    'Show the holder of a lock, its id, and who is waiting': 'show lock deploy',
+    'Find out what has happened under a key': 'show once payment/7',
+    'Show what one key of a rate limit has left': 'show rate-limit uploads user-7',
+  }),
+  history: formatExamples({
+    'Find out who has lost a lock, and why': 'history lock deploy --limit 5',
+  }),
+  end: formatExamples({
+    'End one hold. The id, which show prints, spares the next holder':
+      'end lock deploy web-1/4711/5f2e9c1ab7',
+    'Free the lock at once, if you know that this holder has stopped':
+      'end lock deploy web-1/4711/5f2e9c1ab7 --immediate',
+    'Release the claim of an owner whose work has stopped': 'end claims jobs/acme job-7',
+  }),
+} as const;
