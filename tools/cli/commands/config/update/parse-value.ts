@@ -35,6 +35,7 @@ export function describeExpected(current: unknown): string {
   if (typeof current === 'number') return 'a number';
   if (typeof current === 'boolean') return 'true or false';
   if (typeof current === 'string') return 'text that is not empty, null, or in double quotes';
+  if (Array.isArray(current)) return 'the index of one element of this array, after a dot';
   return current === null
     ? 'a number, true, false, or plain text'
     : 'a key inside of it, after a dot';

@@ -37,6 +37,8 @@ test.each([
   ['payouts=off', 1, 'expected true or false'],
   ['uploads=30s', 1, 'expected a number'],
   ['pool=5', 1, 'a key inside of it'],
+  ['hosts=c', 1, 'one element of this array'],
+  ['--set-json hosts.2="c"', 1, 'set the whole array'],
   ['tag=', 1, '--set-json'],
   ['tag=null', 1, '--set-json'],
   ['tag="v2"', 1, '--set-json'],
@@ -57,6 +59,14 @@ test.each([
   const { exitCode, text } = await fleet.type(`update limits ${words}`);
   expect([exitCode, text]).toEqual([code, expect.stringContaining(advice)]);
   expect(await fleet.newest()).toEqual([1, LIMITS]);
+});
+
+test('a key that may be a default of a rejected document is refused with that reason', () => {
+  const settings = { name: 'limits', stored: { uploads: 0 }, schema: {} };
+  const edit = { parts: ['payouts'], kind: 'text', text: 'false' } as const;
+  expect(() => applyEdits(new TestTerminal(), settings, [edit])).toThrow(
+    /doesn't accept the stored document.*--set-json/,
+  );
 });
 
 test('a key with dots that is gone already stops no other change', async () => {
