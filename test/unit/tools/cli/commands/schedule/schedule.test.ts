@@ -19,7 +19,7 @@ import { contextOf } from '../../../../../support/system/command-line.ts';
 import { Fleet, HOUR_MS, pass } from '../../../../extras/jobs/fleet.ts';
 
 test('an operator finds a failing job, pauses it, runs it once and resumes it', async () => {
-  allowWarning(/disk. full/);
+  allowWarning(/disk.+ full/);
   const fleet = new Fleet('0 * * * *');
   const { stage } = fleet;
   fleet.start('web', () => {
