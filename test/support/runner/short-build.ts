@@ -41,6 +41,25 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/simulation/explorer/primitives.slow.test.ts',
   'test/simulation/explorer/sentinel.slow.test.ts',
 
+  // They test our own checks and scripts, and not the product.
+  'test/behavior/compare/programs.slow.test.ts',
+  'test/behavior/compare/reach.slow.test.ts',
+  'test/behavior/intended/declarations.slow.test.ts',
+  'test/check/changes.slow.test.ts',
+  'test/check/choose.slow.test.ts',
+  'test/check/deserved.slow.test.ts',
+  'test/release/compatibility/freeze-controls.test.ts',
+  'test/release/install/newest-sdk.slow.test.ts',
+  'test/release/package/builds.slow.test.ts',
+  'test/release/package/scripts.slow.test.ts',
+  'test/release/package/tag.slow.test.ts',
+  'test/release/source-rules/layers.slow.test.ts',
+  'test/simulation/checkers/linearizable-agreement.slow.test.ts',
+  'test/simulation/checkers/serializable-agreement.slow.test.ts',
+  'test/simulation/generated/reach.slow.test.ts',
+  'test/simulation/long-runs/proof.slow.test.ts',
+  'test/support/system/processes.slow.test.ts',
+
   // It runs the sample of the comparison a second time, to measure its coverage.
   'test/behavior/compare/coverage.slow.test.ts',
 
