@@ -3,11 +3,11 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 /** Groups of files that start before all others, in this order. */
 const FIRST = [
   // The longest ones keep the cores busy while a third worker waits through the next group.
-  /\/(sim|package|costs|planted)\.slow\./,
+  /\/(sim|sweep|using-durably|package|costs|planted)\.slow\./,
   /\/integration\/(functions|processes)\/.*\.slow\./,
   // They have few lines and long runs.
   /\/(quota-crowd|giving-up|matrix|record|seeds|reach|state-machine)\.slow\./,
-  /\/(command-line|manual|mixed-queue)\.test\./,
+  /\/(command-line|freeze|freeze-controls|manual|mixed-queue)\.test\./,
 ];
 
 /**
