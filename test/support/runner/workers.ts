@@ -5,7 +5,7 @@ const WORKERS_MAX = 8;
 
 /** Returns the number of vitest's workers for a machine. */
 export function countWorkers({ cores, bytes }: { cores: number; bytes: number }): number {
-  // Tests wait for processes, leases and brokers a third of their time.
+  // Slow tests wait for processes, leases and brokers a third of their time.
   const wanted = Math.floor(1.5 * cores);
   return Math.max(1, Math.min(wanted, Math.floor(bytes / BYTES_PER_WORKER), WORKERS_MAX));
 }

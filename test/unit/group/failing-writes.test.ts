@@ -1,6 +1,6 @@
-import { beforeEach } from 'vitest';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
+import { beforeEach, test } from 'vitest';
+import { expectKept, guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { GroupStage } from '../../support/features/groups.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
 import { allowWarning } from '../../support/stage/warnings.ts';
@@ -35,32 +35,41 @@ function failWrites(
   };
 }
 
+async function viewWhileWritesFail(
+  library: Library,
+  reason: 'throttled' | 'unavailable',
+  size: number,
+) {
+  const { stage, servers, reader, countMembers } = await startFleet(library, size);
+  const cold = stage.process('cold', { mode: 'lambda' });
+  await countMembers(reader);
+  failWrites([...servers, reader, cold], reason);
+  const counts: number[] = [];
+  while (counts.length < (size < 64 ? 20 : 7)) {
+    await stage.advance(3_000);
+    counts.push(await countMembers(reader));
+  }
+  return {
+    warmReaderHasSome: !counts.includes(0),
+    coldReaderHasAll: (await countMembers(cold)) === size,
+  };
+}
+
 for (const [reason, size] of [
   ['throttled', 1],
   ['throttled', 3],
   ['unavailable', 3],
-  ['throttled', 64],
 ] as const) {
   guarantee(
     `view() keeps a group of ${size} while all writes are ${reason}`,
     { without: { 'group-emptied-by-failing-writes': 'coldReaderHasAll' } },
-    async (library) => {
-      const { stage, servers, reader, countMembers } = await startFleet(library, size);
-      const cold = stage.process('cold', { mode: 'lambda' });
-      await countMembers(reader);
-      failWrites([...servers, reader, cold], reason);
-      const counts: number[] = [];
-      while (counts.length < (size < 64 ? 20 : 7)) {
-        await stage.advance(3_000);
-        counts.push(await countMembers(reader));
-      }
-      return {
-        warmReaderHasSome: !counts.includes(0),
-        coldReaderHasAll: (await countMembers(cold)) === size,
-      };
-    },
+    (library) => viewWhileWritesFail(library, reason, size),
   );
 }
+
+test('view() keeps a group of 64 while all writes are throttled', async () => {
+  await expectKept(viewWhileWritesFail(await loadLibrary(), 'throttled', 64));
+});
 
 guarantee(
   'after failing writes, members get the grace period to rejoin, and no longer',
