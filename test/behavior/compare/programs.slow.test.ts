@@ -24,6 +24,10 @@ async function traceOf(lib: Library, id: string): Promise<string> {
 const stuckIn = (...calls: string[]) =>
   calls.map((call) => new RegExp(` ${call} loses .*"isStuck":true`));
 
+/** Matches the call after a storm's first two waves, if it ends after its only attempt. */
+const refusedRetryAfter = (failure: string) =>
+  new RegExp(`^(?!.* 2/0 tries .* 2/0 tries ).* 2/0 tries \\w+ "${failure}".* 2/0 ends \\{`, 's');
+
 test.each<[ProgramName, RegExp[]]>([
   [
     'claims',
@@ -135,6 +139,61 @@ test.each<[ProgramName, RegExp[]]>([
       /checks "hang"/,
       /warning "HOLDFAST_CHECK_FAILING"/,
       /sees [^\n]*"draining".* sees [^\n]*"active"/s,
+    ],
+  ],
+  [
+    'withRetries',
+    [
+      /early ends .*"no-member"/,
+      /(\S+) tries a\d "refuses".* \1 ends "\w\d"/s,
+      /(\S+) tries a\d .* \1 tries a\d .* \1 tries b\d /s,
+      /(\S+) tries (?:.*? \1 tries ){3}/s,
+      /(\S+) tries (\w+) "hangs".* \1 abandons \2 \{"name":"TimeoutError"/s,
+      /abandons .*the visitor has left/,
+      /ends .*the visitor has left/,
+      /ends .*"TimeoutError"/,
+      /ends .*"message":"\w+ (refuses|fails)"/,
+    ],
+  ],
+  ['retryStorm', [refusedRetryAfter('refuses'), refusedRetryAfter('hangs'), /ends "b2"/]],
+  [
+    'retriedRun',
+    [
+      /retries failed with \{\} .*"requestedRetry"/,
+      /retries failed with \{"force":true\} .*"requestedRetry"/,
+      /retries unrecorded with \{\} .*"invalid-argument"/,
+      /retries unrecorded with \{"force":true\} .*"requestedRetry"/,
+      /retries succeeded with \{"force":true\} .*"invalid-argument"/,
+      /retries succeeded with \{"again":true\} .*"requestedRetry"/,
+      /retries .*"state":"paused".*"requestedRetry"/,
+      /retries .*"schedule-in-use"/,
+      /job throws (\d+)\n.* job succeeds \1\n/s,
+    ],
+  ],
+  [
+    'canceledKey',
+    [
+      /failed is canceled "cancelled"/,
+      /failed is canceled .*the refund has failed/,
+      /failed is canceled .*"signal"/,
+      /failed shows .*"cancellation":"pending"/,
+      /failed shows .*"cancellation":"undone"/,
+      /failed is forgotten false/,
+      /failed is retried \{"status":"canceled"\}/,
+      /paid is canceled "too-late"/,
+      /completed is canceled "too-late"/,
+      /"paid" is canceled .*"invalid-argument"/,
+      /unknown is canceled .*"invalid-argument"/,
+      /forced is canceled "cancelled"/,
+    ],
+  ],
+  [
+    'canceledLateRun',
+    [
+      /warning "HOLDFAST_RAN_AFTER_CANCEL"/,
+      /is canceled .*"acquire-timeout"/,
+      /late-success is canceled "cancelled".* late-success shows [^\n]*"pending"/s,
+      /late-throw is canceled "cancelled".* late-throw shows [^\n]*"pending"/s,
     ],
   ],
 ])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {

@@ -14,9 +14,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'needs a broker': ['MqttHints.publish', 'MqttHints.subscribe', 'MqttHints.close'],
   'needs an HTTP server, and begins invocations as asInvocation does': ['webAdapter'],
   "needs the durable SDK's runner, which works in real time": ['usingDurably'],
-  'is newer than the latest release': ['ScheduleControl.retry', 'OnceControl.cancel'],
   'sends no request': [
-    'Balancer.withRetries',
     'ExactNumber.toString',
     'Hold.fence',
     'Hold.guard',

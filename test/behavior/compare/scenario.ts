@@ -18,6 +18,8 @@ import { LIMITS } from './programs/limits.ts';
 import { MEETINGS } from './programs/meetings.ts';
 import { OPERATIONS } from './programs/operations.ts';
 import { READERS } from './programs/readers.ts';
+import { REPAIRS } from './programs/repairs.ts';
+import { RETRIES } from './programs/retries.ts';
 import { WATCHERS } from './programs/watchers.ts';
 import { WRITERS } from './programs/writers.ts';
 
@@ -37,6 +39,8 @@ export const PROGRAMS = {
   ...AIMED,
   ...BUSY,
   ...HANGS,
+  ...RETRIES,
+  ...REPAIRS,
 };
 
 export type ProgramName = keyof typeof PROGRAMS;

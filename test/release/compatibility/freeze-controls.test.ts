@@ -132,6 +132,11 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['stuck-warning-repeats-sooner', 'stuckService', /\+ .* warning "HOLDFAST_STUCK"/],
   ['late-success-is-stored-later', 'lateSuccess', /- .* (write |warning "HOLDFAST_RETURNED)/],
   ['health-is-checked-more-often', 'healthCheck', /\+ .* checks /],
+  ['last-attempt-stays-in-its-zone', 'withRetries', /- .* tries b\d.*\+ .* tries a\d/s],
+  ['slow-retries-stop-later', 'retryStorm', /- .* ends .*\+ .* tries /s],
+  ['fewer-runs-pass-a-retry', 'retriedRun', /\+ .* (get|write) .*#schedule/],
+  ['resumed-cancel-waits-anew', 'canceledKey', /- .* (is undone|write .*#once)/],
+  ['late-run-keeps-the-wait', 'canceledLateRun', /\+ .* write .*#once.*"waiting"/],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
   const released = await movedBaseline();
   const [changed, unchanged] = [await changedToday(bug), await changedToday()];
