@@ -206,4 +206,26 @@ export const JOBS_CANCEL_MUTANTS = [
     find: 'seen = await table.read(address, resultOf);',
     replace: 'return;',
   },
+  {
+    name: 'late-throw-untracked',
+    realBug:
+      'a shutdown keeps a stuck run from seeing its cancellation, and its charge is in no list',
+    file: 'lib/extras/jobs/once-call.ts',
+    find: 'trackRecord(this.#given.runtime, check)',
+    replace: 'check',
+  },
+  {
+    name: 'reopening-untracked',
+    realBug: 'a shutdown keeps a paused run from listing its canceled key again',
+    file: 'lib/extras/jobs/once-call.ts',
+    find: 'trackRecord(runtime, reopenCancellation(runtime, this.#resource, cancellation))',
+    replace: 'reopenCancellation(runtime, this.#resource, cancellation)',
+  },
+  {
+    name: 'undo-record-untracked',
+    realBug: 'a shutdown cuts off the record of a refund, which is then made again',
+    file: 'lib/extras/jobs/cancel.ts',
+    find: 'trackRecord(runtime, record)',
+    replace: 'record',
+  },
 ] as const satisfies readonly Mutant[];
