@@ -1,5 +1,5 @@
 import { getEventListeners } from 'node:events';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { aborted } from '../../../lib/core/util/abort.ts';
 import type { Balancer } from '../../../lib/group/index.ts';
 import { guarantee } from '../../mutation/control.ts';
@@ -149,6 +149,51 @@ guarantee(
       leavesNoListener: getEventListeners(signal, 'abort').length === 0,
       neverAborts: signals.every((own) => !own.aborted),
     };
+  },
+);
+
+guarantee(
+  'the signal of an attempt aborts attemptTimeoutMs after its throw, even if the call succeeds',
+  {
+    without: {
+      'thrown-attempt-never-aborts': 'aborts',
+      'thrown-attempt-aborts-at-its-limit': 'staysOpen',
+      'success-aborts-thrown-attempts': 'staysOpen',
+      'thrown-attempt-keeps-process-alive': 'letsProcessExit',
+    },
+  },
+  async (library) => {
+    const { stage, client, call, wait } = await openRetryStage({ library });
+    using startTimer = vi.spyOn(client.clock, 'startTimer');
+    const { signals } = await call(
+      inTurn((member) => wait(90).then(() => refuse(member)), succeed),
+    );
+    const [thrown, returned] = signals;
+    await stage.advance(99);
+    const staysOpen = thrown?.aborted === false;
+    await stage.advance(1);
+    const timers = startTimer.mock.calls.filter(([delayMs]) => delayMs === 100);
+    return {
+      staysOpen,
+      aborts: thrown?.reason?.name === 'TimeoutError',
+      sparesSuccess: returned?.aborted === false,
+      // Each attempt has one such timer while it runs.
+      letsProcessExit: timers.filter(([, , options]) => options?.keepsProcessAlive).length === 2,
+    };
+  },
+);
+
+test.each([
+  [100, true],
+  [undefined, false],
+])(
+  'with attemptTimeoutMs %s, the signals of a failed call abort later: %s',
+  async (attemptTimeoutMs, aborts) => {
+    const { stage, call } = await openRetryStage();
+    const { signals } = await call(refuse, { attemptTimeoutMs });
+    expect(signals.map(({ aborted }) => aborted)).toEqual([false, false, false]);
+    await stage.advance(60_000);
+    expect(signals.map(({ aborted }) => aborted)).toEqual([aborts, aborts, aborts]);
   },
 );
 
