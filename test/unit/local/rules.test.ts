@@ -280,6 +280,25 @@ describe('the other operations of the embedded table', () => {
     expect(read.ConsumedCapacity).toMatchObject({ CapacityUnits: 4 });
   });
 
+  test.each([
+    ['Query', ofPartition],
+    ['Scan', {}],
+  ])(
+    'bills a consistent %s in full, and refuses it on a global index',
+    async (operation, range) => {
+      await put({ tag: a, tier: a });
+      const read = (more: Message) =>
+        send(operation, { ...range, ReturnConsumedCapacity: 'TOTAL', ...more });
+      const costs = (CapacityUnits: number) => ({ ConsumedCapacity: { CapacityUnits } });
+      expect(await read({})).toMatchObject(costs(0.5));
+      expect(await read({ ConsistentRead: true })).toMatchObject(costs(1));
+      expect(await read({ ConsistentRead: true, IndexName: 'byTier' })).toMatchObject(costs(1));
+      await expect(read({ ConsistentRead: true, IndexName: 'byTag' })).rejects.toThrow(
+        'Consistent reads are not supported on global secondary indexes',
+      );
+    },
+  );
+
   test('names the item collection of a write', async () => {
     const { ItemCollectionMetrics } = await put({}, { ReturnItemCollectionMetrics: 'SIZE' });
     expect(ItemCollectionMetrics).toMatchObject({ ItemCollectionKey: { pk: key.pk } });
