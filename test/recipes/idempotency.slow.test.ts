@@ -88,6 +88,39 @@ promise<Handler<object, { statusCode: number; body?: string }>>(
   },
 );
 
+promise<Handler<object, { statusCode: number }>>(
+  'only a duplicate gets 409, and not a request whose charge times out on a lock of its own',
+  {
+    names: ['handler', 'charge'],
+    faults: {},
+    controls: [{ find: ' && !hasRun', replace: '', violation: 'a failure is hidden' }],
+  },
+  async (world, recipe) => {
+    await world.observer().lock('account').acquire();
+    const request = (label: string) => {
+      const { holdfast } = world.process(label);
+      const charge = () => holdfast.lock('account').acquire({ timeoutMs: 5_000 });
+      const event = {
+        headers: { 'idempotency-key': '1' },
+        requestContext: { authorizer: { jwt: { claims: { sub: 'ada' } } } },
+        body: '{}',
+      };
+      const context = { getRemainingTimeInMillis: () => 60_000 };
+      return recipe({ holdfast, charge })(event, context as never).then(
+        ({ statusCode }) => statusCode,
+        ({ code }) => code,
+      );
+    };
+    const first = request('first');
+    await world.sleep(500);
+    world.check((await request('duplicate')) === 409, 'a duplicate fails');
+    const waiting = world.sleep(1_500).then(() => request('waiting duplicate'));
+    world.check((await first) === 'acquire-timeout', 'a failure is hidden');
+    // The manual says that a duplicate gets the code of the run that it has waited for.
+    world.check((await waiting) === 409, 'a waiting duplicate runs');
+  },
+);
+
 promise<Handler<object, { batchItemFailures: { itemIdentifier: string }[] }>>(
   'no SQS message is lost, and none is repeated after it was reported as done',
   {

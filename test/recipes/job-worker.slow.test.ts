@@ -134,7 +134,7 @@ promise<Promise<unknown>>(
     faults: {},
     controls: [
       { find: ' && error.cause === undefined', replace: '', violation: 'the outage is silent' },
-      { find: 'isTaken(error) || ', replace: '', violation: 'a taken job is logged' },
+      { find: '!isTaken(error)', replace: 'true', violation: 'a taken job is logged' },
     ],
   },
   async (world, worker) => {
@@ -151,5 +151,30 @@ promise<Promise<unknown>>(
     network.isolate();
     await world.sleep(8_000);
     world.check(errors > 0, 'the outage is silent');
+  },
+);
+
+promise<Promise<unknown>>(
+  'a worker logs each attempt whose work has timed out on a lock of its own',
+  {
+    block,
+    tables,
+    faults: {},
+    controls: [{ find: 'hasRun || ', replace: '', violation: 'a failed attempt is silent' }],
+  },
+  async (world, worker) => {
+    await createJobs(world, ['7']);
+    await world.observer().lock('printer').acquire();
+    const { holdfast, sleep } = world.process('worker');
+    const documents = { scan: async () => ({ Items: [{ id: '7' }] }) };
+    const work = () => holdfast.lock('printer').acquire({ timeoutMs: 1_000 });
+    let errors = 0;
+    const console = { error: () => (errors += 1) };
+    void worker(
+      { holdfast, documents, work, process: new EventEmitter(), console },
+      { 'node:timers/promises': { setTimeout: sleep } },
+    );
+    await world.sleep(30_000);
+    world.check(errors === 3, 'a failed attempt is silent');
   },
 );
