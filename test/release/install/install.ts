@@ -23,6 +23,8 @@ const SDK = '@aws-sdk/client-dynamodb';
 const SDK_VERSIONS = ['3.568.0', '3.893.0', '3.1000.0', '3.1164.0', '3.1189.0'];
 const PINNED_SDK = `${SDK}@${SDK_VERSIONS.at(-1)}`;
 const NODE_VERSIONS = ['20.19.0', '22.24.0', '24.24.0'];
+const NODE_TYPES = '@types/node@20.19.25';
+const STRICTLY = '--strict --noEmit --target es2020 --lib es2020 --types node'.split(' ');
 const PLATFORM = `${process.platform}-${process.arch}`;
 /** Entries that need an optional peer for their types. */
 const WITH_PEERS = /infra|mqtt|openfeature|opentelemetry/;
@@ -197,29 +199,34 @@ async function withCommandLine(folder: string): Promise<void> {
   await execute(folder, 'env', ...variables, 'npx', 'holdfast', 'lock', 'a', '--', 'true');
 }
 
-async function withTypeScript(folder: string): Promise<void> {
+/** Writes a module that imports every entry point, in each of TypeScript's formats. */
+function writeImports(folder: string): void {
   const text = Object.keys(manifest.exports)
     .filter((path) => !WITH_PEERS.test(path) && !path.endsWith('.json'))
     .map((path, index) => `export * as module${index} from '${path.replace('.', 'holdfast')}';\n`)
     .join('');
   for (const file of ['all.ts', 'all.mts', 'all.cts']) writeFileSync(join(folder, file), text);
-  const strictly = [
-    '--strict',
-    '--noEmit',
-    '--target',
-    'es2020',
-    '--lib',
-    'es2020',
-    '--types',
-    'node',
-  ];
+}
+
+async function withTypeScript(folder: string): Promise<void> {
+  writeImports(folder);
   const compile = (tsc: string, ...args: readonly string[]) =>
-    execute(folder, process.execPath, tsc, ...strictly, ...args);
+    execute(folder, process.execPath, tsc, ...STRICTLY, ...args);
   const newestTsc = resolve('node_modules/typescript/bin/tsc');
   await compile(newestTsc, '--module', 'nodenext', 'all.mts', 'all.cts');
   await compile(newestTsc, '--module', 'esnext', '--moduleResolution', 'bundler', 'all.ts');
   const oldTsc = 'node_modules/typescript/bin/tsc';
   await compile(oldTsc, '--module', 'commonjs', '--moduleResolution', 'node10', 'all.ts');
+}
+
+/** Compiles the declarations with the oldest TypeScript that the guide names. */
+async function withOldestTypeScript(): Promise<void> {
+  const [, oldest] = /TypeScript (\d+\.\d+)/.exec(readFileSync('docs/install.md', 'utf8')) ?? [];
+  const packages = [`${SDK}@${SDK_VERSIONS[0]}`, `typescript@~${oldest}`, NODE_TYPES];
+  const folder = await installByNpm(tarball, ...packages);
+  writeImports(folder);
+  const options = [...STRICTLY, '--module', 'nodenext', 'all.mts', 'all.cts'];
+  await execute(folder, process.execPath, 'node_modules/typescript/bin/tsc', ...options);
 }
 
 /** Compiles each program by itself, because one program's imports would help the others. */
@@ -273,7 +280,7 @@ async function checkNewestSdks(): Promise<void> {
 
 async function checkProjects(): Promise<void> {
   const [project, bun, deno, ...nodes] = await Promise.all([
-    installByNpm(tarball, PINNED_SDK, 'typescript@5.9.3', '@types/node@20.19.25'),
+    installByNpm(tarball, PINNED_SDK, 'typescript@5.9.3', NODE_TYPES),
     fetchRuntime(`@oven/bun-${PLATFORM.replace('arm', 'aarch')}@1.4.5`, 'bin/bun'),
     fetchRuntime(`@deno/${PLATFORM}${process.platform === 'linux' ? '-glibc' : ''}@2.9.6`, 'deno'),
     ...NODE_VERSIONS.map(fetchNode),
@@ -296,6 +303,7 @@ async function checkProjects(): Promise<void> {
     check('a bundle in CommonJS', withBundler(project)),
     check('npx holdfast', withCommandLine(project)),
     check('TypeScript: nodenext, bundler and node10', withTypeScript(project)),
+    check('the oldest TypeScript', withOldestTypeScript()),
     check('TypeScript 5 and 7: declarations of helpers', withDeclarations(project)),
     bun && check('Bun', withRuntime(project, bun)),
     deno && check('Deno', withDeno(project, deno)),

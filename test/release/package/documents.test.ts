@@ -166,6 +166,12 @@ describe('the manual', () => {
     expect(brokenLinks('llms.txt', index, readIfAny)).toEqual([]);
   });
 
+  it('names the oldest SDK that the package accepts', () => {
+    const { peerDependencies } = JSON.parse(readText('package.json'));
+    const [oldest] = /\d+\.\d+/.exec(peerDependencies['@aws-sdk/client-dynamodb']) ?? [];
+    expect(readText('docs/install.md')).toContain(`client-dynamodb\` ${oldest} or newer`);
+  });
+
   it('has examples that take their table from the environment', () => {
     const texts = pages.flatMap((path) => programs(readText(path)).map(({ text }) => text));
     expect(texts.length).toBeGreaterThan(50);
