@@ -1,7 +1,10 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import type { EventBridgeHandler, SQSHandler } from 'aws-lambda';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { BusEvent, LockReleasedDetail } from '../../../functions/index.ts';
 import { config } from '../../../lib/config/index.ts';
 import { sleep, systemClock } from '../../../lib/core/util/clock.ts';
@@ -193,6 +196,67 @@ describe('the tables of the local stack', () => {
       await expect(startLocalStack({ tables } as never)).rejects.toMatchObject({
         code: 'invalid-argument',
         message: expect.stringMatching(/^tables/),
+      });
+    },
+  );
+});
+
+describe('a local stack with a read lag', () => {
+  const TableName = 'photos';
+  function connect({ clientConfig }: LocalStack) {
+    const dynamo = new DynamoDB(clientConfig);
+    return {
+      put: (sk: string) => dynamo.putItem({ TableName, Item: { pk: { S: 'a' }, sk: { S: sk } } }),
+      list: async () => (await dynamo.scan({ TableName })).Items?.map(({ sk }) => sk?.S),
+      countOwnRows: async () => (await dynamo.scan({ TableName: 'locks' })).Count,
+    };
+  }
+
+  it("shows writes after settled(), none after reset(), and Holdfast's rows at once", async () => {
+    await using lagging = await startLocalStack({ tables, table: 'locks', readLagMs: 60_000 });
+    const { put, list, countOwnRows } = connect(lagging);
+    await lagging.holdfast.lock('a').using(() => put('first'));
+    expect(await countOwnRows()).toBeGreaterThan(0);
+    expect(await list()).toEqual([]);
+    await lagging.settled();
+    await put('second');
+    expect(await list()).toEqual(['first']);
+    await lagging.reset();
+    await put('third');
+    expect(await list()).toEqual([]);
+    await lagging.settled();
+    expect(await list()).toEqual(['third']);
+  });
+
+  it('shows a write by itself, also under fake timers', async () => {
+    // biome-ignore lint/nursery/noJsRestrictedProperties: users' fake timers are the subject
+    vi.useFakeTimers();
+    await using lagging = await startLocalStack({ tables, readLagMs: 20 });
+    const { put, list } = connect(lagging);
+    await put('first');
+    await sleep(systemClock, 30);
+    expect(await list()).toEqual(['first']);
+  });
+
+  it('stores a write at once, and shows stored data from the start', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-lag-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const earlier = await startLocalStack({ tables, directory, readLagMs: 60_000 });
+    await connect(earlier).put('first');
+    // Unlike stop(), this doesn't end the lag.
+    await earlier.close();
+    await using later = await startLocalStack({ tables, directory, readLagMs: 60_000 });
+    await connect(later).put('second');
+    expect(await connect(later).list()).toEqual(['first']);
+  });
+
+  it.each([-1, 0.5, 60_001, Number.NaN, '2s', true, null])(
+    'refuses the lag %s before it takes a port',
+    async (readLagMs) => {
+      const port = Number(new URL(stack.clientConfig.endpoint).port);
+      await expect(startLocalStack({ port, readLagMs } as never)).rejects.toMatchObject({
+        code: 'invalid-argument',
+        message: expect.stringMatching(/^readLagMs/),
       });
     },
   );

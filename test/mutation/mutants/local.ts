@@ -25,4 +25,33 @@ export const LOCAL_MUTANTS = [
     find: 'stored > time ? stored : time',
     replace: 'time',
   },
+  {
+    name: 'lag-of-holdfasts-table',
+    realBug: "Holdfast's table lags too, so a waiter sees the release no sooner than the data",
+    file: 'lib/local/lagging-copy.ts',
+    find: 'this.#lag = lag;',
+    replace: "this.#lag = { ...lag, exceptTable: '' };",
+  },
+  {
+    name: 'lag-of-consistent-reads',
+    realBug: 'a consistent read is outdated too',
+    file: 'lib/local/lagging-copy.ts',
+    find: 'READS.has(operation) && input.ConsistentRead !== true',
+    replace: 'READS.has(operation)',
+  },
+  {
+    name: 'lag-outlasts-deletion',
+    realBug:
+      'a write that has not appeared yet comes back after a reset, or in a new table of its name',
+    file: 'lib/local/lagging-copy.ts',
+    find: 'this.#pending = this.#pending.filter(({ write }) => !isDropped(write.key));',
+    replace: '',
+  },
+  {
+    name: 'lag-spares-batches',
+    realBug: 'a batch of default reads is always current',
+    file: 'lib/local/local-engine.ts',
+    find: 'readBatch(dynalite, input, sourceOf)',
+    replace: 'readBatch(dynalite, input, () => dynalite)',
+  },
 ] as const satisfies readonly Mutant[];
