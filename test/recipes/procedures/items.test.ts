@@ -31,7 +31,8 @@ table. In these steps, \`cents\` replaces \`price\`:
    be lost.
 3. Deploy a version with the new schema, which calls \`getProduct\` (below) to read an item, and before each \`update\`. The first
    such transaction that commits migrates the item.
-4. When that version runs everywhere, migrate the remaining items: scan the table, and call \`getProduct\` in a transaction for each key.
+4. When that version runs everywhere, migrate the remaining items: scan the table with \`ConsistentRead: true\`, and call
+   \`getProduct\` in a transaction for each key.
 
 This is the code for step 1:
 

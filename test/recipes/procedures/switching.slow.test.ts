@@ -257,7 +257,7 @@ Transactions overwrite the attribute \`_v\`. If your own code uses that name, re
 
 1. Stop all code that writes to the items. Otherwise, the old and the new code would check different attributes, and overwrite
    each other's changes.
-2. In each item that has \`_v\`, move the value to an attribute with another name, such as \`version\`.
+2. Scan the table with \`ConsistentRead: true\`. In each item that has \`_v\`, move the value to an attribute with another name, such as \`version\`.
 3. Start the version of your code that uses the new name.
 
 To roll back before the first transaction, take the same steps with the two names exchanged.
