@@ -93,7 +93,7 @@ promise<Handler<object, { statusCode: number }>>(
   {
     names: ['handler', 'charge'],
     faults: {},
-    controls: [{ find: ' && !hasRun', replace: '', violation: 'a failure is hidden' }],
+    controls: [{ find: 'if (hasRun) throw error;', replace: '', violation: 'a failure is hidden' }],
   },
   async (world, recipe) => {
     await world.observer().lock('account').acquire();
