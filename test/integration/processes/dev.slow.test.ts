@@ -50,7 +50,9 @@ test('dev --port 0 takes and prints free ports if the next ones are in use', asy
 });
 
 test('with dev --read-lag, only a consistent read sees a new item', async () => {
-  const [endpoint = ''] = /http:[\d/.:]+/.exec(await startDev([], ['--read-lag', '1m'])) ?? [];
+  const printed = await startDev([], ['--read-lag', '1m']);
+  expect(printed).toContain('lag by 60000 ms');
+  const [endpoint = ''] = /http:[\d/.:]+/.exec(printed) ?? [];
   const credentials = { accessKeyId: 'local', secretAccessKey: 'local' };
   const dynamo = new DynamoDB({ endpoint, region: 'local', credentials });
   onTestFinished(() => dynamo.destroy());
