@@ -1,5 +1,10 @@
+import type { Shortfall } from '../../../../lib/config/rollout-active.ts';
 import type { RolloutOrder } from '../../../../lib/config/rollout-machine.ts';
-import { type OperatorAdvice, withOperatorAdvice } from '../../../admin/operator-advice.ts';
+import {
+  describeInterim,
+  type OperatorAdvice,
+  withOperatorAdvice,
+} from '../../../admin/operator-advice.ts';
 import { formatCommand } from '../../../admin/shell-command.ts';
 
 /** After an abort, the history begins with a version that `--expect` doesn't accept. */
@@ -29,7 +34,19 @@ export function adviseOnChange(name: string, retry?: (found: number) => string):
       `first run ${quoteOrder(name, 'abort', version)} or ${quoteOrder(name, 'finish', version)}`,
     undoRollout: (version) =>
       `to take that version back, run ${quoteOrder(name, 'abort', version)}`,
+    abortAndRepeat: (version, shortfall) =>
+      `run ${quoteOrder(name, 'abort', version)}, and then ${quoteRepetition(name, shortfall)}. ` +
+      describeInterim(shortfall),
   };
+}
+
+/** Names its versions, because the `--expect` of a refused deletion is wrong after the abort. */
+function quoteRepetition(name: string, { afterAbort, wantedVersion }: Shortfall): string {
+  const command =
+    wantedVersion === 0
+      ? formatCommand('config delete', [name], { options: ['--expect', `${afterAbort}`] })
+      : formatCommand('config rollback', [name], { options: ['--to', `${wantedVersion}`] });
+  return `\`${command}\``;
 }
 
 /** With the version, a command that is run late spares the rollout of a fix. */
