@@ -9,8 +9,7 @@ const STEPS = section(
   'docs/idempotency.md#Settle the payments that are in doubt',
   `
 **A run that has died or failed may have done some or all of its work.** Its key shows as \`died\` or \`failed\` until a run
-succeeds, or its record expires. A \`failed\` key stays on record for \`keepMs\`, but at least an hour. A key that has \`died\` stays for
-\`keepMs\`, but at least a week. Neither stays for more than 90 days.
+succeeds, or [its record expires](reference/idempotency.md#the-record).
 
 No alarm of Holdfast watches these keys, so follow these steps after crashes, shutdowns, and timeouts. They also apply to other
 work, such as a parcel or a migration. If you have restored the table, first [check its keys](restore.md#check-the-idempotency-keys),
