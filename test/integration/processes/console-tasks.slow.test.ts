@@ -86,6 +86,26 @@ describe('editing in the console', { timeout: TIME_LIMIT_MS }, () => {
     expect(warning).toContain('The last version that differs is 1.');
   });
 
+  it('advises steps that lead to the wanted version when a rollout refuses a rollback', async () => {
+    const document = config(operator, 'detour');
+    for (const value of ['good', 'bad']) await document.publish(value);
+    await document.publish('fixed', { rollout: { steps: [{ percent: 50, forMs: 3_600_000 }] } });
+    const page = await openConsole(browser, url);
+    await follow(page, 'Documents', 'detour');
+    await page.locator('.version summary').last().click();
+    await confirm(page, 'Roll back');
+    const dialog = page.getByRole('dialog');
+    await dialog
+      .getByText('abort the rollout of version 3, and then roll back to version 1')
+      .waitFor();
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
+    await confirm(page, 'Abort');
+    await dialog.waitFor({ state: 'hidden' });
+    await confirm(page, 'Roll back');
+    await page.getByText('Rolled back to version 1').waitFor();
+    expect((await document.get({ maxAgeMs: 0 })).value).toBe('good');
+  });
+
   it('keeps a draft across links, and asks before the page is closed', async () => {
     await config(operator, 'drafted').publish({ a: 1 });
     const page = await edit('drafted');
@@ -173,6 +193,7 @@ describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
     await confirm(page, 'Resume');
     await page.getByText('failing', { exact: true }).waitFor();
     expect(runs).toBe(1);
+    await page.getByText(/^npx holdfast schedule retry report --due \S+Z/).waitFor();
     expect(await barriersOf(page)).toEqual([]);
   });
 
@@ -227,7 +248,9 @@ describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
     const dueAt = (await control.pause()).runs.at(-1)?.dueAt ?? 0;
     await control.retry(dueAt, { again: true, by: '<b>grace</b>' });
     const page = await openConsole(browser, url);
-    await follow(page, 'Schedules', 'payouts');
+    await follow(page, 'Schedules');
+    await page.getByRole('row', { name: /payouts.*a retry is waiting/ }).waitFor();
+    await follow(page, 'payouts');
     await page.getByText(/Repeats the run that was due .* once the job is resumed/).waitFor();
     expect(await barriersOf(page)).toEqual([]);
 
@@ -299,6 +322,18 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     expect(await page.locator('main img').count()).toBe(0);
     expect(await page.getByRole('main').textContent()).not.toContain('\u202e');
   }
+
+  it("shows the command that prints a function's failed event", async () => {
+    const handler = onSchedule(join('function'), () => Promise.reject(new Error('no mail')));
+    const event = { schedule: `arn:aws:scheduler:::schedule/bank/${MARKUP}`, time: '2026-01-05' };
+    await expect(handler(event, { getRemainingTimeInMillis: () => 60_000 })).rejects.toThrow();
+    const page = await openPhone('Schedules');
+    await follow(page, 'bank/');
+    await see(page, `npx holdfast schedule show 'bank/<img src=x onerror=alert(1)>'\\''/`);
+    expect(await barriersOf(page)).toEqual([]);
+    await confirm(page, 'Delete');
+    await see(page, 'was deleted at');
+  });
 
   it('shows the failed run of a scheduled function, which it can only delete', async () => {
     const process = join(MARKUP);
