@@ -2,9 +2,10 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../../../../lib/config/index.ts';
+import { formatPath } from '../../../../../../tools/admin/document/paths.ts';
 import { applyEdits } from '../../../../../../tools/cli/commands/config/update/apply-edits.ts';
 import { parseEdits } from '../../../../../../tools/cli/commands/config/update/parse-edits.ts';
-import { TestTerminal } from '../../../../../support/system/command-line.ts';
+import { runWords, TestTerminal } from '../../../../../support/system/command-line.ts';
 import { Fleet, LIMITS, OFF, STAGED } from './fleet.ts';
 
 const START = { ...LIMITS, until: null, 'a.b': 1, a: { b: 1 } };
@@ -43,6 +44,12 @@ test.each([
   ['tag=null', 1, '--set-json'],
   ['tag="v2"', 1, '--set-json'],
   ['--set-json flags.chat=false', 1, 'set the whole object'],
+  ['hosts[0]=c', 1, 'For the existing setting, write hosts.0'],
+  ['hosts[2]=c', 1, 'To change the length of hosts, set the whole array'],
+  ['/pool/max=1', 1, 'For the existing setting, write pool.max'],
+  ['pool:max=1', 1, 'For the existing setting, write pool.max'],
+  ['--unset pool/max', 1, 'For the existing setting, write pool.max'],
+  ['uploads=1,payouts=false', 1, 'To change payouts too, separate the settings with a space'],
   ['--unset payuots', 1, 'did you mean payouts?'],
   ['--unset hosts.0', 1, 'Set the whole array'],
   ['uploads=20 --expect 7', 1, 'expected version 7, found 1'],
@@ -59,6 +66,35 @@ test.each([
   const { exitCode, text } = await fleet.type(`update limits ${words}`);
   expect([exitCode, text]).toEqual([code, expect.stringContaining(advice)]);
   expect(await fleet.newest()).toEqual([1, LIMITS]);
+});
+
+test.each([
+  ['tag=db:1,payouts=true', { tag: 'db:1,payouts=true' }, 'To change payouts too'],
+  ['tag=cn=app,dc=example', { tag: 'cn=app,dc=example' }, undefined],
+  ['--set-json tag="a,payouts=true"', { tag: 'a,payouts=true' }, undefined],
+  ['--set-json hosts[0]=1', { 'hosts[0]': 1 }, 'write hosts.0'],
+  ['--set-json /api/users=1', { '/api/users': 1 }, undefined],
+])('update %s is stored as typed, and warns only of a likely mistake', async (words, changes, advice) => {
+  const fleet = await Fleet.with();
+  const { text } = await fleet.type(`update limits ${words}`);
+  expect(/warning: .*/.exec(text)?.[0]).toEqual(advice && expect.stringContaining(advice));
+  expect(await fleet.newest()).toEqual([2, { ...LIMITS, ...changes }]);
+});
+
+test('each short key of special characters can be typed as it is printed', () => {
+  const terminal = new TestTerminal();
+  const longer = (keys: string[]) => keys.flatMap((key) => [...'a.=\\'].map((end) => key + end));
+  for (const key of [[''], longer(['']), longer(longer(['']))].flatMap(longer)) {
+    const settings = { name: 'limits', stored: { [key]: { [key]: 1 } }, schema: undefined };
+    const edits = parseEdits(terminal, [`${formatPath([key, key])}=2`], {});
+    expect(applyEdits(terminal, settings, edits).after).toEqual({ [key]: { [key]: 2 } });
+  }
+});
+
+test.each(['--set', '--set-string', '--set=a=1'])('%s leads to key=value, not to --unset', async (flag) => {
+  const { exitCode, stderr } = await runWords(['config', 'update', 'limits', flag, 'a=1']);
+  expect([exitCode, stderr]).toEqual([2, expect.stringContaining('<name> key=value')]);
+  expect(stderr).not.toContain('--unset');
 });
 
 test('a key that may be a default of a rejected document is refused with that reason', () => {
