@@ -69,6 +69,13 @@ export class Fleet extends Stage {
     return this.run(this.begin(line, keyboard));
   }
 
+  /** Like {@link type}, and adds how long the command took. */
+  async timed(line: string): Promise<Output & { readonly seconds: number }> {
+    const startMs = this.clock.monotonicMs();
+    const output = await this.type(line);
+    return { ...output, seconds: (this.clock.monotonicMs() - startMs) / 1_000 };
+  }
+
   async newest(): Promise<readonly [version: number, value: Limits]> {
     const { version, value } = await this.run(this.colleague.get({ maxAgeMs: 0 }));
     return [version, value];

@@ -1,48 +1,18 @@
 /** Which Lambda functions a wait may leave out. */
 import { expect, test } from 'vitest';
 import { z } from 'zod';
-import type { Config, ConfigOptions } from '../../../../../../lib/config/index.ts';
 import { SeededRandom } from '../../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../../mutation/control.ts';
-import type { Library } from '../../../../../mutation/load.ts';
-import * as asItIs from '../../../../../mutation/surface.ts';
 import {
   Fleet,
   LIMITS,
   type Limits,
   OFF,
-  reporting,
   STAGED,
   SWITCH_OFF,
   statesIn,
 } from './fleet.ts';
-
-type Read = (limits: Config<Limits, unknown>) => Promise<unknown>;
-
-interface Setup extends ConfigOptions<Limits> {
-  readonly library?: Library;
-  readonly atStartup?: Read;
-}
-
-/** Deploys a function, and calls it once. Returns a further call, which resolves to its value. */
-async function deploy(
-  fleet: Fleet,
-  label: string,
-  read: Read,
-  setup: Setup = {},
-): Promise<() => Promise<Limits>> {
-  const { library = asItIs, atStartup, ...options } = setup;
-  const { holdfast } = fleet.process(label, { mode: 'lambda', library });
-  const limits = library.config(holdfast, 'limits', reporting(options));
-  if (atStartup) await fleet.run(atStartup(limits));
-  const handler = holdfast.handler(async (_event: object, _context: object) => {
-    await read(limits);
-    return limits.current;
-  });
-  const invoke = () => fleet.run(handler({}, { getRemainingTimeInMillis: () => 30_000 }));
-  await invoke();
-  return invoke;
-}
+import { deploy, type Read } from './functions.ts';
 
 guarantee(
   'a reader is idle only if its next call gets the change',
@@ -104,6 +74,55 @@ test('a function that has rejected an older version is not idle', async () => {
   await deploy(fleet, 'strict', (limits) => limits.get(), { schema, fallback: LIMITS });
   await deploy(fleet, 'lenient', (limits) => limits.get());
   expect(statesIn(await fleet.type(SWITCH_OFF))).toEqual({ strict: 'behind', lenient: 'idle' });
+});
+
+test.each([
+  { line: 'rollback limits --to 2', quiet: 'idle' },
+  { line: 'update limits uploads=10', quiet: 'idle' },
+  { line: 'rollback limits --to 1', quiet: 'behind' },
+  { line: 'update limits uploads=11', quiet: 'behind' },
+])('after its rejection and $line, a function that runs version 2 is $quiet', async (row) => {
+  const fleet = await Fleet.with({ ...LIMITS, uploads: 5 });
+  await fleet.run(fleet.colleague.publish(LIMITS));
+  const schema = z.object({ uploads: z.number().min(1) });
+  const invoke = await deploy(fleet, 'quiet', (limits) => limits.get(), { schema });
+  await fleet.run(fleet.colleague.publish({ ...LIMITS, uploads: 0 }));
+  await fleet.advance(6_000);
+  await invoke();
+  expect(statesIn(await fleet.type(`${row.line} --timeout 10s`))).toEqual({ quiet: row.quiet });
+});
+
+test.each([
+  { option: '--wait', isStuck: false, exitCode: 0, seconds: 120 },
+  { option: '--wait', isStuck: true, exitCode: 3, seconds: 60 },
+  { option: '--timeout 20s', isStuck: false, exitCode: 3, seconds: 20 },
+  { option: '--at-least 1', isStuck: false, exitCode: 0, seconds: 60 },
+  { option: '--at-least 2', isStuck: false, exitCode: 3, seconds: 60 },
+  { option: '--at-least 2', isStuck: true, exitCode: 3, seconds: 60 },
+  { option: '--at-least 1 --timeout 5m', isStuck: false, exitCode: 0, seconds: 120 },
+])(
+  'beside a cache of two minutes, $option takes $seconds s (stuck server: $isStuck)',
+  async ({ option, isStuck, exitCode, seconds }) => {
+    const fleet = await Fleet.with();
+    await fleet.server('web');
+    if (isStuck) await fleet.slowServer('stuck');
+    await deploy(fleet, 'quiet', (limits) => limits.get({ maxAgeMs: 120_000 }));
+    const output = await fleet.timed(`update limits payouts=false ${option}`);
+    expect([output.exitCode, output.seconds]).toEqual([exitCode, expect.closeTo(seconds, -1)]);
+    expect(output.text).toContain('Functions cache the old version for up to 2 min.');
+    const explanations = output.text.match(/aiting for up to (130 s|5 min) in all/g) ?? [];
+    expect(explanations).toHaveLength(seconds > 60 ? 1 : 0);
+  },
+);
+
+test('a filled count awaits the cache of a function that has rejected another version', async () => {
+  const fleet = await Fleet.with();
+  await fleet.run(fleet.colleague.publish({ ...LIMITS, uploads: 99 }));
+  await fleet.server('web');
+  const schema = z.object({ uploads: z.number().max(50) });
+  const setup = { schema, fallback: LIMITS, pollMs: 40_000, calledEveryMs: 2_000 };
+  await deploy(fleet, 'old', (limits) => limits.get(), setup);
+  expect((await fleet.type('update limits uploads=98 --at-least 1')).exitCode).toBe(1);
 });
 
 test("a function's cache time counts from the end of a rollout", async () => {

@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { z } from 'zod';
 import { chainOf } from '../../../../../../lib/config/chain.ts';
+import { config } from '../../../../../../lib/config/index.ts';
 import { runtimeOf } from '../../../../../../lib/core/runtime/runtime.ts';
 import { awaitReaders } from '../../../../../../tools/cli/commands/config/status/await-readers.ts';
 import { formatStatus } from '../../../../../../tools/cli/commands/config/status/format-status.ts';
@@ -46,6 +47,131 @@ test('one rejection fails a wait, stays text, and does not fail the repair', asy
   await fleet.server('new');
   expect((await fleet.type('status limits --at-least 1')).exitCode).toBe(1);
   expect((await fleet.type('update limits uploads=20 --wait')).exitCode).toBe(0);
+});
+
+test('a silent reader is named as text, with its age and a command that checks again', async () => {
+  const fleet = await Fleet.with();
+  await fleet.server('web');
+  await fleet.slowServer('gone\u001b[2J');
+  await fleet.advance(120_000);
+  const { text } = await fleet.type(`${SWITCH_OFF} --timeout 8s`);
+  expect(text).toContain('Silent since before the change: "gone\\u001b[2J" (reported 2 min ago).');
+  expect(text).not.toContain('\u001b');
+  const [, advised = ''] = /`holdfast config (status.*)`/.exec(text) ?? [];
+  expect(advised).toBe('status limits --version 2 --wait --at-least N');
+  expect((await fleet.type(advised.replace('N', '1'))).exitCode).toBe(0);
+});
+
+test('a wait with a long --timeout says after a minute why it goes on', async () => {
+  const fleet = await Fleet.with();
+  await fleet.slowServer('gone');
+  const { text } = await fleet.type(`${SWITCH_OFF} --timeout 65s`);
+  expect(text.match(/after 1 min.*/g)).toEqual([
+    'after 1 min, readers are still behind. Waiting for up to 65 s in all, as --timeout allows',
+  ]);
+});
+
+test('a long wait says that it goes on because of an outage', async () => {
+  const fleet = await Fleet.with();
+  const operator = fleet.process('operator');
+  operator.isCutOff = () => true;
+  const chain = chainOf(runtimeOf(operator.holdfast), 'limits');
+  const terminal = new TestTerminal();
+  await fleet.run(awaitReaders(terminal, chain, { version: 1 }, { wait: true, timeout: 180_000 }));
+  expect(terminal.takeErrors()).toEqual([expect.stringMatching(/can't be read.*up to 3 min/)]);
+});
+
+describe('a filled count', () => {
+  test('waits for a server that rejects the version at its next poll', async () => {
+    const fleet = await Fleet.with();
+    await fleet.server('new', { pollMs: 200 });
+    const poll = await fleet.slowServer('old', { schema });
+    const command = fleet.begin('update limits uploads=99 --at-least 1');
+    await fleet.advance(13_000);
+    await poll();
+    expect((await fleet.run(command)).exitCode).toBe(1);
+  });
+
+  test('waits only for a reader that is behind, and only while the version is young', async () => {
+    const fleet = await Fleet.with();
+    await fleet.server('web', { pollMs: 200 });
+    const expectPass = async (line: string, [least, most]: readonly [number, number]) => {
+      const { exitCode, seconds } = await fleet.timed(`${line} --at-least 1`);
+      expect([exitCode, seconds >= least && seconds < most], line).toEqual([0, true]);
+    };
+    await expectPass('update limits uploads=1', [0, 2]);
+    await fleet.slowServer('gone');
+    await expectPass('update limits uploads=2 --timeout 4s', [4, 5]);
+    await expectPass('status limits', [0, 1]);
+    await expectPass('update limits uploads=3', [15, 19]);
+    await expectPass('status limits --wait', [0, 1]);
+  });
+
+  test('survives a reader that closes', async () => {
+    const fleet = await Fleet.with();
+    const { holdfast } = fleet.process('web');
+    await fleet.run(config(holdfast, 'limits', { report: true, pollMs: 200 }).ready());
+    await fleet.slowServer('gone');
+    const command = fleet.begin('update limits payouts=false --at-least 1');
+    await fleet.advance(5_000);
+    await fleet.run(holdfast.close());
+    expect(await fleet.run(command)).toMatchObject({ exitCode: 0, data: { applied: 1 } });
+  });
+
+  test.each([
+    { failsAfterMs: 8_500, outcome: 'confirmed' },
+    { failsAfterMs: 2_500, outcome: 'unconfirmed' },
+  ])('is $outcome if the table fails after $failsAfterMs ms of 10,000', async (row) => {
+    const fleet = await Fleet.with();
+    await fleet.server('web', { pollMs: 200 });
+    await fleet.slowServer('gone');
+    await fleet.run(fleet.colleague.publish(OFF));
+    const operator = fleet.process('operator');
+    const chain = chainOf(runtimeOf(operator.holdfast), 'limits');
+    const options = { wait: true, atLeast: 1, timeout: 10_000 };
+    const waiting = awaitReaders(new TestTerminal(), chain, { version: 2 }, options);
+    await fleet.advance(row.failsAfterMs);
+    operator.isCutOff = () => true;
+    expect((await fleet.run(waiting)).outcome).toBe(row.outcome);
+  });
+});
+
+test('the way out of an old rejection works only once the rejecting server has ended', async () => {
+  const fleet = await Fleet.with();
+  await fleet.server('new');
+  const old = fleet.process('old');
+  await fleet.run(config(old.holdfast, 'limits', { schema, report: true }).ready());
+  const change = 'update limits uploads=99 --at-least 1';
+  const first = await fleet.type(change);
+  expect([first.exitCode, first.text.includes('config set')]).toEqual([1, false]);
+  const followAdvice = async (line: string) => {
+    const { exitCode, text } = await fleet.type(line);
+    expect([exitCode, text]).toEqual([1, expect.stringMatching(/Rejected by old \(reported/)]);
+    const [, get = '', set = ''] = /`holdfast config (.*) \| holdfast config (.*)`/.exec(text) ?? [];
+    const { data: file } = await fleet.type(get);
+    return (await fleet.type(set.replace('--at-least N', '--at-least 1'), { file })).exitCode;
+  };
+  expect(await followAdvice(change)).toBe(1);
+  old.clock.stop();
+  expect(await followAdvice('status limits')).toBe(0);
+  expect(await fleet.newest()).toEqual([4, { ...LIMITS, uploads: 99 }]);
+});
+
+test.each([
+  { to: 1, line: SWITCH_OFF, exitCode: 0 },
+  { to: 2, line: SWITCH_OFF, exitCode: 1 },
+  { to: 'a deletion', line: 'update limits --unset tag --wait', exitCode: 1 },
+])('values decide: going back to $to causes exit code $exitCode', async (row) => {
+  const fleet = await Fleet.with({ ...OFF, uploads: 1 });
+  const { colleague } = fleet;
+  await fleet.run(colleague.publish(LIMITS));
+  const poll = await fleet.slowServer('web', { fallback: LIMITS });
+  const command = fleet.begin(row.line);
+  await fleet.advance(1_500);
+  const { to } = row;
+  await fleet.run(typeof to === 'number' ? colleague.rollback({ to }) : colleague.delete());
+  await poll();
+  expect((await fleet.run(command)).exitCode).toBe(row.exitCode);
 });
 
 test('without readers, only a wait with --timeout lasts until a server starts', async () => {
