@@ -92,6 +92,34 @@ describe('a wrong value is refused by a module', () => {
       },
       TYPED,
     ],
+    [
+      'whose import has an old build beside its source',
+      {
+        ...withModule('s.ts', "export { default } from './all.js';"),
+        'all.ts': `${ZOD} export default ${LIMITS}`,
+        'all.js': `${ZOD} export default { limits: z.any() }`,
+      },
+      TYPED,
+    ],
+    [
+      'that imports the JavaScript of its own name',
+      {
+        ...withModule('s.ts', "export { default } from './s.js';"),
+        's.js': `${ZOD} export default ${LIMITS}`,
+      },
+      TYPED,
+    ],
+    [
+      'whose ES workspace imports the default of an ES package into CommonJS',
+      {
+        ...withModule('s.ts', "export { default } from './shared/index.js';"),
+        'shared/package.json': ESM,
+        'shared/index.js': `${ZOD} import same from 'new'; export default same(${LIMITS})`,
+        'node_modules/new/package.json': { ...ESM, main: 'index.js' },
+        'node_modules/new/index.js': 'export default (value) => value;',
+      },
+      TYPED,
+    ],
   ])('%s', async (_, files, packages) => {
     expect(await update(makeProject(files, packages), 'uploads=0')).toMatchObject(REFUSED);
   });
