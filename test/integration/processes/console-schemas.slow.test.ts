@@ -66,7 +66,9 @@ describe('the console of a project with schemas', () => {
     const refusal = await refusalOf(page);
     expect(refusal).toContain(`nothing was published: ${MARKUP}: `);
     expect(refusal).toContain(`received "${MARKUP}\\u202e"`);
-    expect(refusal).toContain('npx holdfast console --write --no-schema');
+    expect(refusal).not.toContain('--no-schema');
+    await page.getByText('If your servers have another schema').click();
+    expect(await refusalOf(page)).toContain('npx holdfast console --write --no-schema');
     expect([await countMarkup(page), await newest()]).toEqual([0, 1]);
     expect(await barriersOf(page)).toEqual([]);
     rewriteSchemas(SCHEMAS.replace('v.number()', 'v.any()'));
@@ -91,6 +93,16 @@ describe('the console of a project with schemas', () => {
     await confirm(page, 'Roll back');
     expect(await noticeOf(page)).toContain(`s.mjs: ${MARKUP}`);
     expect([await countMarkup(page), await newest()]).toEqual([0, 3]);
+  });
+
+  it('names the readers as text, with the ages of their reports', async () => {
+    const { page } = await open('named', [{ a: 1 }]);
+    const reader = config(command.holdfast, 'named', { report: true });
+    await reader.ready();
+    await expect.poll(() => reader.readers(), { timeout: 15_000 }).toHaveLength(1);
+    await page.reload();
+    expect(await page.locator('.reports').innerText()).toMatch(/^<u>web-1<\/u>, reported \d+ s ago/);
+    expect([await countMarkup(page), await barriersOf(page)]).toEqual([0, []]);
   });
 
   it('warns of a rejected base as text, until the warning is dismissed', async () => {
