@@ -175,8 +175,8 @@ describe('holdfast', { timeout: TIME_LIMIT_MS }, () => {
     ['bash', `COMP_WORDS=(holdfast config r); COMP_CWORD=2; _holdfast; echo \${COMPREPLY[@]}`],
     [
       'zsh',
-      `words=(holdfast config r); CURRENT=3; _describe() { echo \${found%%:*} }; _holdfast`,
-      'compdef() { : }',
+      `words=(holdfast config r); CURRENT=3; _describe() { echo \${found%%:*} }; $_comps[holdfast]`,
+      `ZDOTDIR=$(mktemp -d); trap 'rm -r $ZDOTDIR' EXIT`,
     ],
     ['fish', 'echo (complete -C "holdfast config r" | cut -f 1)'],
   ] as const)('completes commands in %s', async ([shell, ask, before = 'true'], context) => {

@@ -54,6 +54,7 @@ const zsh = (ask: string) => `_holdfast() {
   found=("\${(@)found/$'\\t'/:}")
   if [[ -n $found ]]; then _describe holdfast found; else _files; fi
 }
+(( $+functions[compdef] )) || { autoload -Uz compinit && compinit -i }
 compdef _holdfast holdfast`;
 
 const fish = (ask: string) => `function __holdfast
