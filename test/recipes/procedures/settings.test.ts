@@ -38,7 +38,7 @@ const RETIRE = section(
 1. Deploy a version of your code that no longer reads the flag.
 2. Keep the flag in the document for as long as you might roll back to code that reads it. Without the flag, that code would use
    its default, which could turn a feature back on.
-3. Remove the flag from the document, with \`npx holdfast config edit flags\`.
+3. Remove the flag from the document, with \`npx holdfast config update flags --unset <flag>\`.
 `,
 );
 
@@ -65,8 +65,7 @@ procedure(
       run: () => servers.deploy({ hasFlag: false }),
       undo: () => servers.deploy({ hasFlag: true }),
     };
-    const remove = () =>
-      person.type(text.command('config edit'), { edit: setting({ payouts: undefined }) });
+    const remove = () => person.type(text.command('config update').replace('<flag>', 'payouts'));
     if (varies('removes the flag at once')) await person.follow([removeFromCode, remove]);
     else if (await person.follow([removeFromCode])) await remove();
     await world.sleep(10_000);
