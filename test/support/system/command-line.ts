@@ -7,12 +7,18 @@ import { runProgram } from '../../../tools/cli/program.ts';
 import { reportError } from '../../../tools/cli/terminal/report-error.ts';
 import { Terminal } from '../../../tools/cli/terminal/terminal.ts';
 
+interface TerminalOptions {
+  readonly isTTY?: boolean;
+  /** @default 'linux', so that a test sees the same output on every system */
+  readonly platform?: NodeJS.Platform;
+}
+
 /** The real terminal on streams in memory. */
 export class TestTerminal extends Terminal {
   readonly stdin: PassThrough;
   readonly written: { stdout: string; stderr: string };
 
-  constructor({ isTTY = false } = {}) {
+  constructor({ isTTY = false, platform = 'linux' }: TerminalOptions = {}) {
     const written = { stdout: '', stderr: '' };
     const record = (name: keyof typeof written) => {
       const stream = new PassThrough({
@@ -25,7 +31,7 @@ export class TestTerminal extends Terminal {
       return Object.assign(stream.resume(), { isTTY });
     };
     const stdin = Object.assign(new PassThrough(), { isTTY });
-    super({ stdin, stdout: record('stdout'), stderr: record('stderr') });
+    super({ stdin, stdout: record('stdout'), stderr: record('stderr') }, platform);
     this.stdin = stdin;
     this.written = written;
   }

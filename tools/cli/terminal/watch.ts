@@ -23,7 +23,7 @@ export async function watch(
     const facts = JSON.stringify(data, withoutBeats);
     if (isScreen) terminal.clear();
     if (isScreen || facts !== printed) {
-      terminal.print(isJson ? escaped(JSON.stringify(data)) : text);
+      terminal.print(isJson ? terminal.protectJson(escaped(JSON.stringify(data))) : text);
     }
     printed = facts;
     await sleep(systemClock, PAUSE_MS, terminal.outputClosed);

@@ -18,6 +18,7 @@ export async function check(
     results.push({ ...result, finding: { kind, detail } });
     if (!isJson) terminal.print(lineOf(result));
   });
-  terminal.print(isJson ? JSON.stringify({ results, cost }, null, 2) : priceOf(cost));
+  const json = JSON.stringify({ results, cost }, null, 2);
+  terminal.print(isJson ? terminal.protectJson(json) : priceOf(cost));
   return results.some(({ finding }) => finding.kind === 'broken') ? EXIT.no : 0;
 }
