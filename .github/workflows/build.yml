@@ -18,9 +18,13 @@ jobs:
       release: ${{ github.event_name == 'workflow_dispatch' || github.ref_type == 'tag' }}
 
   # The README's two commands. This job has not run yet, so `publish` doesn't need it.
-  macos:
-    runs-on: macos-latest
-    timeout-minutes: 20
+  desktop:
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

@@ -326,9 +326,11 @@ describe('the workflow', () => {
     expect(plan().filter(({ budget, timeout }) => timeout <= 2 * budget)).toEqual([]);
   });
 
-  it('publishes only after every job but that of macOS, and after the parts of a release', () => {
+  it('publishes only after every job but that of macOS and Windows, and after the parts of a release', () => {
     const needed = ['publish', ...onChange.jobs.publish.needs];
-    expect(Object.keys(onChange.jobs).filter((name) => !needed.includes(name))).toEqual(['macos']);
+    expect(Object.keys(onChange.jobs).filter((name) => !needed.includes(name))).toEqual([
+      'desktop',
+    ]);
     expect(onChange.jobs.checks.with.release).toContain(`|| ${onChange.jobs.publish.if}`);
     expect(jobs.plan.if).toBe('inputs.release');
   });
