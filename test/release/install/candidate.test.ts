@@ -1,7 +1,5 @@
 import { expect, test } from 'vitest';
-import { withCandidate } from './candidate.ts';
-
-const TARBALL = './holdfast-*.tgz';
+import { TARBALL, withCandidate } from './candidate.ts';
 
 test.each([TARBALL, 'holdfast', 'holdfast@next', "'holdfast@^1.0.0'"])(
   'a script that names %s installs the candidate, and keeps its other words',
@@ -16,9 +14,11 @@ test.each([TARBALL, 'holdfast', 'holdfast@next', "'holdfast@^1.0.0'"])(
   },
 );
 
-test.each(['npm install dynalite', 'yarn add holdfast', 'npm install h@npm:holdfast'])(
-  'a script that would not install the candidate is refused: %s',
-  (script) => {
-    expect(() => withCandidate(script)).toThrow('install neither');
-  },
-);
+test.each([
+  'npm install dynalite',
+  'yarn add holdfast',
+  'npm install h@npm:holdfast',
+  'npm install ./holdfast-0.1.0.tgz',
+])('a script that would not install the candidate is refused: %s', (script) => {
+  expect(() => withCandidate(script)).toThrow('install neither');
+});

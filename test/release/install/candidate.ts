@@ -1,5 +1,7 @@
+import { VERSION } from '../../../lib/core/util/copies.ts';
+
 /** How the manual names the tarball in a project's folder. */
-const TARBALL = './holdfast-*.tgz';
+export const TARBALL = `./holdfast-${VERSION}.tgz`;
 /** A command that installs packages, with its continued lines. */
 const INSTALL_COMMAND = /\bp?npm (install|i|add) (\\\n|[^\n&;|#])*/g;
 const REGISTRY_PACKAGE = /(?<=\s)(['"]?)holdfast(@\S+)?\1(?=\s|$)/g;

@@ -10,7 +10,7 @@ import { Match, Template } from 'aws-cdk-lib/assertions';
 import { startLocalStack } from '../../../lib/local/index.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
 import { codeBlocks } from '../package/markdown.ts';
-import { withCandidate } from './candidate.ts';
+import { TARBALL, withCandidate } from './candidate.ts';
 import { copyRepository, OFFLINE } from './readme.ts';
 
 const blocks = codeBlocks(readFileSync('docs/cdk-app.md', 'utf8'));
@@ -19,13 +19,19 @@ const commands = {
   install: findCommands('npm install'),
   test: findCommands('vitest run'),
   synthesize: findCommands('cdk synth'),
+  chooseTable: findCommands('export HOLDFAST_TABLE'),
   publish: findCommands('config set'),
 };
 /** Undefined once the page installs Holdfast from npm. */
 const printedPack = blocks.find(({ code }) => code.includes('npm pack'))?.code;
 const needingAccount = [findCommands('cdk deploy'), findCommands('aws lambda invoke')];
+// A block for PowerShell only repeats the commands before it.
 assert.deepEqual(
-  new Set(blocks.filter(({ language }) => language !== 'typescript').map(({ code }) => code)),
+  new Set(
+    blocks
+      .filter(({ language }) => !['typescript', 'powershell'].includes(language))
+      .map(({ code }) => code),
+  ),
   new Set([...Object.values(commands), ...needingAccount, printedPack].filter(Boolean)),
 );
 
@@ -54,7 +60,7 @@ async function install(): Promise<void> {
     // The copy shares this repository's node_modules, which `npm ci` would empty.
     await shell(printedPack?.replaceAll('npm ci', 'true') ?? 'npm pack ../holdfast');
   } else {
-    cpSync(tarball, join(project, 'holdfast-packed.tgz'));
+    cpSync(tarball, join(project, TARBALL));
   }
   await shell(withCandidate(commands.install));
 }
@@ -108,10 +114,11 @@ async function openSales(): Promise<void> {
     const outputs = { ShopStack: { HoldfastTable: stack.env.HOLDFAST_TABLE } };
     write('outputs.json', JSON.stringify(outputs));
     const env = { ...stack.env, HOLDFAST_TABLE: undefined, AWS_LAMBDA_FUNCTION_NAME: undefined };
+    const publish = () => shell(commands.chooseTable + commands.publish, { env });
     assert.match(await buySeat(), /^closed\n/);
-    await shell(commands.publish, { env });
+    await publish();
     assert.match(await buySeat(), /^yours\n/);
-    await assert.rejects(shell(commands.publish, { env }), /expected version 0, found 1/);
+    await assert.rejects(publish(), /expected version 0, found 1/);
   } finally {
     await stack.stop();
   }

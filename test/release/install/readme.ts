@@ -1,8 +1,8 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { runOrThrow } from '../../support/system/processes.ts';
 import { codeBlocks, programs } from '../package/markdown.ts';
-import { withCandidate } from './candidate.ts';
+import { TARBALL, withCandidate } from './candidate.ts';
 
 /** `.ci/run` begins with the first, and the others need an AWS account. */
 const LEFT_OUT = /^(npm ci && |npx cdk (bootstrap|deploy) )/;
@@ -35,7 +35,7 @@ export async function followReadme(
   const shell = (cwd: string, script: string) => runOrThrow('sh', ['-ec', script], { cwd, env });
 
   const [npmProject, pnpmProject] = [join(root, 'photos'), join(root, 'photos-by-pnpm')];
-  if (pack === undefined) cpSync(tarball, join(npmProject, basename(tarball)));
+  if (pack === undefined) cpSync(tarball, join(npmProject, TARBALL));
   else await shell(await copyRepository(join(root, 'clone')), pack);
   writePrograms(npmProject);
   cpSync(npmProject, pnpmProject, { recursive: true });
@@ -55,12 +55,15 @@ export async function followReadme(
 function scriptsOf(page: string): { pack: string | undefined; steps: string[] } {
   const scripts = codeBlocks(page)
     .filter(({ language }) => language === 'sh')
-    .map(({ code }) =>
-      code.split('\n').filter((line) => !LEFT_OUT.test(line) && !NEW_FOLDER.test(line)),
+    .map(({ code }) => code);
+  const pack = scripts.find((script) => script.includes('npm pack'));
+  const steps = scripts
+    .filter((script) => script !== pack)
+    .map((script) =>
+      script.split('\n').filter((line) => !LEFT_OUT.test(line) && !NEW_FOLDER.test(line)),
     )
     .map((lines) => lines.join('\n'));
-  const pack = scripts.find((script) => script.includes('npm pack'));
-  return { pack, steps: scripts.filter((script) => script !== pack && script.trim() !== '') };
+  return { pack, steps: steps.filter((script) => script.trim() !== '') };
 }
 
 /** The test's count, and the synthesized table. */

@@ -46,6 +46,7 @@ describe('earlier releases', () => {
     ['Since rc.12, it waits.', true],
     ['In 1.0.0-rc.5, it waited.', true],
     ['It has waited since 1.2.0.', true],
+    ['npm install ./holdfast-1.0.0-rc.5.tgz', true],
     ['Older releases ignore it.', true],
     ['Install an earlier release of the SDK.', false],
     ['npm install other@1.2.0', false],

@@ -1,5 +1,6 @@
 /** Finds words about earlier releases, which only the changelog and the upgrade steps may have. */
 import { readFileSync } from 'node:fs';
+import { VERSION } from '../../../lib/core/util/copies.ts';
 
 const CHANGELOG = readFileSync('CHANGELOG.md', 'utf8');
 
@@ -8,9 +9,10 @@ const UNNAMED_RELEASE = /\b(earlier|older|previous)\s+releases?\b(?!\s+of\s+the\
 
 /**
  * Tells whether a text speaks of an earlier release, or names a candidate, a version of the
- * changelog, or 0.1.0, its predecessor.
+ * changelog, or 0.1.0, its predecessor. The name of today's tarball doesn't count.
  */
-export function hasHistory(text: string, changelog = CHANGELOG): boolean {
+export function hasHistory(whole: string, changelog = CHANGELOG): boolean {
+  const text = whole.replaceAll(`holdfast-${VERSION}.tgz`, '');
   const versions = text.match(/(?<![@.\d])\d+\.\d+\.\d+[\w-]*/g) ?? [];
   const isRelease = (version: string) =>
     version === '0.1.0' || changelog.includes(`\n## ${version} `);

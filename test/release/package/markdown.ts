@@ -17,6 +17,19 @@ export function pagesIn(folder: string, root = '.'): string[] {
     .sort();
 }
 
+/** Folders that are installed or generated, or belong to a tool. */
+const NO_SOURCES =
+  /(^|\/)(node_modules|cdk\.out|\.(?!github$|ci$)[^/]+)$|^(dist|coverage|docs\/(api|site\/pages))$/;
+
+/** Every Markdown file of the repository. */
+export function listAllPages(folder = '.'): string[] {
+  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
+    const path = posix.join(folder, entry.name);
+    if (entry.isDirectory()) return NO_SOURCES.test(path) ? [] : listAllPages(path);
+    return path.endsWith('.md') ? [path] : [];
+  });
+}
+
 /** A fenced block of code, and the line it starts on. */
 export interface CodeBlock {
   readonly language: string;
