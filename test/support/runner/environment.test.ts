@@ -1,5 +1,6 @@
 import { devNull } from 'node:os';
 import { expect, test } from 'vitest';
+import { IS_WINDOWS } from '../system/windows.ts';
 import { isolateEnvironment } from './environment.ts';
 
 test("the user's settings go, and those of the tests and of npm stay", () => {
@@ -14,5 +15,6 @@ test("the user's settings go, and those of the tests and of npm stay", () => {
 test('a worker starts in the isolated environment', () => {
   expect(process.env.AWS_CONFIG_FILE).toBe(devNull);
   expect(new Date(0).getHours()).toBe(0);
-  expect((1234.5).toLocaleString()).toBe('1,234.5');
+  // On Windows, Node takes its locale from the user's settings, and no variable changes it.
+  if (!IS_WINDOWS) expect((1234.5).toLocaleString()).toBe('1,234.5');
 });

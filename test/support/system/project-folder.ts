@@ -13,7 +13,9 @@ export type Files = Readonly<Record<string, string | object>>;
  */
 export function makeProject(files: Files, packages: readonly string[] = []): string {
   // These characters break code that confuses a path with a URL.
-  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'holdfast café #1 50% ')));
+  const prefix = join(tmpdir(), 'holdfast café #1 50% ');
+  // Resolves the link in the temporary folder of macOS, and short names on Windows.
+  const folder = realpathSync.native(mkdtempSync(prefix));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   mkdirSync(join(folder, 'node_modules'));
   for (const name of packages) {
