@@ -57,7 +57,7 @@ export async function* readTyped(input: Readable, output: Writable): AsyncIterab
 /** Opens a file in `editor`, and waits for it. Returns false if the editor failed. */
 export function editOnWindows(file: string, environment: Environment, editor = 'notepad'): boolean {
   // The editor is a command line, such as `code --wait`, or a path, which can have spaces.
-  const command = existsSync(editor) ? `"${editor}"` : editor;
+  const command = editor.includes(' ') && existsSync(editor) ? `"${editor}"` : editor;
   const options = { stdio: 'inherit', env: environment, shell: true } as const;
   const { status, error } = spawnSync(`${command} "${file}"`, options);
   if (error !== undefined) throw error;

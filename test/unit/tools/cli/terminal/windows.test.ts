@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { chmodSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { config } from '../../../../../lib/config/index.ts';
@@ -7,6 +7,7 @@ import { type LocalTable, startLocalTable } from '../../../../../lib/local/index
 import { watch } from '../../../../../tools/cli/terminal/watch.ts';
 import { runWords, TestTerminal } from '../../../../support/system/command-line.ts';
 import { makeProject } from '../../../../support/system/project-folder.ts';
+import { IS_WINDOWS } from '../../../../support/system/windows.ts';
 
 const DOCUMENT = { Zürich: '5 € 🎟' };
 const CTRL_C = '\x03';
@@ -129,6 +130,13 @@ describe('the editor', () => {
 
   test('also opens if `SHELL` names a shell that is missing', () => {
     expect(edit('new', { SHELL: '/usr/bin/bash' })).toEqual([true, 'new']);
+  });
+
+  test('can be a path with spaces and without quotes', () => {
+    const script = IS_WINDOWS ? '@echo new> %1' : '#!/bin/sh\necho new > "$1"';
+    const EDITOR = join(makeProject({ 'my editor.cmd': script }), 'my editor.cmd');
+    chmodSync(EDITOR, 0o755);
+    expect(edit('', { EDITOR })).toEqual([true, expect.stringMatching(/^new\s+$/)]);
   });
 
   test('can abort the edit', () => {
