@@ -104,8 +104,14 @@ export const ROWS: readonly Row[] = [
   { subject: 'a benchmark', files: anyOf('bench/'), parts: ['bench', 'bench-limits'] },
   {
     subject: 'the simulator, a checker, or a planted bug',
-    files: anyOf('test/(simulation|mutation)/'),
+    files: anyOf('test/(simulation|mutation)/(?!README)'),
     parts: ['planted', 'proof'],
+  },
+  {
+    subject: 'the flags of the long checks',
+    files: anyOf('test/commands/'),
+    parts: [],
+    slowTests: ['long-runs/commands'],
   },
   {
     subject: 'released behavior, with a declaration',
@@ -114,7 +120,7 @@ export const ROWS: readonly Row[] = [
   },
   {
     subject: 'test/behavior, or the model of the table in lib/testing',
-    files: anyOf('test/behavior/', 'lib/testing/'),
+    files: anyOf('test/behavior/(?!README)', 'lib/testing/'),
     parts: ['old-releases'],
   },
   {

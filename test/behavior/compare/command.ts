@@ -1,69 +1,32 @@
 /** Compares two versions in several processes, and fails if a scenario differs. */
-import { availableParallelism } from 'node:os';
-import { parseArgs } from 'node:util';
+import { oneOf, readSettings, refuse } from '../../commands/program.ts';
 import { quickBundle } from '../../simulation/fast-platform/quick-bundle.ts';
 import type { CompareJob, ResultOf, WeighJob } from '../../simulation/long-runs/jobs.ts';
 import { runJobs } from '../../simulation/long-runs/pool.ts';
-import { LATEST_RELEASE, RELEASES } from '../../support/git/releases.ts';
-import { type Built, folderOf, isCommit, stretchesOf } from '../intended/baseline.ts';
+import { RELEASES } from '../../support/git/releases.ts';
+import { folderOf, stretchesOf } from '../intended/baseline.ts';
 import { describeDifference, describeFinding, listDifferences } from './report.ts';
 import { PROGRAM_NAMES, programOf, programsOf, SAMPLE, scenarioIds } from './scenario.ts';
-import type { Pair, Version } from './versions.ts';
+import type { Pair } from './versions.ts';
 
-const USAGE = `npm run compare -- [--from VERSION] [--to VERSION] [--seed N] [--count N]
-                   [--programs NAMES] [--processes N] [--weigh] [SCENARIO]...
-
-Without --from and --to, checks that only the intended changes have changed behavior since the
-latest release. A version is a release, or a commit such as @1a2b3c4d.
-
---from       the earlier version (baseline, which is the last intended change;
-             with --weigh, the latest release)
---to         the later version (today, which is the working tree)
---seed       decides the scenarios (1)
---count      number of scenarios (${SAMPLE.length}, which is the sample of every build)
---programs   only some of: ${PROGRAM_NAMES.join(',')}
---processes  how many to run at once (one a core)
---weigh      allows differences, and fails only where users are worse off
-SCENARIO     repeats a scenario that a run has printed, such as once/1/17`;
 const PRINTED_MAX = 5;
 
-const { values, positionals } = parseArgs({
-  allowPositionals: true,
-  options: {
-    from: { type: 'string' },
-    to: { type: 'string' },
-    seed: { type: 'string', default: '1' },
-    count: { type: 'string', default: String(SAMPLE.length) },
-    programs: { type: 'string' },
-    processes: { type: 'string', default: String(availableParallelism()) },
-    weigh: { type: 'boolean', default: false },
-    help: { type: 'boolean', default: false },
-  },
-});
-const from = (values.from ?? (values.weigh ? LATEST_RELEASE : 'baseline')) as Built;
-const to = (values.to ?? 'today') as Version;
-const versions = to === 'today' ? [from] : [from, to];
-const processes = Number(values.processes);
-const programs =
-  values.programs?.split(',') ?? programsOf(RELEASES.filter((each) => versions.includes(each)));
-const ids =
-  positionals.length > 0 ? positionals : scenarioIds(values.seed, Number(values.count), programs);
-const isValid =
-  versions.every((each) => each === 'baseline' || isCommit(each) || RELEASES.includes(each)) &&
-  processes >= 1 &&
-  ids.length > 0 &&
-  ids.every(programOf);
+const settings = readSettings('compare');
+const { from, to, processes } = settings;
+const ids = settings.scenarios.length > 0 ? settings.scenarios : drawIds();
+const unknown = ids.find((id) => programOf(id) === undefined);
+if (unknown !== undefined) refuse(`'${unknown}' is no scenario, such as once/1/17.`);
 
-if (values.help) {
-  console.log(USAGE);
-} else if (isValid) {
-  const isWhole = values.from === undefined && values.to === undefined && !values.weigh;
-  for (const pair of [...(isWhole ? stretchesOf() : []), { from, to }]) {
-    if (!(await (values.weigh ? weighAll(pair) : compareAll(pair)))) process.exitCode = 1;
-  }
-} else {
-  console.error(USAGE);
-  process.exitCode = 2;
+for (const pair of [...(settings.isWhole ? stretchesOf() : []), { from, to }]) {
+  if (!(await (settings.weighs ? weighAll(pair) : compareAll(pair)))) process.exitCode = 1;
+}
+
+function drawIds(): string[] {
+  const programs =
+    settings.programs?.map((name) => oneOf('program', name, PROGRAM_NAMES)) ??
+    programsOf(RELEASES.filter((each) => each === from || each === to));
+  const { seeds, count = SAMPLE.length } = settings;
+  return seeds.flatMap((seed) => scenarioIds(seed, count, programs));
 }
 
 async function runAll<Some extends CompareJob | WeighJob>(

@@ -1,80 +1,96 @@
 /** A command that has checked nothing must fail, whichever count, filter, or time limit is the cause. */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
-import { bundle } from '../../../scripts/bundle.mjs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { afterAll, beforeEach, expect, test } from 'vitest';
 
 const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
-const programs = new Map<string, string>();
 
 // Proofs write their journal and their results below the working directory.
 mkdirSync('.build', { recursive: true });
 const scratch = mkdtempSync('.build/commands-');
 mkdirSync(join(scratch, 'contributing/proof'), { recursive: true });
 const PUBLISHED = join(scratch, 'contributing/proof/simulations.json');
+const KNOWN = { 'explore latch': { date: 'earlier' }, 'explore names': { date: 'earlier' } };
+const readPublished = () => JSON.parse(readFileSync(PUBLISHED, 'utf8'));
+beforeEach(() => writeFileSync(PUBLISHED, JSON.stringify(KNOWN)));
 afterAll(() => rmSync(scratch, { recursive: true }));
 
-async function run(script: string, ...words: readonly string[]) {
-  const entry: string = scripts[script].split(' ').at(-1);
-  const options = { output: `commands/${entry}.mjs`, sourcemap: false };
-  const program = programs.get(script) ?? (await bundle(entry, options));
-  programs.set(script, program);
-  const cwd = script.startsWith('proof') ? scratch : '.';
-  const { status, stdout, stderr } = spawnSync(process.execPath, [program, ...words], {
-    cwd,
-    encoding: 'utf8',
-    timeout: 60_000,
-  });
+function run(script: string, ...words: readonly string[]) {
+  const [, runner, ...fixed] = scripts[script].split(' ');
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    [resolve(runner), ...fixed, ...words],
+    {
+      cwd: script.startsWith('proof') ? scratch : '.',
+      encoding: 'utf8',
+      timeout: 100_000,
+    },
+  );
   return { status, output: stdout + stderr };
 }
 
-test('the proof fails and publishes nothing while a planned part is empty', async () => {
-  const small = ['--scale=0.00001', '--processes=1', '--part=explore latch'];
-  expect(await run('proof', ...small)).toMatchObject({ status: 0 });
+test('the proof fails and publishes nothing while a planned part is empty', () => {
+  const small = ['--scale=0.00001', '--processes=1', '--only=explore latch'];
+  expect(run('proof', ...small)).toMatchObject({ status: 0 });
 
-  const published = readFileSync(PUBLISHED, 'utf8');
-  const { status, output } = await run(
+  const { status, output } = run(
     'proof',
     ...small,
-    '--part=explore names',
+    '--only=explore names',
     '--resume',
     '--minutes=0',
   );
   expect(status).toBe(1);
   expect(output).toMatch(/explore names .* '0 of 0' +│ 0 +│ [1-9]/);
   expect(output).toContain('Nothing was checked in: explore names\n');
-  expect(readFileSync(PUBLISHED, 'utf8')).toBe(published);
+
+  // The results of the small run are still in the journal, and don't count toward a full one.
+  const full = run('proof', '--only=explore latch', '--resume', '--minutes=0', '--write');
+  expect(full.status).toBe(1);
+  expect(full.output).toContain('Nothing was checked in: explore latch\n');
+  expect(readPublished()).toEqual(KNOWN);
 });
 
-test('the proof replaces the total of what has run, and keeps the other totals', async () => {
-  const small = ['--scale=0.00001', '--processes=1'];
-  const read = () => JSON.parse(readFileSync(PUBLISHED, 'utf8'));
-  await run('proof', ...small, '--part=explore latch');
-  const latch = read()['explore latch'];
-  expect(latch.commands).toEqual([`npm run proof -- ${small.join(' ')} '--part=explore latch'`]);
-
-  // The second run replaces the first, and isn't added to it.
-  for (const seed of [1, 2]) {
-    const words = [...small, '--part=simulate lock', `--first-seed=${seed}`];
-    expect(await run('proof', ...words)).toMatchObject({ status: 0 });
-  }
-  expect(read()).toMatchObject({
-    'explore latch': latch,
-    'simulate lock': { commands: [expect.stringContaining('seed=2')], counts: { seeds: 1 } },
+test('the proof replaces the total of what has run, and keeps the other totals', () => {
+  const words = ['--processes=1', '--write', '--only=explore latch'];
+  expect(run('proof', ...words)).toMatchObject({ status: 0 });
+  expect(readPublished()).toEqual({
+    ...KNOWN,
+    'explore latch': expect.objectContaining({
+      commands: ["npm run proof -- --processes=1 --write '--only=explore latch'"],
+      counts: expect.objectContaining({ worlds: 27, jobsLeft: 0 }),
+    }),
   });
+});
+
+test('the proof fails, and keeps a published total, if only some of its jobs have run', () => {
+  // This is time enough to begin the first job, and far too little for all.
+  const words = ['--processes=1', '--write', '--only=explore names', '--minutes=0.02'];
+  const { status, output } = run('proof', ...words);
+  expect(output).toContain('Unfinished, and so not published: explore names\n');
+  expect(status).toBe(1);
+  expect(readPublished()).toEqual(KNOWN);
 });
 
 test.each([
   ['proof', ['--part=explore latch', '--part=typo', '--minutes=0'], "no part 'typo'"],
   ['proof:holds', ['--executions=0'], '--executions takes'],
-  ['proof:holds', ['--world=typo'], '--world matches none'],
+  ['proof:holds', ['--world=typo'], 'matches none of the worlds'],
   ['proof:processes', ['--kills=0', '--stops=0'], '--kills or --stops'],
   ['sim', ['--seed=typo'], '--seed takes'],
   ['sweep:stack', ['--scenarios=garbage', '--runs=typo'], 'No run matches'],
+  ['sim', ['--only=typo'], "no workload 'typo'"],
+  ['sim:reseed', ['--planted=typo'], "no regression seed for 'typo'"],
+  ['proof:holds', ['--planted=typo'], "no bug 'typo'"],
+  ['proof:programs', ['--only=typo'], "no theme 'typo'"],
+  ['proof:programs', ['--minutes=0'], 'Nothing was checked'],
+  ['sweep', ['--only=typo'], 'No call or scene matches'],
+  ['compare', ['--only=typo'], "no program 'typo'"],
+  ['compare', ['typo/1/1'], 'is no scenario'],
   ['docs:programs', ['LICENSE'], 'LICENSE has no programs'],
-])('npm run %s fails with %j', async (script, words, complaint) => {
-  const { status, output } = await run(script, ...words);
+])('npm run %s fails with %j', (script, words, complaint) => {
+  const { status, output } = run(script, ...words);
   expect(output).toContain(complaint);
   expect(status).toBeGreaterThan(0);
 });

@@ -1,43 +1,28 @@
 /**
- * Searches for schedules that break the protocol of holds:
- *
- *   npm run proof:holds -- --executions 5000             this many per scenario, and random ones
- *   npm run proof:holds -- --first-seed 9000             other random ones
- *   npm run proof:holds -- --world lag                   scenarios whose name contains this
- *   npm run proof:holds -- --seed 108                    one random scenario
- *   npm run proof:holds -- --planted take-again          with a bug in the library
- *
- * Shows the last requests of the first schedule that breaks a guarantee.
+ * `npm run proof:holds` searches for schedules that break the protocol of holds. It shows the last
+ * requests of the first schedule that breaks a guarantee.
  */
-import { parseArgs } from 'node:util';
+
+import { eachSeed } from '../../commands/options.ts';
+import { plantedBug } from '../../commands/planted.ts';
+import { readSettings, refuse } from '../../commands/program.ts';
 import { loadLibrary } from '../../mutation/load.ts';
-import type { MutantName } from '../../mutation/mutants.ts';
-import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { type Chooser, Replay } from '../explorer/choices.ts';
 import { DrawnChooser, drawHoldWorld } from '../explorer/drawn-hold-world.ts';
 import { ExecutionError, explore } from '../explorer/explore.ts';
 import { HoldWorld } from '../explorer/hold-world.ts';
 import { HOLD_WORLDS, type HoldWorldPlan } from '../explorer/hold-worlds.ts';
 
-const { values } = parseArgs({
-  options: {
-    executions: { type: 'string', default: '1000' },
-    'first-seed': { type: 'string', default: '1' },
-    world: { type: 'string' },
-    seed: { type: 'string' },
-    planted: { type: 'string' },
-  },
-});
 const REQUESTS_SHOWN = 40;
-const limit = wholeNumber('--executions', values.executions);
-const firstSeed = wholeNumber('--first-seed', values['first-seed']);
-const worlds = Object.entries<HoldWorldPlan>(HOLD_WORLDS).filter(([name]) =>
-  name.includes(values.world ?? ''),
+
+const { worlds: namePart, seeds, executions: limit, planted } = readSettings('proof:holds');
+const worlds = Object.entries<HoldWorldPlan>(HOLD_WORLDS).filter(
+  ([name]) => namePart !== undefined && name.includes(namePart),
 );
-if (worlds.length === 0) {
-  throw new Error(`--world matches none of: ${Object.keys(HOLD_WORLDS).join('; ')}`);
+if (namePart !== undefined && worlds.length === 0) {
+  refuse(`'${namePart}' matches none of the worlds: ${Object.keys(HOLD_WORLDS).join('; ')}`);
 }
-const library = await loadLibrary(values.planted as MutantName | undefined);
+const library = await loadLibrary(plantedBug(planted));
 let violations = 0;
 
 function play({ options, jobs }: HoldWorldPlan, chooser: Chooser): Promise<void> {
@@ -74,13 +59,9 @@ async function playDrawn(seed: number): Promise<void> {
   });
 }
 
-if (values.seed !== undefined) {
-  await playDrawn(wholeNumber('--seed', values.seed, 0));
-} else {
-  for (const [name, plan] of worlds) await exploreWorld(name, plan);
-  const drawn = values.world === undefined ? limit : 0;
-  for (let seed = firstSeed; seed < firstSeed + drawn; seed += 1) await playDrawn(seed);
-  console.log(`${drawn} drawn worlds`);
-}
+for (const [name, plan] of worlds) await exploreWorld(name, plan);
+const drawn = seeds === undefined ? [] : [...eachSeed(seeds)];
+for (const seed of drawn) await playDrawn(seed);
+console.log(`${drawn.length} drawn worlds`);
 console.log(`${violations} violations`);
 process.exitCode = violations === 0 ? 0 : 1;

@@ -43,6 +43,12 @@ export function withoutFailures(entries: readonly Entry[]): readonly Entry[] {
   return entries.filter(({ result }) => result.failures.length === 0);
 }
 
+/** Entries of these jobs. */
+export function entriesOf(jobs: readonly ProofJob[], entries: readonly Entry[]): readonly Entry[] {
+  const wanted = new Set(jobs.map((job) => JSON.stringify(job)));
+  return entries.filter(({ result }) => wanted.has(JSON.stringify(result.job)));
+}
+
 /** Jobs without an entry. */
 export function jobsLeft(
   jobs: readonly ProofJob[],

@@ -1,4 +1,6 @@
-import { RELEASES } from '../../support/git/releases.ts';
+import { rangeOf, type Seeds } from '../../commands/options.ts';
+import { SIMULATIONS } from '../../commands/published.ts';
+import { RELEASES, type Release } from '../../support/git/releases.ts';
 import { EXPLORED_NAMES, type ExploredName } from '../explorer/catalogue.ts';
 import { WORKLOAD_NAMES } from '../simulator/catalogue.ts';
 import type { Fleet } from '../simulator/previous-faults.ts';
@@ -25,21 +27,30 @@ const OPERATIONS = 600;
 const SEEDS_PER_JOB = 25;
 /** Number of executions per primitive, if it has that many. */
 const EXECUTIONS = 500_000;
-/** Maximum per scenario. With more, a primitive's executions would run out before its scenarios. */
-export const EXECUTIONS_PER_WORLD = 5_000;
 /** Every 25th seed is run twice to check determinism. */
 const REPEAT_EVERY = 25;
+
+interface PlanOptions {
+  readonly executionsPerWorld?: number;
+  /** An open range gets as many seeds as the workload and the scale ask for. */
+  readonly seeds?: Seeds;
+  readonly releases?: readonly Release[];
+}
 
 /** All jobs of the proof. A `scale` below 1 makes it smaller. */
 export function planProof(
   scale: number,
-  { executionsPerWorld = EXECUTIONS_PER_WORLD, firstSeed = 1, releases = RELEASES } = {},
+  {
+    executionsPerWorld = SIMULATIONS.executionsPerWorld,
+    seeds = { first: 1 },
+    releases = RELEASES,
+  }: PlanOptions = {},
 ): readonly ProofJob[] {
   // A smaller proof has fewer scenarios, and fewer executions of each.
   const limit = Math.ceil(executionsPerWorld * Math.sqrt(scale));
   const simulations = WORKLOAD_NAMES.flatMap((workload) => [
-    ...simulateJobs(workload, 'current', scale, firstSeed),
-    ...releases.flatMap((release) => simulateJobs(workload, release, scale, firstSeed)),
+    ...simulateJobs(workload, 'current', scale, seeds),
+    ...releases.flatMap((release) => simulateJobs(workload, release, scale, seeds)),
   ]);
   return [
     // If time runs out, every workload has had its share.
@@ -84,15 +95,10 @@ function exploreJobs(primitive: ExploredName, limit: number): ExploreJob[] {
   return worldsOf(primitive).map((_, world) => ({ kind: 'explore', primitive, world, limit }));
 }
 
-function simulateJobs(
-  workload: string,
-  fleet: Fleet,
-  scale: number,
-  firstSeed: number,
-): SimulateJob[] {
+function simulateJobs(workload: string, fleet: Fleet, scale: number, seeds: Seeds): SimulateJob[] {
   const alone = VARIED.includes(workload) ? VARIED_SEEDS : SEEDS.current;
-  const seeds = Math.ceil((fleet === 'current' ? alone : SEEDS.mixed) * scale);
-  const lastSeed = firstSeed + seeds - 1;
+  const count = Math.ceil((fleet === 'current' ? alone : SEEDS.mixed) * scale);
+  const { first: firstSeed, last: lastSeed } = rangeOf(seeds, count);
   const jobs: SimulateJob[] = [];
   for (let fromSeed = firstSeed; fromSeed <= lastSeed; fromSeed += SEEDS_PER_JOB) {
     const toSeed = Math.min(lastSeed, fromSeed + SEEDS_PER_JOB - 1);

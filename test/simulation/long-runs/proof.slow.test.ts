@@ -41,7 +41,7 @@ describe('the long proof', () => {
 
   it('has as many seeds from another first seed', () => {
     const rangesFrom = (firstSeed: number) =>
-      planProof(0.1, { firstSeed }).flatMap((job) =>
+      planProof(0.1, { seeds: { first: firstSeed } }).flatMap((job) =>
         job.kind === 'simulate' && partOfJob(job) === 'simulate lock'
           ? [`${job.fromSeed}..${job.toSeed}`]
           : [],
@@ -107,7 +107,7 @@ describe('the long proof', () => {
   it('is published as one line for each workload, with its commits and commands', () => {
     const parts = new Map<string, PartReport>();
     const beside = partOfJob({ ...one, fleet: '1.0.0-rc.1' });
-    const command = commandOf(['--resume', '--part', beside]);
+    const command = commandOf(['--resume', '--only', beside]);
     addResult(parts, partOfJob(one), entryOf(one));
     addResult(parts, beside, { ...entryOf(one, ['a failure']), command, date: '2026-11-23' });
     addResult(parts, 'simulate once', entryOf(other, [], 'bbbbbbb'));
@@ -117,7 +117,7 @@ describe('the long proof', () => {
         commits: ['aaaaaaa'],
         commands: [
           'npm run proof',
-          "npm run proof -- --resume --part 'simulate lock, beside 1.0.0-rc.1'",
+          "npm run proof -- --resume --only 'simulate lock, beside 1.0.0-rc.1'",
         ],
         date: '2026-11-23',
         counts: expect.objectContaining({ seeds: 50, operations: 140_000, failures: 1 }),

@@ -40,8 +40,8 @@ export async function describeFailure(options: SeedOptions, report: RunReport): 
   };
   await runSeed({ ...runOptions(options), eventsMax: events, onLine });
   const beside = fleet === 'current' ? '' : ` --beside ${fleet}${isStrict ? ' --strict' : ''}`;
-  const flags = `--seed ${seed} --operations ${operations}${beside}`;
-  const command = `npm run sim -- --workload ${workload} ${flags}`;
+  const flags = `--seeds ${seed} --operations ${operations}${beside}`;
+  const command = `npm run sim -- --only ${workload} ${flags}`;
   return [
     `workload ${workload}, seed ${seed}, commit ${currentCommit()}: ${failure.name}`,
     failure.explanation,

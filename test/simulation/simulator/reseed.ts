@@ -1,5 +1,8 @@
+/** `npm run sim:reseed` replaces each regression seed that no longer finds its planted bug. */
+
 import { writeFileSync } from 'node:fs';
-import { parseArgs } from 'node:util';
+import { eachSeed } from '../../commands/options.ts';
+import { oneOf, readSettings } from '../../commands/program.ts';
 import {
   failureWithoutBug,
   findBug,
@@ -8,27 +11,11 @@ import {
   SEEDS_PATH,
 } from './regression-seeds.ts';
 
-const USAGE = `npm run sim:reseed -- [--bug NAME] [--seeds N]
-
-Replaces each seed in ${SEEDS_PATH} that no longer finds its planted bug.
-
---bug    only the seeds of this bug
---seeds  how many seeds to try for each (3000)`;
-
-const { values } = parseArgs({
-  options: {
-    bug: { type: 'string' },
-    seeds: { type: 'string', default: '3000' },
-    help: { type: 'boolean', default: false },
-  },
-});
-const seedsMax = Number(values.seeds);
+const { planted, seeds } = readSettings('sim:reseed');
 const pairs = [...readRegressionSeeds()];
-const chosen = pairs.filter(({ bug }) => bug === (values.bug ?? bug));
-if (values.help || chosen.length === 0 || !(seedsMax > 0)) {
-  console.log(USAGE);
-  process.exit(values.help ? 0 : 2);
-}
+const bugs = [...new Set(pairs.map(({ bug }) => bug))];
+if (planted !== undefined) oneOf('regression seed for', planted, bugs);
+const chosen = pairs.filter(({ bug }) => bug === (planted ?? bug));
 
 // Stack traces are slow, and a replay shows them.
 Error.stackTraceLimit = 0;
@@ -37,7 +24,9 @@ for (const pair of chosen) {
   const found = await search(pair);
   const failure = found && (await failureWithoutBug(found));
   if (found === undefined) {
-    console.log(`none of ${seedsMax} seeds finds it. Try more --seeds, or another workload.`);
+    console.log(
+      `no seed of ${seeds.first}..${seeds.last} finds it. Try other --seeds, or another workload.`,
+    );
     process.exitCode = 1;
   } else if (failure !== undefined) {
     console.log(
@@ -56,7 +45,7 @@ for (const pair of chosen) {
 
 async function search(pair: RegressionSeed): Promise<RegressionSeed | undefined> {
   if (await findBug(pair)) return pair;
-  for (let seed = 1; seed <= seedsMax; seed += 1) {
+  for (const seed of eachSeed(seeds)) {
     const candidate = { ...pair, seed };
     if (await findBug(candidate)) return candidate;
   }
