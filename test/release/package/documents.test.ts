@@ -7,7 +7,10 @@ import { brokenLinks, pagesIn, programs, readDocuments, readIfAny } from './mark
 const packed = [...readDocuments(), 'CHANGELOG.md', 'UPGRADING.md'];
 const documents = [
   ...packed,
-  ...['ARCHITECTURE.md', 'CONTRIBUTING.md', 'test/README.md'],
+  ...['ARCHITECTURE.md', 'CONTRIBUTING.md', 'test/README.md', '.ci/README.md'],
+  ...['behavior', 'mutation', 'recipes', 'release', 'simulation'].map(
+    (folder) => `test/${folder}/README.md`,
+  ),
   ...pagesIn('contributing'),
   ...pagesIn('bench/results'),
 ];

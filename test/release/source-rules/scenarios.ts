@@ -3,7 +3,8 @@ import { isNode, type Node, nameOf, walk } from './walk.ts';
 
 const FUNCTION = /^(ArrowFunctionExpression|FunctionExpression|FunctionDeclaration)$/;
 const WRAPPER = /^(AwaitExpression|ParenthesizedExpression|TSAsExpression|ChainExpression)$/;
-const ADVICE = 'is a scenario that returns `a && b`: return named conditions (test/README.md)';
+const ADVICE =
+  'is a scenario that returns `a && b`: return named conditions (test/mutation/README.md)';
 
 /**
  * Finds scenarios of `guarantee` that return `a && b`, also through a variable or a function of

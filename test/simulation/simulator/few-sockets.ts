@@ -1,3 +1,13 @@
+/**
+ * `few-sockets` draws one of the workloads in `QUEUEING`, and gives each instance two or three
+ * sockets, so that its calls queue. Bursts of locks on other keys fill the sockets. In
+ * `transactions`, each process instead runs twice as many calls at once as it has sockets, calls on
+ * lists get aborted, and a fifth of the responses are errors. Earlier releases and the cold
+ * functions of `claims` have no limit on sockets.
+ *
+ * The usual checkers apply, and the queue must lose no place. `queued` counts the workload's own
+ * requests that have waited, and `unsent` those that gave up.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Engine, Failed } from '../../../lib/core/table/engine.ts';
 import { sleep } from '../../../lib/core/util/clock.ts';

@@ -1,3 +1,9 @@
+/**
+ * The workload `transactions` has faults of its own: crashes and pauses strike at a request, and
+ * even a refused transaction can arrive again. Its transactions take two phases, as on the busy
+ * table of `docs/reference/test-tools.md`. `npm run proof:transactions` runs it, and then the same
+ * clients and checks in real time on each emulator.
+ */
 import type { Engine } from '../../../../lib/core/table/engine.ts';
 import { type Clock, sleep } from '../../../../lib/core/util/clock.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
@@ -22,7 +28,6 @@ const DELAYS: Delays = {
   rest: [100, 600_000],
 };
 
-/** Runs transactions on tables where they take time, with faults that strike at a request. */
 export class TransactionsWorkload implements Workload {
   readonly clientNames = [AUDITOR, ...CLIENT_NAMES];
   /** For the last rest, the last steps, and their late copies. */

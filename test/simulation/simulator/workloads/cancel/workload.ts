@@ -1,3 +1,9 @@
+/**
+ * In `cancel`, processes retry payments that fail, hang, and charge late, while operators cancel
+ * their keys, also with `force`. Each order must be paid once, refunded, or listed. A charge
+ * without the lock is excused, and counted as `unnoticed`, unless its process or a later step has
+ * noticed it. Clients of an earlier release only pay.
+ */
 import type { OnceHold } from '../../../../../lib/api/once.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import type { SeededRandom } from '../../../../../lib/testing/seeded-random.ts';
@@ -17,7 +23,6 @@ const ORDER_MS = 10_000;
 const LATE_MS_MAX = 45_000;
 const FAILURE = 'the provider failed';
 
-/** Processes retry payments that fail, hang, and charge late, while operators cancel their keys. */
 export class CancelWorkload implements Workload {
   readonly #habits: Habits;
   readonly #stuckAfterMs: number | undefined;

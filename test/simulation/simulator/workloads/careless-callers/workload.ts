@@ -1,3 +1,11 @@
+/**
+ * In `untidy`, callers mix leases, abort at any step, idle for minutes, share a session with a
+ * group, conflict with their own transactions, and don't release what they have lost. Operators end
+ * holds, delete rows, and watch with read-only credentials.
+ *
+ * `hand-over` and `long-holds` apply the same checkers to quick turns, and to holds of up to 30
+ * minutes.
+ */
 import type { Engine } from '../../../../../lib/core/table/engine.ts';
 import { type Clock, sleep } from '../../../../../lib/core/util/clock.ts';
 import type { Holdfast } from '../../../../../lib/index.ts';
@@ -14,10 +22,6 @@ import { Probe, REQUEST_TIMEOUT_MS } from './probe.ts';
 import { ResourceRecord } from './record.ts';
 import type { Kind, Style } from './styles.ts';
 
-/**
- * Callers that mix leases, give up at any step, idle for minutes and never release what they have
- * lost, beside operators that end holds, delete rows and watch with read-only credentials.
- */
 export class UntidyWorkload implements Workload {
   readonly clientNames: readonly string[];
   readonly #style: Style;

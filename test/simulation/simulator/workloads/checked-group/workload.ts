@@ -1,3 +1,9 @@
+/**
+ * In `checked-group`, health checks fail, flap, and hang, while members join, change, drain, and
+ * die. Every process also follows the group. Each state that a member writes must follow from the
+ * results of its checks. After the faults, all followers must avoid the sick members, and agree on
+ * owners. Members of an earlier release have no check.
+ */
 import { MEMBER } from '../../../../../lib/core/table/schema.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../../../../lib/core/util/errors.ts';
@@ -21,10 +27,6 @@ const LATENESS_MS = 65_000;
 /** The check that is under way and three slow ones, and then two polls. */
 const CHANGE_MS = 4 * 9_000 + 2 * POLL_MS;
 
-/**
- * Members whose health checks fail, flap, and hang, while they join, change, drain, and die. Every
- * process also follows the group. A process of an earlier release has no check.
- */
 export class CheckedGroupWorkload implements Workload {
   readonly #habits: Habits;
   readonly #endings = new Endings();

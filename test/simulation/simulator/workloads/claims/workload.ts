@@ -1,3 +1,12 @@
+/**
+ * In `claims`, services and cold functions take, extend, guard, and release the claims of a few
+ * owners, with plain calls, transactions, and group commits. Each take brings its own limit, clocks
+ * are up to five days off, and all clients stay away until TTL has deleted the rows. Transactions
+ * take one phase here.
+ *
+ * The checker sees every version of a row. It demands a call that was entitled to each change, and
+ * replays the steps of each commit. It judges punctual expiry only after the faults have ended.
+ */
 import type { Holdfast } from '../../../../../lib/api/holdfast.ts';
 import type { Claims } from '../../../../../lib/api/recipes.ts';
 import { DAY_MS, sleep } from '../../../../../lib/core/util/clock.ts';
@@ -38,10 +47,6 @@ interface Planned {
   readonly isCaught: boolean;
 }
 
-/**
- * Services and cold functions take, extend, guard and release the claims of a few owners, with
- * plain calls, transactions and group commits. Each take brings a limit of its own.
- */
 export class ClaimsWorkload implements Workload {
   readonly tables = { [RECEIPTS]: ['id'] } as const;
   readonly #habits: Habits;

@@ -1,3 +1,9 @@
+/**
+ * In `footprint`, programs make many calls with one signal, await the end of their holds, or forget
+ * them. It counts timers, listeners, and cached queues, not seconds or bytes. Its checker also
+ * counts the ended requests that survive a garbage collection, for each call of the contract
+ * (`test/contract/memory.slow.test.ts`).
+ */
 import { holdsOf } from '../../../../../lib/core/holdable/holds.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import type { Hold, Holdfast } from '../../../../../lib/index.ts';
@@ -26,7 +32,6 @@ interface Process {
   readonly queues: QueueMeter | undefined;
 }
 
-/** Programs make many calls with one signal, await the end of their holds, or forget them. */
 export class FootprintWorkload implements Workload {
   readonly clientNames = ['client-1', 'client-2'];
   readonly #habits: Habits;

@@ -1,3 +1,9 @@
+/**
+ * In `stuck`, the callbacks of one of nine calls with `stuckAfterMs` report progress, hang for
+ * good, hang until their signal aborts, or wake late and write on. Each must lose its hold exactly
+ * at its limit, and keep the time that it was promised. Fenced writes stay in order, and after the
+ * faults every call ends. Callbacks of an earlier release have no limit.
+ */
 import { aborted } from '../../../../../lib/core/util/abort.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import type { Hold } from '../../../../../lib/index.ts';
@@ -12,11 +18,6 @@ import { type Run, StuckRecord } from './record.ts';
 
 const FATES = ['healthy', 'hangs', 'obeys', 'wakes'] as const;
 
-/**
- * Callbacks with `stuckAfterMs` report progress, hang for good, hang until their signal aborts, or
- * wake late and write on. Each loses its hold exactly at its limit, and keeps the time that it was
- * promised. Fenced writes stay in order, and after the faults every call ends.
- */
 export class StuckWorkload implements Workload {
   readonly #habits: Habits;
   readonly #call: CallName;
