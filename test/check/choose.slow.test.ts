@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { choose, isFast, READERS, testsOf } from './choose.ts';
+import { describeTests } from './list-tests.ts';
 import { findMissedBugs } from './missed-bugs.ts';
 import { plan } from './plan.ts';
 import { parseProgram, type Tree } from './tree.ts';
@@ -32,12 +33,41 @@ const TEXTS = {
   'test/simulation/long.slow.test.ts': "import './world.ts';",
 };
 
+const parseAll = (texts: Record<string, string>) =>
+  Object.entries(texts).map(([path, text]) => parseProgram(path, text));
+
 const TREE: Tree = {
-  programs: Object.entries(TEXTS).map(([path, text]) => parseProgram(path, text)),
+  programs: parseAll(TEXTS),
   bugs: [
     { name: 'sent-twice', path: 'lib/mail/send.ts' },
     { name: 'never-sent', path: 'lib/mail/queue/retry.ts' },
   ],
+};
+
+/** Features whose sources and tests are in subfolders. */
+const NESTED: Tree = {
+  programs: parseAll({
+    'lib/extras/post/sort/bins.ts': '',
+    'lib/extras/shop/pay/bill.ts': "import { stamp } from '../../../core/util/stamp.ts';",
+    'test/unit/extras/post/post.test.ts': '',
+    'test/unit/extras/post/sort/bins.test.ts': '',
+    'test/unit/extras/post/sort/crowd.slow.test.ts': '',
+    'test/unit/extras/post/carry/van.test.ts': '',
+    'test/unit/extras/post/carry/fleet.slow.test.ts': "guarantee('soon', { without: 'no-bin' });",
+    'test/unit/extras/shop/pay/bill.test.ts': '',
+    'test/unit/extras/shop/stock/shelf.test.ts': '',
+    'test/unit/core/hold/row/statements.test.ts': '',
+    'test/unit/core/holdable/closing.test.ts': '',
+    'test/unit/core/work/stuck.test.ts': '',
+    'test/unit/core/util/stamp.test.ts': '',
+    'test/unit/tools/admin/scan/pages.test.ts': '',
+    'test/unit/tools/admin/format/text.test.ts': '',
+    'test/unit/tools/cli/commands/run/lock.test.ts': '',
+    'test/unit/tools/cli/usage.test.ts': '',
+    'test/recipes/comments.test.ts': `read(\`lib/extras/post/\${name}.ts\`);`,
+    'test/stack/table.slow.test.ts': "import { table } from '../../infra/table.ts';",
+  }),
+  bugs: [{ name: 'no-bin', path: 'lib/extras/post/sort/bins.ts' }],
 };
 
 /** The chosen fast tests, without those that run for every change. */
@@ -97,6 +127,27 @@ describe('the choice of tests', () => {
     expect(chosen(path)).toBe(reason);
   });
 
+  const ofPost = ['carry/van', 'post', 'sort/bins'].map((test) => `unit/extras/post/${test}`);
+  const ofShop = ['unit/extras/shop/pay/bill', 'unit/extras/shop/stock/shelf'];
+  const ofHolds = ['hold/row/statements', 'holdable/closing', 'work/stuck'].map(
+    (test) => `unit/core/${test}`,
+  );
+
+  it.each([
+    // A template that begins with the feature's folder can end with a subfolder.
+    ['lib/extras/post/sort/bins.ts', ['recipes/comments', ...ofPost]],
+    ['lib/extras/post/post.ts', ['recipes/comments', ...ofPost]],
+    ['lib/core/util/stamp.ts', ['unit/core/util/stamp', ...ofShop]],
+    ['lib/core/hold/row/statements.ts', ofHolds],
+    ['lib/core/holdable/holds.ts', ofHolds],
+    ['tools/admin/scan/pages.ts', ['unit/tools/admin/format/text', 'unit/tools/admin/scan/pages']],
+    // The families of commands don't run each other.
+    ['tools/cli/commands/run/lock.ts', ['unit/tools/cli/commands/run/lock']],
+    ['tools/cli/commands/new/first.ts', ['unit/tools/cli/commands/run/lock']],
+  ])('for %s is not narrowed by subfolders', (path, expected) => {
+    expect(chosen(path, NESTED)).toEqual(expected);
+  });
+
   it('includes the tests of a bug whose text the change has altered', () => {
     const bugs = [{ name: 'sent-twice', path: undefined }];
     expect(chosen('lib/fax/send.ts', { ...TREE, bugs })).toContain('unit/api/quoted');
@@ -143,8 +194,47 @@ describe('the plan', () => {
   it('says how to run the slow tests that are close to the change', () => {
     const path = 'test/unit/mail/crowd.slow.test.ts';
     expect(planFor(path).advice).toContain(`  npm run test:slow -- ${path}`);
-    expect(planFor('lib/mail/send.ts').advice).toContain(`  npm run test:slow -- ${path}`);
+    expect(planFor('lib/mail/send.ts').advice).toContain(
+      `  npm run test:slow -- ${path} test/unit/mail/queue/retry.slow.test.ts`,
+    );
     expect(planFor('test/simulation/world.ts').advice.join()).toContain('long.slow.test.ts');
+  });
+
+  it("names the slow tests in all subfolders of a source's feature", () => {
+    const paths = ['lib/extras/post/sort/bins.ts'];
+    const { advice } = plan({ kind: 'known', base: 'abc', paths, altersImports: true }, NESTED);
+    const slow = ['sort/crowd', 'carry/fleet'].map(
+      (name) => `test/unit/extras/post/${name}.slow.test.ts`,
+    );
+    expect(advice).toContain(`  npm run test:slow -- ${slow.join(' ')}`);
+  });
+});
+
+describe('the tests of a file', () => {
+  it('are listed by their paths, the closest first, with the slow ones', () => {
+    expect(describeTests('lib/extras/post/sort/bins.ts', NESTED)).toEqual([
+      'lib/extras/post/sort/bins.ts',
+      '  unit tests of its folder:',
+      '    test/unit/extras/post/sort/bins.test.ts',
+      '    test/unit/extras/post/sort/crowd.slow.test.ts',
+      '  tests of its planted bugs:',
+      '    test/unit/extras/post/carry/fleet.slow.test.ts',
+      '  other unit tests of its feature:',
+      '    test/unit/extras/post/post.test.ts',
+      '    test/unit/extras/post/carry/van.test.ts',
+      '    test/unit/extras/post/carry/fleet.slow.test.ts',
+      '  tests that name its path:',
+      '    test/recipes/comments.test.ts',
+    ]);
+  });
+
+  it('are listed although a change of the file runs everything', () => {
+    expect(describeTests('infra/table.ts', NESTED)).toEqual([
+      'infra/table.ts',
+      '  tests that import it:',
+      '    test/stack/table.slow.test.ts',
+      '  A change of it runs all of `npm test`, because no fast test is known to guard it.',
+    ]);
   });
 });
 

@@ -6,6 +6,8 @@ import type { Program, Tree } from './tree.ts';
 export interface Guard {
   readonly reason: string;
   readonly tests: readonly string[];
+  /** True if only a name links the tests to a source, which they may never run. */
+  readonly isHint?: boolean;
 }
 
 export type Choice =
@@ -27,6 +29,11 @@ const CONFIGURATION = /^[^/]+$|^scripts\/|(^|\/)(package|tsconfig)\.json$|\.json
 /** The stage of the scripted tests is built on `lib/testing`. */
 const SHARED_TEST_CODE = /^(test\/support|test\/mutation|lib\/testing)\//;
 
+/** The folder of a feature. Its subfolders are parts of one program, which each scenario runs whole. */
+const FEATURE = /^(lib\/((core|extras|integrations)\/)?[^/]+|tools\/admin)(?=\/)/;
+/** These folders are one feature: a hold, the callers that wait for it, and the work under it. */
+const HOLDS = ['lib/core/hold', 'lib/core/holdable', 'lib/core/work'];
+
 export const isSource = (path: string) => /^(lib|functions|tools|infra)\//.test(path);
 export const isPage = (path: string) => /\.md$|^llms\.txt$/.test(path);
 const isTest = (path: string) => /^test\/.*\.test\.ts$/.test(path);
@@ -38,33 +45,44 @@ export function isFast(path: string): boolean {
 
 /** Chooses the tests for a file that is changed, new, or deleted. Some of them may be slow. */
 export function choose(path: string, tree: Tree): Choice {
-  if (isPage(path)) return some(guardsOfPage(path, tree));
+  if (isPage(path)) return some(findGuards(path, tree));
   const rules = { reason: 'rules for all code', tests: READERS.programs };
-  if (isTest(path)) {
-    const itself = listTests(tree).filter((test) => test === path);
-    return some([{ reason: 'the test itself', tests: itself }, rules]);
-  }
-  if (PLANTED_BUGS.test(path)) return some([guardOfBugList(path, tree), rules]);
+  if (isTest(path) || PLANTED_BUGS.test(path)) return some([...findGuards(path, tree), rules]);
   if (CONFIGURATION.test(path)) return everything('it may be configuration');
   if (SHARED_TEST_CODE.test(path)) return everything('it is shared test code');
 
-  const namers = guardOfNamers(path, tree);
-  if (isSource(path)) {
-    const guards = guardsOfSource(path, tree);
-    // A name is only a hint: a test that has it may never run the source.
-    const hints = [guardOfNamesakes(path, tree), namers];
-    if (guards.some(({ tests }) => tests.some(isFast))) return some([...guards, ...hints, rules]);
+  const guards = findGuards(path, tree);
+  if (isSource(path) && !guards.some(({ tests, isHint }) => !isHint && tests.some(isFast))) {
     return everything('no fast test is known to guard it');
   }
-  const users = [guardOfImporters(path, tree), namers];
-  if (users.some(({ tests }) => tests.length > 0)) return some([...users, rules]);
-  return everything('no test is known to use it');
+  return guards.length > 0 ? some([...guards, rules]) : everything('no test is known to use it');
+}
+
+/** Finds the fast and slow tests of a file, the closest first, even if its change runs everything. */
+export function findGuards(path: string, tree: Tree): Guard[] {
+  return listGuards(path, tree).filter(({ tests }) => tests.length > 0);
 }
 
 /** Lists each test file of some choices once. A choice of everything has no list. */
 export function testsOf(choices: readonly Choice[]): string[] {
   const guards = choices.flatMap((choice) => (choice.kind === 'some' ? choice.guards : []));
   return [...new Set(guards.flatMap(({ tests }) => tests))].sort();
+}
+
+/** Lists the tests in `test/unit` of a source's feature, or of its folder if it is in no feature. */
+export function testsOfFeature(path: string, tree: Tree): string[] {
+  const feature = featureOf(path);
+  return (HOLDS.includes(feature) ? HOLDS : [feature]).flatMap((each) => testsBelow(each, tree));
+}
+
+function listGuards(path: string, tree: Tree): Guard[] {
+  if (isPage(path)) return guardsOfPage(path, tree);
+  if (isTest(path)) {
+    return [{ reason: 'the test itself', tests: listTests(tree).filter((test) => test === path) }];
+  }
+  if (PLANTED_BUGS.test(path)) return [guardOfBugList(path, tree)];
+  if (isSource(path)) return guardsOfSource(path, tree);
+  return [guardOfImporters(path, tree), guardOfNamers(path, tree)];
 }
 
 function guardsOfPage(path: string, tree: Tree): Guard[] {
@@ -87,29 +105,48 @@ function guardsOfSource(path: string, tree: Tree): Guard[] {
   const importers = tree.programs
     .filter((program) => isSource(program.path) && program.imports.has(path))
     .map((program) => program.path);
-  const own = unitTestsOf(path, tree);
+  const near = unitTestsOf(path, tree);
+  const own = near.filter((test) => posix.dirname(test) === mirrorOf(posix.dirname(path)));
   const ofImporters = new Set(importers.flatMap((importer) => unitTestsOf(importer, tree)));
   // A bug whose text is gone could have been in any changed file.
   const bugs = tree.bugs.filter((bug) => bug.path === path || bug.path === undefined);
   return [
     { reason: 'unit tests of its folder', tests: own },
-    {
-      reason: 'unit tests of the folders that import it',
-      tests: [...ofImporters].filter((test) => !own.includes(test)),
-    },
     guardOfBugs(bugs, tree),
     guardOfImporters(path, tree),
+    {
+      reason: 'other unit tests of its feature',
+      tests: near.filter((test) => !own.includes(test)),
+    },
+    {
+      reason: 'unit tests of the features that import it',
+      tests: [...ofImporters].filter((test) => !near.includes(test)),
+    },
+    guardOfNamesakes(path, tree),
+    guardOfNamers(path, tree),
   ];
 }
 
-/** The tests of the mirrored folder of `test/unit`, or of the nearest one that has fast tests. */
+/** The unit tests of a source's feature, or of the nearest folder above it that has fast tests. */
 function unitTestsOf(path: string, tree: Tree): string[] {
-  const tests = listTests(tree);
-  for (const folder of foldersAbove(path.replace(/^lib\//, ''))) {
-    const inside = tests.filter((test) => test.startsWith(`test/unit/${folder}/`));
-    if (inside.some(isFast)) return inside;
-  }
-  return [];
+  const ofFeature = testsOfFeature(path, tree);
+  if (ofFeature.some(isFast)) return ofFeature;
+  const above = foldersAbove(featureOf(path)).map((folder) => testsBelow(folder, tree));
+  return above.find((tests) => tests.some(isFast)) ?? ofFeature;
+}
+
+function featureOf(path: string): string {
+  return FEATURE.exec(path)?.[0] ?? posix.dirname(path);
+}
+
+/** `test/unit` has the folders of `lib` at its top, so `lib` itself mirrors to no folder with tests. */
+function mirrorOf(folder: string): string {
+  return `test/unit/${folder.replace(/^lib\//, '')}`;
+}
+
+function testsBelow(folder: string, tree: Tree): string[] {
+  const beginning = `${mirrorOf(folder)}/`;
+  return listTests(tree).filter((test) => test.startsWith(beginning));
 }
 
 /** Finds `conformance/config.suite.test.ts` for `lib/config/read/reader.ts`. */
@@ -118,7 +155,7 @@ function guardOfNamesakes(path: string, tree: Tree): Guard {
   const tests = listTests(tree)
     .filter((test) => !test.startsWith('test/unit/'))
     .filter((test) => folders.includes(posix.basename(test).replace(/\..*/, '')));
-  return { reason: 'tests named after its folder', tests };
+  return { reason: 'tests named after its folder', tests, isHint: true };
 }
 
 /** A test gets the library from `loadLibrary`, so its imports don't show what it tests. Its bugs do. */
@@ -135,9 +172,10 @@ function guardOfImporters(path: string, tree: Tree): Guard {
 
 /** Finds tests that read or bundle a file, also if a template supplies the end of its path. */
 function guardOfNamers(path: string, tree: Tree): Guard {
-  const template = `${posix.dirname(path)}/$`;
-  const tests = testsWith(tree, (program) => names(program, path) || names(program, template));
-  return { reason: 'tests that name its path', tests };
+  const folders = foldersAbove(path).filter((folder) => folder.startsWith(featureOf(path)));
+  const texts = [path, ...folders.map((folder) => `${folder}/$`)];
+  const tests = testsWith(tree, (program) => texts.some((text) => names(program, text)));
+  return { reason: 'tests that name its path', tests, isHint: true };
 }
 
 /** Lists the tests that match, or that use a helper that does, through any number of helpers. */
@@ -173,7 +211,7 @@ function foldersAbove(path: string): string[] {
 }
 
 function some(guards: readonly Guard[]): Choice {
-  return { kind: 'some', guards: guards.filter(({ tests }) => tests.length > 0) };
+  return { kind: 'some', guards };
 }
 
 function everything(reason: string): Choice {

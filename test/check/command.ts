@@ -1,7 +1,12 @@
-/** `npm run check`: checks what differs from `main`. With `--list`, it only prints its choice. */
+/**
+ * `npm run check`: checks what differs from `main`. With `--list`, it only prints its choice,
+ * and with `--list <file>`, the tests of that file.
+ */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { findChanges } from './changes.ts';
+import { findGivenFile } from './given-file.ts';
+import { describeTests } from './list-tests.ts';
 import { type Plan, plan } from './plan.ts';
 import { readTree } from './tree.ts';
 
@@ -11,19 +16,42 @@ interface Step {
   readonly remedy?: string;
 }
 
+const USAGE =
+  'usage: npm run check [-- --list [<file>...]]\n' +
+  'Only --list takes files. Without it, git says which have changed.';
+
 const words = process.argv.slice(2);
-if (words.some((word) => word !== '--list')) {
-  console.error(
-    'usage: npm run check [-- --list]\nIt takes no files: git says which have changed.',
-  );
+const givenFiles = words.filter((word) => word !== '--list');
+const isListing = words.includes('--list');
+
+if (givenFiles.some((word) => !isListing || word.startsWith('-'))) refuse(USAGE);
+else if (givenFiles.length > 0) printTests(givenFiles);
+else if (isListing) printChoice(plan(findChanges(), readTree()));
+else check(plan(findChanges(), readTree()));
+
+function refuse(message: string): never {
+  console.error(message);
   process.exit(2);
 }
 
-const { scope, reasons, advice } = plan(findChanges(), readTree());
-console.log(reasons.join('\n'));
-if (words.includes('--list')) {
-  console.log([...(scope === 'everything' ? [] : scope.tests), '', ...advice].join('\n'));
-} else {
+function printTests(given: readonly string[]): void {
+  // npm starts a script at the top of the repository, and says where the user has typed the command.
+  const folders = { root: '.', current: process.env.INIT_CWD ?? '.' };
+  const paths = given.map((text) => {
+    const file = findGivenFile(text, folders);
+    return file.kind === 'found' ? file.path : refuse(file.reason);
+  });
+  const tree = readTree();
+  console.log(paths.map((path) => describeTests(path, tree).join('\n')).join('\n\n'));
+}
+
+function printChoice({ scope, reasons, advice }: Plan): void {
+  const tests = scope === 'everything' ? [] : scope.tests;
+  console.log([...reasons, ...tests, '', ...advice].join('\n'));
+}
+
+function check({ scope, reasons, advice }: Plan): void {
+  console.log(reasons.join('\n'));
   const failed = listSteps(scope).filter((step) => !passes(step));
   console.log(['', ...advice, ''].join('\n'));
   const faults = failed.map(({ name, remedy = '' }) => `FAILED: ${name}. ${remedy}`.trim());

@@ -1,6 +1,6 @@
-import { relative } from 'node:path';
 import { bugsWithoutControl, type Report } from '../mutation/coverage.ts';
 import { choose, isFast, testsOf } from './choose.ts';
+import { pathInRepository } from './given-file.ts';
 import type { Tree } from './tree.ts';
 
 /** A report of `npm test`, with the absolute path of each test file. */
@@ -22,7 +22,7 @@ export function findMissedBugs({ testResults }: ReportOfFiles, tree: Tree, root 
     const choice = choose(path, tree);
     if (choice.kind === 'everything') return [];
     const tests = testsOf([choice]).filter(isFast);
-    const chosen = testResults.filter(({ name }) => tests.includes(relative(root, name)));
+    const chosen = testResults.filter(({ name }) => tests.includes(pathInRepository(name, root)));
     return bugsWithoutControl(bugs, [{ testResults: chosen }]);
   });
   return { found: found.map(({ name }) => name), missed };

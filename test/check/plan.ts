@@ -1,7 +1,15 @@
 /** Turns the changed files into the work of `npm run check`, and into its account of that work. */
-import { posix } from 'node:path';
 import type { Changes } from './changes.ts';
-import { type Choice, choose, type Guard, isFast, isPage, isSource, testsOf } from './choose.ts';
+import {
+  type Choice,
+  choose,
+  type Guard,
+  isFast,
+  isPage,
+  isSource,
+  testsOf,
+  testsOfFeature,
+} from './choose.ts';
 import { commandOf, findRows, ROWS, type Row } from './deserved.ts';
 import type { Tree } from './tree.ts';
 
@@ -41,7 +49,7 @@ export function plan(changes: Changes, tree: Tree): Plan {
   const tests = testsOf(choices).filter(isFast);
   const all = tree.programs.filter(({ path }) => isFast(path));
   const total = `Chosen: ${tests.length} of ${count(all, 'fast test file')}.`;
-  const slow = listSlowTests(choices);
+  const slow = listSlowTests(choices, tree);
   if (slow.length > 0) {
     const command = `  npm run test:slow -- ${slow.join(' ')}`;
     advice.unshift('These slow tests are close to the change, and have not run:', command);
@@ -50,14 +58,11 @@ export function plan(changes: Changes, tree: Tree): Plan {
   return { scope: { files: paths, tests, altersImports }, reasons, advice };
 }
 
-/** Lists the slow tests of a source's mirrored folder, and all that use another changed file. */
-function listSlowTests(choices: readonly ChoiceOfFile[]): string[] {
+/** Lists the slow tests of a source's feature, and all that use another changed file. */
+function listSlowTests(choices: readonly ChoiceOfFile[], tree: Tree): string[] {
   const close = choices.flatMap((choice) => {
     if (isPage(choice.path)) return [];
-    const tests = testsOf([choice]);
-    if (!isSource(choice.path)) return tests;
-    const mirror = `test/unit/${posix.dirname(choice.path).replace(/^lib\//, '')}`;
-    return tests.filter((test) => posix.dirname(test) === mirror);
+    return isSource(choice.path) ? testsOfFeature(choice.path, tree) : testsOf([choice]);
   });
   return [...new Set(close)].filter((test) => test.endsWith('.slow.test.ts'));
 }

@@ -47,6 +47,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/behavior/intended/declarations.slow.test.ts',
   'test/check/changes.slow.test.ts',
   'test/check/choose.slow.test.ts',
+  'test/check/command.slow.test.ts',
   'test/check/deserved.slow.test.ts',
   'test/release/compatibility/freeze-controls.test.ts',
   'test/release/install/newest-sdk.slow.test.ts',
