@@ -77,8 +77,8 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/release/package/costs.slow.test.ts',
   'test/stack/account/reservation.slow.test.ts',
   'test/stack/account/stack-checks.slow.test.ts',
-  'test/unit/core/hold/giving-up.slow.test.ts',
-  'test/unit/core/hold/one-process-or-many.slow.test.ts',
+  'test/unit/core/hold/acquire/giving-up.slow.test.ts',
+  'test/unit/core/holdable/one-process-or-many.slow.test.ts',
   'test/unit/extras/sharing/quota-crowd.slow.test.ts',
 
   // They compare our engines and the simulator's platform with others, by random cases.

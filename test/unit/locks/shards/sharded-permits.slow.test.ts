@@ -1,11 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import { adopt, endings, exportHold, releaseExport, semaphore } from '../../../lib/api/recipes.ts';
-import type { SharedHold } from '../../../lib/core/hold/hold.ts';
-import { sleep } from '../../../lib/core/util/clock.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../mutation/load.ts';
-import type { Process } from '../../support/stage/simulated-process.ts';
-import { Stage } from '../../support/stage/stage.ts';
+import {
+  adopt,
+  endings,
+  exportHold,
+  releaseExport,
+  semaphore,
+} from '../../../../lib/api/recipes.ts';
+import type { SharedHold } from '../../../../lib/core/hold/hold.ts';
+import { sleep } from '../../../../lib/core/util/clock.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
+import type { Process } from '../../../support/stage/simulated-process.ts';
+import { Stage } from '../../../support/stage/stage.ts';
 
 const TODAY = await loadLibrary();
 const LONG = { leaseMs: 3_600_000 };

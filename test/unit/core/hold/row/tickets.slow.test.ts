@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Attributes } from '../../../../lib/core/table/attribute.ts';
-import { sleep } from '../../../../lib/core/util/clock.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { HoldStage } from '../../../support/features/holds.ts';
+import type { Attributes } from '../../../../../lib/core/table/attribute.ts';
+import { sleep } from '../../../../../lib/core/util/clock.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { HoldStage } from '../../../../support/features/holds.ts';
 
 const COUNTER = {
   table: 'memory',

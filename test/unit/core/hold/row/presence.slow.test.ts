@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { decodePresence, encodePresence } from '../../../../lib/core/hold/presence.ts';
-import { canonicalNumber } from '../../../../lib/core/table/decimal.ts';
-import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { HoldStage } from '../../../support/features/holds.ts';
+import { decodePresence, encodePresence } from '../../../../../lib/core/hold/presence.ts';
+import { canonicalNumber } from '../../../../../lib/core/table/decimal.ts';
+import { SeededRandom } from '../../../../../lib/testing/seeded-random.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { HoldStage } from '../../../../support/features/holds.ts';
 
 test('a presence survives storage, and leaves the order as the previous release reads it', () => {
   const random = new SeededRandom(1);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { guarantee } from '../../../mutation/control.ts';
-import { HoldStage, LEASE_MS } from '../../../support/features/holds.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { HoldStage, LEASE_MS } from '../../../../support/features/holds.ts';
 
 describe('a hold', () => {
   test('costs one write to take and one to release, even the first of a process', async () => {

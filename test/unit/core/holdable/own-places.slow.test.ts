@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { sleep } from '../../../lib/core/util/clock.ts';
-import type { Holdfast, PlaceOptions, UsingOptions } from '../../../lib/index.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { loadLibrary } from '../../mutation/load.ts';
-import { Stage } from '../../support/stage/stage.ts';
+import { sleep } from '../../../../lib/core/util/clock.ts';
+import type { Holdfast, PlaceOptions, UsingOptions } from '../../../../lib/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { loadLibrary } from '../../../mutation/load.ts';
+import { Stage } from '../../../support/stage/stage.ts';
 
 const lib = await loadLibrary();
 const OWN = { ownPlace: true } as const;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { handOver } from '../../../../lib/core/hold/statements.ts';
-import { proposeToken } from '../../../../lib/core/hold/tokens.ts';
-import { sleep } from '../../../../lib/core/util/clock.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { type HoldProcess, HoldStage } from '../../../support/features/holds.ts';
+import { handOver } from '../../../../../lib/core/hold/statements.ts';
+import { proposeToken } from '../../../../../lib/core/hold/tokens.ts';
+import { sleep } from '../../../../../lib/core/util/clock.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { type HoldProcess, HoldStage } from '../../../../support/features/holds.ts';
 
 /** Holds the lock for a while, and returns the part of the lease that the hold began with. */
 async function use(process: HoldProcess, leaseMs: number, workMs: number): Promise<number> {

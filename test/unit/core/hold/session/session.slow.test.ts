@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Hold } from '../../../../lib/index.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { HoldStage } from '../../../support/features/holds.ts';
+import type { Hold } from '../../../../../lib/index.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { HoldStage } from '../../../../support/features/holds.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1_000;
 

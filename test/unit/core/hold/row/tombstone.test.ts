@@ -1,10 +1,10 @@
 /** A row that has both the tombstone of a grant that its caller never saw, and that caller's next one. */
 import { expect, test } from 'vitest';
-import type { Hold } from '../../../../lib/index.ts';
-import { endHold } from '../../../../tools/admin/inspect.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../../mutation/load.ts';
-import { Stage } from '../../../support/stage/stage.ts';
+import type { Hold } from '../../../../../lib/index.ts';
+import { endHold } from '../../../../../tools/admin/inspect.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../../mutation/load.ts';
+import { Stage } from '../../../../support/stage/stage.ts';
 
 async function begin(library: Library) {
   const stage = new Stage(library);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { sleep } from '../../../lib/core/util/clock.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { Stage } from '../../support/stage/stage.ts';
+import { sleep } from '../../../../lib/core/util/clock.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
+import { Stage } from '../../../support/stage/stage.ts';
 
 function openStage(library: Library) {
   const stage = new Stage(library);

@@ -1,7 +1,7 @@
-import { type Row, rowOf } from '../../../../lib/core/hold/rows.ts';
-import type { Attributes } from '../../../../lib/core/table/attribute.ts';
-import type { ItemAddress, WriteStatement } from '../../../../lib/core/table/engine.ts';
-import { MemoryTables } from '../../../../lib/testing/emulator/tables.ts';
+import { type Row, rowOf } from '../../../../../lib/core/hold/rows.ts';
+import type { Attributes } from '../../../../../lib/core/table/attribute.ts';
+import type { ItemAddress, WriteStatement } from '../../../../../lib/core/table/engine.ts';
+import { MemoryTables } from '../../../../../lib/testing/emulator/tables.ts';
 
 export const ROW: ItemAddress = { table: 'table', key: { pk: { S: 'it' }, sk: { S: 'hold' } } };
 export const SESSION_ROW: ItemAddress = {

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { Holdfast } from '../../../../lib/index.ts';
-import { MemoryEngine } from '../../../../lib/testing/index.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import { MemoryEngine } from '../../../lib/testing/index.ts';
 
 const STREAM = '2026/01/05/[$LATEST]5f2e9c1ab7d04e6f8a1b2c3d4e5f6a7b';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { sleep } from '../../../../lib/core/util/clock.ts';
-import { type HoldProcess, HoldStage } from '../../../support/features/holds.ts';
+import { sleep } from '../../../../../lib/core/util/clock.ts';
+import { type HoldProcess, HoldStage } from '../../../../support/features/holds.ts';
 
 /** Lets processes compete for the same resource, and returns statistics. */
 async function crowd(count: number, workMs: number, { limit = 1, slowStartMs = 0 } = {}) {

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest';
-import { AcquireTimeoutError, HoldEndedError, InvalidArgumentError } from '../../../lib/index.ts';
-import { reviveError, storeError } from '../../../lib/integrations/durable/steps.ts';
+import {
+  AcquireTimeoutError,
+  HoldEndedError,
+  InvalidArgumentError,
+} from '../../../../lib/index.ts';
+import { reviveError, storeError } from '../../../../lib/integrations/durable/steps.ts';
 
 test.each([
   new AcquireTimeoutError('it', 1, 'b'),

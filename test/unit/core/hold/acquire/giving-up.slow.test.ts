@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { locks } from '../../../../lib/api/recipes.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { HoldStage } from '../../../support/features/holds.ts';
-import { impatient } from './impatient.ts';
+import { locks } from '../../../../../lib/api/recipes.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { HoldStage } from '../../../../support/features/holds.ts';
+import { impatient } from '../impatient.ts';
 
 describe('among callers that time out', () => {
   guarantee('the lock stays in use', { without: 'timeouts-teach-no-rate' }, async (library) => {

@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
-import * as recipes from '../../../lib/api/recipes.ts';
-import { slots } from '../../../lib/naming/index.ts';
+import * as recipes from '../../../../lib/api/recipes.ts';
+import { slots } from '../../../../lib/naming/index.ts';
 import {
   type VirtualClock,
   type VirtualProcess,
   VirtualTable,
-} from '../../../lib/testing/index.ts';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
-import { HoldStage } from '../../support/features/holds.ts';
+} from '../../../../lib/testing/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import { HoldStage } from '../../../support/features/holds.ts';
 
 const REPEATABLE = { repeatable: true };
 

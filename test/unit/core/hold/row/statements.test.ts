@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { Entry, UnitRequest } from '../../../../lib/core/hold/rows.ts';
-import { type Control, guarantee } from '../../../mutation/control.ts';
-import type { Library } from '../../../mutation/load.ts';
+import type { Entry, UnitRequest } from '../../../../../lib/core/hold/rows.ts';
+import { type Control, guarantee } from '../../../../mutation/control.ts';
+import type { Library } from '../../../../mutation/load.ts';
 import { ROW, RowTable, SESSION_ROW } from './row-table.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { GroupStage } from '../../../support/features/groups.ts';
+import { GroupStage } from '../../../../support/features/groups.ts';
 
 const LEASE_MS = 15_000;
 const MINUTES = 10;

@@ -1,9 +1,9 @@
 /** What the sweep of `test/behavior` can't show: several callers, several faults, and short pasts. */
 import { expect, test } from 'vitest';
-import { guarantee } from '../../mutation/control.ts';
-import { loadLibrary } from '../../mutation/load.ts';
-import { Stage } from '../../support/stage/stage.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { loadLibrary } from '../../../mutation/load.ts';
+import { Stage } from '../../../support/stage/stage.ts';
+import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 const THROTTLED = { kind: 'reject', reason: 'throttled' } as const;
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { semaphore } from '../../../../lib/api/recipes.ts';
-import { sleep } from '../../../../lib/core/util/clock.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { HoldStage } from '../../../support/features/holds.ts';
+import { semaphore } from '../../../../../lib/api/recipes.ts';
+import { sleep } from '../../../../../lib/core/util/clock.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { HoldStage } from '../../../../support/features/holds.ts';
 
 describe('a write that keeps losing races', () => {
   test.each(['acquire', 'tryAcquire'] as const)(

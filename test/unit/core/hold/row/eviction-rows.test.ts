@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { endings, locks } from '../../../../lib/api/recipes.ts';
-import { slots } from '../../../../lib/naming/index.ts';
-import type { ScriptedFault } from '../../../../lib/testing/index.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import type { Library } from '../../../mutation/load.ts';
-import { HoldStage, LEASE_MS } from '../../../support/features/holds.ts';
+import { endings, locks } from '../../../../../lib/api/recipes.ts';
+import { slots } from '../../../../../lib/naming/index.ts';
+import type { ScriptedFault } from '../../../../../lib/testing/index.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import type { Library } from '../../../../mutation/load.ts';
+import { HoldStage, LEASE_MS } from '../../../../support/features/holds.ts';
 
 const DAY_MS = 86_400_000;
 const LEASE = { leaseMs: LEASE_MS };

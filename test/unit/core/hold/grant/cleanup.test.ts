@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { locks, readWriteLock, semaphore } from '../../../../lib/api/recipes.ts';
-import type { Holdfast } from '../../../../lib/index.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import type { Library } from '../../../mutation/load.ts';
-import { Stage } from '../../../support/stage/stage.ts';
+import { locks, readWriteLock, semaphore } from '../../../../../lib/api/recipes.ts';
+import type { Holdfast } from '../../../../../lib/index.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import type { Library } from '../../../../mutation/load.ts';
+import { Stage } from '../../../../support/stage/stage.ts';
 
 const lockOf = (holdfast: Holdfast) => holdfast.lock('it');
 const LATE = { kind: 'delay', byMs: 8_000 } as const;
