@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { type Changes, ExactNumber, type Transaction } from '../../../lib/transaction/index.ts';
-import { keyOf, TransactionStage } from '../../support/features/transactions.ts';
+import { type Changes, ExactNumber, type Transaction } from '../../../../lib/transaction/index.ts';
+import { keyOf, TransactionStage } from '../../../support/features/transactions.ts';
 
 const KEY = { id: 'a' };
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { guarantee } from '../../mutation/control.ts';
-import { GroupStage } from '../../support/features/groups.ts';
-import type { Process } from '../../support/stage/simulated-process.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { GroupStage } from '../../../support/features/groups.ts';
+import type { Process } from '../../../support/stage/simulated-process.ts';
 
 const RARE = { leaseMs: 30_000, heartbeatMs: 20_000 };
 const UNAVAILABLE = { reason: 'unavailable', retryable: true, message: '503' } as const;

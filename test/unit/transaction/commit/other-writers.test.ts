@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
-import { versionRemovers } from '../../../lib/core/hold/fence.ts';
-import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
-import type { Hold } from '../../../lib/index.ts';
-import type { Interceptor } from '../../../lib/testing/index.ts';
-import type { PlainItem, Transaction } from '../../../lib/transaction/index.ts';
-import { guarantee } from '../../mutation/control.ts';
+import { versionRemovers } from '../../../../lib/core/hold/fence.ts';
+import { decodeItem, encodeItem } from '../../../../lib/core/table/codec.ts';
+import type { Hold } from '../../../../lib/index.ts';
+import type { Interceptor } from '../../../../lib/testing/index.ts';
+import type { PlainItem, Transaction } from '../../../../lib/transaction/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
 import {
   endingOf,
   interrupted,
   keyOf,
   statementsOf,
   TransactionStage,
-} from '../../support/features/transactions.ts';
-import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
+} from '../../../support/features/transactions.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
 
 const key = { id: 'a' };
 const storedIn = ({ engine }: TransactionStage) =>

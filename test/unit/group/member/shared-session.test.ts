@@ -1,8 +1,8 @@
 /** A process that is a member and a holder at once, on one heartbeat. */
 import { expect, test } from 'vitest';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
-import { GroupStage, LEASE_MS } from '../../support/features/groups.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import { GroupStage, LEASE_MS } from '../../../support/features/groups.ts';
 
 async function memberWithLock(library?: Library) {
   const stage = new GroupStage(library);

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import type { Hold } from '../../../lib/index.ts';
-import type { Interceptor } from '../../../lib/testing/index.ts';
-import type { Transaction } from '../../../lib/transaction/index.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { endingOf, keyOf, lost, TransactionStage } from '../../support/features/transactions.ts';
-import { forgetWarnings } from '../../support/stage/forget-warnings.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import type { Hold } from '../../../../lib/index.ts';
+import type { Interceptor } from '../../../../lib/testing/index.ts';
+import type { Transaction } from '../../../../lib/transaction/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
+import { endingOf, keyOf, lost, TransactionStage } from '../../../support/features/transactions.ts';
+import { forgetWarnings } from '../../../support/stage/forget-warnings.ts';
+import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 type Body = (tx: Transaction) => unknown;
 

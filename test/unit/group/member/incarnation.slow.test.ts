@@ -1,7 +1,7 @@
-import type { WriteStatement } from '../../../lib/core/table/engine.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../support/features/groups.ts';
-import { nameOfWrite } from '../../support/stage/request-name.ts';
+import type { WriteStatement } from '../../../../lib/core/table/engine.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../../support/features/groups.ts';
+import { nameOfWrite } from '../../../support/stage/request-name.ts';
 
 const isJoin = (statement: WriteStatement) => nameOfWrite(statement) === 'joined';
 

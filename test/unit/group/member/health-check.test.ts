@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
-import { sleep } from '../../../lib/core/util/clock.ts';
-import { membersOf } from '../../../lib/group/rows.ts';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
-import { GroupStage } from '../../support/features/groups.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import { sleep } from '../../../../lib/core/util/clock.ts';
+import { membersOf } from '../../../../lib/group/rows.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import { GroupStage } from '../../../support/features/groups.ts';
+import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 const PERIOD_MS = 3_000;
 

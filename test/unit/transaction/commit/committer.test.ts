@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { Interceptor } from '../../../lib/testing/index.ts';
-import type { Transaction } from '../../../lib/transaction/index.ts';
-import { guarantee } from '../../mutation/control.ts';
+import type { Interceptor } from '../../../../lib/testing/index.ts';
+import type { Transaction } from '../../../../lib/transaction/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
 import {
   busy,
   endingOf,
@@ -10,8 +10,8 @@ import {
   statementsOf,
   TransactionStage,
   unsupported,
-} from '../../support/features/transactions.ts';
-import { allowWarning } from '../../support/stage/warnings.ts';
+} from '../../../support/features/transactions.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 /** Delays the first commits of a client, which sees conflicts instead. */
 function delayed(commits: number): { network: Interceptor; arrive: () => Promise<unknown> } {

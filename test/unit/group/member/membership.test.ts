@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { locks } from '../../../lib/api/recipes.ts';
-import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../support/features/groups.ts';
+import { locks } from '../../../../lib/api/recipes.ts';
+import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../../support/features/groups.ts';
 
 describe('a group', () => {
   test('shows its members, and reports joins, changes and departures in order', async () => {

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
-import { SharedPoll } from '../../../lib/core/watch/shared-poll.ts';
-import { LARGE_GROUP } from '../../../lib/group/snapshot-cache.ts';
-import { VirtualTable } from '../../../lib/testing/virtual-table.ts';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
-import { GroupStage } from '../../support/features/groups.ts';
-import { denyWrites } from '../../support/tables/read-only.ts';
+import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
+import { SharedPoll } from '../../../../lib/core/watch/shared-poll.ts';
+import { LARGE_GROUP } from '../../../../lib/group/snapshot-cache.ts';
+import { VirtualTable } from '../../../../lib/testing/virtual-table.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import { GroupStage } from '../../../support/features/groups.ts';
+import { denyWrites } from '../../../support/tables/read-only.ts';
 
 const LONG = { leaseMs: 3_600_000 };
 

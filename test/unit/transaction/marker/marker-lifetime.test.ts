@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { isGarbage } from '../../../functions/garbage/rows.ts';
-import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
-import type { Transaction, Transactions } from '../../../lib/transaction/index.ts';
-import { inspectTransactionKey } from '../../../lib/transaction/key-status.ts';
-import { markerAddress } from '../../../lib/transaction/marker-rows.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { TransactionStage } from '../../support/features/transactions.ts';
+import { isGarbage } from '../../../../functions/garbage/rows.ts';
+import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
+import type { Transaction, Transactions } from '../../../../lib/transaction/index.ts';
+import { inspectTransactionKey } from '../../../../lib/transaction/key-status.ts';
+import { markerAddress } from '../../../../lib/transaction/marker-rows.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { TransactionStage } from '../../../support/features/transactions.ts';
 
 const DAY_MS = 86_400_000;
 const key = 'payment';

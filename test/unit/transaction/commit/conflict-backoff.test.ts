@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { type ScriptedFault, VirtualTable } from '../../../lib/testing/index.ts';
-import type { Transaction, Transactions } from '../../../lib/transaction/index.ts';
-import { FAULTS as BY_NAME } from '../../behavior/faults.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { endingOf } from '../../support/features/transactions.ts';
+import { type ScriptedFault, VirtualTable } from '../../../../lib/testing/index.ts';
+import type { Transaction, Transactions } from '../../../../lib/transaction/index.ts';
+import { FAULTS as BY_NAME } from '../../../behavior/faults.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
+import { endingOf } from '../../../support/features/transactions.ts';
 
 const tables = { stock: ['id'] };
 const THROTTLED = BY_NAME.throttled;

@@ -2,11 +2,11 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument, NumberValue } from '@aws-sdk/lib-dynamodb';
 import { afterEach, expect, test, vi } from 'vitest';
-import { Holdfast } from '../../../lib/index.ts';
-import { MemoryEngine } from '../../../lib/testing/index.ts';
-import { type Transaction, transactions } from '../../../lib/transaction/index.ts';
-import { TransactionStage } from '../../support/features/transactions.ts';
-import { Stage } from '../../support/stage/stage.ts';
+import { Holdfast } from '../../../../lib/index.ts';
+import { MemoryEngine } from '../../../../lib/testing/index.ts';
+import { type Transaction, transactions } from '../../../../lib/transaction/index.ts';
+import { TransactionStage } from '../../../support/features/transactions.ts';
+import { Stage } from '../../../support/stage/stage.ts';
 
 afterEach(() => vi.restoreAllMocks());
 

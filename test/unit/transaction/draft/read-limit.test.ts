@@ -1,9 +1,13 @@
 /** A transaction with too many items fails before it pays for their reads. */
 import { expect, test } from 'vitest';
-import type { Transaction } from '../../../lib/transaction/index.ts';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
-import { endingOf, statementsOf, TransactionStage } from '../../support/features/transactions.ts';
+import type { Transaction } from '../../../../lib/transaction/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import {
+  endingOf,
+  statementsOf,
+  TransactionStage,
+} from '../../../support/features/transactions.ts';
 
 const DENIED = { reason: 'access-denied', retryable: false, message: 'denied' } as const;
 const TOO_LARGE = 'transaction-too-large';

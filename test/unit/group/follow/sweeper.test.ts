@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
-import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
-import { sleep } from '../../../lib/core/util/clock.ts';
-import { group } from '../../../lib/group/index.ts';
-import { claim, holdBack, leave } from '../../../lib/group/rows.ts';
-import { SNAPSHOT_AGE_MAX_MS } from '../../../lib/group/snapshot-cache.ts';
-import { GroupStore } from '../../../lib/group/store.ts';
-import { VirtualTable } from '../../../lib/testing/index.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../support/features/groups.ts';
-import type { Process } from '../../support/stage/simulated-process.ts';
-import { allowWarning } from '../../support/stage/warnings.ts';
-import { denyWrites } from '../../support/tables/read-only.ts';
+import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
+import { sleep } from '../../../../lib/core/util/clock.ts';
+import { group } from '../../../../lib/group/index.ts';
+import { claim, holdBack, leave } from '../../../../lib/group/rows.ts';
+import { SNAPSHOT_AGE_MAX_MS } from '../../../../lib/group/snapshot-cache.ts';
+import { GroupStore } from '../../../../lib/group/store.ts';
+import { VirtualTable } from '../../../../lib/testing/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../../support/features/groups.ts';
+import type { Process } from '../../../support/stage/simulated-process.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
+import { denyWrites } from '../../../support/tables/read-only.ts';
 
 const readerOn = (stage: GroupStage, label: string) =>
   stage.process(label, { atTable: denyWrites });

@@ -1,9 +1,9 @@
 import { beforeEach, test } from 'vitest';
-import { expectKept, guarantee } from '../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { GroupStage } from '../../support/features/groups.ts';
-import type { Process } from '../../support/stage/simulated-process.ts';
-import { allowWarning } from '../../support/stage/warnings.ts';
+import { expectKept, guarantee } from '../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
+import { GroupStage } from '../../../support/features/groups.ts';
+import type { Process } from '../../../support/stage/simulated-process.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
 
 beforeEach(() => allowWarning(/can't rejoin|throttl/));
 

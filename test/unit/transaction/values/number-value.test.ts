@@ -1,11 +1,11 @@
 /** Items of a document client with `wrapNumbers`, whose numbers are all `NumberValue`s. */
 import { NumberValue } from '@aws-sdk/lib-dynamodb';
 import { expect, test } from 'vitest';
-import { ExactNumber, type Transaction } from '../../../lib/transaction/index.ts';
-import { encodeResult } from '../../../lib/transaction/result.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { TransactionStage } from '../../support/features/transactions.ts';
-import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
+import { ExactNumber, type Transaction } from '../../../../lib/transaction/index.ts';
+import { encodeResult } from '../../../../lib/transaction/result.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { TransactionStage } from '../../../support/features/transactions.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
 
 const LONG = '1234567890123456789.0123456789012345678';
 const KEY = { id: 'a' };
