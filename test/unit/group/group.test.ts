@@ -3,7 +3,6 @@ import type { Failure } from '../../../lib/core/table/engine.ts';
 import type { ValueMap } from '../../../lib/core/table/value.ts';
 import type { WaitOptions } from '../../../lib/core/util/option-checks.ts';
 import { type Group, group, type StandardSchema } from '../../../lib/group/index.ts';
-import { guarantee } from '../../mutation/control.ts';
 import { GroupStage } from '../../support/features/groups.ts';
 
 const OUTAGE: Failure = { reason: 'unavailable', retryable: true, message: 'down' };
@@ -67,22 +66,6 @@ describe.each(Object.entries({ ...WAITING, view }))('%s', (name, call) => {
   });
 });
 
-guarantee(
-  'a join that is given up while its write is under way leaves no member',
-  { without: 'group-abandoned-join-stays' },
-  async (library) => {
-    const stage = new GroupStage(library);
-    const [a] = await stage.processes('a');
-    const stop = new AbortController();
-    const joining = stage.group(a).join({ signal: stop.signal });
-    await stage.until(() => stage.members().length > 0);
-    stop.abort(new Error('enough'));
-    await expect(joining).rejects.toThrow('enough');
-    await stage.advance(1_000);
-    return stage.members().length === 0;
-  },
-);
-
 describe('callers in one process', () => {
   test('keep the pollMs of their own object', async () => {
     const stage = new GroupStage();
@@ -126,19 +109,6 @@ describe('callers in one process', () => {
     await stage.advance(1_000);
     expect(stage.memberRows()).toMatchObject([{ member: { weight: 3 } }]);
   });
-});
-
-test('a join does not wait for a table that sends no date', async () => {
-  const stage = new GroupStage();
-  stage.dated = false;
-  await expect(stage.enters(stage.process('a'))).rejects.toThrow(/Date header/);
-});
-
-test('a signal cuts a drain short', async () => {
-  const stage = new GroupStage();
-  const [a] = await stage.processes('a');
-  const draining = (await stage.enters(a)).drain(60_000, { signal: AbortSignal.abort() });
-  expect(await stage.run(draining, 1_000)).toEqual({ outcome: 'left' });
 });
 
 test('meta may be an interface, with optional fields', async () => {

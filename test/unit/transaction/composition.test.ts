@@ -263,3 +263,33 @@ describe('a document that a transaction publishes', () => {
     expect(stage.ledger.bill()).toEqual({ requests: 2, readUnits: 1, writeUnits: 4 + 4 });
   });
 });
+
+test('a rename happens completely or not at all', async () => {
+  const stage = new TransactionStage();
+  const users = names(stage.holdfast(), 'users');
+  await users.claim('zoe', { owner: '1' });
+  await users.claim('max', { owner: '2' });
+  const rename = (from: string, to: string) =>
+    stage.client().transact(async (tx) => {
+      const isReleased = await tx.releaseName(users, from, { owner: '1' });
+      if (isReleased) await tx.claim(users, to, { owner: '1' });
+      return isReleased;
+    });
+  const listed = async () => (await users.list()).map(({ name }) => name);
+  expect(await endingOf(rename('zoe', 'max'))).toBe('name-taken');
+  expect(await rename('max', 'moe')).toMatchObject({ value: false });
+  await rename('zoe', 'Zoe');
+  expect(await listed()).toEqual(['max', 'Zoe']);
+  await rename('zoe', 'ada');
+  expect(await listed()).toEqual(['ada', 'max']);
+});
+
+test('numbers without gaps respect the start of their sequence', async () => {
+  const stage = new TransactionStage();
+  const taken: number[] = [];
+  for (const start of [100, 100, 500]) {
+    const invoices = sequence(stage.holdfast(), 'invoices', { start });
+    taken.push((await stage.client().transact((tx) => tx.next(invoices))).value);
+  }
+  expect(taken).toEqual([100, 101, 500]);
+});

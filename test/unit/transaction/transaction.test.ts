@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { sleep } from '../../../lib/core/util/clock.ts';
+import { isHoldfastError } from '../../../lib/index.ts';
 import type { Interceptor } from '../../../lib/testing/index.ts';
 import { ExactNumber, type PlainItem, type Transaction } from '../../../lib/transaction/index.ts';
 import {
@@ -11,9 +13,9 @@ import {
   TransactionStage,
   unsupported,
 } from '../../support/features/transactions.ts';
-import { allowWarning } from '../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
+import { key, open } from './shop.ts';
 
-const key = { id: 'a' };
 const put = (tx: Transaction) => tx.put('items', { id: 'a', value: 1 });
 
 describe('the function of a transaction', () => {
@@ -325,4 +327,47 @@ describe('a transaction with contention', () => {
     expect(await hopeless).toBe('closed');
     expect(await endingOf(shop.transact(put))).toBe('closed');
   });
+});
+
+test('a failed check names its item', async () => {
+  const { stage, shop } = open();
+  const error = await stage.run(shop.transact((tx) => tx.insert('items', key)).catch((e) => e));
+  expect(isHoldfastError(error, 'check-failed') && [error.table, error.key]).toEqual([
+    'items',
+    key,
+  ]);
+});
+
+test('an item may be typed by an interface, and be written back whole', async () => {
+  interface Stock {
+    id: string;
+    value: number;
+    note?: string | undefined;
+  }
+  const shop = new TransactionStage().client();
+  const stock: Stock = { ...key, value: 3, note: undefined };
+  await shop.transact((tx) => tx.put('items', stock));
+  await shop.transact(async (tx) => {
+    const item = await tx.get<Stock>('items', key);
+    if (item) tx.update('items', item, { set: { ...item, value: item.value - 1 } });
+  });
+  expect(await shop.read([['items', key]])).toStrictEqual([{ ...key, value: 2 }]);
+  const update = (set: object) => shop.transact((tx) => tx.update('items', key, { set }));
+  await expect(update({ id: 'b' })).rejects.toThrow('set.id: expected an unchanged key');
+  await expect(update(new Map([['value', 1]]))).rejects.toThrow(/^set: .*instance of Map/);
+});
+
+test('onCommit is awaited, and its errors are reported apart from the result', async () => {
+  const warnings = captureWarnings();
+  const stage = new TransactionStage();
+  const error = new Error('the mail server is down');
+  const sent: string[] = [];
+  const work = stage.client().transact((tx) => {
+    tx.put('items', key);
+    tx.onCommit(() => Promise.reject(error));
+    tx.onCommit(() => sleep(stage.clock, 50).then(() => sent.push('receipt')));
+  });
+  expect(await stage.clock.run(work)).toMatchObject({ onCommitErrors: [error] });
+  expect(sent).toEqual(['receipt']);
+  expect(warnings).toEqual([expect.stringContaining(error.message)]);
 });

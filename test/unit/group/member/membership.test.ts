@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { locks } from '../../../../lib/api/recipes.ts';
+import { membersOf } from '../../../../lib/group/rows.ts';
+import { lastSequence } from '../../../../lib/group/sequence.ts';
+import { guarantee } from '../../../mutation/control.ts';
 import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../../support/features/groups.ts';
+import { Call } from '../../../support/stage/call.ts';
 
 describe('a group', () => {
   test('shows its members, and reports joins, changes and departures in order', async () => {
@@ -262,4 +266,104 @@ describe('a membership', () => {
     const joining = stage.run(stage.group(a, { schema }).join());
     await expect(joining).rejects.toMatchObject({ code: 'invalid-argument' });
   });
+});
+
+for (const [who, timeoutMs, without] of [
+  ['the library', undefined, 'retried-join-goes-back'],
+  ['its caller', 10_000, 'failed-join-is-forgotten'],
+] as const) {
+  guarantee(
+    `a join that ${who} retries after a clock jump is newer than its late first attempt`,
+    { without },
+    async (library) => {
+      const stage = new GroupStage(library);
+      const [a] = await stage.processes('a');
+      await stage.advance(2_000);
+      stage.clock.startTimer(1, () => a.clock.stepWall(60_000));
+      const delay = { kind: 'delay', byMs: 24_000 } as const;
+      const late = a.network.onEvery(delay, ({ operation }) => operation === 'write');
+      stage.clock.startTimer(16_000, () => late.end());
+      const { incarnation } = await stage.enters(a, { timeoutMs }).catch(() => stage.enters(a));
+      await stage.advance(30_000);
+      const rows = stage
+        .memberRows()
+        .toSorted((one, other) => lastSequence(other) - lastSequence(one));
+      expect(rows.length).toBeGreaterThan(1);
+      return [rows, membersOf(rows)].every(([newest]) => newest?.incarnation === incarnation);
+    },
+  );
+}
+
+for (const [mode, outageMs] of [
+  ['service', 4_000],
+  ['service', 12_000],
+  ['lambda', 4_000],
+] as const) {
+  guarantee(
+    `updates that time out behind another one share a later write: ${mode}, ${outageMs} ms`,
+    { without: 'queued-update-is-lost' },
+    async (library) => {
+      const stage = new GroupStage(library);
+      const a = stage.process('a', { mode });
+      const membership = await stage.enters(a, { leaseMs: 60_000 });
+      a.network.isolate();
+      const calls = [{ zone: 'z' }, { weight: 5 }, { address: 'a:80' }, { weight: 0 }].map(
+        (details) => new Call(membership.update(details, { timeoutMs: 2_000 })),
+      );
+      await stage.advance(outageMs);
+      for (const { error } of calls) expect(error).toMatchObject({ code: 'store-unavailable' });
+      a.network.heal();
+      await stage.advance(30_000);
+      const { zone, weight, address, version } = stage.memberRows()[0]?.member ?? {};
+      return `${[zone, weight, address, version]}` === 'z,0,a:80,3';
+    },
+  );
+}
+
+guarantee(
+  'an update that is canceled in the queue stays out, even if the reason is a timeout',
+  { without: 'canceled-update-is-written' },
+  async (library) => {
+    const stage = new GroupStage(library);
+    const a = stage.process('a');
+    const membership = await stage.enters(a, { leaseMs: 60_000 });
+    const stop = new AbortController();
+    a.network.isolate();
+    membership.update({ zone: 'z' }, { timeoutMs: 2_000 }).catch((error) => stop.abort(error));
+    const canceled = new Call(membership.update({ weight: 0 }, { signal: stop.signal }));
+    await stage.advance(4_000);
+    expect(canceled.error).toMatchObject({ code: 'store-unavailable' });
+    a.network.heal();
+    await stage.advance(30_000);
+    return stage.memberRows()[0]?.member?.weight === 1;
+  },
+);
+
+guarantee(
+  'a join that is given up while its write is under way leaves no member',
+  { without: 'group-abandoned-join-stays' },
+  async (library) => {
+    const stage = new GroupStage(library);
+    const [a] = await stage.processes('a');
+    const stop = new AbortController();
+    const joining = stage.group(a).join({ signal: stop.signal });
+    await stage.until(() => stage.members().length > 0);
+    stop.abort(new Error('enough'));
+    await expect(joining).rejects.toThrow('enough');
+    await stage.advance(1_000);
+    return stage.members().length === 0;
+  },
+);
+
+test('a join does not wait for a table that sends no date', async () => {
+  const stage = new GroupStage();
+  stage.dated = false;
+  await expect(stage.enters(stage.process('a'))).rejects.toThrow(/Date header/);
+});
+
+test('a signal cuts a drain short', async () => {
+  const stage = new GroupStage();
+  const [a] = await stage.processes('a');
+  const draining = (await stage.enters(a)).drain(60_000, { signal: AbortSignal.abort() });
+  expect(await stage.run(draining, 1_000)).toEqual({ outcome: 'left' });
 });

@@ -1,4 +1,4 @@
-import { expect } from 'vitest';
+import { expect, test } from 'vitest';
 import type { Interceptor } from '../../../../lib/testing/index.ts';
 import type { Transaction } from '../../../../lib/transaction/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
@@ -6,12 +6,14 @@ import {
   busy,
   endingOf,
   interrupted,
+  keyOf,
   lost,
   statementsOf,
   TransactionStage,
   unsupported,
 } from '../../../support/features/transactions.ts';
-import { allowWarning } from '../../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
+import { key } from '../shop.ts';
 
 /** Delays the first commits of a client, which sees conflicts instead. */
 function delayed(commits: number): { network: Interceptor; arrive: () => Promise<unknown> } {
@@ -315,3 +317,15 @@ guarantee(
     return { keepsAddition: item?.coupon === 'x', isWritten: item?.value === 2 };
   },
 );
+
+test("without Holdfast's own table, only a one-item update works, with a warning", async () => {
+  const warnings = captureWarnings();
+  const stage = new TransactionStage();
+  const { engine, clock, library } = stage;
+  const shop = stage.client(undefined, new library.Holdfast({ engine, clock, table: 'missing' }));
+  stage.write(keyOf('a'));
+  await shop.transact(async (tx) => tx.put('items', { ...(await tx.get('items', key)), value: 1 }));
+  expect(await endingOf(shop.transact((tx) => tx.put('items', key)))).toBe('table-missing');
+  expect(stage.storedValue('a')).toBe('1');
+  expect(warnings).toEqual([expect.stringContaining("table 'missing'")]);
+});

@@ -1,12 +1,14 @@
 /** Code that was written for the SDK's document client, and is moved into a transaction. */
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument, NumberValue } from '@aws-sdk/lib-dynamodb';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Holdfast } from '../../../../lib/index.ts';
 import { MemoryEngine } from '../../../../lib/testing/index.ts';
 import { type Transaction, transactions } from '../../../../lib/transaction/index.ts';
-import { TransactionStage } from '../../../support/features/transactions.ts';
+import { endingOf, interrupted, TransactionStage } from '../../../support/features/transactions.ts';
 import { Stage } from '../../../support/stage/stage.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
+import { key } from '../shop.ts';
 
 afterEach(() => vi.restoreAllMocks());
 
@@ -82,4 +84,43 @@ test.each([
   await shop.transact(body).then(() => shop.transact(body));
   expect(emitted).toHaveBeenCalledTimes(warnings);
   expect((await shop.read([[table, key]]))[0]?.[name]).toBe(1);
+});
+
+describe('an added element of TransactItems', () => {
+  const set = (from: unknown, to: number) => ({
+    Update: {
+      TableName: 'items',
+      Key: key,
+      UpdateExpression: 'SET #value = :to',
+      ConditionExpression: 'attribute_not_exists(id) OR #value = :from',
+      ExpressionAttributeNames: { '#value': 'value' },
+      ExpressionAttributeValues: { ':from': from, ':to': to },
+    },
+  });
+
+  test('fails the transaction if its condition is false, unless a read was outdated', async () => {
+    allowWarning('HOLDFAST_NESTED_TRANSACTION');
+    const stage = new TransactionStage();
+    const shop = stage.client();
+    await shop.transact((tx) => tx.put('items', { ...key, value: 1 }));
+    expect(await endingOf(shop.transact((tx) => tx.add(set(7, 8))))).toBe('check-failed');
+    const between = () => shop.transact((tx) => tx.add(set(1, 10)));
+    const body = interrupted(between, async (tx, pause) => {
+      const value = (await tx.get('items', key))?.value;
+      await pause();
+      tx.add(set(value, Number(value) + 1));
+    });
+    await stage.clock.run(shop.transact(body));
+    expect(stage.storedValue('a')).toBe('11');
+  });
+
+  test.each([
+    [{}, 'exactly one of Put, Update'],
+    [{ Delete: { TableName: 'items' } }, 'Delete.Key: '],
+    [set(new Date(), 1), 'Update.ExpressionAttributeValues.:from: '],
+  ])('is refused if it is malformed: %#', async (element, message) => {
+    await expect(new TransactionStage().client().transact((tx) => tx.add(element))).rejects.toThrow(
+      message,
+    );
+  });
 });
