@@ -57,7 +57,7 @@ guarantee(
 );
 
 guarantee(
-  'names: a release with a lost response succeeds even if the name has a new owner',
+  'names: a release with a lost response has an unknown outcome if the name has a new owner',
   { without: 'names-overtaken-is-refused' },
   async (library) => {
     const stage = new Stage(library);
