@@ -1,20 +1,22 @@
+/** The shared tests of the calls that run until their signal aborts. */
 import { expect, test, vi } from 'vitest';
-import { partitions } from '../../../../lib/api/once.ts';
-import type { Failure } from '../../../../lib/core/table/engine.ts';
-import type { Hold, Holdfast } from '../../../../lib/index.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { Stage } from '../../../support/stage/stage.ts';
-import { allowWarning } from '../../../support/stage/warnings.ts';
+import { partitions } from '../../../lib/api/once.ts';
+import type { Failure } from '../../../lib/core/table/engine.ts';
+import type { Hold, Holdfast } from '../../../lib/index.ts';
+import { guarantee } from '../../mutation/control.ts';
+import { Stage } from '../../support/stage/stage.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
 
 const EXPIRED: Failure = { reason: 'access-denied', retryable: true, message: 'expired' };
-const REFUSED: Failure = { reason: 'unavailable', retryable: true, message: 'refused' };
+export const REFUSED: Failure = { reason: 'unavailable', retryable: true, message: 'refused' };
 const NO_REGION: Failure = { reason: 'unavailable', retryable: false, message: 'no region' };
 const MISSING: Failure = { reason: 'table-missing', retryable: false, message: 'missing' };
 
-type Work = (hold?: Hold) => unknown;
+export type Work = (hold?: Hold) => unknown;
+type CallName = 'lead' | 'partitions' | 'observe';
 type Start = (holdfast: Holdfast, work: Work, signal?: AbortSignal) => Promise<unknown>;
 
-const calls = (divide = partitions): Record<'lead' | 'partitions' | 'observe', Start> => ({
+export const calls = (divide = partitions): Record<CallName, Start> => ({
   lead: (holdfast, work, signal) => holdfast.election('it').lead('me', work, { signal }),
   partitions: (holdfast, work, signal) => divide(holdfast, 'it', work, { count: 1, signal }),
   observe: async (holdfast, work, signal) => {
@@ -22,7 +24,7 @@ const calls = (divide = partitions): Record<'lead' | 'partitions' | 'observe', S
   },
 });
 
-for (const name of ['lead', 'partitions', 'observe'] as const) {
+export function declareLongRunningTests(name: CallName): void {
   guarantee(
     `${name} outlasts expired credentials, also if it starts meanwhile`,
     { without: { 'expired-credentials-are-final': 'goesOn' } },
@@ -78,28 +80,3 @@ for (const name of ['lead', 'partitions', 'observe'] as const) {
     }
   });
 }
-
-test("a partition's signal aborts at once, also while the table is silent", async () => {
-  const stage = new Stage();
-  const a = stage.process('a');
-  const stop = new AbortController();
-  let signal: AbortSignal | undefined;
-  const work: Work = (hold) => {
-    signal = hold?.signal;
-  };
-  void calls().partitions(a.holdfast, work, stop.signal);
-  await stage.advance(500);
-  a.isCutOff = () => true;
-  await stage.advance(1_000);
-  stop.abort();
-  await stage.advance(1);
-  expect(signal?.aborted).toBe(true);
-});
-
-test('lead counts timeoutMs across outages', async () => {
-  const stage = new Stage();
-  const [a] = await stage.processes('a');
-  a.failing = REFUSED;
-  const leading = a.holdfast.election('it').lead('me', () => {}, { timeoutMs: 45_000 });
-  await expect(stage.run(leading, 47_000)).rejects.toMatchObject({ code: 'acquire-timeout' });
-});
