@@ -1,0 +1,62 @@
+import { describe, expect, it } from 'vitest';
+import { columns, duration, formatFacts, printable } from '../../../../../tools/admin/text.ts';
+
+describe('a printed name', () => {
+  it.each([`Anna's "album" #7`, 'C:\\photos', 'אלבום 7', '相册', 'x'.repeat(1_024)])(
+    'is shown as it is: %s',
+    (name) => {
+      expect(printable(name)).toBe(name);
+    },
+  );
+
+  it.each([
+    ['', '""'],
+    [' a', '" a"'],
+    ['a\nlock', '"a\\nlock"'],
+    ['\u001b[2Ja', '"\\u001b[2Ja"'],
+    ['gpj.\u202ea', '"gpj.\\u202ea"'],
+    ['a\u{e0001}', '"a\\udb40\\udc01"'],
+    ['"a"', '"\\"a\\""'],
+  ])('is quoted and escaped if it could mislead: %j', (name, shown) => {
+    expect(printable(name)).toBe(shown);
+    expect(JSON.parse(shown)).toBe(name);
+  });
+});
+
+it('columns are as wide as their longest cell, without trailing spaces', () => {
+  expect(
+    columns(
+      ['FOR', 'NAME'],
+      [
+        ['12 min', 'a\tb'],
+        ['1 h', 'c'],
+      ],
+    ),
+  ).toBe('FOR     NAME\n12 min  "a\\tb"\n1 h     c');
+});
+
+it('columns have room for a hundred thousand rows', () => {
+  const rows = Array.from({ length: 200_000 }, () => ['a']);
+  expect(columns(['NAME'], rows)).toHaveLength('NAME'.length + 2 * rows.length);
+});
+
+it.each([
+  [-5, '0 s'],
+  [59_999, '59 s'],
+  [61_000, '1 min'],
+  [3 * 3_600_000, '3 h'],
+  [49 * 3_600_000, '2 d'],
+])('formats %i ms as %s', (ms, text) => {
+  expect(duration(ms)).toBe(text);
+});
+
+describe('facts', () => {
+  it('begin in the same column, which a long title moves', () => {
+    const long = 'Deleted as a function';
+    expect(formatFacts({ State: 'ok', [long]: undefined })).toBe('State          ok');
+    expect(formatFacts({ State: 'ok', [long]: 'yes' }).split('\n')).toEqual([
+      'State                 ok',
+      'Deleted as a function yes',
+    ]);
+  });
+});
