@@ -139,7 +139,8 @@ describe('the choice of tests', () => {
     ['lib/extras/post/post.ts', ['recipes/comments', ...ofPost]],
     ['lib/core/util/stamp.ts', ['unit/core/util/stamp', ...ofShop]],
     ['lib/core/hold/row/statements.ts', ofHolds],
-    ['lib/core/holdable/holds.ts', ofHolds],
+    ['lib/core/holdable/holds.ts', [...ofHolds, 'unit/core/util/stamp'].sort()],
+    ['lib/core/work/stuck.ts', ['unit/core/work/stuck']],
     ['tools/admin/scan/pages.ts', ['unit/tools/admin/format/text', 'unit/tools/admin/scan/pages']],
     // The families of commands don't run each other.
     ['tools/cli/commands/run/lock.ts', ['unit/tools/cli/commands/run/lock']],
@@ -219,7 +220,7 @@ describe('the tests of a file', () => {
       '    test/unit/extras/post/sort/crowd.slow.test.ts',
       '  tests of its planted bugs:',
       '    test/unit/extras/post/carry/fleet.slow.test.ts',
-      '  other unit tests of its feature:',
+      '  other unit tests near it:',
       '    test/unit/extras/post/post.test.ts',
       '    test/unit/extras/post/carry/van.test.ts',
       '    test/unit/extras/post/carry/fleet.slow.test.ts',

@@ -31,8 +31,13 @@ const SHARED_TEST_CODE = /^(test\/support|test\/mutation|lib\/testing)\//;
 
 /** The folder of a feature. Its subfolders are parts of one program, which each scenario runs whole. */
 const FEATURE = /^(lib\/((core|extras|integrations)\/)?[^/]+|tools\/admin)(?=\/)/;
-/** These folders are one feature: a hold, the callers that wait for it, and the work under it. */
-const HOLDS = ['lib/core/hold', 'lib/core/holdable', 'lib/core/work'];
+/** Features that the scenarios of other folders also run, with all of those folders. */
+const TESTED_WITH: Readonly<Record<string, readonly string[]>> = {
+  // Callers wait for a hold, and work runs under one.
+  'lib/core/hold': ['lib/core/hold', 'lib/core/holdable', 'lib/core/work'],
+  // The tests of requests, scopes, and invocations take locks, and each lock is a `Holdable`.
+  'lib/core/holdable': ['lib/core'],
+};
 
 export const isSource = (path: string) => /^(lib|functions|tools|infra)\//.test(path);
 export const isPage = (path: string) => /\.md$|^llms\.txt$/.test(path);
@@ -71,8 +76,7 @@ export function testsOf(choices: readonly Choice[]): string[] {
 
 /** Lists the tests in `test/unit` of a source's feature, or of its folder if it is in no feature. */
 export function testsOfFeature(path: string, tree: Tree): string[] {
-  const feature = featureOf(path);
-  return (HOLDS.includes(feature) ? HOLDS : [feature]).flatMap((each) => testsBelow(each, tree));
+  return testsBelow(featureOf(path), tree);
 }
 
 function listGuards(path: string, tree: Tree): Guard[] {
@@ -115,7 +119,7 @@ function guardsOfSource(path: string, tree: Tree): Guard[] {
     guardOfBugs(bugs, tree),
     guardOfImporters(path, tree),
     {
-      reason: 'other unit tests of its feature',
+      reason: 'other unit tests near it',
       tests: near.filter((test) => !own.includes(test)),
     },
     {
@@ -129,10 +133,11 @@ function guardsOfSource(path: string, tree: Tree): Guard[] {
 
 /** The unit tests of a source's feature, or of the nearest folder above it that has fast tests. */
 function unitTestsOf(path: string, tree: Tree): string[] {
-  const ofFeature = testsOfFeature(path, tree);
-  if (ofFeature.some(isFast)) return ofFeature;
-  const above = foldersAbove(featureOf(path)).map((folder) => testsBelow(folder, tree));
-  return above.find((tests) => tests.some(isFast)) ?? ofFeature;
+  const feature = featureOf(path);
+  const nearest = (TESTED_WITH[feature] ?? [feature]).flatMap((folder) => testsBelow(folder, tree));
+  if (nearest.some(isFast)) return nearest;
+  const above = foldersAbove(feature).map((folder) => testsBelow(folder, tree));
+  return above.find((tests) => tests.some(isFast)) ?? nearest;
 }
 
 function featureOf(path: string): string {
