@@ -1,14 +1,14 @@
 /** The cache time in the reports of a Lambda function, by which a wait counts it as idle. */
 import { expect, test } from 'vitest';
-import { chainOf } from '../../../lib/config/chain.ts';
-import type { GetOptions } from '../../../lib/config/index.ts';
-import { readReports } from '../../../lib/config/reports.ts';
-import { storedReportOf } from '../../../lib/config/rows.ts';
-import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
-import * as asItIs from '../../mutation/surface.ts';
-import { Stage } from '../../support/stage/stage.ts';
+import { chainOf } from '../../../../lib/config/chain.ts';
+import type { GetOptions } from '../../../../lib/config/index.ts';
+import { readReports } from '../../../../lib/config/reports.ts';
+import { storedReportOf } from '../../../../lib/config/rows.ts';
+import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import * as asItIs from '../../../mutation/surface.ts';
+import { Stage } from '../../../support/stage/stage.ts';
 
 const POLL_MS = 60_000;
 const CONTEXT = { getRemainingTimeInMillis: () => 30_000 };

@@ -1,10 +1,10 @@
 import { beforeEach, expect, test } from 'vitest';
-import { DAY_MS } from '../../../../lib/core/util/clock.ts';
-import { guarantee } from '../../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../../mutation/load.ts';
-import { hang } from '../../../support/features/callbacks.ts';
-import type { Process } from '../../../support/stage/simulated-process.ts';
-import { allowWarning } from '../../../support/stage/warnings.ts';
+import { DAY_MS } from '../../../../../lib/core/util/clock.ts';
+import { guarantee } from '../../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../../mutation/load.ts';
+import { hang } from '../../../../support/features/callbacks.ts';
+import type { Process } from '../../../../support/stage/simulated-process.ts';
+import { allowWarning } from '../../../../support/stage/warnings.ts';
 import { decline, type Work } from './payments.ts';
 import { LAG_MS, Refunds } from './refunds.ts';
 

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { PublishOptions } from '../../../lib/config/index.ts';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
-import { Stage } from '../../support/stage/stage.ts';
+import type { PublishOptions } from '../../../../lib/config/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import { Stage } from '../../../support/stage/stage.ts';
 
 /** Publishes the values, and stages one more. Then tries a change, and does what its error says. */
 async function followAdvice(library: Library, values: readonly string[], to?: number | 'delete') {
