@@ -24,7 +24,7 @@ describe('the checks that a change deserves', () => {
   });
 
   it.each([
-    ['lib/transaction/draft.ts', ['.ci/release transactions']],
+    ['lib/transaction/draft/draft.ts', ['.ci/release transactions']],
     ['lib/naming/rows.ts', ['.ci/release slow proof', '.ci/release compatibility']],
     [
       'tools/cli/commands/holds/show.ts',
@@ -37,7 +37,7 @@ describe('the checks that a change deserves', () => {
   });
 
   it("include what a path can't tell, for the author to judge", () => {
-    const { possible } = findRows(['lib/transaction/draft.ts']);
+    const { possible } = findRows(['lib/transaction/draft/draft.ts']);
     expect(possible.map(commandOf)).toContain('.ci/release compatibility');
     expect(findRows(['docs/locks.md']).possible).toEqual([]);
   });

@@ -1,12 +1,12 @@
 import { attributesBytes } from '../../core/table/attribute.ts';
-import type { Commit } from '../committer.ts';
+import type { Commit } from '../commit/committer.ts';
+import { statementsOf } from '../commit/statements.ts';
 import { nameOf } from '../errors.ts';
 import type { CallParts, Intent, Run } from '../intent.ts';
 import { bytesOf, ITEMS_MAX, TOTAL_BYTES_MAX } from '../limits.ts';
-import type { MarkerContent } from '../marker-rows.ts';
-import { newId } from '../requests.ts';
+import type { MarkerContent } from '../marker/marker-rows.ts';
 import { fencesAtRisk, type Row, seenOf, writtenBy } from '../rows.ts';
-import { statementsOf } from '../statements.ts';
+import { newId } from '../send/requests.ts';
 
 /** `full`: the run would fit into another batch. `alone`: it needs a commit of its own. */
 type Admission = 'added' | 'full' | 'alone';

@@ -25,7 +25,7 @@ const TIMING_FILES = [
   'lib/core/request/slow-history.ts',
   'lib/core/request/timed-request.ts',
   'lib/core/util/loop-turns.ts',
-  'lib/transaction/conflict-backoff.ts',
+  'lib/transaction/commit/conflict-backoff.ts',
 ];
 /** The rest is for failures that the model of the table lacks, such as a mocked client. */
 const SHARE_MIN = 0.8;

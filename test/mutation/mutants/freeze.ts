@@ -19,7 +19,7 @@ export const FREEZE_MUTANTS = [
   {
     name: 'conflict-pauses-longer',
     realBug: 'A constant is tuned, and a transaction waits longer after its first conflict',
-    file: 'lib/transaction/conflict-backoff.ts',
+    file: 'lib/transaction/commit/conflict-backoff.ts',
     find: 'const PAUSE_MS = { first: 400,',
     replace: 'const PAUSE_MS = { first: 800,',
   },

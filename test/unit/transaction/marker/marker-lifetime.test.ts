@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { isGarbage } from '../../../../functions/garbage/rows.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import type { Transaction, Transactions } from '../../../../lib/transaction/index.ts';
-import { inspectTransactionKey } from '../../../../lib/transaction/key-status.ts';
-import { markerAddress } from '../../../../lib/transaction/marker-rows.ts';
+import { inspectTransactionKey } from '../../../../lib/transaction/marker/key-status.ts';
+import { markerAddress } from '../../../../lib/transaction/marker/marker-rows.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { TransactionStage } from '../../../support/features/transactions.ts';
 

@@ -2,7 +2,7 @@
 import { NumberValue } from '@aws-sdk/lib-dynamodb';
 import { expect, test } from 'vitest';
 import { ExactNumber, type Transaction } from '../../../../lib/transaction/index.ts';
-import { encodeResult } from '../../../../lib/transaction/result.ts';
+import { encodeResult } from '../../../../lib/transaction/values/result.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { TransactionStage } from '../../../support/features/transactions.ts';
 import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';

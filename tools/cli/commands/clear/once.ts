@@ -4,7 +4,7 @@ import { type OnceStatus, onceControl } from '../../../../lib/extras/jobs/once-c
 import {
   inspectTransactionKey,
   type TransactionKeyStatus,
-} from '../../../../lib/transaction/key-status.ts';
+} from '../../../../lib/transaction/marker/key-status.ts';
 import { inspectResource } from '../../../admin/inspect.ts';
 import { formatCommand } from '../../../admin/shell-command.ts';
 import { columns, formatFacts, isoTime, jsonLines, printable } from '../../../admin/text.ts';

@@ -1,5 +1,5 @@
-import { isHoldfastError } from '../core/util/errors.ts';
-import type { Warning } from '../core/util/warn.ts';
+import { isHoldfastError } from '../../core/util/errors.ts';
+import type { Warning } from '../../core/util/warn.ts';
 
 const UNGUARDED: Warning = {
   code: 'HOLDFAST_UNGUARDED_COMMIT',

@@ -1,5 +1,5 @@
-import type { Runtime } from '../core/runtime/runtime.ts';
-import type { Engine } from '../core/table/engine.ts';
+import type { Runtime } from '../../core/runtime/runtime.ts';
+import type { Engine } from '../../core/table/engine.ts';
 import type { CallStage } from './call-stage.ts';
 
 /** The instance's runtime, and the engine for transactions, which `transactions()` can replace. */

@@ -1,5 +1,5 @@
-import type { TransactionalRelease } from '../core/runtime/joining.ts';
-import type { Statement } from '../core/table/engine.ts';
+import type { TransactionalRelease } from '../../core/runtime/joining.ts';
+import type { Statement } from '../../core/table/engine.ts';
 import { withConditionOf } from './conditions.ts';
 
 /** The guards and releases of one row, such as those of two permits of a semaphore. */

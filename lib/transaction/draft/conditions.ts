@@ -1,5 +1,5 @@
-import { conjunct } from '../core/hold/fence.ts';
-import type { Statement } from '../core/table/engine.ts';
+import { conjunct } from '../../core/hold/fence.ts';
+import type { Statement } from '../../core/table/engine.ts';
 
 const PLACEHOLDER = /[#:]\w+/g;
 

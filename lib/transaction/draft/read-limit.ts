@@ -1,7 +1,7 @@
-import type { ItemAddress } from '../core/table/engine.ts';
-import { nameOf, type TransactionTooLargeError } from './errors.ts';
-import { ITEMS_MAX, ROWS_MAX, tooManyItems } from './limits.ts';
-import { isUsed, type Row } from './rows.ts';
+import type { ItemAddress } from '../../core/table/engine.ts';
+import { nameOf, type TransactionTooLargeError } from '../errors.ts';
+import { ITEMS_MAX, ROWS_MAX, tooManyItems } from '../limits.ts';
+import { isUsed, type Row } from '../rows.ts';
 
 /**
  * Refuses the reads of a run that has more items than a commit can take. The run would fail at its

@@ -1,6 +1,6 @@
-import { checkName } from '../core/runtime/options.ts';
-import type { Runtime } from '../core/runtime/runtime.ts';
-import { type Attributes, stringOf } from '../core/table/attribute.ts';
+import { checkName } from '../../core/runtime/options.ts';
+import type { Runtime } from '../../core/runtime/runtime.ts';
+import { type Attributes, stringOf } from '../../core/table/attribute.ts';
 import { lifetimeOf, markerAddress } from './marker-rows.ts';
 
 /** What has happened under the key of a transaction. Times are epoch milliseconds. */

@@ -1,12 +1,12 @@
-import { type FenceableInput, isMarshalled, withoutVersion } from '../core/hold/fence.ts';
-import type { Attributes } from '../core/table/attribute.ts';
-import { checkFieldNames, decodeItem, defined } from '../core/table/codec.ts';
-import type { MarshallOptions } from '../core/table/dynamo/client.ts';
-import type { ItemAddress, Statement } from '../core/table/engine.ts';
-import { InvalidArgumentError } from '../core/util/errors.ts';
+import { type FenceableInput, isMarshalled, withoutVersion } from '../../core/hold/fence.ts';
+import type { Attributes } from '../../core/table/attribute.ts';
+import { checkFieldNames, decodeItem, defined } from '../../core/table/codec.ts';
+import type { MarshallOptions } from '../../core/table/dynamo/client.ts';
+import type { ItemAddress, Statement } from '../../core/table/engine.ts';
+import { InvalidArgumentError } from '../../core/util/errors.ts';
+import type { Tables } from '../tables.ts';
+import { encodeDocument } from '../values/document-values.ts';
 import { unlessEmpty } from './conditions.ts';
-import { encodeDocument } from './document-values.ts';
-import type { Tables } from './tables.ts';
 
 /** Input of one action of a {@link TransactItem}. */
 export interface TransactInput extends FenceableInput {
