@@ -1,6 +1,6 @@
 import { strict as assert } from 'node:assert';
+import { LARGE_GROUP } from '../../lib/group/follow/snapshot-cache.ts';
 import { group } from '../../lib/group/index.ts';
-import { LARGE_GROUP } from '../../lib/group/snapshot-cache.ts';
 import type { Section } from '../common/report.ts';
 import { COLD_CALL_METHOD, type ColdCall, measureColdCalls } from '../fleet-size/cold-call.ts';
 

@@ -1,5 +1,5 @@
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
-import { Balancer, type BalancerOptions } from '../../lib/group/balancer.ts';
+import { Balancer, type BalancerOptions } from '../../lib/group/balancer/balancer.ts';
 import { Holdfast } from '../../lib/index.ts';
 import { MemoryEngine } from '../../lib/testing/emulator/engine.ts';
 import { atLeast, type Figure, type Section, timed } from '../common/report.ts';

@@ -9,7 +9,7 @@ import { findRecipe } from './load.ts';
 import { promise, QUIET } from './promise.ts';
 
 for (const path of [
-  'lib/group/balancer.ts',
+  'lib/group/balancer/balancer.ts',
   'lib/group/group.ts',
   'lib/group/index.ts',
   'docs/membership.md',

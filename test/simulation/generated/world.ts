@@ -1,5 +1,5 @@
 import type { Exported } from '../../../lib/api/recipes.ts';
-import type { Membership } from '../../../lib/group/membership.ts';
+import type { Membership } from '../../../lib/group/member/membership.ts';
 import type { Holdfast } from '../../../lib/index.ts';
 import type { VirtualTable } from '../../../lib/testing/index.ts';
 import type { Library } from '../../mutation/load.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
-import { rosterOf } from '../../../lib/group/roster.ts';
+import { rosterOf } from '../../../lib/group/follow/roster.ts';
 import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../support/features/groups.ts';
 
 describe('watching a group', () => {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { partsOf } from '../../../../functions/sentinel/serve.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
+import { LARGE_GROUP } from '../../../../lib/group/follow/snapshot-cache.ts';
 import { group } from '../../../../lib/group/index.ts';
-import { LARGE_GROUP } from '../../../../lib/group/snapshot-cache.ts';
 import { VirtualTable } from '../../../../lib/testing/index.ts';
 
 test("sweeping a large group uses no cache rows, which the sentinel's role may not", async () => {

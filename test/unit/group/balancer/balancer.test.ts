@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
-import { Balancer, type BalancerOptions, ownersOf } from '../../../../lib/group/balancer.ts';
+import {
+  Balancer,
+  type BalancerOptions,
+  ownersOf,
+} from '../../../../lib/group/balancer/balancer.ts';
 import type { GroupMember } from '../../../../lib/group/index.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 import { member } from '../member.ts';

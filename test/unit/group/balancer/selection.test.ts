@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
-import { Balancer, type PickedMember } from '../../../../lib/group/balancer.ts';
+import { Balancer, type PickedMember } from '../../../../lib/group/balancer/balancer.ts';
 import type { GroupMember } from '../../../../lib/group/index.ts';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { guarantee } from '../../../mutation/control.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SHARED_REFRESH_MIN } from '../../../../lib/group/shared-refresh.ts';
+import { SHARED_REFRESH_MIN } from '../../../../lib/group/follow/shared-refresh.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../mutation/load.ts';
 import { GroupStage } from '../../../support/features/groups.ts';

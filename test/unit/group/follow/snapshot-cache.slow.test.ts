@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { SharedPoll } from '../../../../lib/core/watch/shared-poll.ts';
-import { LARGE_GROUP } from '../../../../lib/group/snapshot-cache.ts';
+import { LARGE_GROUP } from '../../../../lib/group/follow/snapshot-cache.ts';
 import { VirtualTable } from '../../../../lib/testing/virtual-table.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
+import { LARGE_GROUP, SNAPSHOT_AGE_MAX_MS } from '../../../../lib/group/follow/snapshot-cache.ts';
 import { group } from '../../../../lib/group/index.ts';
 import { claim, holdBack, leave } from '../../../../lib/group/rows.ts';
-import { LARGE_GROUP, SNAPSHOT_AGE_MAX_MS } from '../../../../lib/group/snapshot-cache.ts';
 import { GroupStore } from '../../../../lib/group/store.ts';
 import { type EngineCall, VirtualTable } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';

@@ -1,5 +1,5 @@
-import { CacheRow } from '../core/watch/cache-row.ts';
-import type { GroupStore } from './store.ts';
+import { CacheRow } from '../../core/watch/cache-row.ts';
+import type { GroupStore } from '../store.ts';
 
 /** So many that one is likely to outlive the sweeper. */
 const STANDBYS = 4;

@@ -1,7 +1,7 @@
-import { isPresent } from './rows.ts';
-import type { Snapshot } from './snapshot.ts';
+import { isPresent } from '../rows.ts';
+import type { Snapshot } from '../snapshot.ts';
+import type { Listing } from '../store.ts';
 import { SNAPSHOT_AGE_MAX_MS } from './snapshot-cache.ts';
-import type { Listing } from './store.ts';
 
 /**
  * The members that a reader leaves out because their lease has ended. While no process sweeps, the

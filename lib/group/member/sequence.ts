@@ -1,4 +1,4 @@
-import type { MemberRow } from './rows.ts';
+import type { MemberRow } from '../rows.ts';
 
 /**
  * The sequence numbers of a member's events, which grow across all incarnations of its id. Each

@@ -1,6 +1,6 @@
-import { failureOf } from '../core/table/failure.ts';
-import { sleep } from '../core/util/clock.ts';
-import { CacheRow } from '../core/watch/cache-row.ts';
+import { failureOf } from '../../core/table/failure.ts';
+import { sleep } from '../../core/util/clock.ts';
+import { CacheRow } from '../../core/watch/cache-row.ts';
 import {
   deltasUpTo,
   fromJson,
@@ -10,8 +10,8 @@ import {
   type Snapshot,
   type Stamp,
   survivesJson,
-} from './snapshot.ts';
-import type { GroupStore } from './store.ts';
+} from '../snapshot.ts';
+import type { GroupStore } from '../store.ts';
 
 /** Followers of a group with this many members share their queries. */
 export const LARGE_GROUP = 64;

@@ -1,7 +1,7 @@
-import { CacheRow } from '../core/watch/cache-row.ts';
-import { fromJson, isAfter, type Snapshot, survivesJson } from './snapshot.ts';
+import { CacheRow } from '../../core/watch/cache-row.ts';
+import { fromJson, isAfter, type Snapshot, survivesJson } from '../snapshot.ts';
+import type { GroupStore } from '../store.ts';
 import { SNAPSHOT_AGE_MAX_MS } from './snapshot-cache.ts';
-import type { GroupStore } from './store.ts';
 
 /** With fewer members, a query costs little more than reading the copy. */
 export const SHARED_REFRESH_MIN = 24;

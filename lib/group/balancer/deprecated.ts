@@ -1,4 +1,4 @@
-import type { StandardSchema } from '../core/util/standard-schema.ts';
+import type { StandardSchema } from '../../core/util/standard-schema.ts';
 
 /** @deprecated Use `StandardSchema<unknown, Meta>`. */
 export type MetaSchema<Meta> = StandardSchema<unknown, Meta>;

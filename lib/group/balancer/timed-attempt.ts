@@ -1,5 +1,5 @@
-import { onAbort } from '../core/util/abort.ts';
-import type { Clock } from '../core/util/clock.ts';
+import { onAbort } from '../../core/util/abort.ts';
+import type { Clock } from '../../core/util/clock.ts';
 
 /** What ends an attempt before its work has ended. */
 interface AttemptLimits {
