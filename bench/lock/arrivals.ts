@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { rowOf } from '../../lib/core/hold/rows.ts';
+import { rowOf } from '../../lib/core/hold/row/rows.ts';
 import type { WriteResult } from '../../lib/core/table/engine.ts';
 
 /**

@@ -11,7 +11,7 @@ const REFUSAL = `the bug ${BUG} has crashed`;
 function libraryWith(code: string): Promise<Library> {
   const find = 'export function proposeToken(';
   const replace = `${find}) { ${code} } function unused(`;
-  const file = 'lib/core/hold/tokens.ts';
+  const file = 'lib/core/hold/row/tokens.ts';
   const { path, source } = changeOf({ name: 'example', realBug: '', file, find, replace });
   return loadChanged(path, source);
 }

@@ -2,7 +2,7 @@
 
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { claims } from '../../lib/api/recipes.ts';
-import { timeOfToken } from '../../lib/core/hold/tokens.ts';
+import { timeOfToken } from '../../lib/core/hold/row/tokens.ts';
 import type { Claim, ClaimReference } from '../../lib/locks/claims/claim.ts';
 import { liveEntries, rowOf } from '../../lib/locks/claims/rows.ts';
 import { CLAIMS, type HeldResource } from './overview.ts';

@@ -1,6 +1,6 @@
 import type { RolloutState } from '../../lib/config/rollout-machine.ts';
 import type { ReaderReport, Rollout } from '../../lib/config/rows.ts';
-import type { EvictionRecord } from '../../lib/core/hold/eviction-rows.ts';
+import type { EvictionRecord } from '../../lib/core/hold/row/eviction-rows.ts';
 import type { HolderInfo } from '../../lib/core/holdable/holdable.ts';
 import type { PlainValue } from '../../lib/core/table/codec.ts';
 import type { ScheduleStatus } from '../../lib/extras/jobs/schedule/status.ts';

@@ -2,8 +2,8 @@
 
 import { rolloutChangedBy, rolloutState } from '../../lib/config/rollout-machine.ts';
 import type { Head } from '../../lib/config/rows.ts';
-import type { Row } from '../../lib/core/hold/rows.ts';
-import { type SessionRow, sessionRowOf } from '../../lib/core/hold/session-rows.ts';
+import type { Row } from '../../lib/core/hold/row/rows.ts';
+import { type SessionRow, sessionRowOf } from '../../lib/core/hold/session/session-rows.ts';
 import { statusOf } from '../../lib/core/holdable/holdable.ts';
 import { type Attributes, stringOf } from '../../lib/core/table/attribute.ts';
 import { decodeItem } from '../../lib/core/table/codec.ts';

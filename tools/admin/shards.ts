@@ -1,6 +1,6 @@
 /** Shows the rows of a semaphore with shards as the one resource that programs know. */
 
-import type { Row } from '../../lib/core/hold/rows.ts';
+import type { Row } from '../../lib/core/hold/row/rows.ts';
 import type { HoldStatus } from '../../lib/core/holdable/holdable.ts';
 import type { Resource } from '../../lib/core/request/client.ts';
 import { SHARD } from '../../lib/core/table/schema.ts';

@@ -1,6 +1,6 @@
-import { parseEviction, placeOfEviction } from '../../core/hold/eviction-rows.ts';
 import { Hold, type SharedHold } from '../../core/hold/hold.ts';
-import { labelOf } from '../../core/hold/rows.ts';
+import { parseEviction, placeOfEviction } from '../../core/hold/row/eviction-rows.ts';
+import { labelOf } from '../../core/hold/row/rows.ts';
 import type { AcquireOptions, Holdable, TryAcquireResult } from '../../core/holdable/holdable.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
 import { checkCall } from '../../core/runtime/check-call.ts';

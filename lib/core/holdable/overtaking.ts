@@ -1,5 +1,5 @@
 import type { Hold } from '../hold/hold.ts';
-import { type Row, unitsOf } from '../hold/rows.ts';
+import { type Row, unitsOf } from '../hold/row/rows.ts';
 
 /** Wait of a caller whose own hold has passed the queue. It doubles with each pass in a chain. */
 const FIRST_WAIT_MS = 1_000;

@@ -4,7 +4,7 @@
  */
 
 import type { Hold } from '../../core/hold/hold.ts';
-import { wasCreatedWith } from '../../core/hold/rows.ts';
+import { wasCreatedWith } from '../../core/hold/row/rows.ts';
 import type { Reply, TableClient } from '../../core/request/client.ts';
 import { ageOf, type Instant } from '../../core/util/clock.ts';
 import type { Result } from './rows.ts';

@@ -1,4 +1,4 @@
-import { AHEAD_OF_NEWCOMERS } from '../../core/hold/session.ts';
+import { AHEAD_OF_NEWCOMERS } from '../../core/hold/session/session.ts';
 import type { Responded } from '../../core/request/retry-loop.ts';
 import { RetryingClient, type RetryingOptions } from '../../core/request/retrying-client.ts';
 import type { Runtime } from '../../core/runtime/runtime.ts';

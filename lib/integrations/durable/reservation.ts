@@ -3,13 +3,13 @@
  * first write, so a step that runs again finds what its earlier attempt has done.
  */
 
-import { Cleanup } from '../../core/hold/cleanup.ts';
-import type { Grant } from '../../core/hold/grant.ts';
+import { Cleanup } from '../../core/hold/grant/cleanup.ts';
+import type { Grant } from '../../core/hold/grant/grant.ts';
+import { LOSSES } from '../../core/hold/grant/lifecycle.ts';
+import type { ReleaseResult } from '../../core/hold/grant/removal.ts';
 import type { HeldRow } from '../../core/hold/held-row.ts';
-import { LOSSES } from '../../core/hold/lifecycle.ts';
-import type { ReleaseResult } from '../../core/hold/removal.ts';
-import { type Holder, labelOf } from '../../core/hold/rows.ts';
-import { isRevoked } from '../../core/hold/tombstone.ts';
+import { type Holder, labelOf } from '../../core/hold/row/rows.ts';
+import { isRevoked } from '../../core/hold/row/tombstone.ts';
 import type { LocalQueue } from '../../core/holdable/local-queue.ts';
 import { AcquireTimeoutError, type HoldEndReason } from '../../core/util/errors.ts';
 import { changeEntry, type SentMove } from '../../locks/exports/export-moves.ts';

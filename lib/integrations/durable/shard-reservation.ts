@@ -2,7 +2,7 @@
  * A block's reservation at a semaphore with shards. An attempt that crashed has not recorded which
  * shard it chose, so each one begins by reading them all.
  */
-import { labelOf } from '../../core/hold/rows.ts';
+import { labelOf } from '../../core/hold/row/rows.ts';
 import { AcquireTimeoutError, isHoldfastError } from '../../core/util/errors.ts';
 import { freeExport } from '../../locks/exports/portable.ts';
 import type { ShardedPermits } from '../../locks/shards/sharded-permits.ts';

@@ -1,8 +1,8 @@
-import type { Granted } from '../../core/hold/grant.ts';
+import type { Granted } from '../../core/hold/grant/grant.ts';
 import type { HeldRow, Proposal } from '../../core/hold/held-row.ts';
 import type { Hold, SharedHold } from '../../core/hold/hold.ts';
-import type { Holder, Row } from '../../core/hold/rows.ts';
-import { proposeToken, TOKENS_PER_GRANT } from '../../core/hold/tokens.ts';
+import type { Holder, Row } from '../../core/hold/row/rows.ts';
+import { proposeToken, TOKENS_PER_GRANT } from '../../core/hold/row/tokens.ts';
 import { Holdable, type LeaseOptions } from '../../core/holdable/holdable.ts';
 import { holdsOf } from '../../core/holdable/holds.ts';
 import type { LocalQueue } from '../../core/holdable/local-queue.ts';

@@ -1,9 +1,9 @@
 /** Sends the changes of one entry, and undoes those whose caller has given up. */
-import { Cleanup } from '../../core/hold/cleanup.ts';
+import { Cleanup } from '../../core/hold/grant/cleanup.ts';
 import type { HeldRow } from '../../core/hold/held-row.ts';
-import type { Holder, Row } from '../../core/hold/rows.ts';
-import { release } from '../../core/hold/statements.ts';
-import { entriesOf } from '../../core/hold/tombstone.ts';
+import type { Holder, Row } from '../../core/hold/row/rows.ts';
+import { release } from '../../core/hold/row/statements.ts';
+import { entriesOf } from '../../core/hold/row/tombstone.ts';
 import { NO_TIME, RetryLoop, type Round } from '../../core/request/retry-loop.ts';
 import type { WriteStatement } from '../../core/table/engine.ts';
 import { cancelMove, type Move, restoreEntry } from './export-rows.ts';

@@ -2,9 +2,9 @@
  * The statements that change an export's entry. Each depends on that entry alone, so the other
  * holders of a semaphore can't starve it. `export-state.ts` has the states between them.
  */
-import type { Entry, Holder } from '../../core/hold/rows.ts';
-import { garbageAt } from '../../core/hold/statements.ts';
-import { TOKENS_PER_GRANT, timeOfToken } from '../../core/hold/tokens.ts';
+import type { Entry, Holder } from '../../core/hold/row/rows.ts';
+import { garbageAt } from '../../core/hold/row/statements.ts';
+import { TOKENS_PER_GRANT, timeOfToken } from '../../core/hold/row/tokens.ts';
 import { defined, type PlainItem } from '../../core/table/codec.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
 import { type UpdateStatement, updateOf, updateText } from '../../core/table/statement.ts';

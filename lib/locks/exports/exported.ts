@@ -1,7 +1,7 @@
 /** The JSON that carries a hold to another process. */
 
-import type { Grant } from '../../core/hold/grant.ts';
-import { type Holder, labelOf } from '../../core/hold/rows.ts';
+import type { Grant } from '../../core/hold/grant/grant.ts';
+import { type Holder, labelOf } from '../../core/hold/row/rows.ts';
 import type { HoldSpec } from '../../core/holdable/holds.ts';
 import { checkName } from '../../core/runtime/options.ts';
 import { HoldfastError, InvalidArgumentError } from '../../core/util/errors.ts';

@@ -3,9 +3,9 @@
  * whichever declaration comes first keeps all others out. It never changes, and never expires.
  */
 
-import { numberOf, type Row, sizesOf } from '../../core/hold/rows.ts';
-import { NEVER } from '../../core/hold/statements.ts';
-import { TOKENS_PER_MS } from '../../core/hold/tokens.ts';
+import { numberOf, type Row, sizesOf } from '../../core/hold/row/rows.ts';
+import { NEVER } from '../../core/hold/row/statements.ts';
+import { TOKENS_PER_MS } from '../../core/hold/row/tokens.ts';
 import { encodeItem } from '../../core/table/codec.ts';
 import type { ItemAddress, WriteStatement } from '../../core/table/engine.ts';
 import { HoldfastError } from '../../core/util/errors.ts';

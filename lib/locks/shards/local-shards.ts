@@ -1,4 +1,4 @@
-import { type Row, rowOf } from '../../core/hold/rows.ts';
+import { type Row, rowOf } from '../../core/hold/row/rows.ts';
 import type { Holds } from '../../core/holdable/holds.ts';
 import type { Reply } from '../../core/request/client.ts';
 import type { RetryingOptions } from '../../core/request/retrying-client.ts';

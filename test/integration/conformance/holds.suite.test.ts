@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { markEnding, resize, revokeEntry } from '../../../lib/core/hold/busy-statements.ts';
-import type { Holder, Row } from '../../../lib/core/hold/rows.ts';
-import { checkIn } from '../../../lib/core/hold/statements.ts';
-import { counterOf, draw, ticketOf } from '../../../lib/core/hold/tickets.ts';
+import { markEnding, resize, revokeEntry } from '../../../lib/core/hold/row/busy-statements.ts';
+import type { Holder, Row } from '../../../lib/core/hold/row/rows.ts';
+import { checkIn } from '../../../lib/core/hold/row/statements.ts';
+import { counterOf, draw, ticketOf } from '../../../lib/core/hold/row/tickets.ts';
 import { Holds } from '../../../lib/core/holdable/holds.ts';
 import { TableClient } from '../../../lib/core/request/client.ts';
 import { createRuntime } from '../../../lib/core/runtime/runtime.ts';

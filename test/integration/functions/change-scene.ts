@@ -3,7 +3,7 @@ import type { EventEntry } from '../../../functions/fanout/entries.ts';
 import { STREAM_FILTERS } from '../../../functions/fanout/filters.ts';
 import type { StreamRecord } from '../../../functions/fanout/stream-record.ts';
 import { withPosition } from '../../../functions/position.ts';
-import { rowOf } from '../../../lib/core/hold/rows.ts';
+import { rowOf } from '../../../lib/core/hold/row/rows.ts';
 import type { Attributes } from '../../../lib/core/table/attribute.ts';
 import { decodeItem } from '../../../lib/core/table/codec.ts';
 import { MEMBER } from '../../../lib/core/table/schema.ts';

@@ -12,7 +12,7 @@ export const FREEZE_MUTANTS = [
   {
     name: 'take-backs-off-longer',
     realBug: 'A constant is tuned, and callers that have lost several races wait longer',
-    file: 'lib/core/hold/acquire.ts',
+    file: 'lib/core/hold/acquire/acquire.ts',
     find: 'const TAKE_BACKOFF = { firstMs: 6,',
     replace: 'const TAKE_BACKOFF = { firstMs: 12,',
   },

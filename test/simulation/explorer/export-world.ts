@@ -1,5 +1,5 @@
 import type { Hold } from '../../../lib/core/hold/hold.ts';
-import { type Holder, labelOf, rowOf } from '../../../lib/core/hold/rows.ts';
+import { type Holder, labelOf, rowOf } from '../../../lib/core/hold/row/rows.ts';
 import { sleep } from '../../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../../lib/core/util/errors.ts';
 import type { Holdfast } from '../../../lib/index.ts';

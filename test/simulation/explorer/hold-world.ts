@@ -1,6 +1,6 @@
 import type { Hold } from '../../../lib/core/hold/hold.ts';
-import { rowOf, unitsOf } from '../../../lib/core/hold/rows.ts';
-import { originalId } from '../../../lib/core/hold/tombstone.ts';
+import { rowOf, unitsOf } from '../../../lib/core/hold/row/rows.ts';
+import { originalId } from '../../../lib/core/hold/row/tombstone.ts';
 import { Holdable } from '../../../lib/core/holdable/holdable.ts';
 import { Holds } from '../../../lib/core/holdable/holds.ts';
 import { TableClient } from '../../../lib/core/request/client.ts';

@@ -1,4 +1,4 @@
-import { labelOf, rowOf } from '../../../lib/core/hold/rows.ts';
+import { labelOf, rowOf } from '../../../lib/core/hold/row/rows.ts';
 import { stringOf } from '../../../lib/core/table/attribute.ts';
 import { DEFAULT_LEASE_MS_MAX, NEVER } from './lifetimes.ts';
 import { PERMITS, type Resource, SLOTS } from './program.ts';

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { rowOf } from '../../../lib/core/hold/rows.ts';
-import { sessionRowOf } from '../../../lib/core/hold/session-rows.ts';
+import { rowOf } from '../../../lib/core/hold/row/rows.ts';
+import { sessionRowOf } from '../../../lib/core/hold/session/session-rows.ts';
 import type { Attributes } from '../../../lib/core/table/attribute.ts';
 import type { ItemAddress } from '../../../lib/core/table/engine.ts';
 import type { Hold } from '../../../lib/index.ts';

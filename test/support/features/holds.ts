@@ -1,4 +1,4 @@
-import { labelOf, type Row, rowOf } from '../../../lib/core/hold/rows.ts';
+import { labelOf, type Row, rowOf } from '../../../lib/core/hold/row/rows.ts';
 import { type HoldSpec, Holds } from '../../../lib/core/holdable/holds.ts';
 import type { LocalQueue } from '../../../lib/core/holdable/local-queue.ts';
 import { Invocations } from '../../../lib/core/lambda/invocations.ts';

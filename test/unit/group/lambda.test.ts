@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
-import type { Session } from '../../../lib/core/hold/session.ts';
+import type { Session } from '../../../lib/core/hold/session/session.ts';
 import { holdsOf } from '../../../lib/core/holdable/holds.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { GroupStage, LEASE_MS } from '../../support/features/groups.ts';

@@ -1,5 +1,5 @@
-import type { EvictionRecord } from '../../../lib/core/hold/eviction-rows.ts';
 import type { HeldKind } from '../../../lib/core/hold/kinds.ts';
+import type { EvictionRecord } from '../../../lib/core/hold/row/eviction-rows.ts';
 import type { Resource } from '../../../lib/core/request/client.ts';
 import type { Overview } from '../../admin/overview.ts';
 import { kindOf, printable } from '../../admin/text.ts';

@@ -1,5 +1,5 @@
-import type { ReleaseResult } from '../../../../lib/core/hold/removal.ts';
-import { rowOf } from '../../../../lib/core/hold/rows.ts';
+import type { ReleaseResult } from '../../../../lib/core/hold/grant/removal.ts';
+import { rowOf } from '../../../../lib/core/hold/row/rows.ts';
 import { checkExclusion } from '../../checkers/exclusion.ts';
 import {
   fencedMutexModel,

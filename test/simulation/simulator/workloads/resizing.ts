@@ -1,5 +1,5 @@
 import type { SharedHold } from '../../../../lib/core/hold/hold.ts';
-import { rowOf, unitsOf } from '../../../../lib/core/hold/rows.ts';
+import { rowOf, unitsOf } from '../../../../lib/core/hold/row/rows.ts';
 import { type Clock, sleep } from '../../../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../../../lib/index.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';

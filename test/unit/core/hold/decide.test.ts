@@ -6,7 +6,7 @@ import {
   type Knowledge,
   type SessionSight,
 } from '../../../../lib/core/hold/decide.ts';
-import type { Holder, Row, Waiter } from '../../../../lib/core/hold/rows.ts';
+import type { Holder, Row, Waiter } from '../../../../lib/core/hold/row/rows.ts';
 import { guarantee } from '../../../mutation/control.ts';
 
 const NOW = 1_000_000;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import * as documents from '../../../../lib/config/rows.ts';
-import * as holds from '../../../../lib/core/hold/rows.ts';
+import * as holds from '../../../../lib/core/hold/row/rows.ts';
 import { encodeItem } from '../../../../lib/core/table/codec.ts';
 import * as groups from '../../../../lib/group/rows.ts';
 import * as claims from '../../../../lib/locks/claims/rows.ts';

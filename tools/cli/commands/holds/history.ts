@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
-import type { EvictionRecord } from '../../../../lib/core/hold/eviction-rows.ts';
+import type { EvictionRecord } from '../../../../lib/core/hold/row/eviction-rows.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { endings } from '../../../../lib/locks/endings.ts';
 import { formatCommand } from '../../../admin/shell-command.ts';

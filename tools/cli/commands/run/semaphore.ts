@@ -1,6 +1,6 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { type Semaphore, semaphore } from '../../../../lib/api/recipes.ts';
-import { unitsOf } from '../../../../lib/core/hold/rows.ts';
+import { unitsOf } from '../../../../lib/core/hold/row/rows.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { parseLayout } from '../../../../lib/locks/shards/layout.ts';
 import { readHeldRow } from '../../../admin/inspect.ts';

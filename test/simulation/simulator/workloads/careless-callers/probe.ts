@@ -1,4 +1,4 @@
-import { originalId } from '../../../../../lib/core/hold/tombstone.ts';
+import { originalId } from '../../../../../lib/core/hold/row/tombstone.ts';
 import type {
   Answer,
   Engine,

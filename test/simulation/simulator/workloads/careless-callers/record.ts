@@ -1,5 +1,5 @@
-import { labelOf } from '../../../../../lib/core/hold/rows.ts';
-import { originalId } from '../../../../../lib/core/hold/tombstone.ts';
+import { labelOf } from '../../../../../lib/core/hold/row/rows.ts';
+import { originalId } from '../../../../../lib/core/hold/row/tombstone.ts';
 import type { Hold } from '../../../../../lib/index.ts';
 import { checkExclusion } from '../../../checkers/exclusion.ts';
 import {

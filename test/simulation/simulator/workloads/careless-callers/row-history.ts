@@ -1,5 +1,5 @@
-import { type Holder, rowOf } from '../../../../../lib/core/hold/rows.ts';
-import { originalId } from '../../../../../lib/core/hold/tombstone.ts';
+import { type Holder, rowOf } from '../../../../../lib/core/hold/row/rows.ts';
+import { originalId } from '../../../../../lib/core/hold/row/tombstone.ts';
 import { placeInGroup } from '../../../../../lib/core/table/schema.ts';
 import type { Clock } from '../../../../../lib/core/util/clock.ts';
 import type { RowChange } from '../../table.ts';

@@ -1,4 +1,4 @@
-import { labelOf } from '../../../../../lib/core/hold/rows.ts';
+import { labelOf } from '../../../../../lib/core/hold/row/rows.ts';
 import { checkProgress, checkPromptness, type Span } from '../../../checkers/holds.ts';
 import type { Verdict } from '../../../checkers/verdict.ts';
 import type { Probe } from './probe.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { handOver } from '../../../../../lib/core/hold/statements.ts';
-import { proposeToken } from '../../../../../lib/core/hold/tokens.ts';
+import { handOver } from '../../../../../lib/core/hold/row/statements.ts';
+import { proposeToken } from '../../../../../lib/core/hold/row/tokens.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { type HoldProcess, HoldStage } from '../../../../support/features/holds.ts';

@@ -4,7 +4,7 @@ import {
   type GrantState,
   LOSSES,
   transition,
-} from '../../../../../lib/core/hold/lifecycle.ts';
+} from '../../../../../lib/core/hold/grant/lifecycle.ts';
 
 const at = (ms: number) => ({ monotonicMs: ms, wallMs: ms });
 const EVENTS: readonly GrantEvent[] = [

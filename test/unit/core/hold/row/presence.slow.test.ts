@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { decodePresence, encodePresence } from '../../../../../lib/core/hold/presence.ts';
+import { decodePresence, encodePresence } from '../../../../../lib/core/hold/row/presence.ts';
 import { canonicalNumber } from '../../../../../lib/core/table/decimal.ts';
 import { SeededRandom } from '../../../../../lib/testing/seeded-random.ts';
 import { guarantee } from '../../../../mutation/control.ts';

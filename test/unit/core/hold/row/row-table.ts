@@ -1,4 +1,4 @@
-import { type Row, rowOf } from '../../../../../lib/core/hold/rows.ts';
+import { type Row, rowOf } from '../../../../../lib/core/hold/row/rows.ts';
 import type { Attributes } from '../../../../../lib/core/table/attribute.ts';
 import type { ItemAddress, WriteStatement } from '../../../../../lib/core/table/engine.ts';
 import { MemoryTables } from '../../../../../lib/testing/emulator/tables.ts';

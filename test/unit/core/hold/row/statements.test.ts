@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Entry, UnitRequest } from '../../../../../lib/core/hold/rows.ts';
+import type { Entry, UnitRequest } from '../../../../../lib/core/hold/row/rows.ts';
 import { type Control, guarantee } from '../../../../mutation/control.ts';
 import type { Library } from '../../../../mutation/load.ts';
 import { Stage } from '../../../../support/stage/stage.ts';

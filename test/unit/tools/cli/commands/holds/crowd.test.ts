@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { counterOf } from '../../../../../../lib/core/hold/tickets.ts';
+import { counterOf } from '../../../../../../lib/core/hold/row/tickets.ts';
 import { OverviewBuilder } from '../../../../../../tools/admin/overview-builder.ts';
 import { show } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { HoldStage } from '../../../../../support/features/holds.ts';

@@ -1,7 +1,7 @@
-import { NO_TIME } from '../request/retry-loop.ts';
-import type { Failure } from '../table/engine.ts';
-import { findDead } from './decide.ts';
-import type { HeldRow } from './held-row.ts';
+import { NO_TIME } from '../../request/retry-loop.ts';
+import type { Failure } from '../../table/engine.ts';
+import { findDead } from '../decide.ts';
+import type { HeldRow } from '../held-row.ts';
 import { sessionRowOf } from './session-rows.ts';
 
 /**

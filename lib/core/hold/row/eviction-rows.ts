@@ -1,7 +1,7 @@
-import type { Resource } from '../request/client.ts';
-import type { Attributes } from '../table/attribute.ts';
-import { decodeItem, encodeItem } from '../table/codec.ts';
-import type { ItemAddress, WriteStatement } from '../table/engine.ts';
+import type { Resource } from '../../request/client.ts';
+import type { Attributes } from '../../table/attribute.ts';
+import { decodeItem, encodeItem } from '../../table/codec.ts';
+import type { ItemAddress, WriteStatement } from '../../table/engine.ts';
 import { garbageAt } from './statements.ts';
 
 /** A hold that was taken from its holder. */

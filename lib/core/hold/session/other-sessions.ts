@@ -1,9 +1,9 @@
-import type { TableClient } from '../request/client.ts';
-import { NO_TIME } from '../request/retry-loop.ts';
-import { type CallLimits, tryTwice } from '../request/second-try.ts';
-import type { Failure, Sight } from '../table/engine.ts';
-import { thinOut } from '../util/thin-out.ts';
-import type { SessionSight } from './decide.ts';
+import type { TableClient } from '../../request/client.ts';
+import { NO_TIME } from '../../request/retry-loop.ts';
+import { type CallLimits, tryTwice } from '../../request/second-try.ts';
+import type { Failure, Sight } from '../../table/engine.ts';
+import { thinOut } from '../../util/thin-out.ts';
+import type { SessionSight } from '../decide.ts';
 import { endSession, type SessionRow, sessionRowOf } from './session-rows.ts';
 
 /** Beyond this, some are forgotten, and looked up again when needed. */

@@ -2,12 +2,12 @@
  * A holder can release and grant to the first waiter in one write, which saves a round trip. The
  * waiter advertises its lease when it joins, so that it gets all of it.
  */
-import type { HoldRequest } from './decide.ts';
-import type { HeldRow } from './held-row.ts';
-import { type HandOverSpec, NO_HAND_OVER } from './presence.ts';
-import type { Holder } from './rows.ts';
-import { handOver } from './statements.ts';
-import { proposeToken, timeOfToken } from './tokens.ts';
+import type { HoldRequest } from '../decide.ts';
+import type { HeldRow } from '../held-row.ts';
+import { type HandOverSpec, NO_HAND_OVER } from '../row/presence.ts';
+import type { Holder } from '../row/rows.ts';
+import { handOver } from '../row/statements.ts';
+import { proposeToken, timeOfToken } from '../row/tokens.ts';
 
 /** A waiter that dies just before a hand-over blocks the others for its whole lease. */
 const LEASE_MAX_MS = 60_000;

@@ -3,8 +3,8 @@
  * second, so an `amend`, which needs the row unchanged since the read, hardly ever gets through.
  * Each of these depends only on what it changes.
  */
-import type { ItemAddress, WriteStatement } from '../table/engine.ts';
-import { updateOf, updateText } from '../table/statement.ts';
+import type { ItemAddress, WriteStatement } from '../../table/engine.ts';
+import { updateOf, updateText } from '../../table/statement.ts';
 import { HELD, type Holder, type Row, sizesOf } from './rows.ts';
 import { earlierSizesOf, NEVER, plainEntry } from './statements.ts';
 

@@ -1,12 +1,12 @@
-import type { Reply } from '../request/client.ts';
-import { Pacer } from '../request/pacer.ts';
-import type { WriteStatement } from '../table/engine.ts';
-import type { Contender } from './decide.ts';
-import type { HeldRow } from './held-row.ts';
-import type { Row } from './rows.ts';
-import { holderBackoff } from './session.ts';
-import { cancelTakes, leave, release } from './statements.ts';
-import { entriesOf } from './tombstone.ts';
+import type { Reply } from '../../request/client.ts';
+import { Pacer } from '../../request/pacer.ts';
+import type { WriteStatement } from '../../table/engine.ts';
+import type { Contender } from '../decide.ts';
+import type { HeldRow } from '../held-row.ts';
+import type { Row } from '../row/rows.ts';
+import { cancelTakes, leave, release } from '../row/statements.ts';
+import { entriesOf } from '../row/tombstone.ts';
+import { holderBackoff } from '../session/session.ts';
 
 /** Queue entries don't expire, so their removal outlasts any ordinary outage. */
 const LEAVE_MS = 15 * 60_000;

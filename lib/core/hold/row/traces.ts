@@ -1,4 +1,4 @@
-import type { PlainValue } from '../table/codec.ts';
+import type { PlainValue } from '../../table/codec.ts';
 import type { Holder, Row } from './rows.ts';
 
 /** Attributes to set, or to remove if `undefined`. */
