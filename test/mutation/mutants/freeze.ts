@@ -90,7 +90,7 @@ export const FREEZE_MUTANTS = [
   {
     name: 'death-is-on-record-longer',
     realBug: 'A rule is tuned, and the trace of an interrupted run of `once` stays twice as long',
-    file: 'lib/extras/jobs/trace-rows.ts',
+    file: 'lib/extras/jobs/once/trace-rows.ts',
     find: "ending.name === 'died' ? GARBAGE_AFTER_MS : 0;",
     replace: "ending.name === 'died' ? 2 * GARBAGE_AFTER_MS : 0;",
   },
@@ -111,14 +111,14 @@ export const FREEZE_MUTANTS = [
   {
     name: 'busy-forget-reads-again',
     realBug: '`forget()` reads a busy key once more before it removes each trace',
-    file: 'lib/extras/jobs/forget-runs.ts',
+    file: 'lib/extras/jobs/once/forget-runs.ts',
     find: 'for (const name of left) {',
     replace: 'for (const name of left) {\n    await held.read(true);',
   },
   {
     name: 'unstored-failure-is-on-record-longer',
     realBug: 'A rule is tuned, and a failure whose error was not stored stays twice as long',
-    file: 'lib/extras/jobs/once-call.ts',
+    file: 'lib/extras/jobs/once/once-call.ts',
     find: 'Math.max(this.#traceMs, COPIES_MS)',
     replace: 'Math.max(this.#traceMs, 2 * COPIES_MS)',
   },
@@ -147,7 +147,7 @@ export const FREEZE_MUTANTS = [
   {
     name: 'late-success-is-stored-later',
     realBug: '`once` pauses before it stores the late success of a stuck run',
-    file: 'lib/extras/jobs/once-call.ts',
+    file: 'lib/extras/jobs/once/once-call.ts',
     find: 'const value = await running;',
     replace:
       'const value = await running;\nawait new Promise((go) => hold.grant.row.client.clock.startTimer(50, go));',
@@ -183,14 +183,14 @@ export const FREEZE_MUTANTS = [
   {
     name: 'resumed-cancel-waits-anew',
     realBug: 'A repeated `cancel()` waits for all of `undoAfterMs` again',
-    file: 'lib/extras/jobs/cancel.ts',
+    file: 'lib/extras/jobs/once/cancel.ts',
     find: 'Math.ceil(undoAfterMs - passedMs)',
     replace: 'Math.ceil(undoAfterMs)',
   },
   {
     name: 'late-run-keeps-the-wait',
     realBug: 'A late run takes a cancellation back by one step instead of to its first',
-    file: 'lib/extras/jobs/late-run.ts',
+    file: 'lib/extras/jobs/once/late-run.ts',
     find: "{ ...seen, cancellation: 'stored' }",
     replace: "{ ...seen, cancellation: 'waiting' }",
   },

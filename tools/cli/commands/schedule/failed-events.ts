@@ -3,7 +3,7 @@
  * `time`, and a wrong guess would repeat a payment. So each guess is checked against the keys.
  */
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
-import { onceControl } from '../../../../lib/extras/jobs/once-control.ts';
+import { onceControl } from '../../../../lib/extras/jobs/once/once-control.ts';
 import { keyOfEvent, schedulerTime } from '../../../../lib/extras/jobs/schedule/function-events.ts';
 import { failedDueTimes } from '../../../../lib/extras/jobs/schedule/retryable.ts';
 import type { ScheduleStatus } from '../../../../lib/extras/jobs/schedule/status.ts';

@@ -2,13 +2,13 @@
  * A stuck or paused run can do its work after its key was canceled, and even after `undo`. This file
  * has the only part of a cancellation that `once` itself needs: such a run lists the key again.
  */
-import { GRACE_MS, type Grant } from '../../core/hold/grant/grant.ts';
-import type { Resource } from '../../core/request/client.ts';
-import type { Runtime } from '../../core/runtime/runtime.ts';
-import { escapeName } from '../../core/util/escape.ts';
-import { warn } from '../../core/util/warn.ts';
-import { recordClient } from './records.ts';
-import { putResult, type Result, resultOf } from './rows.ts';
+import { GRACE_MS, type Grant } from '../../../core/hold/grant/grant.ts';
+import type { Resource } from '../../../core/request/client.ts';
+import type { Runtime } from '../../../core/runtime/runtime.ts';
+import { escapeName } from '../../../core/util/escape.ts';
+import { warn } from '../../../core/util/warn.ts';
+import { recordClient } from '../records.ts';
+import { putResult, type Result, resultOf } from '../rows.ts';
 
 /**
  * Waits for the end of a function that has just become stuck. True if the function has thrown after

@@ -1,4 +1,4 @@
-import type { HoldSpec } from '../../core/holdable/holds.ts';
+import type { HoldSpec } from '../../../core/holdable/holds.ts';
 import { declareTraces } from './trace-rows.ts';
 
 export const KIND = 'once';
