@@ -30,7 +30,7 @@ describe('the checks that a change deserves', () => {
       'tools/cli/commands/holds/show.ts',
       ['.ci/release tools && npm run test:slow -- integration/processes'],
     ],
-    ['lib/local/wire.ts', ['npm run test:slow -- conformance twin-engines']],
+    ['lib/local/engine/wire.ts', ['npm run test:slow -- conformance twin-engines']],
     ['test/unit/naming/ids.test.ts', []],
   ])('are for %s: %j', (path, commands) => {
     expect(findRows([path]).certain.map(commandOf)).toEqual(commands);

@@ -1,8 +1,8 @@
 /** Compares the reads of a local engine that lags with a model that keeps every write and its time. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Message } from '../../lib/local/dynalite.ts';
-import type { LocalEngine } from '../../lib/local/local-engine.ts';
+import type { Message } from '../../lib/local/engine/dynalite.ts';
+import type { LocalEngine } from '../../lib/local/engine/local-engine.ts';
 import { VirtualClock } from '../../lib/testing/index.ts';
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';

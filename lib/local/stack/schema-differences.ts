@@ -1,4 +1,4 @@
-import { type KeySchema, listIndexes, type Schema } from '../schema.ts';
+import { type KeySchema, listIndexes, type Schema } from '../engine/schema.ts';
 
 /** Describes each key or index in which a stored table differs from its definition. */
 export function listSchemaDifferences(stored: Schema, defined: Schema): string[] {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Message } from '../../../lib/local/dynalite.ts';
+import type { Message } from '../../../lib/local/engine/dynalite.ts';
 import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { ENGINES, type Engine, type RunningEngine, TABLE, useEngine } from './engines.ts';
 import { type RandomRequest, randomRequest } from './random-requests.ts';

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import type { Item, Message } from '../../../lib/local/dynalite.ts';
+import type { Item, Message } from '../../../lib/local/engine/dynalite.ts';
 
 /** Random requests as they go over the wire, with every type, function and clause. */
 

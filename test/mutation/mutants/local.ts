@@ -4,14 +4,14 @@ export const LOCAL_MUTANTS = [
   {
     name: 'local-requests-at-once',
     realBug: 'a request changes an item between the read and the write of another one',
-    file: 'lib/local/local-engine.ts',
+    file: 'lib/local/engine/local-engine.ts',
     find: 'await this.#requests.run(() =>',
     replace: 'await (async (work: () => Promise<Message>) => work())(() =>',
   },
   {
     name: 'local-writes-one-by-one',
     realBug: 'a transaction is stored write by write, and the process dies in the middle',
-    file: 'lib/local/local-engine.ts',
+    file: 'lib/local/engine/local-engine.ts',
     find: 'await this.#dynalite.store.db.batch(writes);',
     // With a pause, so that a kill can hit it in the middle.
     replace:
@@ -21,21 +21,21 @@ export const LOCAL_MUTANTS = [
   {
     name: 'local-sequence-not-stored',
     realBug: "an item's sequence numbers fall after a restart with an earlier time",
-    file: 'lib/local/sequence-numbers.ts',
+    file: 'lib/local/engine/sequence-numbers.ts',
     find: 'stored > time ? stored : time',
     replace: 'time',
   },
   {
     name: 'lag-of-holdfasts-table',
     realBug: "Holdfast's table lags too, so a waiter sees the release no sooner than the data",
-    file: 'lib/local/lagging-copy.ts',
+    file: 'lib/local/engine/lagging-copy.ts',
     find: 'this.#lag = lag;',
     replace: "this.#lag = { ...lag, exceptTable: '' };",
   },
   {
     name: 'lag-of-consistent-reads',
     realBug: 'a consistent read is outdated too',
-    file: 'lib/local/lagging-copy.ts',
+    file: 'lib/local/engine/lagging-copy.ts',
     find: 'READS.has(operation) && input.ConsistentRead !== true',
     replace: 'READS.has(operation)',
   },
@@ -43,14 +43,14 @@ export const LOCAL_MUTANTS = [
     name: 'lag-outlasts-deletion',
     realBug:
       'a write that has not appeared yet comes back after a reset, or in a new table of its name',
-    file: 'lib/local/lagging-copy.ts',
+    file: 'lib/local/engine/lagging-copy.ts',
     find: 'this.#pending = this.#pending.filter(({ write }) => !isDropped(write.key));',
     replace: '',
   },
   {
     name: 'lag-spares-batches',
     realBug: 'a batch of default reads is always current',
-    file: 'lib/local/local-engine.ts',
+    file: 'lib/local/engine/local-engine.ts',
     find: 'readBatch(dynalite, input, sourceOf)',
     replace: 'readBatch(dynalite, input, () => dynalite)',
   },

@@ -10,7 +10,7 @@ test.each([
   {
     peer: 'dynalite',
     exports: '{}',
-    source: 'lib/local/dynalite.ts',
+    source: 'lib/local/engine/dynalite.ts',
     call: 'entry.openDynalite()',
     says: /^peer-missing .*needs dynalite 4, not 0.1.0: npm install/,
   },

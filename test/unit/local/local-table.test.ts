@@ -6,8 +6,8 @@ import { DynamoDBClient, ListTablesCommand } from '@aws-sdk/client-dynamodb';
 import { build } from 'esbuild';
 import { afterAll, describe, expect, it } from 'vitest';
 import { Holdfast } from '../../../lib/index.ts';
+import { LocalEngine } from '../../../lib/local/engine/local-engine.ts';
 import { localHoldfast, startLocalTable } from '../../../lib/local/index.ts';
-import { LocalEngine } from '../../../lib/local/local-engine.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-local-'));

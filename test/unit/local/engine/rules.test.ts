@@ -8,9 +8,9 @@ import {
   type Attributes,
   attributesBytes,
 } from '../../../../lib/core/table/attribute.ts';
-import type { Message } from '../../../../lib/local/dynalite.ts';
-import { LocalEngine } from '../../../../lib/local/local-engine.ts';
-import { decodeItem, encodeItem } from '../../../../lib/local/wire.ts';
+import type { Message } from '../../../../lib/local/engine/dynalite.ts';
+import { LocalEngine } from '../../../../lib/local/engine/local-engine.ts';
+import { decodeItem, encodeItem } from '../../../../lib/local/engine/wire.ts';
 import { MemoryTables } from '../../../../lib/testing/emulator/tables.ts';
 
 const TableName = 'items';

@@ -6,7 +6,7 @@ import {
   UpdateCommand,
 } from '@aws-sdk/lib-dynamodb';
 import { expect, test } from 'vitest';
-import { LocalEngine } from '../../../../lib/local/local-engine.ts';
+import { LocalEngine } from '../../../../lib/local/engine/local-engine.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { LocalEngine } from '../../../../lib/local/engine/local-engine.ts';
 import type { BridgeRecord } from '../../../../lib/local/index.ts';
-import { LocalEngine } from '../../../../lib/local/local-engine.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 

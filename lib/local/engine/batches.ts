@@ -1,7 +1,7 @@
-import { InvalidRequest } from '../core/table/invalid-request.ts';
-import { resolveTableName } from '../core/table/table-name.ts';
-import { BATCH_BYTES_MAX } from '../testing/emulator/limits.ts';
-import { checkTableName } from '../testing/emulator/table-name.ts';
+import { InvalidRequest } from '../../core/table/invalid-request.ts';
+import { resolveTableName } from '../../core/table/table-name.ts';
+import { BATCH_BYTES_MAX } from '../../testing/emulator/limits.ts';
+import { checkTableName } from '../../testing/emulator/table-name.ts';
 import { reportCapacity, reportCollections } from './consumed.ts';
 import { Draft, shareAnItem } from './draft.ts';
 import type { Dynalite, Message } from './dynalite.ts';

@@ -1,7 +1,7 @@
-import { type Attributes, attributesBytes } from '../core/table/attribute.ts';
-import { readUnits } from '../testing/emulator/capacity.ts';
-import { holds } from '../testing/emulator/condition.ts';
-import { checkTargets, updated } from '../testing/emulator/update.ts';
+import { type Attributes, attributesBytes } from '../../core/table/attribute.ts';
+import { readUnits } from '../../testing/emulator/capacity.ts';
+import { holds } from '../../testing/emulator/condition.ts';
+import { checkTargets, updated } from '../../testing/emulator/update.ts';
 import type { Draft } from './draft.ts';
 import { type Dynalite, type Item, type Message, ServiceError } from './dynalite.ts';
 import { project } from './projection.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../core/util/clock.ts';
+import type { Clock } from '../../core/util/clock.ts';
 import type { Dynalite, Write } from './dynalite.ts';
 
 const KEY = 'stream-sequence';

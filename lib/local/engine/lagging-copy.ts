@@ -1,4 +1,4 @@
-import type { Clock } from '../core/util/clock.ts';
+import type { Clock } from '../../core/util/clock.ts';
 import { type Dynalite, openDynalite, type Write } from './dynalite.ts';
 import type { Request } from './request.ts';
 

@@ -1,5 +1,5 @@
-import { InvalidRequest } from '../core/table/invalid-request.ts';
-import { DEPTH_MAX, setAttribute, tooDeep } from '../testing/emulator/value.ts';
+import { InvalidRequest } from '../../core/table/invalid-request.ts';
+import { DEPTH_MAX, setAttribute, tooDeep } from '../../testing/emulator/value.ts';
 
 /** Adapts the JSON of a request to what dynalite's validation can take, and back. */
 

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
-import { realTimers } from '../core/util/real-timers.ts';
+import { realTimers } from '../../core/util/real-timers.ts';
 
 const modules = new Map<string, { exports: unknown }>();
 

@@ -1,4 +1,4 @@
-import { yieldToEventLoop } from '../core/util/event-loop.ts';
+import { yieldToEventLoop } from '../../core/util/event-loop.ts';
 import type { Database, Dynalite, Write } from './dynalite.ts';
 import type { Outcome } from './items.ts';
 import type { Request } from './request.ts';

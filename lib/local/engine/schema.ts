@@ -1,8 +1,8 @@
-import type { Attributes } from '../core/table/attribute.ts';
-import { InvalidRequest, invalidValue } from '../core/table/invalid-request.ts';
-import { checkKeyLength } from '../testing/emulator/limits.ts';
-import type { Steps } from '../testing/emulator/paths.ts';
-import { attributeNamed, typeOf } from '../testing/emulator/value.ts';
+import type { Attributes } from '../../core/table/attribute.ts';
+import { InvalidRequest, invalidValue } from '../../core/table/invalid-request.ts';
+import { checkKeyLength } from '../../testing/emulator/limits.ts';
+import type { Steps } from '../../testing/emulator/paths.ts';
+import { attributeNamed, typeOf } from '../../testing/emulator/value.ts';
 import { project } from './projection.ts';
 
 export type KeySchema = readonly { readonly AttributeName: string }[];

@@ -1,6 +1,6 @@
-import type { Attribute, Attributes } from '../core/table/attribute.ts';
-import type { Steps } from '../testing/emulator/paths.ts';
-import { attributeNamed } from '../testing/emulator/value.ts';
+import type { Attribute, Attributes } from '../../core/table/attribute.ts';
+import type { Steps } from '../../testing/emulator/paths.ts';
+import { attributeNamed } from '../../testing/emulator/value.ts';
 
 /** Returns the parts of an item that the paths lead to, or all of it if there are no paths. */
 export function project(item: Attributes, paths: readonly Steps[] | undefined): Attributes {

@@ -1,6 +1,6 @@
-import type { Attribute } from '../core/table/attribute.ts';
-import type { Condition, Operand, Path, Update } from '../testing/emulator/expression.ts';
-import { checkName, stored } from '../testing/emulator/value.ts';
+import type { Attribute } from '../../core/table/attribute.ts';
+import type { Condition, Operand, Path, Update } from '../../testing/emulator/expression.ts';
+import { checkName, stored } from '../../testing/emulator/value.ts';
 import type { Item } from './dynalite.ts';
 import { decodeItem } from './wire.ts';
 

@@ -1,8 +1,8 @@
-import { type Attributes, attributesBytes } from '../core/table/attribute.ts';
-import { InvalidRequest, invalidValue } from '../core/table/invalid-request.ts';
-import { readUnits } from '../testing/emulator/capacity.ts';
-import { holds } from '../testing/emulator/condition.ts';
-import { PAGE_BYTES_MAX } from '../testing/emulator/limits.ts';
+import { type Attributes, attributesBytes } from '../../core/table/attribute.ts';
+import { InvalidRequest, invalidValue } from '../../core/table/invalid-request.ts';
+import { readUnits } from '../../testing/emulator/capacity.ts';
+import { holds } from '../../testing/emulator/condition.ts';
+import { PAGE_BYTES_MAX } from '../../testing/emulator/limits.ts';
 import { reportCapacity } from './consumed.ts';
 import { Draft } from './draft.ts';
 import type { Dynalite, Item, Message } from './dynalite.ts';

@@ -1,5 +1,5 @@
-import { InvalidRequest } from '../core/table/invalid-request.ts';
-import { HoldfastError } from '../core/util/errors.ts';
+import { InvalidRequest } from '../../core/table/invalid-request.ts';
+import { HoldfastError } from '../../core/util/errors.ts';
 import { completeCopy } from './json.ts';
 import { correctKeyOrder } from './key-order.ts';
 import { requireWithRealTimers } from './real-timer-modules.ts';

@@ -3,9 +3,9 @@ import {
   attributesBytes,
   ITEM_BYTES_MAX,
   sameAttributes,
-} from '../core/table/attribute.ts';
-import { writeUnits } from '../testing/emulator/capacity.ts';
-import { itemTooLarge } from '../testing/emulator/limits.ts';
+} from '../../core/table/attribute.ts';
+import { writeUnits } from '../../testing/emulator/capacity.ts';
+import { itemTooLarge } from '../../testing/emulator/limits.ts';
 import type { Charge, Collection } from './consumed.ts';
 import type { Dynalite, Item, Write } from './dynalite.ts';
 import { buildIndexEntry, listIndexes, type Schema, type TableIndex } from './schema.ts';

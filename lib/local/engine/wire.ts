@@ -1,5 +1,5 @@
-import type { Attribute, Attributes } from '../core/table/attribute.ts';
-import { setAttribute } from '../testing/emulator/value.ts';
+import type { Attribute, Attributes } from '../../core/table/attribute.ts';
+import { setAttribute } from '../../testing/emulator/value.ts';
 import type { Item } from './dynalite.ts';
 
 /** Requests and dynalite's store have bytes in base64. The memory engine's rules take arrays. */

@@ -1,5 +1,5 @@
-import { InvalidRequest } from '../core/table/invalid-request.ts';
-import { type Scope, scopeOf } from '../testing/emulator/condition.ts';
+import { InvalidRequest } from '../../core/table/invalid-request.ts';
+import { type Scope, scopeOf } from '../../testing/emulator/condition.ts';
 import {
   type Condition,
   type Operand,
@@ -9,13 +9,13 @@ import {
   parseProjection,
   parseUpdate,
   type Update,
-} from '../testing/emulator/expression.ts';
-import { type KeyTest, listKeyTests } from '../testing/emulator/key-condition.ts';
-import { checkCondition, checkUpdate } from '../testing/emulator/operands.ts';
-import { checkApart, resolvePath, type Steps } from '../testing/emulator/paths.ts';
-import { checkPlaceholders } from '../testing/emulator/placeholders.ts';
-import { targetsOf } from '../testing/emulator/update.ts';
-import { stored } from '../testing/emulator/value.ts';
+} from '../../testing/emulator/expression.ts';
+import { type KeyTest, listKeyTests } from '../../testing/emulator/key-condition.ts';
+import { checkCondition, checkUpdate } from '../../testing/emulator/operands.ts';
+import { checkApart, resolvePath, type Steps } from '../../testing/emulator/paths.ts';
+import { checkPlaceholders } from '../../testing/emulator/placeholders.ts';
+import { targetsOf } from '../../testing/emulator/update.ts';
+import { stored } from '../../testing/emulator/value.ts';
 import type { Dynalite, Item, Message } from './dynalite.ts';
 import { type Entries, LegacyTranslator } from './legacy.ts';
 import { decodeItem } from './wire.ts';

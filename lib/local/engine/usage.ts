@@ -1,4 +1,4 @@
-import type { Clock } from '../core/util/clock.ts';
+import type { Clock } from '../../core/util/clock.ts';
 import type { Message } from './dynalite.ts';
 
 const MINUTE_MS = 60_000;
