@@ -1,4 +1,4 @@
-import type { RolloutState } from '../../lib/config/rollout-machine.ts';
+import type { RolloutState } from '../../lib/config/rollout/rollout-machine.ts';
 import type { ReaderReport, Rollout } from '../../lib/config/rows.ts';
 import type { EvictionRecord } from '../../lib/core/hold/row/eviction-rows.ts';
 import type { HolderInfo } from '../../lib/core/holdable/holdable.ts';

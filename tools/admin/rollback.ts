@@ -3,8 +3,8 @@ import { chainOf } from '../../lib/config/chain.ts';
 import {
   describeIneffectiveRollback,
   hasSameContent,
-} from '../../lib/config/ineffective-rollback.ts';
-import { predecessorOf, standing } from '../../lib/config/rollout.ts';
+} from '../../lib/config/publish/ineffective-rollback.ts';
+import { predecessorOf, standing } from '../../lib/config/rollout/rollout.ts';
 import type { Head } from '../../lib/config/rows.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 

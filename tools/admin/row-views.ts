@@ -1,6 +1,6 @@
 /** Turns single rows into the parts of an overview. */
 
-import { rolloutChangedBy, rolloutState } from '../../lib/config/rollout-machine.ts';
+import { rolloutChangedBy, rolloutState } from '../../lib/config/rollout/rollout-machine.ts';
 import type { Head } from '../../lib/config/rows.ts';
 import type { Row } from '../../lib/core/hold/row/rows.ts';
 import { type SessionRow, sessionRowOf } from '../../lib/core/hold/session/session-rows.ts';

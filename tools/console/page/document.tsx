@@ -1,5 +1,5 @@
 import type { HistoryEntry } from '../../../lib/config/index.ts';
-import { standing } from '../../../lib/config/rollout.ts';
+import { standing } from '../../../lib/config/rollout/rollout.ts';
 import type { Head, ReaderReport } from '../../../lib/config/rows.ts';
 import { formatCommand } from '../../admin/shell-command.ts';
 import { jsonLines } from '../../admin/text.ts';

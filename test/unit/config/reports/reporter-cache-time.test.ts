@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { chainOf } from '../../../../lib/config/chain.ts';
 import type { GetOptions } from '../../../../lib/config/index.ts';
-import { readReports } from '../../../../lib/config/reports.ts';
+import { readReports } from '../../../../lib/config/reports/reports.ts';
 import { storedReportOf } from '../../../../lib/config/rows.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { guarantee } from '../../../mutation/control.ts';

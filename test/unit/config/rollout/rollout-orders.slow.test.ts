@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Config, RolloutState } from '../../../../lib/config/index.ts';
-import type { RolloutOrder } from '../../../../lib/config/rollout-machine.ts';
+import type { RolloutOrder } from '../../../../lib/config/rollout/rollout-machine.ts';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../../lib/config/index.ts';
-import { lengthOf, percentAfter, shareOf } from '../../../../lib/config/rollout.ts';
+import { lengthOf, percentAfter, shareOf } from '../../../../lib/config/rollout/rollout.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { LocalHints } from '../../../../lib/local/local-hints.ts';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';

@@ -1,5 +1,5 @@
-import type { Shortfall } from '../../../../lib/config/rollout-active.ts';
-import type { RolloutOrder } from '../../../../lib/config/rollout-machine.ts';
+import type { Shortfall } from '../../../../lib/config/publish/rollout-active.ts';
+import type { RolloutOrder } from '../../../../lib/config/rollout/rollout-machine.ts';
 import {
   describeInterim,
   type OperatorAdvice,

@@ -1,6 +1,9 @@
 import { chainOf } from '../../../../lib/config/chain.ts';
 import { config, type RolloutControlOptions } from '../../../../lib/config/index.ts';
-import { describeRollout, type RolloutOrder } from '../../../../lib/config/rollout-machine.ts';
+import {
+  describeRollout,
+  type RolloutOrder,
+} from '../../../../lib/config/rollout/rollout-machine.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { describeRejections, readRejections } from '../../../admin/rejections.ts';

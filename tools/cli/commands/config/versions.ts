@@ -1,7 +1,7 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { chainOf } from '../../../../lib/config/chain.ts';
 import type { Config } from '../../../../lib/config/index.ts';
-import { standing } from '../../../../lib/config/rollout.ts';
+import { standing } from '../../../../lib/config/rollout/rollout.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { documentOf } from '../../../admin/document/stored.ts';
 import type { CommandResult } from '../../terminal/result.ts';

@@ -1,4 +1,4 @@
-import { describeReason } from '../../../../lib/config/rollout-machine.ts';
+import { describeReason } from '../../../../lib/config/rollout/rollout-machine.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import type {
   DocumentView,

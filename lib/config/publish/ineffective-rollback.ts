@@ -3,13 +3,13 @@
  * rollback changes nothing. This file finds the version that the operator probably wants.
  */
 
-import { deriveAbort } from '../core/util/abort.ts';
-import type { Timer } from '../core/util/clock.ts';
-import type { WaitOptions } from '../core/util/option-checks.ts';
-import { type StandardSchema, validate } from '../core/util/standard-schema.ts';
-import type { Chain, Sender } from './chain.ts';
-import { predecessorOf } from './rollout.ts';
-import type { Head, Version, VersionRef } from './rows.ts';
+import { deriveAbort } from '../../core/util/abort.ts';
+import type { Timer } from '../../core/util/clock.ts';
+import type { WaitOptions } from '../../core/util/option-checks.ts';
+import { type StandardSchema, validate } from '../../core/util/standard-schema.ts';
+import type { Chain, Sender } from '../chain.ts';
+import { predecessorOf } from '../rollout/rollout.ts';
+import type { Head, Version, VersionRef } from '../rows.ts';
 
 /** Versions that one query reads. The first query is small, because a version can have 300 KB. */
 const BATCH = { first: 4, most: 64 };

@@ -1,15 +1,15 @@
-import type { TableClient } from '../core/request/client.ts';
-import type { RetryingClient } from '../core/request/retrying-client.ts';
-import type { ExtraWrite } from '../core/runtime/joining.ts';
-import type { ItemAddress } from '../core/table/engine.ts';
-import { DEFAULT_VERSIONS, VERSIONS_MIN } from './options.ts';
+import type { TableClient } from '../../core/request/client.ts';
+import type { RetryingClient } from '../../core/request/retrying-client.ts';
+import type { ExtraWrite } from '../../core/runtime/joining.ts';
+import type { ItemAddress } from '../../core/table/engine.ts';
+import { DEFAULT_VERSIONS, VERSIONS_MIN } from '../options.ts';
 import {
   putRetention,
   retentionAddress,
   retentionOf,
   type Version,
   writeRetention,
-} from './rows.ts';
+} from '../rows.ts';
 
 /**
  * Old versions are removed with every tenth version, so that publishing rarely pays for a query.

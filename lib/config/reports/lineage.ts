@@ -1,7 +1,7 @@
-import type { Chain, Sender } from './chain.ts';
-import { predecessorOf, standing } from './rollout.ts';
-import { outcomeBefore, type RolloutState } from './rollout-machine.ts';
-import type { Head, Version } from './rows.ts';
+import type { Chain, Sender } from '../chain.ts';
+import { predecessorOf, standing } from '../rollout/rollout.ts';
+import { outcomeBefore, type RolloutState } from '../rollout/rollout-machine.ts';
+import type { Head, Version } from '../rows.ts';
 
 interface LineageOptions {
   /** True for a later version that builds on this one whatever it descends from. */

@@ -1,7 +1,7 @@
-import { HoldfastError } from '../core/util/errors.ts';
-import type { Chain } from './chain.ts';
-import { isUnderWay } from './rollout.ts';
-import type { Head } from './rows.ts';
+import { HoldfastError } from '../../core/util/errors.ts';
+import type { Chain } from '../chain.ts';
+import { isUnderWay } from '../rollout/rollout.ts';
+import type { Head } from '../rows.ts';
 
 type RefusedChange =
   | { readonly isUndoing: false }
