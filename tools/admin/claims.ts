@@ -5,8 +5,8 @@ import { claims } from '../../lib/api/recipes.ts';
 import { timeOfToken } from '../../lib/core/hold/row/tokens.ts';
 import type { Claim, ClaimReference } from '../../lib/locks/claims/claim.ts';
 import { liveEntries, rowOf } from '../../lib/locks/claims/rows.ts';
-import { CLAIMS, type HeldResource } from './overview.ts';
-import { checkTimes, type Place } from './row-views.ts';
+import { CLAIMS, type HeldResource } from './scan/overview.ts';
+import { checkTimes, type Place } from './scan/row-views.ts';
 
 /**
  * Shows the claims of a name with one read. Returns `undefined` if it has none.

@@ -3,7 +3,7 @@ import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { scheduleControl } from '../../lib/extras/jobs/schedule/control.ts';
 import { RETURNS_PAUSED } from '../../lib/extras/jobs/schedule/deletion.ts';
 import { controlRow } from '../../lib/extras/jobs/schedule/versioned-row.ts';
-import { formatCommand } from './shell-command.ts';
+import { formatCommand } from './format/shell-command.ts';
 
 export interface DeletionRequest {
   readonly name: string;

@@ -1,5 +1,10 @@
 import { type MemberStatus, statusOf } from '../admin/member-status.ts';
-import { CLAIMS, type HeldResource, type Overview, type SessionView } from '../admin/overview.ts';
+import {
+  CLAIMS,
+  type HeldResource,
+  type Overview,
+  type SessionView,
+} from '../admin/scan/overview.ts';
 
 /** A difference between two scans of the table. The page turns it into a sentence. */
 export interface Change {

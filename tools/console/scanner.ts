@@ -4,8 +4,8 @@ import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import type { RequestMessage } from '../../lib/core/table/dynamo/request.ts';
 import { priceOfUnits } from '../../lib/core/table/prices.ts';
 import { inspect } from '../admin/inspect.ts';
-import { findNamespaces, type Whereabouts } from '../admin/namespaces.ts';
-import type { Overview, ScanProgress } from '../admin/overview.ts';
+import { findNamespaces, type Whereabouts } from '../admin/scan/namespaces.ts';
+import type { Overview, ScanProgress } from '../admin/scan/overview.ts';
 import { listUnfinished, type UnfinishedKeys } from '../admin/unfinished.ts';
 import { type Change, changesBetween } from './changes.ts';
 

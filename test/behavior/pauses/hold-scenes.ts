@@ -3,7 +3,7 @@
 import type { Hold, Holdfast } from '../../../lib/index.ts';
 import { endHold, inspectParts, inspectResource } from '../../../tools/admin/inspect.ts';
 import { inspectName } from '../../../tools/admin/names.ts';
-import type { HeldResource } from '../../../tools/admin/overview.ts';
+import type { HeldResource } from '../../../tools/admin/scan/overview.ts';
 import { durably } from './durably.ts';
 import type { Cast, Scene } from './sweep.ts';
 

@@ -17,7 +17,7 @@ import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import { names } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
-import { setTarget } from '../../../tools/admin/shell-command.ts';
+import { setTarget } from '../../../tools/admin/format/shell-command.ts';
 import { startConsole } from '../../../tools/console/console.ts';
 import { abandonSchedule } from '../../support/features/abandoned-schedule.ts';
 import { allowWarning } from '../../support/stage/warnings.ts';

@@ -1,4 +1,4 @@
-import type { HeldResource } from '../../../tools/admin/overview.ts';
+import type { HeldResource } from '../../../tools/admin/scan/overview.ts';
 import { message, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 

@@ -1,7 +1,7 @@
 import { claims, semaphore } from '../../../lib/api/recipes.ts';
 import { type Hold, type Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { slots } from '../../../lib/naming/index.ts';
-import type { HeldResource } from '../../../tools/admin/overview.ts';
+import type { HeldResource } from '../../../tools/admin/scan/overview.ts';
 import { introduction, message, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';

@@ -1,4 +1,4 @@
-import { withTarget } from '../../../tools/admin/shell-command.ts';
+import { withTarget } from '../../../tools/admin/format/shell-command.ts';
 import { createProgram } from '../../../tools/cli/program.ts';
 import { TestCli } from '../../support/system/command-line.ts';
 import { type Finding, finding, type SourceFile } from './source.ts';
@@ -36,7 +36,7 @@ export function checkAdvice(files: readonly SourceFile[]): Finding[] {
       const text = isSum(parent) ? HOLE : textOf(node);
       if (isBypass(text) && !EXCEPTIONS[file.path]?.test(text)) {
         found.push(
-          finding(file, node.start, 'advises a command: see tools/admin/shell-command.ts'),
+          finding(file, node.start, 'advises a command: see tools/admin/format/shell-command.ts'),
         );
       }
       return 'into';

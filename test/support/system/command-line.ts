@@ -1,7 +1,7 @@
 /** Runs the command line in the test's process, on a terminal of its own. */
 import { PassThrough } from 'node:stream';
 import { Holdfast } from '../../../lib/index.ts';
-import { setTarget } from '../../../tools/admin/shell-command.ts';
+import { setTarget } from '../../../tools/admin/format/shell-command.ts';
 import type { Cli, Context } from '../../../tools/cli/context.ts';
 import { runProgram } from '../../../tools/cli/program.ts';
 import { reportError } from '../../../tools/cli/terminal/report-error.ts';

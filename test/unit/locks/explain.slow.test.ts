@@ -3,7 +3,7 @@ import { locks, readWriteLock, semaphore } from '../../../lib/api/recipes.ts';
 import type { WaitOptions } from '../../../lib/core/util/option-checks.ts';
 import type { Holdfast, HoldStatus } from '../../../lib/index.ts';
 import { inspectResource } from '../../../tools/admin/inspect.ts';
-import { OverviewBuilder } from '../../../tools/admin/overview-builder.ts';
+import { OverviewBuilder } from '../../../tools/admin/scan/overview-builder.ts';
 import { Stage } from '../../support/stage/stage.ts';
 
 interface Explained {

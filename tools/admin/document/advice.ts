@@ -1,4 +1,4 @@
-import { formatCommand } from '../shell-command.ts';
+import { formatCommand } from '../format/shell-command.ts';
 
 /** What an error tells the user to do about a file. That depends on what the file is for. */
 export interface Advice {

@@ -6,7 +6,7 @@ import { type Attributes, sameAttributes, stringOf } from '../../../lib/core/tab
 import { decodeItem, encodeItem, type PlainItem } from '../../../lib/core/table/codec.ts';
 import type { WriteStatement } from '../../../lib/core/table/engine.ts';
 import { isFormat0, rowKeyOf } from '../../../lib/core/table/format-0.ts';
-import { scanTable } from '../scan-table.ts';
+import { scanTable } from '../scan/scan-table.ts';
 import { decide, parentOf, type Step } from './decide.ts';
 
 /** A row that stays in format 0, because converting it would lose something. */

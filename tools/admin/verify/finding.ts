@@ -1,6 +1,6 @@
 import type { Failed, Failure, Unknown } from '../../../lib/core/table/engine.ts';
 import { errorOf, isContention } from '../../../lib/core/table/failure.ts';
-import { withTarget } from '../shell-command.ts';
+import { withTarget } from '../format/shell-command.ts';
 
 /**
  * Result of a check.

@@ -1,4 +1,4 @@
-import type { Target } from '../../admin/shell-command.ts';
+import type { Target } from '../../admin/format/shell-command.ts';
 import type { Program } from '../parsing/global-options.ts';
 import type { AwsOptions } from './aws-options.ts';
 

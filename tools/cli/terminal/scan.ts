@@ -1,10 +1,10 @@
 import type { Holdfast } from '../../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
+import { formatCommand } from '../../admin/format/shell-command.ts';
+import { describeProgress, printable } from '../../admin/format/text.ts';
 import { type InspectOptions, inspect } from '../../admin/inspect.ts';
-import { findNamespaces } from '../../admin/namespaces.ts';
-import type { Overview, OverviewList, ScanProgress } from '../../admin/overview.ts';
-import { formatCommand } from '../../admin/shell-command.ts';
-import { describeProgress, printable } from '../../admin/text.ts';
+import { findNamespaces } from '../../admin/scan/namespaces.ts';
+import type { Overview, OverviewList, ScanProgress } from '../../admin/scan/overview.ts';
 import { describeWhereabouts } from '../../admin/wording.ts';
 import type { Context } from '../context.ts';
 import type { Terminal } from './terminal.ts';

@@ -1,6 +1,6 @@
 import { sleep, systemClock } from '../../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../../lib/core/util/errors.ts';
-import { escaped } from '../../admin/text.ts';
+import { escaped } from '../../admin/format/text.ts';
 import type { CommandResult } from './result.ts';
 import type { Terminal } from './terminal.ts';
 

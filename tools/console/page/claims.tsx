@@ -1,4 +1,4 @@
-import { CLAIMS, type HolderView } from '../../admin/overview.ts';
+import { CLAIMS, type HolderView } from '../../admin/scan/overview.ts';
 import { CLAIM_RISK, describeClaimRelease } from '../../admin/wording.ts';
 import type { ChangeSet } from '../scanner.ts';
 import { RecentChanges } from './changes.tsx';

@@ -1,6 +1,6 @@
 import { type Difference, differencesOf } from '../../../lib/config/document.ts';
 import { typeChangeOf } from '../../admin/document/types.ts';
-import { escaped } from '../../admin/text.ts';
+import { escaped } from '../../admin/format/text.ts';
 import { Name } from './parts.tsx';
 
 /** Differences between two documents, field by field. */

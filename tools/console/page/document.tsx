@@ -1,8 +1,8 @@
 import type { HistoryEntry } from '../../../lib/config/index.ts';
 import { standing } from '../../../lib/config/rollout/rollout.ts';
 import type { Head, ReaderReport } from '../../../lib/config/rows.ts';
-import { formatCommand } from '../../admin/shell-command.ts';
-import { jsonLines } from '../../admin/text.ts';
+import { formatCommand } from '../../admin/format/shell-command.ts';
+import { jsonLines } from '../../admin/format/text.ts';
 import { type Draft, useDraft } from './drafts.ts';
 import { Editor } from './editor.tsx';
 import { Json } from './json.tsx';

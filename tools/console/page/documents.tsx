@@ -1,5 +1,5 @@
-import type { DocumentView, Overview } from '../../admin/overview.ts';
-import { formatCommand } from '../../admin/shell-command.ts';
+import { formatCommand } from '../../admin/format/shell-command.ts';
+import type { DocumentView, Overview } from '../../admin/scan/overview.ts';
 import { hasDraft } from './drafts.ts';
 import { Name, Since, Table } from './parts.tsx';
 import { stateOf } from './rollout.tsx';

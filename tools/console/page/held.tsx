@@ -1,7 +1,12 @@
 import type { Resource } from '../../../lib/core/request/client.ts';
-import { CLAIMS, type HeldResource, type HolderView, type Overview } from '../../admin/overview.ts';
-import { formatCommand } from '../../admin/shell-command.ts';
-import { printable } from '../../admin/text.ts';
+import { formatCommand } from '../../admin/format/shell-command.ts';
+import { printable } from '../../admin/format/text.ts';
+import {
+  CLAIMS,
+  type HeldResource,
+  type HolderView,
+  type Overview,
+} from '../../admin/scan/overview.ts';
 import { UNLISTED_CALLERS } from '../../admin/wording.ts';
 import { Name, Relative, Since, Table } from './parts.tsx';
 import { linkTo, replaceRoute } from './route.ts';

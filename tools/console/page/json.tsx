@@ -1,5 +1,5 @@
 import { useMemo } from 'preact/hooks';
-import { jsonLines } from '../../admin/text.ts';
+import { jsonLines } from '../../admin/format/text.ts';
 
 /** Splits a line of JSON into indentation and key, scalar value, and brackets or comma. */
 const LINE = /^(\s*(?:"(?:[^"\\]|\\.)*": )?)([^[\]{}]*?|".*")([[\]{}]*,?)$/;

@@ -1,4 +1,4 @@
-import type { Overview } from '../../admin/overview.ts';
+import type { Overview } from '../../admin/scan/overview.ts';
 import { isDead, linkOf } from './held.tsx';
 import { Name, Since, Table } from './parts.tsx';
 import { EmptyList } from './whereabouts.tsx';

@@ -1,7 +1,7 @@
 import type { TargetedKeyboardEvent, TargetedSubmitEvent } from 'preact';
 import { useEffect } from 'preact/hooks';
-import type { RowCount } from '../../admin/overview.ts';
-import { printable } from '../../admin/text.ts';
+import { printable } from '../../admin/format/text.ts';
+import type { RowCount } from '../../admin/scan/overview.ts';
 import { Name, Table } from './parts.tsx';
 import { linkTo } from './route.ts';
 

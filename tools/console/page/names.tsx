@@ -1,6 +1,6 @@
+import { kindOf, printable } from '../../admin/format/text.ts';
 import type { NameView } from '../../admin/names.ts';
-import type { RowCount } from '../../admin/overview.ts';
-import { kindOf, printable } from '../../admin/text.ts';
+import type { RowCount } from '../../admin/scan/overview.ts';
 import { linkOf } from './held.tsx';
 import { Json } from './json.tsx';
 import { useLive } from './live.ts';

@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks';
-import { escaped } from '../../admin/text.ts';
+import { escaped } from '../../admin/format/text.ts';
 import { startTimer } from './time.ts';
 
 /** The result of an action. An empty text shows nothing. */

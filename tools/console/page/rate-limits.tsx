@@ -1,5 +1,5 @@
-import type { RowCount } from '../../admin/overview.ts';
 import type { BucketView } from '../../admin/rate-limits.ts';
+import type { RowCount } from '../../admin/scan/overview.ts';
 import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../../admin/wording.ts';
 import { mutate } from './client.ts';
 import { useLive } from './live.ts';

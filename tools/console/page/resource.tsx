@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import type { HeldResource, HolderView } from '../../admin/overview.ts';
-import { jsonLines, kindOf, printable } from '../../admin/text.ts';
+import { jsonLines, kindOf, printable } from '../../admin/format/text.ts';
+import type { HeldResource, HolderView } from '../../admin/scan/overview.ts';
 import {
   describeEndRisk,
   describeRemainingLease,

@@ -1,5 +1,5 @@
-import type { Overview } from '../../admin/overview.ts';
-import { formatCommand } from '../../admin/shell-command.ts';
+import { formatCommand } from '../../admin/format/shell-command.ts';
+import type { Overview } from '../../admin/scan/overview.ts';
 import { Name, Table } from './parts.tsx';
 import { EmptyList } from './whereabouts.tsx';
 

@@ -1,5 +1,5 @@
-import type { Overview, SessionView } from '../../admin/overview.ts';
-import { duration } from '../../admin/text.ts';
+import { duration } from '../../admin/format/text.ts';
+import type { Overview, SessionView } from '../../admin/scan/overview.ts';
 import { count, linkOf } from './held.tsx';
 import { Name, Table } from './parts.tsx';
 import { linkTo } from './route.ts';

@@ -1,5 +1,5 @@
 import { useEffect, useState } from 'preact/hooks';
-import { describeProgress, dollars, duration } from '../../admin/text.ts';
+import { describeProgress, dollars, duration } from '../../admin/format/text.ts';
 import type { Queries } from '../api.ts';
 import type { Snapshot } from '../scanner.ts';
 import { type Live, useLive } from './live.ts';

@@ -1,4 +1,4 @@
-import { dollars } from '../../admin/text.ts';
+import { dollars } from '../../admin/format/text.ts';
 import { sinceFirstUse } from '../../admin/usage-period.ts';
 import type { Queries } from '../api.ts';
 import type { Snapshot } from '../scanner.ts';

@@ -10,7 +10,7 @@ import { Holdfast } from '../../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts';
 import { sequence, slots } from '../../../../lib/naming/index.ts';
 import { endHold, inspect, inspectResource } from '../../../../tools/admin/inspect.ts';
-import { OverviewBuilder } from '../../../../tools/admin/overview-builder.ts';
+import { OverviewBuilder } from '../../../../tools/admin/scan/overview-builder.ts';
 
 const table = 'coordination';
 let local: LocalTable;

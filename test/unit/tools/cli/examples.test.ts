@@ -1,6 +1,6 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { afterEach, expect, test } from 'vitest';
-import { setTarget } from '../../../../tools/admin/shell-command.ts';
+import { setTarget } from '../../../../tools/admin/format/shell-command.ts';
 import { createProgram } from '../../../../tools/cli/program.ts';
 import { runWords, splitWords, TestCli } from '../../../support/system/command-line.ts';
 

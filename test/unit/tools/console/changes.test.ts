@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Overview } from '../../../../tools/admin/overview.ts';
+import type { Overview } from '../../../../tools/admin/scan/overview.ts';
 import { changesBetween } from '../../../../tools/console/changes.ts';
 
 const nothing = { held: [], sessions: [], groups: [], documents: [], schedules: [], sequences: [] };

@@ -5,9 +5,9 @@ import {
   inspectTransactionKey,
   type TransactionKeyStatus,
 } from '../../../../lib/transaction/marker/key-status.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { columns, formatFacts, isoTime, jsonLines, printable } from '../../../admin/format/text.ts';
 import { inspectResource } from '../../../admin/inspect.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
-import { columns, formatFacts, isoTime, jsonLines, printable } from '../../../admin/text.ts';
 import { listUnfinished } from '../../../admin/unfinished.ts';
 import {
   adviseOnUnfinished,

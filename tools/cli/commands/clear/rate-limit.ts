@@ -1,7 +1,7 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { formatFacts, isoTime, printable } from '../../../admin/format/text.ts';
 import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../../../admin/rate-limits.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
-import { formatFacts, isoTime, printable } from '../../../admin/text.ts';
 import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../../../admin/wording.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';

@@ -1,5 +1,5 @@
 import type { CommandUnknownOpts, Option } from '@commander-js/extra-typings';
-import { shellWord } from '../../../admin/text.ts';
+import { shellWord } from '../../../admin/format/text.ts';
 
 /** Completions for the last of `words`. Most are followed by a tab and a description. */
 export function candidatesFor(

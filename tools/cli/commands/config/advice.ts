@@ -4,8 +4,8 @@ import {
   describeInterim,
   type OperatorAdvice,
   withOperatorAdvice,
-} from '../../../admin/operator-advice.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
+} from '../../../admin/config/operator-advice.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
 
 /** After an abort, the history begins with a version that `--expect` doesn't accept. */
 const ABORTED_VERSIONS = "A version whose rollout was aborted doesn't count.";

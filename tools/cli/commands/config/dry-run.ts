@@ -1,5 +1,5 @@
 import { differencesOf, textOf } from '../../../../lib/config/document.ts';
-import { describeRejectedBase } from '../../../admin/rejected-base.ts';
+import { describeRejectedBase } from '../../../admin/config/rejected-base.ts';
 import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { formatDifferences } from './format-differences.ts';

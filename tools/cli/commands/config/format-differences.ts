@@ -1,6 +1,6 @@
 import type { Difference } from '../../../../lib/config/document.ts';
 import { formatPath } from '../../../admin/document/paths.ts';
-import { escaped } from '../../../admin/text.ts';
+import { escaped } from '../../../admin/format/text.ts';
 
 /** Returns a line with `-` for each old value, and a line with `+` for each new one. */
 export function formatDifferences(differences: readonly Difference[]): string[] {

@@ -6,8 +6,8 @@ import {
 } from '../../../../lib/config/rollout/rollout-machine.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
-import { describeRejections, readRejections } from '../../../admin/rejections.ts';
-import { escaped } from '../../../admin/text.ts';
+import { describeRejections, readRejections } from '../../../admin/config/rejections.ts';
+import { escaped } from '../../../admin/format/text.ts';
 import type { Context } from '../../context.ts';
 import { warnOfDroppedNote } from '../../terminal/dropped-note.ts';
 import type { CommandResult } from '../../terminal/result.ts';

@@ -1,5 +1,5 @@
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
-import { jsonLines, printable } from '../../../admin/text.ts';
+import { jsonLines, printable } from '../../../admin/format/text.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 
 export function missing(name: string): HoldfastError {

@@ -4,7 +4,7 @@ import { describeTable } from '../../../../lib/core/table/dynamo/describe-table.
 import { DOLLARS, monthOnDemand, monthProvisioned } from '../../../../lib/core/table/prices.ts';
 import { resolveTableName } from '../../../../lib/core/table/table-name.ts';
 import { InvalidArgumentError } from '../../../../lib/core/util/errors.ts';
-import { columns, duration } from '../../../admin/text.ts';
+import { columns, duration } from '../../../admin/format/text.ts';
 import { usageOf } from '../../../admin/usage.ts';
 import { sinceFirstUse } from '../../../admin/usage-period.ts';
 import type { CommandResult } from '../../terminal/result.ts';

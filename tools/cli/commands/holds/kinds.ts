@@ -1,9 +1,9 @@
 import { HELD_KINDS, type HeldKind } from '../../../../lib/core/hold/kinds.ts';
 import type { Resource } from '../../../../lib/core/request/client.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
-import { CLAIMS } from '../../../admin/overview.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
-import { printable } from '../../../admin/text.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { printable } from '../../../admin/format/text.ts';
+import { CLAIMS } from '../../../admin/scan/overview.ts';
 
 /** Kinds whose entries have a name and a key. */
 const KEYED_KINDS = ['rate-limit', 'name'] as const;

@@ -1,5 +1,8 @@
 import { describeReason } from '../../../../lib/config/rollout/rollout-machine.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
+import { describeRejections } from '../../../admin/config/rejections.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { columns, duration, kindOf } from '../../../admin/format/text.ts';
 import type {
   DocumentView,
   HeldResource,
@@ -7,11 +10,8 @@ import type {
   Overview,
   OverviewList,
   RowCount,
-} from '../../../admin/overview.ts';
-import { CLAIMS } from '../../../admin/overview.ts';
-import { describeRejections } from '../../../admin/rejections.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
-import { columns, duration, kindOf } from '../../../admin/text.ts';
+} from '../../../admin/scan/overview.ts';
+import { CLAIMS } from '../../../admin/scan/overview.ts';
 import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { damageReport, explainEmpty, scan } from '../../terminal/scan.ts';

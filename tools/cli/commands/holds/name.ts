@@ -1,6 +1,6 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
+import { escaped, formatFacts, isoTime, kindOf, printable } from '../../../admin/format/text.ts';
 import { inspectName } from '../../../admin/names.ts';
-import { escaped, formatFacts, isoTime, kindOf, printable } from '../../../admin/text.ts';
 import { type CommandResult, EXIT } from '../../terminal/result.ts';
 import { describePlace } from '../../terminal/scan.ts';
 

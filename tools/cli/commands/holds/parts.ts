@@ -2,10 +2,10 @@
 
 import type { Resource } from '../../../../lib/core/request/client.ts';
 import { isHoldfastError } from '../../../../lib/core/util/errors.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { kindOf, printable } from '../../../admin/format/text.ts';
 import { inspectParts, type ViewOptions } from '../../../admin/inspect.ts';
-import type { HeldResource } from '../../../admin/overview.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
-import { kindOf, printable } from '../../../admin/text.ts';
+import type { HeldResource } from '../../../admin/scan/overview.ts';
 import type { Context } from '../../context.ts';
 
 /** Kinds whose name has holders besides those of its parts. */

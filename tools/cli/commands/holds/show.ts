@@ -1,6 +1,6 @@
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
-import { CLAIMS } from '../../../admin/overview.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { CLAIMS } from '../../../admin/scan/overview.ts';
 import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { showOnce } from '../clear/once.ts';

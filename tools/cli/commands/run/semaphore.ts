@@ -3,9 +3,9 @@ import { type Semaphore, semaphore } from '../../../../lib/api/recipes.ts';
 import { unitsOf } from '../../../../lib/core/hold/row/rows.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { parseLayout } from '../../../../lib/locks/shards/layout.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { printable } from '../../../admin/format/text.ts';
 import { readHeldRow } from '../../../admin/inspect.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
-import { printable } from '../../../admin/text.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT } from '../../terminal/result.ts';
 

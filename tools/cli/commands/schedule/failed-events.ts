@@ -7,7 +7,7 @@ import { onceControl } from '../../../../lib/extras/jobs/once/once-control.ts';
 import { keyOfEvent, schedulerTime } from '../../../../lib/extras/jobs/schedule/function-events.ts';
 import { failedDueTimes } from '../../../../lib/extras/jobs/schedule/retryable.ts';
 import type { ScheduleStatus } from '../../../../lib/extras/jobs/schedule/status.ts';
-import { escaped, isoTime } from '../../../admin/text.ts';
+import { escaped, isoTime } from '../../../admin/format/text.ts';
 
 /** Returns a line for each failed run, oldest first: its event as JSON, or where to find that. */
 export function listFailedEvents(

@@ -6,8 +6,8 @@ import {
   scheduleControl,
 } from '../../../../lib/extras/jobs/schedule/control.ts';
 import type { ScheduleStatus } from '../../../../lib/extras/jobs/schedule/status.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
-import { printable } from '../../../admin/text.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { printable } from '../../../admin/format/text.ts';
 import { obstacleOf } from '../../../admin/wording.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT } from '../../terminal/result.ts';

@@ -2,7 +2,7 @@ import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { sequence } from '../../../../lib/naming/index.ts';
 import { transactions } from '../../../../lib/transaction/index.ts';
-import { escaped } from '../../../admin/text.ts';
+import { escaped } from '../../../admin/format/text.ts';
 import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { scan } from '../../terminal/scan.ts';

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { stringifyThrown } from '../../../../lib/core/util/reason.ts';
-import { formatCommand } from '../../../admin/shell-command.ts';
-import { shellWord } from '../../../admin/text.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { shellWord } from '../../../admin/format/text.ts';
 
 /** A file and a line, as in a stack trace or above Node's excerpt of a syntax error. */
 const LOCATION =

@@ -6,7 +6,7 @@ import {
   type LocalTableDefinition,
 } from '../../../../lib/local/stack/tables.ts';
 import type { Advice } from '../../../admin/document/advice.ts';
-import { printable } from '../../../admin/text.ts';
+import { printable } from '../../../admin/format/text.ts';
 import { readInput } from '../../terminal/read-input.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 

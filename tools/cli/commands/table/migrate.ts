@@ -1,6 +1,6 @@
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
+import { columns } from '../../../admin/format/text.ts';
 import { type MigrationReport, migrate } from '../../../admin/migrate/migrate.ts';
-import { columns } from '../../../admin/text.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT } from '../../terminal/result.ts';
 

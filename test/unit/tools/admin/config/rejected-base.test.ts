@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../../../lib/config/index.ts';
 import { VirtualTable } from '../../../../../lib/testing/index.ts';
-import { describeRejectedBase } from '../../../../../tools/admin/rejected-base.ts';
+import { describeRejectedBase } from '../../../../../tools/admin/config/rejected-base.ts';
 import { captureWarnings } from '../../../../support/stage/warnings.ts';
 
 /** The reader web-1 rejects version 2, and then looks no more. */

@@ -1,5 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { columns, duration, formatFacts, printable } from '../../../../../tools/admin/text.ts';
+import {
+  columns,
+  duration,
+  formatFacts,
+  printable,
+} from '../../../../../tools/admin/format/text.ts';
 
 describe('a printed name', () => {
   it.each([`Anna's "album" #7`, 'C:\\photos', 'אלבום 7', '相册', 'x'.repeat(1_024)])(

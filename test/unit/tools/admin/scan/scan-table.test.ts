@@ -4,9 +4,9 @@ import { stringOf } from '../../../../../lib/core/table/attribute.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { THROTTLED } from '../../../../../lib/testing/emulator/capacity.ts';
 import { SeededRandom, VirtualClock } from '../../../../../lib/testing/index.ts';
+import { describeProgress } from '../../../../../tools/admin/format/text.ts';
 import { inspect } from '../../../../../tools/admin/inspect.ts';
-import { type PageSource, scanPages } from '../../../../../tools/admin/scan-pages.ts';
-import { describeProgress } from '../../../../../tools/admin/text.ts';
+import { type PageSource, scanPages } from '../../../../../tools/admin/scan/scan-pages.ts';
 import { startLargeTable } from '../../../../support/tables/large-table.ts';
 
 const PAGES = 200;

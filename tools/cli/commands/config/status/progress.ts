@@ -1,4 +1,4 @@
-import { duration, exactDuration } from '../../../../admin/text.ts';
+import { duration, exactDuration } from '../../../../admin/format/text.ts';
 import type { Terminal } from '../../../terminal/terminal.ts';
 import { describeCaches } from './advise-on-readers.ts';
 import { count, type Limits, TIMEOUT_MS } from './decide.ts';

@@ -4,7 +4,7 @@ import { encodeItem } from '../../../../../../lib/core/table/codec.ts';
 import { Holdfast } from '../../../../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../../../../lib/local/index.ts';
 import { VirtualTable } from '../../../../../../lib/testing/index.ts';
-import { OverviewBuilder } from '../../../../../../tools/admin/overview-builder.ts';
+import { OverviewBuilder } from '../../../../../../tools/admin/scan/overview-builder.ts';
 import { doctor } from '../../../../../../tools/cli/commands/diagnostics/doctor.ts';
 import { end } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { history } from '../../../../../../tools/cli/commands/holds/history.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { counterOf } from '../../../../../../lib/core/hold/row/tickets.ts';
-import { OverviewBuilder } from '../../../../../../tools/admin/overview-builder.ts';
+import { OverviewBuilder } from '../../../../../../tools/admin/scan/overview-builder.ts';
 import { show } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { HoldStage } from '../../../../../support/features/holds.ts';
 import { contextOf } from '../../../../../support/system/command-line.ts';

@@ -4,7 +4,7 @@ import { onSchedule } from '../../../../../../lib/extras/jobs/adapters.ts';
 import { DELETED_CRON, putRevision } from '../../../../../../lib/extras/jobs/schedule/rows.ts';
 import { controlRow } from '../../../../../../lib/extras/jobs/schedule/versioned-row.ts';
 import { localHoldfast } from '../../../../../../lib/local/index.ts';
-import { OverviewBuilder } from '../../../../../../tools/admin/overview-builder.ts';
+import { OverviewBuilder } from '../../../../../../tools/admin/scan/overview-builder.ts';
 import { list } from '../../../../../../tools/cli/commands/holds/list.ts';
 import {
   check,

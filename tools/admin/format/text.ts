@@ -1,5 +1,5 @@
-import type { Resource } from '../../lib/core/request/client.ts';
-import type { ScanProgress } from './overview.ts';
+import type { Resource } from '../../../lib/core/request/client.ts';
+import type { ScanProgress } from '../scan/overview.ts';
 
 /** Control characters, and marks that reorder or hide the text around them. */
 const INVISIBLE = /[\p{C}\p{Zl}\p{Zp}]/gu;

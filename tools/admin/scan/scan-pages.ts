@@ -1,7 +1,7 @@
-import type { RetryLoop } from '../../lib/core/request/retry-loop.ts';
-import type { Scan } from '../../lib/core/table/dynamo/scan.ts';
-import type { QueryResult } from '../../lib/core/table/engine.ts';
-import { type Clock, sleep } from '../../lib/core/util/clock.ts';
+import type { RetryLoop } from '../../../lib/core/request/retry-loop.ts';
+import type { Scan } from '../../../lib/core/table/dynamo/scan.ts';
+import type { QueryResult } from '../../../lib/core/table/engine.ts';
+import { type Clock, sleep } from '../../../lib/core/util/clock.ts';
 
 /** A new on-demand table has four partitions, and one reader can nearly use up a partition. */
 const SEGMENTS = 4;

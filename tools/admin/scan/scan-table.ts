@@ -1,7 +1,7 @@
-import { PatientSender } from '../../lib/core/request/patient-sender.ts';
-import type { Runtime } from '../../lib/core/runtime/runtime.ts';
-import { type Scan, scanPage } from '../../lib/core/table/dynamo/scan.ts';
-import { InvalidArgumentError } from '../../lib/core/util/errors.ts';
+import { PatientSender } from '../../../lib/core/request/patient-sender.ts';
+import type { Runtime } from '../../../lib/core/runtime/runtime.ts';
+import { type Scan, scanPage } from '../../../lib/core/table/dynamo/scan.ts';
+import { InvalidArgumentError } from '../../../lib/core/util/errors.ts';
 import { type PageSource, type ScannedPage, scanPages } from './scan-pages.ts';
 
 interface ScanOptions extends Pick<Scan, 'filter' | 'projection'> {

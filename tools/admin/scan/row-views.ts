@@ -1,13 +1,13 @@
 /** Turns single rows into the parts of an overview. */
 
-import { rolloutChangedBy, rolloutState } from '../../lib/config/rollout/rollout-machine.ts';
-import type { Head } from '../../lib/config/rows.ts';
-import type { Row } from '../../lib/core/hold/row/rows.ts';
-import { type SessionRow, sessionRowOf } from '../../lib/core/hold/session/session-rows.ts';
-import { statusOf } from '../../lib/core/holdable/holdable.ts';
-import { type Attributes, stringOf } from '../../lib/core/table/attribute.ts';
-import { decodeItem } from '../../lib/core/table/codec.ts';
-import { holdSortKey, MEMBER } from '../../lib/core/table/schema.ts';
+import { rolloutChangedBy, rolloutState } from '../../../lib/config/rollout/rollout-machine.ts';
+import type { Head } from '../../../lib/config/rows.ts';
+import type { Row } from '../../../lib/core/hold/row/rows.ts';
+import { type SessionRow, sessionRowOf } from '../../../lib/core/hold/session/session-rows.ts';
+import { statusOf } from '../../../lib/core/holdable/holdable.ts';
+import { type Attributes, stringOf } from '../../../lib/core/table/attribute.ts';
+import { decodeItem } from '../../../lib/core/table/codec.ts';
+import { holdSortKey, MEMBER } from '../../../lib/core/table/schema.ts';
 import type { DocumentView, HeldResource, SequenceView, SessionView } from './overview.ts';
 import { withoutShard } from './shards.ts';
 

@@ -1,6 +1,6 @@
-import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { config, type ReaderReport } from '../../lib/config/index.ts';
-import { escaped, printable } from './text.ts';
+import type { Holdfast } from '../../../lib/api/holdfast.ts';
+import { config, type ReaderReport } from '../../../lib/config/index.ts';
+import { escaped, printable } from '../format/text.ts';
 
 /** A whole fleet usually rejects a version for the same reason. */
 const NAMED_MAX = 3;

@@ -1,6 +1,6 @@
-import type { Runtime } from '../../lib/core/runtime/runtime.ts';
-import { readTableBytes } from '../../lib/core/table/dynamo/scan.ts';
-import { priceOfUnits } from '../../lib/core/table/prices.ts';
+import type { Runtime } from '../../../lib/core/runtime/runtime.ts';
+import { readTableBytes } from '../../../lib/core/table/dynamo/scan.ts';
+import { priceOfUnits } from '../../../lib/core/table/prices.ts';
 import type { ScanProgress } from './overview.ts';
 import type { ScannedPage } from './scan-pages.ts';
 

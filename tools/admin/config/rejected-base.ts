@@ -1,6 +1,6 @@
-import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { config } from '../../lib/config/index.ts';
-import { shorten } from '../../lib/core/util/shorten.ts';
+import type { Holdfast } from '../../../lib/api/holdfast.ts';
+import { config } from '../../../lib/config/index.ts';
+import { shorten } from '../../../lib/core/util/shorten.ts';
 import { describeRejections } from './rejections.ts';
 
 /** Enough to repeat a failed query. The change is published already, and must not seem to hang. */

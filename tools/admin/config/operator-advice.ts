@@ -1,5 +1,5 @@
-import type { RolloutActiveError, Shortfall } from '../../lib/config/publish/rollout-active.ts';
-import { HoldfastError, isHoldfastError } from '../../lib/core/util/errors.ts';
+import type { RolloutActiveError, Shortfall } from '../../../lib/config/publish/rollout-active.ts';
+import { HoldfastError, isHoldfastError } from '../../../lib/core/util/errors.ts';
 
 /** Next steps that an operator can take, by the code of the error. */
 export interface OperatorAdvice {

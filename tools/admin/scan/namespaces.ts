@@ -1,6 +1,6 @@
-import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
-import { stringOf } from '../../lib/core/table/attribute.ts';
+import type { Holdfast } from '../../../lib/api/holdfast.ts';
+import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
+import { stringOf } from '../../../lib/core/table/attribute.ts';
 import { scanTable } from './scan-table.ts';
 
 /** It is only a hint, which must not cost as much as the listing of a large table. */

@@ -1,12 +1,12 @@
-import type { Holdfast } from '../../lib/api/holdfast.ts';
-import { chainOf } from '../../lib/config/chain.ts';
+import type { Holdfast } from '../../../lib/api/holdfast.ts';
+import { chainOf } from '../../../lib/config/chain.ts';
 import {
   describeIneffectiveRollback,
   hasSameContent,
-} from '../../lib/config/publish/ineffective-rollback.ts';
-import { predecessorOf, standing } from '../../lib/config/rollout/rollout.ts';
-import type { Head } from '../../lib/config/rows.ts';
-import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
+} from '../../../lib/config/publish/ineffective-rollback.ts';
+import { predecessorOf, standing } from '../../../lib/config/rollout/rollout.ts';
+import type { Head } from '../../../lib/config/rows.ts';
+import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 
 /**
  * Returns a warning if a rollback to the version `to` would change nothing. Only reads.

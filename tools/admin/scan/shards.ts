@@ -1,11 +1,11 @@
 /** Shows the rows of a semaphore with shards as the one resource that programs know. */
 
-import type { Row } from '../../lib/core/hold/row/rows.ts';
-import type { HoldStatus } from '../../lib/core/holdable/holdable.ts';
-import type { Resource } from '../../lib/core/request/client.ts';
-import { SHARD } from '../../lib/core/table/schema.ts';
-import { parseLayout } from '../../lib/locks/shards/layout.ts';
-import { findShardNumber, mergeStatus } from '../../lib/locks/shards/shard-set.ts';
+import type { Row } from '../../../lib/core/hold/row/rows.ts';
+import type { HoldStatus } from '../../../lib/core/holdable/holdable.ts';
+import type { Resource } from '../../../lib/core/request/client.ts';
+import { SHARD } from '../../../lib/core/table/schema.ts';
+import { parseLayout } from '../../../lib/locks/shards/layout.ts';
+import { findShardNumber, mergeStatus } from '../../../lib/locks/shards/shard-set.ts';
 
 /** Turns the key `shard#<number>#<kind>#<name>` into that of the shard's semaphore. */
 export function withoutShard(kind: string, name: string): { kind: string; name: string } {
