@@ -1,5 +1,5 @@
 import { once, onceControl } from '../../../lib/api/once.ts';
-import { SETTLE_ADVICE } from '../../../tools/admin/wording.ts';
+import { SETTLE_ADVICE } from '../../../tools/admin/format/once.ts';
 import { message, section } from '../passage.ts';
 import { PaymentService } from './payment-service.ts';
 import { procedure } from './procedure.ts';

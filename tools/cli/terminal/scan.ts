@@ -2,10 +2,10 @@ import type { Holdfast } from '../../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { formatCommand } from '../../admin/format/shell-command.ts';
 import { describeProgress, printable } from '../../admin/format/text.ts';
+import { describeWhereabouts } from '../../admin/format/whereabouts.ts';
 import { type InspectOptions, inspect } from '../../admin/inspect.ts';
 import { findNamespaces } from '../../admin/scan/namespaces.ts';
 import type { Overview, OverviewList, ScanProgress } from '../../admin/scan/overview.ts';
-import { describeWhereabouts } from '../../admin/wording.ts';
 import type { Context } from '../context.ts';
 import type { Terminal } from './terminal.ts';
 

@@ -1,5 +1,5 @@
+import { CLAIM_RISK, describeClaimRelease } from '../../admin/format/holds.ts';
 import { CLAIMS, type HolderView } from '../../admin/scan/overview.ts';
-import { CLAIM_RISK, describeClaimRelease } from '../../admin/wording.ts';
 import type { ChangeSet } from '../scanner.ts';
 import { RecentChanges } from './changes.tsx';
 import { mutate } from './client.ts';

@@ -1,9 +1,9 @@
 import type { HeldKind } from '../../../lib/core/hold/kinds.ts';
 import type { EvictionRecord } from '../../../lib/core/hold/row/eviction-rows.ts';
 import type { Resource } from '../../../lib/core/request/client.ts';
+import { describeCause } from '../../admin/format/holds.ts';
 import { kindOf, printable } from '../../admin/format/text.ts';
 import type { Overview } from '../../admin/scan/overview.ts';
-import { describeCause } from '../../admin/wording.ts';
 import { linkOf } from './held.tsx';
 import { useLive } from './live.ts';
 import { Failure, Moment, Name, Table } from './parts.tsx';

@@ -1,4 +1,5 @@
 import type { Resource } from '../../../lib/core/request/client.ts';
+import { UNLISTED_CALLERS } from '../../admin/format/holds.ts';
 import { formatCommand } from '../../admin/format/shell-command.ts';
 import { printable } from '../../admin/format/text.ts';
 import {
@@ -7,7 +8,6 @@ import {
   type HolderView,
   type Overview,
 } from '../../admin/scan/overview.ts';
-import { UNLISTED_CALLERS } from '../../admin/wording.ts';
 import { Name, Relative, Since, Table } from './parts.tsx';
 import { linkTo, replaceRoute } from './route.ts';
 import { EmptyList } from './whereabouts.tsx';

@@ -1,6 +1,6 @@
+import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../../admin/format/rate-limits.ts';
 import type { BucketView } from '../../admin/rate-limits.ts';
 import type { RowCount } from '../../admin/scan/overview.ts';
-import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../../admin/wording.ts';
 import { mutate } from './client.ts';
 import { useLive } from './live.ts';
 import { Lookup, RowCounts } from './lookup.tsx';

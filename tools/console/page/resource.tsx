@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
-import { jsonLines, kindOf, printable } from '../../admin/format/text.ts';
-import type { HeldResource, HolderView } from '../../admin/scan/overview.ts';
 import {
   describeEndRisk,
   describeRemainingLease,
   END_OUTCOMES,
   END_OVERLAP,
   UNLISTED_CALLERS,
-} from '../../admin/wording.ts';
+} from '../../admin/format/holds.ts';
+import { jsonLines, kindOf, printable } from '../../admin/format/text.ts';
+import type { HeldResource, HolderView } from '../../admin/scan/overview.ts';
 import type { ChangeSet } from '../scanner.ts';
 import { RecentChanges } from './changes.tsx';
 import { mutate } from './client.ts';

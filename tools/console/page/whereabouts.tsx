@@ -1,5 +1,5 @@
 import type { ComponentProps } from 'preact';
-import { describeWhereabouts } from '../../admin/wording.ts';
+import { describeWhereabouts } from '../../admin/format/whereabouts.ts';
 import { useLive } from './live.ts';
 import { Empty } from './parts.tsx';
 

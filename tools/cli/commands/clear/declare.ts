@@ -1,10 +1,6 @@
 import { Argument } from '@commander-js/extra-typings';
-import {
-  FORGET_CAUTION,
-  FORGET_EFFECT,
-  RESET_EFFECT,
-  SETTLE_ADVICE,
-} from '../../../admin/wording.ts';
+import { FORGET_CAUTION, FORGET_EFFECT, SETTLE_ADVICE } from '../../../admin/format/once.ts';
+import { RESET_EFFECT } from '../../../admin/format/rate-limits.ts';
 import { printing } from '../../action.ts';
 import type { Cli } from '../../context.ts';
 import type { Program } from '../../parsing/global-options.ts';

@@ -5,10 +5,6 @@ import {
   inspectTransactionKey,
   type TransactionKeyStatus,
 } from '../../../../lib/transaction/marker/key-status.ts';
-import { formatCommand } from '../../../admin/format/shell-command.ts';
-import { columns, formatFacts, isoTime, jsonLines, printable } from '../../../admin/format/text.ts';
-import { inspectResource } from '../../../admin/inspect.ts';
-import { listUnfinished } from '../../../admin/unfinished.ts';
 import {
   adviseOnUnfinished,
   describeNextCall,
@@ -20,7 +16,11 @@ import {
   NO_RECORD_CAUTION,
   NOTHING_UNFINISHED,
   SETTLE_ADVICE,
-} from '../../../admin/wording.ts';
+} from '../../../admin/format/once.ts';
+import { formatCommand } from '../../../admin/format/shell-command.ts';
+import { columns, formatFacts, isoTime, jsonLines, printable } from '../../../admin/format/text.ts';
+import { inspectResource } from '../../../admin/inspect.ts';
+import { listUnfinished } from '../../../admin/unfinished.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';
 import { damageReport, describePlace, explainEmpty, withProgress } from '../../terminal/scan.ts';

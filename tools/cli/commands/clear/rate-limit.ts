@@ -1,8 +1,12 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
+import {
+  describeBucket,
+  RESET_EFFECT,
+  SEVERAL_BUCKETS,
+} from '../../../admin/format/rate-limits.ts';
 import { formatCommand } from '../../../admin/format/shell-command.ts';
 import { formatFacts, isoTime, printable } from '../../../admin/format/text.ts';
 import { inspectRateLimit, type RateLimitKey, resetRateLimit } from '../../../admin/rate-limits.ts';
-import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../../../admin/wording.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';
 import { describePlace } from '../../terminal/scan.ts';

@@ -1,8 +1,8 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { inspectClaims, releaseClaim } from '../../../admin/claims.ts';
+import { CLAIM_RISK, describeClaimRelease } from '../../../admin/format/holds.ts';
 import { columns, duration, isoTime, printable } from '../../../admin/format/text.ts';
 import type { HeldResource, HolderView } from '../../../admin/scan/overview.ts';
-import { CLAIM_RISK, describeClaimRelease } from '../../../admin/wording.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';
 import { describePlace } from '../../terminal/scan.ts';

@@ -2,9 +2,9 @@ import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import type { EvictionRecord } from '../../../../lib/core/hold/row/eviction-rows.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { endings } from '../../../../lib/locks/endings.ts';
+import { describeCause } from '../../../admin/format/holds.ts';
 import { formatCommand } from '../../../admin/format/shell-command.ts';
 import { columns, isoTime, kindOf } from '../../../admin/format/text.ts';
-import { describeCause } from '../../../admin/wording.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { parseResource } from './kinds.ts';
 

@@ -1,4 +1,4 @@
-import { DELETE_EFFECT, SCHEDULE_EFFECTS } from '../../../admin/wording.ts';
+import { DELETE_EFFECT, SCHEDULE_EFFECTS } from '../../../admin/format/schedules.ts';
 import { printing, WATCH } from '../../action.ts';
 import type { Cli } from '../../context.ts';
 import type { CommandGroup, Program } from '../../parsing/global-options.ts';

@@ -6,9 +6,9 @@ import {
   scheduleControl,
 } from '../../../../lib/extras/jobs/schedule/control.ts';
 import type { ScheduleStatus } from '../../../../lib/extras/jobs/schedule/status.ts';
+import { obstacleOf } from '../../../admin/format/schedules.ts';
 import { formatCommand } from '../../../admin/format/shell-command.ts';
 import { printable } from '../../../admin/format/text.ts';
-import { obstacleOf } from '../../../admin/wording.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT } from '../../terminal/result.ts';
 

@@ -3,7 +3,7 @@ import { type OnceStatus, once, onceControl } from '../../../../../lib/api/once.
 import type { WriteStatement } from '../../../../../lib/core/table/engine.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import type { Interceptor } from '../../../../../lib/testing/index.ts';
-import { describeNextCall } from '../../../../../tools/admin/wording.ts';
+import { describeNextCall } from '../../../../../tools/admin/format/once.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { endingOf, lost } from '../../../../support/features/transactions.ts';
 import { Stage } from '../../../../support/stage/stage.ts';

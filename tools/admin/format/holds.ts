@@ -1,0 +1,55 @@
+/** What the command line and the console say about holds and claims. */
+import type { EvictionRecord } from '../../../lib/core/hold/row/eviction-rows.ts';
+import { duration, isoTime, printable } from './text.ts';
+
+export function describeCause({ cause, isConfirmed }: EvictionRecord): string {
+  if (cause === 'ended-by-force') return 'ended by an operator';
+  return isConfirmed ? 'lease expired, taken over' : 'lease expired, takeover unconfirmed';
+}
+
+/** The table has no entry for a caller that waits behind another caller of its own process. */
+export const UNLISTED_CALLERS = "Callers that wait inside a holder's process may not be listed.";
+
+/** Also true without `immediate`, which only skips the wait for the holder to notice. */
+export const END_OVERLAP =
+  "Nothing waits for the holder's work to stop, so two processes may work at the same time.";
+
+/** State of a hold after an operator has ended it. */
+export type EndOutcome = 'removed' | 'ending' | 'expired';
+
+export const END_OUTCOMES: Readonly<Record<EndOutcome, string>> = {
+  removed: 'Others can acquire it now. Only a fence or a guard stops writes of the old holder.',
+  ending:
+    'Others can acquire it when the holder has noticed, even if its work goes on, ' +
+    'or when its lease is over.',
+  expired: 'Its lease was over already, so the next process to ask takes it over.',
+};
+
+/**
+ * Says how long a hold stays that was told to end. Until its lease is over, nobody can tell a dead
+ * holder from one that has yet to notice.
+ */
+export function describeRemainingLease(endsAt: number, now: number): string {
+  const lease = Number.isFinite(endsAt)
+    ? `until ${isoTime(endsAt)}, for ${duration(endsAt - now)} more`
+    : 'until its lease is over';
+  return `It is still held. If the holder is dead, it stays so ${lease}.`;
+}
+
+/** What an operator must know before ending a hold of this kind, also if it is not immediate. */
+export function describeEndRisk(kind: string): string | undefined {
+  if (kind !== 'once' && kind !== 'schedule') return undefined;
+  return (
+    'The work may run again, even while the first run goes on or after it has had its effect. ' +
+    'Check what that run has done.'
+  );
+}
+
+export const CLAIM_RISK =
+  'An owner is not told, and its work may go on beside that of the next. Only a guard stops its writes.';
+
+export function describeClaimRelease(owner: string, wasReleased: boolean): string {
+  return wasReleased
+    ? `Released the claim of ${printable(owner)}.`
+    : `The claim of ${printable(owner)} had ended already.`;
+}
