@@ -8,7 +8,7 @@ import type { Runtime } from '../../../core/runtime/runtime.ts';
 import { escapeName } from '../../../core/util/escape.ts';
 import { warn } from '../../../core/util/warn.ts';
 import { recordClient } from '../records.ts';
-import { putResult, type Result, resultOf } from '../rows.ts';
+import { putResult, type Result, resultOf } from './rows.ts';
 
 /**
  * Waits for the end of a function that has just become stuck. True if the function has thrown after

@@ -2,7 +2,7 @@
 // result. Copies of that function keep their only evidence of an open refund under a second key,
 // `<key>/cancel/<answer as JSON>`. Canceling the second key would empty the list without a refund.
 
-import type { Result } from '../rows.ts';
+import type { Result } from './rows.ts';
 
 /** Returns the key whose cancellation by such a copy `listedKey` stands for, if there is one. */
 export async function findKeyCanceledByRecipe(

@@ -160,7 +160,7 @@ export const JOBS_CANCEL_MUTANTS = [
   {
     name: 'pending-cancellation-unscanned',
     realBug: "the list's scan skips an open refund",
-    file: 'lib/extras/jobs/rows.ts',
+    file: 'lib/extras/jobs/once/rows.ts',
     find: 'needsUndo(own) || undefined',
     replace: 'undefined',
   },
