@@ -101,7 +101,9 @@ describe('the console of a project with schemas', () => {
     await reader.ready();
     await expect.poll(() => reader.readers(), { timeout: 15_000 }).toHaveLength(1);
     await page.reload();
-    expect(await page.locator('.reports').innerText()).toMatch(/^<u>web-1<\/u>, reported \d+ s ago/);
+    expect(await page.locator('.reports').innerText()).toMatch(
+      /^<u>web-1<\/u>, reported \d+ s ago/,
+    );
     expect([await countMarkup(page), await barriersOf(page)]).toEqual([0, []]);
   });
 

@@ -34,4 +34,3 @@ export async function deploy(
   if (calledEveryMs !== undefined) keepCalling(calledEveryMs);
   return () => fleet.run(call());
 }
-

@@ -3,15 +3,7 @@ import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { SeededRandom } from '../../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../../mutation/control.ts';
-import {
-  Fleet,
-  LIMITS,
-  type Limits,
-  OFF,
-  STAGED,
-  SWITCH_OFF,
-  statesIn,
-} from './fleet.ts';
+import { Fleet, LIMITS, type Limits, OFF, STAGED, SWITCH_OFF, statesIn } from './fleet.ts';
 import { deploy, type Read } from './functions.ts';
 
 guarantee(

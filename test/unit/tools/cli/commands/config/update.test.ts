@@ -74,12 +74,15 @@ test.each([
   ['--set-json tag="a,payouts=true"', { tag: 'a,payouts=true' }, undefined],
   ['--set-json hosts[0]=1', { 'hosts[0]': 1 }, 'write hosts.0'],
   ['--set-json /api/users=1', { '/api/users': 1 }, undefined],
-])('update %s is stored as typed, and warns only of a likely mistake', async (words, changes, advice) => {
-  const fleet = await Fleet.with();
-  const { text } = await fleet.type(`update limits ${words}`);
-  expect(/warning: .*/.exec(text)?.[0]).toEqual(advice && expect.stringContaining(advice));
-  expect(await fleet.newest()).toEqual([2, { ...LIMITS, ...changes }]);
-});
+])(
+  'update %s is stored as typed, and warns only of a likely mistake',
+  async (words, changes, advice) => {
+    const fleet = await Fleet.with();
+    const { text } = await fleet.type(`update limits ${words}`);
+    expect(/warning: .*/.exec(text)?.[0]).toEqual(advice && expect.stringContaining(advice));
+    expect(await fleet.newest()).toEqual([2, { ...LIMITS, ...changes }]);
+  },
+);
 
 test('each short key of special characters can be typed as it is printed', () => {
   const terminal = new TestTerminal();
@@ -91,11 +94,14 @@ test('each short key of special characters can be typed as it is printed', () =>
   }
 });
 
-test.each(['--set', '--set-string', '--set=a=1'])('%s leads to key=value, not to --unset', async (flag) => {
-  const { exitCode, stderr } = await runWords(['config', 'update', 'limits', flag, 'a=1']);
-  expect([exitCode, stderr]).toEqual([2, expect.stringContaining('<name> key=value')]);
-  expect(stderr).not.toContain('--unset');
-});
+test.each(['--set', '--set-string', '--set=a=1'])(
+  '%s leads to key=value, not to --unset',
+  async (flag) => {
+    const { exitCode, stderr } = await runWords(['config', 'update', 'limits', flag, 'a=1']);
+    expect([exitCode, stderr]).toEqual([2, expect.stringContaining('<name> key=value')]);
+    expect(stderr).not.toContain('--unset');
+  },
+);
 
 test('a key that may be a default of a rejected document is refused with that reason', () => {
   const settings = { name: 'limits', stored: { uploads: 0 }, schema: {} };

@@ -147,7 +147,8 @@ test('the way out of an old rejection works only once the rejecting server has e
   const followAdvice = async (line: string) => {
     const { exitCode, text } = await fleet.type(line);
     expect([exitCode, text]).toEqual([1, expect.stringMatching(/Rejected by old \(reported/)]);
-    const [, get = '', set = ''] = /`holdfast config (.*) \| holdfast config (.*)`/.exec(text) ?? [];
+    const [, get = '', set = ''] =
+      /`holdfast config (.*) \| holdfast config (.*)`/.exec(text) ?? [];
     const { data: file } = await fleet.type(get);
     return (await fleet.type(set.replace('--at-least N', '--at-least 1'), { file })).exitCode;
   };
