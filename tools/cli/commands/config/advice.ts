@@ -36,7 +36,7 @@ export function adviseOnChange(name: string, retry?: (found: number) => string):
       `to take that version back, run ${quoteOrder(name, 'abort', version)}`,
     abortAndRepeat: (version, shortfall) =>
       `run ${quoteOrder(name, 'abort', version)}, and then ${quoteRepetition(name, shortfall)}. ` +
-      describeInterim(shortfall),
+      `Give the second command your other options again, such as --yes or --wait. ${describeInterim(shortfall)}`,
   };
 }
 
