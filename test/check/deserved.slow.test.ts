@@ -27,7 +27,7 @@ describe('the checks that a change deserves', () => {
     ['lib/transaction/draft/draft.ts', ['.ci/release transactions']],
     ['lib/naming/rows.ts', ['.ci/release slow proof', '.ci/release compatibility']],
     [
-      'tools/cli/commands/holds/show.ts',
+      'tools/cli/commands/inspect/show.ts',
       ['.ci/release tools && npm run test:slow -- integration/processes'],
     ],
     ['lib/local/engine/wire.ts', ['npm run test:slow -- conformance twin-engines']],

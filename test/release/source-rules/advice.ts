@@ -13,7 +13,7 @@ const EXCEPTIONS: Readonly<Record<string, RegExp>> = {
   'tools/cli/commands/run/declare.ts': /holdfast semaphore resize <name> <permits>$/,
   'tools/cli/parsing/format-examples.ts': /^ {2}# …\n {2}holdfast …$/,
   'tools/cli/parsing/operands.ts': /then the command: holdfast …$/,
-  'tools/cli/commands/holds/show.ts': /only for `show once`$|^`show …` takes one name/,
+  'tools/cli/commands/inspect/show.ts': /only for `show once`$|^`show …` takes one name/,
 };
 
 /**

@@ -8,7 +8,7 @@ import { cost } from '../../../../tools/cli/commands/diagnostics/cost.ts';
 import { doctor } from '../../../../tools/cli/commands/diagnostics/doctor.ts';
 import { end, show } from '../../../../tools/cli/commands/holds/held.ts';
 import { history } from '../../../../tools/cli/commands/holds/history.ts';
-import { list } from '../../../../tools/cli/commands/holds/list.ts';
+import { list } from '../../../../tools/cli/commands/inspect/list.ts';
 import { migrateTable } from '../../../../tools/cli/commands/table/migrate.ts';
 import { create, describe } from '../../../../tools/cli/commands/table/table.ts';
 import { contextOf, TestTerminal } from '../../../support/system/command-line.ts';

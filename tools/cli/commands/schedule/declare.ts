@@ -19,7 +19,7 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
     .addHelpText('after', EXAMPLES.ls)
     .action(
       printing(cli, async (context) =>
-        (await import('../holds/list.ts')).list(context, 'schedule'),
+        (await import('../inspect/list.ts')).list(context, 'schedule'),
       ),
     );
   schedules

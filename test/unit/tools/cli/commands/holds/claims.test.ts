@@ -8,8 +8,8 @@ import { OverviewBuilder } from '../../../../../../tools/admin/scan/overview-bui
 import { doctor } from '../../../../../../tools/cli/commands/diagnostics/doctor.ts';
 import { end } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { history } from '../../../../../../tools/cli/commands/holds/history.ts';
-import { list } from '../../../../../../tools/cli/commands/holds/list.ts';
-import { show } from '../../../../../../tools/cli/commands/holds/show.ts';
+import { list } from '../../../../../../tools/cli/commands/inspect/list.ts';
+import { show } from '../../../../../../tools/cli/commands/inspect/show.ts';
 import { migrateTable } from '../../../../../../tools/cli/commands/table/migrate.ts';
 import { contextOf, runWords, TestTerminal } from '../../../../../support/system/command-line.ts';
 import { readOnly } from '../../../../../support/tables/read-only.ts';

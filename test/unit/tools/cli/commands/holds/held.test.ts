@@ -6,8 +6,8 @@ import { localHoldfast } from '../../../../../../lib/local/index.ts';
 import { slots } from '../../../../../../lib/naming/index.ts';
 import { end, show } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { history } from '../../../../../../tools/cli/commands/holds/history.ts';
-import { list } from '../../../../../../tools/cli/commands/holds/list.ts';
-import { show as showAny } from '../../../../../../tools/cli/commands/holds/show.ts';
+import { list } from '../../../../../../tools/cli/commands/inspect/list.ts';
+import { show as showAny } from '../../../../../../tools/cli/commands/inspect/show.ts';
 import { contextOf, TestTerminal } from '../../../../../support/system/command-line.ts';
 import { startLargeTable } from '../../../../../support/tables/large-table.ts';
 

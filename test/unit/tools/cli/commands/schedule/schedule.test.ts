@@ -5,7 +5,7 @@ import { DELETED_CRON, putRevision } from '../../../../../../lib/extras/jobs/sch
 import { controlRow } from '../../../../../../lib/extras/jobs/schedule/versioned-row.ts';
 import { localHoldfast } from '../../../../../../lib/local/index.ts';
 import { OverviewBuilder } from '../../../../../../tools/admin/scan/overview-builder.ts';
-import { list } from '../../../../../../tools/cli/commands/holds/list.ts';
+import { list } from '../../../../../../tools/cli/commands/inspect/list.ts';
 import {
   check,
   control,

@@ -24,7 +24,7 @@ export function addClearingCommands(program: Program, cli: Cli): void {
     .addHelpText('after', EXAMPLES.forget)
     .action(
       printing(cli, async (context, [, key], { yes, unfinished }) =>
-        (await import('./once.ts')).forgetOnce(context, key, { yes, unfinished }),
+        (await import('./show.ts')).forgetOnce(context, key, { yes, unfinished }),
       ),
     );
 
@@ -39,7 +39,7 @@ export function addClearingCommands(program: Program, cli: Cli): void {
     .addHelpText('after', EXAMPLES.reset)
     .action(
       printing(cli, async (context, [, name, key], { yes }) =>
-        (await import('./rate-limit.ts')).resetKey(context, { name, key }, { yes }),
+        (await import('../rate-limit/rate-limit.ts')).resetKey(context, { name, key }, { yes }),
       ),
     );
 }
