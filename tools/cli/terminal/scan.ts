@@ -7,6 +7,7 @@ import { type InspectOptions, inspect } from '../../admin/inspect.ts';
 import { findNamespaces } from '../../admin/scan/namespaces.ts';
 import type { Overview, OverviewList, ScanProgress } from '../../admin/scan/overview.ts';
 import type { Context } from '../context.ts';
+import type { CommandResult } from './result.ts';
 import type { Terminal } from './terminal.ts';
 
 const CLEAR_LINE = '\r\u001b[K';
@@ -32,6 +33,19 @@ export function scan(
   return withProgress(terminal, LOOKUPS[options.only], (progress) =>
     inspect(holdfast, { ...options, ...progress }),
   );
+}
+
+/** Scans the table for one list, and adds to its text why it is empty, and which rows are damaged. */
+export async function scanAndList(
+  context: Context,
+  only: OverviewList,
+  format: (overview: Overview) => CommandResult,
+): Promise<CommandResult> {
+  const overview = await scan(context, { only });
+  const { data, text } = format(overview);
+  const isEmpty = Array.isArray(data) && data.length === 0;
+  const place = isEmpty ? await explainEmpty(context.holdfast) : '';
+  return { data, text: text + place + damageReport(overview.unreadable) };
 }
 
 /**

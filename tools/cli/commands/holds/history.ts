@@ -5,8 +5,8 @@ import { endings } from '../../../../lib/locks/endings.ts';
 import { describeCause } from '../../../admin/format/holds.ts';
 import { formatCommand } from '../../../admin/format/shell-command.ts';
 import { columns, isoTime, kindOf } from '../../../admin/format/text.ts';
+import { parseResource } from '../../parsing/kinds.ts';
 import type { CommandResult } from '../../terminal/result.ts';
-import { parseResource } from '../inspect/kinds.ts';
 
 /** `history`: lists who lost a resource, when, and why. */
 export async function history(

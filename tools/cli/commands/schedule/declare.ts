@@ -17,11 +17,7 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
     .description('list all schedules with their states and last runs')
     .option(...WATCH)
     .addHelpText('after', EXAMPLES.ls)
-    .action(
-      printing(cli, async (context) =>
-        (await import('../inspect/list.ts')).list(context, 'schedule'),
-      ),
-    );
+    .action(printing(cli, async (context) => (await import('./list.ts')).listSchedules(context)));
   schedules
     .command('show <name>')
     .alias('status')
