@@ -48,7 +48,10 @@ export function describeEndRisk(kind: string): string | undefined {
 export const CLAIM_RISK =
   'An owner is not told, and its work may go on beside that of the next. Only a guard stops its writes.';
 
-export function describeClaimRelease(owner: string, wasReleased: boolean): string {
+export function describeClaimRelease(
+  owner: string,
+  { wasReleased }: { readonly wasReleased: boolean },
+): string {
   return wasReleased
     ? `Released the claim of ${printable(owner)}.`
     : `The claim of ${printable(owner)} had ended already.`;

@@ -87,7 +87,13 @@ class Partition {
     return { kind: 'check', ...this.address(sk), condition: 'attribute_not_exists(pk)' };
   }
 
-  page(descending?: true, after?: string): Request {
+  page({
+    descending,
+    after,
+  }: {
+    readonly descending?: true;
+    readonly after?: string;
+  } = {}): Request {
     const where = 'pk = :pk AND begins_with(sk, :sk)';
     const values = { ':pk': { S: this.#pk }, ':sk': { S: 'c' } };
     const common = { table: this.#table, where, values, limit: 2, consistent: true };
@@ -149,9 +155,9 @@ export function requestsTo(
     'a third row of a list': write(rows.put('c3', {})),
     'a second row of a list': write(rows.put('c2', { b: { B: new Uint8Array([1, 2]) } })),
     'a first page': rows.page(),
-    'a second page': rows.page(undefined, 'c2'),
-    'a first page from behind': rows.page(true),
-    'a second page from behind': rows.page(true, 'c2'),
+    'a second page': rows.page({ after: 'c2' }),
+    'a first page from behind': rows.page({ descending: true }),
+    'a second page from behind': rows.page({ descending: true, after: 'c2' }),
     'several items at once': (engine) =>
       engine.batchGet({
         table,

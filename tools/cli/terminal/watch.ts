@@ -14,7 +14,7 @@ const PAUSE_MS = 5_000;
 export async function watch(
   terminal: Terminal,
   poll: () => Promise<CommandResult>,
-  isJson: boolean,
+  { isJson }: { readonly isJson: boolean },
 ): Promise<number> {
   const isScreen = terminal.stdout.isTTY === true && !isJson;
   let printed = '';

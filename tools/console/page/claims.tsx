@@ -68,7 +68,7 @@ function Owner({ name, claim: { id: owner, token, since, endsAt }, refresh }: Ow
   const { canWrite, rescan, notify } = useOperator();
   const release = async () => {
     const outcome = await mutate('end', { kind: CLAIMS, name, id: owner, token });
-    notify(describeClaimRelease(owner, outcome === 'removed'));
+    notify(describeClaimRelease(owner, { wasReleased: outcome === 'removed' }));
     void rescan();
     await refresh();
   };

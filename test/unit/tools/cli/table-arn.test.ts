@@ -55,7 +55,7 @@ test('the other commands do by an ARN what they do by the name', async () => {
     (holdfast: Holdfast) => list(contextOf(holdfast, { terminal }), undefined),
     (holdfast: Holdfast) => list(contextOf(holdfast, { terminal }), 'config'),
     (holdfast: Holdfast) => show(contextOf(holdfast, { terminal }), 'lock', 'door'),
-    (holdfast: Holdfast) => migrateTable(contextOf(holdfast, { terminal }), true),
+    (holdfast: Holdfast) => migrateTable(contextOf(holdfast, { terminal }), { dryRun: true }),
     (holdfast: Holdfast) => describe(holdfast, holdfast === byArn ? ARN : 'coordination'),
   ]) {
     expect((await command(byArn)).data).toEqual((await command(stack.holdfast)).data);
@@ -65,7 +65,7 @@ test('the other commands do by an ARN what they do by the name', async () => {
   await end(
     contextOf(byArn, { terminal }),
     { kind: 'lock', name: 'door', id: undefined, immediate: true },
-    true,
+    { yes: true },
   );
   expect((await history(byArn, 'lock', 'door', 20)).data).toHaveLength(1);
   expect(terminal.takeErrors().filter((line) => !line.startsWith('So far: '))).toEqual([]);

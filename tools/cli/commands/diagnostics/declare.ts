@@ -29,7 +29,11 @@ export function addDiagnosticCommands(program: Program, cli: Cli): void {
     .addHelpText('after', EXAMPLES.verify)
     .action(
       withHoldfast(cli, async (context, _parameters, { table, namespace, bus, json }) =>
-        (await import('./verify.ts')).check(context, { table, namespace, bus }, json === true),
+        (await import('./verify.ts')).check(
+          context,
+          { table, namespace, bus },
+          { isJson: json === true },
+        ),
       ),
     );
 }

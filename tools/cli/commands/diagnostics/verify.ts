@@ -8,7 +8,7 @@ import { EXIT } from '../../terminal/result.ts';
 export async function check(
   { terminal, environment }: Context,
   options: VerifyOptions,
-  isJson: boolean,
+  { isJson }: { readonly isJson: boolean },
 ): Promise<number> {
   const results: Result[] = [];
   using proxy = await connectProxy(environment);

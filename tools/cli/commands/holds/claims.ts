@@ -64,7 +64,7 @@ export async function endClaims(
     }
     const wasReleased = await releaseClaim(holdfast, name, { owner: id, token });
     if (wasReleased) released.push(id);
-    lines.push(describeClaimRelease(id, wasReleased));
+    lines.push(describeClaimRelease(id, { wasReleased }));
   }
   if (released.length === 0) return { data: [], text: lines.join('\n'), exitCode: EXIT.no };
   return { data: released, text: [...lines, CLAIM_RISK].join('\n') };

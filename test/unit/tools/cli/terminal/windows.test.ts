@@ -74,7 +74,9 @@ describe('redirected JSON', () => {
 
   test('of `--watch --json` survives PowerShell', async () => {
     const poll = async () => ({ data: DOCUMENT, text: '' });
-    expect(await firstOutput((terminal) => watch(terminal, poll, true))).toEqual(DOCUMENT);
+    expect(await firstOutput((terminal) => watch(terminal, poll, { isJson: true }))).toEqual(
+      DOCUMENT,
+    );
   });
 });
 

@@ -76,16 +76,18 @@ test('show has what explain() and ls have, and exits with 1 without a claim', as
 
 test('end asks, and releases one owner or all', async () => {
   await take('job-1', 'job-2', 'job-3');
-  await expect(end(contextOf(holdfast), ending('job-1'), false)).rejects.toThrow(/not told.*--yes/);
+  await expect(end(contextOf(holdfast), ending('job-1'))).rejects.toThrow(/not told.*--yes/);
   for (const other of ['job', 'JOB-1', '']) {
-    expect(await end(contextOf(holdfast), ending(other), true)).toMatchObject({
+    expect(await end(contextOf(holdfast), ending(other), { yes: true })).toMatchObject({
       data: [],
       exitCode: 1,
     });
   }
-  expect(await end(contextOf(holdfast), ending('job-2'), true)).toMatchObject({ data: ['job-2'] });
+  expect(await end(contextOf(holdfast), ending('job-2'), { yes: true })).toMatchObject({
+    data: ['job-2'],
+  });
   expect(await owners()).toEqual(['job-1', 'job-3']);
-  expect((await end(contextOf(holdfast), ending(undefined), true)).data).toEqual([
+  expect((await end(contextOf(holdfast), ending(undefined), { yes: true })).data).toEqual([
     'job-1',
     'job-3',
   ]);
@@ -96,7 +98,7 @@ test('end asks, and releases one owner or all', async () => {
 test('end spares a claim that its owner has taken anew while the question was open', async () => {
   await take('job-1');
   const terminal = new TestTerminal({ isTTY: true });
-  const result = end(contextOf(holdfast, { terminal }), ending('job-1'), false);
+  const result = end(contextOf(holdfast, { terminal }), ending('job-1'));
   await new Promise((resolve) => terminal.stderr.once('data', resolve));
   await jobs().release({ owner: 'job-1' });
   await take('job-1');
@@ -112,9 +114,9 @@ test.each(['\u001b[2J\u202e\n', '__proto__', 'free', ' a.b[0] '])(
     const texts = [
       (await list(contextOf(holdfast), undefined)).text,
       (await show(contextOf(holdfast), ['claims', NAME], {})).text,
-      await end(contextOf(holdfast), ending(owner), false).then(String, String),
-      (await end(contextOf(holdfast), ending(owner), true)).text,
-      (await end(contextOf(holdfast), ending(owner), true)).text,
+      await end(contextOf(holdfast), ending(owner)).then(String, String),
+      (await end(contextOf(holdfast), ending(owner), { yes: true })).text,
+      (await end(contextOf(holdfast), ending(owner), { yes: true })).text,
     ];
     for (const text of texts) {
       expect(text).toContain(JSON.stringify(owner).slice(1, -1).replace('\u202e', '\\u202e'));
@@ -150,14 +152,16 @@ test('read-only credentials show claims beside an expired one, and release none'
   await clock.advance(10_000);
   const { data } = await clock.run(show(contextOf(reader), ['claims', NAME], {}));
   expect(data).toMatchObject({ holders: [{ id: 'long' }] });
-  await expect(clock.run(end(contextOf(reader), ending('long'), true))).rejects.toMatchObject({
+  await expect(
+    clock.run(end(contextOf(reader), ending('long'), { yes: true })),
+  ).rejects.toMatchObject({
     code: 'access-denied',
   });
 });
 
 test('doctor and table migrate take claims for current rows', async () => {
   await take('job-1');
-  expect((await migrateTable(contextOf(holdfast), false)).data).toMatchObject({
+  expect((await migrateTable(contextOf(holdfast))).data).toMatchObject({
     converted: 0,
     removed: 0,
   });

@@ -32,10 +32,10 @@ test('ls lists holds, and show and end accept the names from that list', async (
   expect(shown).toMatchObject({ exitCode: 0, text: expect.stringContaining(`${slot.token}`) });
 
   const all = { kind: 'lock', name: 'album\n7', id: undefined };
-  await expect(end(contextOf(holdfast), all, false)).rejects.toThrow('--yes');
-  const other = await end(contextOf(holdfast), { ...all, id: 'other/1' }, true);
+  await expect(end(contextOf(holdfast), all)).rejects.toThrow('--yes');
+  const other = await end(contextOf(holdfast), { ...all, id: 'other/1' }, { yes: true });
   expect(other).toMatchObject({ exitCode: 1, text: 'other/1 does not hold lock "album\\n7".' });
-  expect(await end(contextOf(holdfast), all, true)).toMatchObject({
+  expect(await end(contextOf(holdfast), all, { yes: true })).toMatchObject({
     data: [expect.stringMatching(/\//)],
   });
   expect(await hold.release()).toEqual({ outcome: 'lost' });
@@ -47,11 +47,15 @@ test('end says if the lock is free yet, and history says who lost it', async () 
   await using hold = await holdfast.lock('stuck').acquire({ leaseMs: 600_000 });
   expect((await history(holdfast, 'lock', 'stuck', 20)).data).toEqual([]);
   const target = { kind: 'lock', name: 'stuck', id: undefined };
-  const told = await end(contextOf(holdfast), target, true);
+  const told = await end(contextOf(holdfast), target, { yes: true });
   expect(told.text).toMatch(/still held.* dead.* for (9|10) min more.\n.*stuck \S+ --immediate/);
   expect(told).toEqual({ text: told.text, data: [expect.any(String)] });
   expect((await list(contextOf(holdfast), 'locks')).text).toMatch(/\(ending\) .* stuck/);
-  const { text: freed } = await end(contextOf(holdfast), { ...target, immediate: true }, true);
+  const { text: freed } = await end(
+    contextOf(holdfast),
+    { ...target, immediate: true },
+    { yes: true },
+  );
   expect(freed).toContain('acquire it now');
   expect(freed).not.toContain('--immediate');
   expect(await show(contextOf(holdfast), 'lock', 'stuck')).toMatchObject({ exitCode: 1 });
@@ -107,7 +111,7 @@ test('each kind that ls lists is taken by show, history and end, or gets its own
     const calls = [
       showAny(contextOf(holdfast), [kind, 'unused'], {}),
       history(holdfast, kind, 'unused', 1),
-      end(contextOf(holdfast), { kind, name: 'unused', id: undefined }, true),
+      end(contextOf(holdfast), { kind, name: 'unused', id: undefined }, { yes: true }),
     ];
     const texts = await Promise.all(calls.map((call) => call.then(({ text }) => text, String)));
     expect(texts.join()).not.toContain('unknown kind');

@@ -45,7 +45,9 @@ test('show needs no session for a holder in its first lease', async () => {
 test('end works without reading the session, and does not call the holder expired', async () => {
   const { stage, hold, holdfast, network } = await begin(60_000);
   network.onEvery(THROTTLED, isCheck);
-  const { text } = await stage.run(end(contextOf(holdfast), { ...LOCK, id: undefined }, true));
+  const { text } = await stage.run(
+    end(contextOf(holdfast), { ...LOCK, id: undefined }, { yes: true }),
+  );
   expect(text).toContain('It is still held. If the holder is dead, it stays so until its lease is');
   await stage.until(() => hold.signal.aborted);
 });
