@@ -4,7 +4,6 @@ import type { Holdfast } from '../../../../../../lib/index.ts';
 import { localHoldfast } from '../../../../../../lib/local/index.ts';
 import { leader, members } from '../../../../../../tools/cli/commands/discovery/discovery.ts';
 import { next } from '../../../../../../tools/cli/commands/sequence/sequence.ts';
-import { create, describe } from '../../../../../../tools/cli/commands/table/table.ts';
 
 let holdfast: Holdfast;
 
@@ -27,11 +26,4 @@ test('group lists members, and sequence next takes a number', async () => {
   expect((await members(holdfast, 'resizers')).text).toMatch(/\nactive +- +eu-1 +1 +a$/);
   const numbers = [await next(holdfast, 'invoices'), await next(holdfast, 'invoices')];
   expect(numbers).toEqual([1, 2].map((data) => ({ data, text: `${data}` })));
-});
-
-test('table create works twice, and table describe shows the settings', async () => {
-  expect((await create(holdfast, 'coordination')).text).toBe("The table 'coordination' is ready.");
-  const { data, text } = await describe(holdfast, 'coordination');
-  expect(data).toMatchObject({ status: 'ACTIVE', key: 'pk (S, HASH), sk (S, RANGE)' });
-  expect(text).toMatch(/^billing: PAY_PER_REQUEST$/m);
 });

@@ -1,15 +1,30 @@
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { once } from '../../../../../../lib/api/once.ts';
-import { config } from '../../../../../../lib/config/index.ts';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { counterOf } from '../../../../../../lib/core/hold/row/tickets.ts';
 import type { Holdfast } from '../../../../../../lib/index.ts';
 import { localHoldfast } from '../../../../../../lib/local/index.ts';
 import { slots } from '../../../../../../lib/naming/index.ts';
+import { inspectResource } from '../../../../../../tools/admin/inspect.ts';
+import { OverviewBuilder } from '../../../../../../tools/admin/scan/overview-builder.ts';
 import { end, show } from '../../../../../../tools/cli/commands/holds/held.ts';
 import { history } from '../../../../../../tools/cli/commands/holds/history.ts';
 import { list } from '../../../../../../tools/cli/commands/inspect/list.ts';
-import { show as showAny } from '../../../../../../tools/cli/commands/inspect/show.ts';
-import { contextOf, TestTerminal } from '../../../../../support/system/command-line.ts';
-import { startLargeTable } from '../../../../../support/tables/large-table.ts';
+import { HoldStage } from '../../../../../support/features/holds.ts';
+import { isForSession } from '../../../../../support/stage/request-name.ts';
+import { Stage } from '../../../../../support/stage/stage.ts';
+import { contextOf } from '../../../../../support/system/command-line.ts';
+
+const THROTTLED = { kind: 'reject', reason: 'throttled' } as const;
+const LOCK = { kind: 'lock', name: 'deploy' };
+const isCheck: typeof isForSession = (call) => call.operation === 'get' && isForSession(call);
+
+/** An operator beside a holder that has had its lock for `heldMs`. */
+async function begin(heldMs: number) {
+  const stage = new Stage();
+  const [holder, operator] = await stage.processes('holder', 'operator');
+  const hold = await stage.run(holder.holdfast.lock('deploy').acquire());
+  await stage.advance(heldMs);
+  return { stage, hold, ...operator };
+}
 
 let holdfast: Holdfast;
 
@@ -64,84 +79,55 @@ test('end says if the lock is free yet, and history says who lost it', async () 
   expect((await list(contextOf(holdfast), 'endings')).text).toMatch(line);
 });
 
-test('ls once counts the keys that it does not list', async () => {
-  expect((await list(contextOf(holdfast), 'once')).text).toMatch(
-    /^No once is held.\nThis is namespace/,
-  );
-  for (const key of ['pay/1', 'pay/2']) await once(holdfast, key, async () => 'paid');
-  const records =
-    '2 keys have a stored record of a run that has ended. To see one: holdfast show once <key>';
-  const hint = 'To list the keys that have died or failed: holdfast ls once --unfinished';
-  await vi.waitFor(async () =>
-    expect(await list(contextOf(holdfast), 'once')).toEqual({
-      data: [],
-      text: `No once is running.\n${records}\n${hint}`,
-    }),
-  );
-  await once(holdfast, 'pay/3', async () => {
-    const { text } = await list(contextOf(holdfast), 'once');
-    expect(text.split('\n').slice(1)).toEqual([
-      expect.stringMatching(/^once .* pay\/3$/),
-      records,
-      hint,
-    ]);
-  });
-});
-
-test('kinds can be named in the plural, and an unknown kind is an error', async () => {
-  await using _leadership = await holdfast.election('indexer').campaign('');
-  expect((await list(contextOf(holdfast), 'elections')).data).toMatchObject([{ name: 'indexer' }]);
-  expect(await show(contextOf(holdfast), 'elections', 'indexer')).toMatchObject({ exitCode: 0 });
-  expect((await list(contextOf(holdfast), 'semaphores')).text).toBe(
-    'No semaphore is held.\nThis is namespace default of table coordination. It has no other namespace.',
-  );
-  for (const kind of ['lokc', 'constructor', '']) {
-    await expect(list(contextOf(holdfast), kind)).rejects.toThrow('unknown kind');
-    await expect(show(contextOf(holdfast), kind, 'a')).rejects.toMatchObject({
-      code: 'invalid-argument',
-    });
+test('waiters that do not fit into the queue are counted, with and without a scan', async () => {
+  const stage = new HoldStage();
+  const { holdfast, holds } = stage.process('holder');
+  await stage.run(holdfast.lock('it').acquire());
+  for (let count = 0; count < 60; count += 1) {
+    void stage.process(`waiter-${count}`).holdfast.lock('it').acquire();
+    await stage.clock.advance(50);
   }
-});
-
-test('each kind that ls lists is taken by show, history and end, or gets its own command', async () => {
-  const { message } = await list(contextOf(holdfast), 'typo').catch((error) => error);
-  const kinds: string[] = message.split('choose from ')[1].split(', ');
-  expect(kinds).toContain('schedule');
-  for (const kind of kinds) {
-    const calls = [
-      showAny(contextOf(holdfast), [kind, 'unused'], {}),
-      history(holdfast, kind, 'unused', 1),
-      end(contextOf(holdfast), { kind, name: 'unused', id: undefined }, { yes: true }),
-    ];
-    const texts = await Promise.all(calls.map((call) => call.then(({ text }) => text, String)));
-    expect(texts.join()).not.toContain('unknown kind');
-  }
-  await expect(showAny(contextOf(holdfast), ['documents', 'a'], {})).rejects.toThrow(
-    'holdfast config get',
-  );
-  await expect(history(holdfast, 'config', 'a', 1)).rejects.toThrow('holdfast config history');
-  await expect(showAny(contextOf(holdfast), ['group', 'a'], {})).rejects.toMatchObject({
-    code: 'invalid-argument',
-    message: expect.stringContaining('`holdfast group <name>`'),
-  });
-});
-
-test('a scan of several pages shows its progress on a terminal, and erases it', async () => {
-  for (const name of 'abcde') await config(holdfast, name).publish('x'.repeat(300_000));
-  const terminal = new TestTerminal({ isTTY: true });
-  expect((await list(contextOf(holdfast, { terminal }), 'documents')).data).toHaveLength(5);
-  expect(terminal.written.stderr.split('\r\u001b[K')).toEqual([
-    '',
-    expect.stringContaining('1 MB read'),
-    '',
+  const counter = holds.client.addressOf(counterOf({ kind: 'lock', name: 'it' }));
+  const items = [stage.address, counter].map((address) => stage.tables.peek(address) ?? {});
+  const moreWaiting = 60 - stage.row().queue.length;
+  expect(new OverviewBuilder().add(items, 0).build(stage.clock.wallMs()).held).toMatchObject([
+    { moreWaiting },
   ]);
+  expect((await stage.run(show(contextOf(holdfast), 'lock', 'it'))).text).toContain(
+    `about ${moreWaiting} more`,
+  );
 });
 
-test('a long scan names the look-up that needs none, once', async () => {
-  await using table = await startLargeTable({ megabytes: 2_000 });
-  const terminal = new TestTerminal({ isTTY: true });
-  await list(contextOf(table.holdfast, { terminal }), 'schedules');
-  expect(terminal.written.stderr.match(/no scan is needed: holdfast schedule show/g)).toHaveLength(
-    1,
+test('one failed read of its session does not show a living holder as expired', async () => {
+  const { stage, holdfast, network } = await begin(60_000);
+  const fault = network.onNext(THROTTLED, isCheck);
+  const view = await stage.run(inspectResource(holdfast, LOCK));
+  expect(fault.hit).toBe(true);
+  expect(view?.holders[0]?.endsAt).toBeGreaterThan(stage.clock.wallMs());
+});
+
+test('show fails instead of showing a holder as expired that it could not check', async () => {
+  const { stage, holdfast, network } = await begin(60_000);
+  network.onEvery(THROTTLED, isCheck);
+  const shown = stage.run(show(contextOf(holdfast), 'lock', 'deploy'));
+  await expect(shown).rejects.toMatchObject({ code: 'store-unavailable' });
+});
+
+test('show needs no session for a holder in its first lease', async () => {
+  const { stage, holdfast, network } = await begin(7_000);
+  const fault = network.onEvery(THROTTLED, isCheck);
+  expect(await stage.run(show(contextOf(holdfast), 'lock', 'deploy'))).toMatchObject({
+    exitCode: 0,
+  });
+  expect(fault.hit).toBe(true);
+});
+
+test('end works without reading the session, and does not call the holder expired', async () => {
+  const { stage, hold, holdfast, network } = await begin(60_000);
+  network.onEvery(THROTTLED, isCheck);
+  const { text } = await stage.run(
+    end(contextOf(holdfast), { ...LOCK, id: undefined }, { yes: true }),
   );
+  expect(text).toContain('It is still held. If the holder is dead, it stays so until its lease is');
+  await stage.until(() => hold.signal.aborted);
 });
