@@ -1,6 +1,7 @@
 /**
  * Follows docs/cdk-app.md as printed, in a real project from `cdk init`. The local stack stands in
- * for the deployment. Each control then makes one mistake, which the page's commands must report.
+ * for the deployment. The checkout must work before the project has the subscriber or Vitest. Each
+ * control then makes one mistake, which the page's commands must report.
  */
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,14 +14,22 @@ import { codeBlocks } from '../package/markdown.ts';
 import { TARBALL, withCandidate } from './candidate.ts';
 import { copyRepository, OFFLINE } from './readme.ts';
 
-const blocks = codeBlocks(readFileSync('docs/cdk-app.md', 'utf8'));
+const STACK = 'lib/shop-stack.ts';
+const page = readFileSync('docs/cdk-app.md', 'utf8');
+const [checkoutPart = '', subscriberPart = '', vitestPart = ''] = page.split(
+  /^## (?:Add a subscriber|Test with Vitest instead)$/m,
+);
+assert.doesNotMatch(checkoutPart, /subscriber|sentinel|fanOut|vitest/i);
+
+const blocks = codeBlocks(page);
 const commands = {
   init: findCommands('cdk init'),
   install: findCommands('npm install'),
-  test: findCommands('vitest run'),
+  test: findCommands('npm test'),
   synthesize: findCommands('cdk synth'),
   chooseTable: findCommands('export HOLDFAST_TABLE'),
   publish: findCommands('config set'),
+  vitest: findCommands('vitest run'),
 };
 /** Undefined once the page installs Holdfast from npm. */
 const printedPack = blocks.find(({ code }) => code.includes('npm pack'))?.code;
@@ -35,9 +44,15 @@ assert.deepEqual(
   new Set([...Object.values(commands), ...needingAccount, printedPack].filter(Boolean)),
 );
 
+const HOLDFAST_TABLE = { Ref: Match.stringLikeRegexp('^Coordination') };
+const CONNECTED = { Environment: { Variables: { HOLDFAST_TABLE, DATA_TABLE: Match.anyValue() } } };
+
 const root = mkdtempSync(join(tmpdir(), 'holdfast-cdk-app-'));
 const project = join(root, 'shop');
-const steps = [createProject, install, saveFiles, runTests, synthesize, openSales, runControls];
+const steps = [
+  ...[createProject, install, testCheckout, synthesizeCheckout, openSales],
+  ...[testSubscriber, synthesizeSubscriber, testWithVitest, runControls],
+];
 try {
   for (const step of steps) {
     await step();
@@ -65,40 +80,20 @@ async function install(): Promise<void> {
   await shell(withCandidate(commands.install));
 }
 
-function saveFiles(): void {
-  for (const { code, lead, line } of blocks.filter(({ language }) => language === 'typescript')) {
-    const path = /`([^`]+)`:$/.exec(lead)?.[1];
-    assert(path, `The text before line ${line} must end with the name of the file.`);
-    write(path, code);
-  }
+async function testCheckout(): Promise<void> {
+  assert.deepEqual(saveFiles(checkoutPart), []);
+  await runJest(2);
 }
 
-async function runTests(): Promise<void> {
-  const output = await shell(commands.test);
-  assert.match(output, /Tests +3 passed \(3\)/); // Vitest
-  assert.match(output, /Tests: +1 passed, 1 total/); // Jest
-  assert.doesNotMatch(output, /HOLDFAST_/);
-}
-
-async function synthesize(): Promise<void> {
-  await shell(commands.synthesize);
-  const template = readTemplate();
-  const table = { Ref: Match.stringLikeRegexp('^Coordination') };
-  template.hasOutput('HoldfastTable', { Value: table });
+async function synthesizeCheckout(): Promise<void> {
+  const template = await synthesize();
+  template.hasOutput('HoldfastTable', { Value: HOLDFAST_TABLE });
   template.hasOutput('CheckoutFunction', { Value: { Ref: Match.stringLikeRegexp('^Checkout') } });
-  const Variables = { HOLDFAST_TABLE: table, DATA_TABLE: Match.anyValue() };
-  template.resourcePropertiesCountIs('AWS::Lambda::Function', { Environment: { Variables } }, 2);
-  const handledTypes = read('functions/changes.ts').match(/(?<=')[\w.-]+(?=':)/g);
-  template.hasResourceProperties('AWS::Events::Rule', {
-    EventPattern: {
-      'detail-type': handledTypes,
-      detail: { name: ['sales', 'workers'], namespace: ['default'] },
-    },
-    Targets: [{ Arn: { 'Fn::GetAtt': [Match.stringLikeRegexp('^Changes'), 'Arn'] } }],
-  });
+  template.resourcePropertiesCountIs('AWS::Lambda::Function', CONNECTED, 1);
+  template.resourceCountIs('AWS::Lambda::Function', 1);
 }
 
-/** Runs the page's last step on the local stack, with the bundle that the CDK would upload. */
+/** Plays the step of the deployment on the local stack, with the bundle that the CDK would upload. */
 async function openSales(): Promise<void> {
   const { Outputs, Resources } = readTemplate().toJSON();
   const asset = Resources[Outputs.CheckoutFunction.Value.Ref].Metadata['aws:asset:path'];
@@ -124,21 +119,84 @@ async function openSales(): Promise<void> {
   }
 }
 
+async function testSubscriber(): Promise<void> {
+  const [construct, statements, ...others] = saveFiles(subscriberPart);
+  assert(construct && statements && others.length === 0, 'The stack must get two changes.');
+  const stack = read(STACK)
+    .replace(/const coordination = .*\n/, construct)
+    .replace(/ {2}}\n}\n$/, (end) => statements + end);
+  write(STACK, stack);
+  await runJest(4);
+}
+
+async function synthesizeSubscriber(): Promise<void> {
+  const tables = listTables(readTemplate());
+  const template = await synthesize();
+  assert.equal(tables.length, 2);
+  assert.deepEqual(listTables(template), tables);
+  template.resourcePropertiesCountIs('AWS::Lambda::Function', CONNECTED, 2);
+  const handledTypes = read('functions/changes.ts').match(/(?<=')[\w.-]+(?=':)/g);
+  template.hasResourceProperties('AWS::Events::Rule', {
+    EventPattern: {
+      'detail-type': handledTypes,
+      detail: { name: ['sales', 'workers'], namespace: ['default'] },
+    },
+    Targets: [{ Arn: { 'Fn::GetAtt': [Match.stringLikeRegexp('^Changes'), 'Arn'] } }],
+  });
+}
+
+async function testWithVitest(): Promise<void> {
+  assert.deepEqual(saveFiles(vitestPart), []);
+  const output = await shell(commands.vitest);
+  assert.match(output, /Tests +1 passed \(1\)/);
+  assert.doesNotMatch(output, /HOLDFAST_/);
+}
+
 async function runControls(): Promise<void> {
   await assert.rejects(shell('npx vitest run'), /test is not defined/);
 
-  write('test/handlers.test.ts', read('test/handlers.test.mts'));
+  write('test/renamed.test.ts', read('test/checkout.test.mts'));
   await assert.rejects(shell(commands.synthesize), /TS1309/);
-  rmSync(join(project, 'test/handlers.test.ts'));
+  rmSync(join(project, 'test/renamed.test.ts'));
 
   write('functions/checkout.ts', read('functions/checkout.ts').replace(/tx\.put.*/, ''));
   write('functions/changes.ts', read('functions/changes.ts').replace(/tx\.update.*/, ''));
-  await assert.rejects(shell(commands.test), /Tests +3 failed \(3\)/);
-  saveFiles();
+  await assert.rejects(shell(commands.test), /Tests: +3 failed, 1 passed/);
+  for (const part of [checkoutPart, subscriberPart]) saveFiles(part);
 
   await shell('npm pkg set type=module');
   await assert.rejects(shell(commands.synthesize), /TS2835/);
   await assert.rejects(shell('npm test'), /module is not defined/);
+}
+
+/** Saves each block that follows the name of a file, and returns the other blocks of TypeScript. */
+function saveFiles(part: string): string[] {
+  const sources = codeBlocks(part).filter(({ language }) => language === 'typescript');
+  return sources.flatMap(({ code, lead }) => {
+    const path = /`([^`]+)`:$/.exec(lead)?.[1];
+    if (path === undefined) return [code];
+    write(path, code);
+    return [];
+  });
+}
+
+/** @param count includes the test that `cdk init` has written */
+async function runJest(count: number): Promise<void> {
+  const output = await shell(commands.test);
+  assert.match(output, new RegExp(`Tests: +${count} passed, ${count} total`));
+  assert.doesNotMatch(output, /HOLDFAST_|did not exit|failed to exit/);
+}
+
+async function synthesize(): Promise<Template> {
+  await shell(commands.synthesize);
+  return readTemplate();
+}
+
+/** Returns, for each table, the values whose change makes CloudFormation replace it. */
+function listTables(template: Template): unknown[] {
+  return ['AWS::DynamoDB::Table', 'AWS::DynamoDB::GlobalTable']
+    .flatMap((type) => Object.entries(template.findResources(type)))
+    .map(([id, { Properties }]) => [id, Properties.TableName, Properties.KeySchema]);
 }
 
 function findCommands(text: string): string {
