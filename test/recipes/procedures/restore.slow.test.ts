@@ -40,13 +40,13 @@ The restored table lacks the keys of \`once\` and \`transact\` from after the re
 
 1. For each key that you forgot after the restore point, check in your own data whether its work has run again since.
 2. If the work hasn't run again, forget the key again with \`npx holdfast forget once <key>\`, because the restore has brought its record back.
-3. Repeat each [cancellation](reference/idempotency.md#cancel-a-payment-in-doubt) that you made or finished after the restore point. If the call
-   finds no record, check the key and the namespace, and [pass \`{ force: true }\`](reference/idempotency.md#cancel-a-key-without-a-record).
+3. Repeat each [cancellation](payments.md#cancel-a-payment-in-doubt) that you made or finished after the restore point. If the call
+   finds no record, check the key and the namespace, and [pass \`{ force: true }\`](payments.md#cancel-a-key-without-a-record).
 4. List the keys that show as \`died\` or \`failed\`, with \`npx holdfast ls once --unfinished\`.
 5. Look up each listed key in your own data, because its work may have succeeded after the restore point. **If it has succeeded,
    don't cancel the key**, because only your \`isCompleted\` would prevent a refund. The key stays listed until its record expires, or a retry succeeds.
 
-When your applications run again, [settle](idempotency.md#settle-the-payments-that-are-in-doubt) the other listed keys.
+When your applications run again, [settle](payments.md#settle-the-payments-that-are-in-doubt) the other listed keys.
 `,
 );
 

@@ -6,7 +6,7 @@ import { procedure } from './procedure.ts';
 import { listKeys } from './unfinished-keys.ts';
 
 const STEPS = section(
-  'docs/idempotency.md#Settle the payments that are in doubt',
+  'docs/payments.md#Settle the payments that are in doubt',
   `
 **A run that has died or failed may have done some or all of its work.** Its key shows as \`died\` or \`failed\` until a run
 succeeds, or [its record expires](reference/idempotency.md#the-record).
@@ -25,14 +25,14 @@ because completed work can be listed too.
 2. For each key, check whether its work can safely run again. It can in these two cases, even while retries still arrive:
    - The callback is safe to repeat. A charge is safe to repeat only while its provider remembers the idempotency key, which
      may be just a day.
-   - The callback [looks for earlier work](#continue-after-a-crash). If it passes no idempotency key, first wait until the
+   - The callback [looks for earlier work](idempotency.md#continue-after-a-crash). If it passes no idempotency key, first wait until the
      provider's search lists every charge.
 3. **If the work is still wanted and can safely run again, run it again**: redrive the message, or call your function, such as
    \`pay()\`, from a script. The run finishes the remaining steps, or charges the card if nobody has.
-4. Otherwise, or if you no longer have the request, [cancel the key](reference/idempotency.md#cancel-a-payment-in-doubt).
+4. Otherwise, or if you no longer have the request, [cancel the key](#cancel-a-payment-in-doubt).
    Every retry then skips the work, and you can refund its charge.
 
-Don't [forget](#look-at-a-key-or-forget-it) a key to settle it. Its next retry would not look for an earlier charge.
+Don't [forget](idempotency.md#look-at-a-key-or-forget-it) a key to settle it. Its next retry would not look for an earlier charge.
 
 A success clears the record, so the list doesn't show a card that was charged twice. The reference has [the other
 limits](reference/idempotency.md#limits-of-the-record).
@@ -46,7 +46,7 @@ const FORGETTING = section(
 The status has a \`state\`: \`running\`, \`died\`, \`succeeded\`, \`failed\`, or \`forgotten\`. \`died\` means that a run stored
 neither a result nor an error, because its process crashed, it exceeded \`stuckAfterMs\`, or a shutdown or Lambda's deadline interrupted it.
 With \`status({ content: true })\`, the status also contains the result or the error message.
-The status of [a canceled key](reference/idempotency.md#cancel-a-payment-in-doubt) also has \`cancellation\`. For such a key,
+The status of [a canceled key](payments.md#cancel-a-payment-in-doubt) also has \`cancellation\`. For such a key,
 \`succeeded\` means that the work was undone.
 
 \`forget()\` erases a key's record, so that the next call runs its callback again. Use it for work that you want to repeat, such as
@@ -55,7 +55,7 @@ fetching [a shared result](#share-a-result) that is out of date:
 [program b6a7fcdd]
 
 **Don't forget a payment's key while a retry can still arrive.** The retry wouldn't know of the first run, and could charge the card
-again. If the payment has died or failed, [settle it](#settle-the-payments-that-are-in-doubt) instead.
+again. If the payment has died or failed, [settle it](payments.md#settle-the-payments-that-are-in-doubt) instead.
 
 \`forget()\` doesn't stop a callback that is already running. [The command
 line](reference/commands.md#idempotency-keys-rate-limits-and-names) can show and forget a key, too.
@@ -64,7 +64,7 @@ line](reference/commands.md#idempotency-keys-rate-limits-and-names) can show and
 const ADVICE = message(
   'the advice of the command line and the console for a failed key',
   `
-To settle a key that has died or failed, run its work again, if that work is still wanted and its callback is safe to repeat or looks for earlier work. Otherwise cancel it with the program under "Cancel a payment in doubt" in docs/reference/idempotency.md. Every retry then skips the work. A charge is safe to repeat only while its provider remembers the idempotency key, which may be just a day.
+To settle a key that has died or failed, run its work again, if that work is still wanted and its callback is safe to repeat or looks for earlier work. Otherwise cancel it with the program under "Cancel a payment in doubt" in docs/payments.md. Every retry then skips the work. A charge is safe to repeat only while its provider remembers the idempotency key, which may be just a day.
 `,
 );
 

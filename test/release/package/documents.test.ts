@@ -19,7 +19,7 @@ const STUB = 'docs/once.md';
 
 /** Released messages, alarms, and doc comments name these pages. Add to the list, never remove. */
 const PRINTED_ADDRESSES = [
-  ...['claims', 'guarantees', 'reference/idempotency'],
+  ...['claims', 'guarantees', 'payments', 'reference/idempotency'],
   ...['calls', 'command-line', 'configuration', 'durable-functions', 'errors', 'idempotency'],
   ...['membership', 'naming', 'once', 'operations', 'protocol', 'provisioning', 'rate-limits'],
   ...['schedules', 'share-work', 'transactions', 'verify/README'],
@@ -31,6 +31,16 @@ const UPGRADE_ANCHORS = [
   ...['if-you-copied-an-example', 'switch-while-work-is-in-flight', 'if-you-see-a-new-message'],
   ...['from-010', 'removed', 'deprecated'],
 ];
+
+/** Sections of the page on payments, by the page on which a release had them. Never remove one. */
+const PAYMENT_ANCHORS = {
+  'docs/idempotency.md': ['settle-the-payments-that-are-in-doubt'],
+  'docs/reference/idempotency.md': [
+    ...['cancel-a-payment-in-doubt', 'refund-a-payment', 'cancel-a-key-without-a-record'],
+    ...['an-order-that-is-completed-during-the-wait', 'finish-an-interrupted-cancellation'],
+    'a-charge-that-comes-after-the-refund',
+  ],
+};
 
 /** The guides of the features. Each shows a program at work. */
 const GUIDES = [
@@ -101,6 +111,12 @@ describe('addresses that a release has printed', () => {
       ...['UPGRADING.md#five-limits', 'UPGRADING.md#protect-a-serverless-stage-again'],
     ].map((address) => `[a](${address})`);
     expect(brokenLinks('README.md', links.join('\n'), readIfAny)).toEqual([]);
+  });
+
+  it.each(Object.entries(PAYMENT_ANCHORS))('lead on to the page on payments: %s', (path, ids) => {
+    const page = readText(path);
+    expect(ids.filter((id) => !page.includes(`<a id="${id}"></a>`))).toEqual([]);
+    expect(ids.filter((id) => !page.includes(`payments.md#${id})`))).toEqual([]);
   });
 
   it("include all that today's code names", () => {
