@@ -134,6 +134,24 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect(await hoursAfter(work, forget)).toBe(0);
   },
 
+  async 'a canceled key of `once`, and the `result` that you gave to `cancel` | forever | `forget once`, if `undo` has returned and no retry can arrive. The key itself stays for another week'() {
+    const cancel =
+      (key: string, result: string, undo: () => unknown = () => {}): Call =>
+      async (it) => {
+        await once(it, key, () => Promise.reject(new Error('declined'))).catch(String);
+        const options = { result, isCompleted: () => false, undo, undoAfterMs: 0 };
+        await onceControl(it, key).cancel(options).catch(String);
+      };
+    expect(await hoursAfter(cancel('it', PERSON))).toBe(Infinity);
+    expect(await hoursAfter(cancel('it', PERSON), forget)).toBe(0);
+    const failToUndo = () => Promise.reject(new Error('the provider is down'));
+    expect(await hoursAfter(cancel('it', PERSON, failToUndo), forget)).toBe(Infinity);
+
+    const named = cancel(PERSON, 'gone');
+    expect(await hoursAfter(named)).toBe(Infinity);
+    expect(await hoursAfter(named, (it) => onceControl(it, PERSON).forget())).toBe(168);
+  },
+
   async 'the message of an error in `once` | for an hour | `forget once`, if no retry can arrive'() {
     const work: Call = (it) => once(it, 'it', fail, { keepMs: 30 * DAY_MS }).catch(String);
     expect(await hoursAfter(work)).toBe(1);
