@@ -29,6 +29,9 @@ your applications, follow these steps in each namespace, with \`HOLDFAST_TABLE\`
 [program 985bdda5]
 
 Use the script only for a job that the restored table lacks. For another job, its empty callback could take the place of a missed run.
+
+A run that you retried after the restore point shows as failed again, and \`npx holdfast schedule show purge\` offers its retry.
+**Before you [repeat a failed run](schedules.md#repeat-a-failed-run), check in your own data whether its work has been done since.**
 `,
 );
 const KEYS = section(
@@ -49,6 +52,8 @@ The restored table lacks the keys of \`once\` and \`transact\` from after the re
 When your applications run again, [settle](payments.md#settle-the-payments-that-are-in-doubt) the other listed keys.
 `,
 );
+
+const OFFERED_RETRY = /holdfast schedule retry .*--due (\S+).*/g;
 
 /** Returns a function that takes the table back to this moment. */
 function backUp({ table: { engine } }: World): () => void {
@@ -131,6 +136,56 @@ procedure(
     await person.follow([pauseAgain]);
     await serve();
     world.check(runs === 0, 'the paused job runs');
+  },
+);
+
+procedure(
+  'a run that was retried after the backup is not repeated, and another failed run is',
+  {
+    passages: [SCHEDULES],
+    faults: {},
+    controls: [
+      { variation: 'takes every offered retry', violation: 'a period is paid twice' },
+      { variation: 'takes no offered retry', violation: 'a period is never paid' },
+    ],
+  },
+  async ({ world, text, person, varies }) => {
+    const failed: number[] = [];
+    const paid: number[] = [];
+    const pay = (_: unknown, dueAt: number) => {
+      if (failed.length === 2) return paid.push(dueAt);
+      failed.push(dueAt);
+      throw new Error('the bank is down');
+    };
+    const serve = async (meanwhile: () => Promise<unknown>) => {
+      const { holdfast } = world.table.process('service');
+      schedule(holdfast, 'purge', '* * * * *', pay, { onError() {} });
+      await meanwhile();
+      await holdfast.close();
+    };
+    const retry = async (isWanted: (dueAt: number) => boolean) => {
+      const shown = await person.type(text.command('schedule show'));
+      for (const [command, due = ''] of shown.text.matchAll(OFFERED_RETRY)) {
+        if (!isWanted(Date.parse(due))) continue;
+        await person.type(command);
+        await world.sleep(60_000);
+      }
+    };
+    await serve(async () => {
+      while (failed.length < 2) await world.sleep(10_000);
+    });
+    const restore = backUp(world);
+    await serve(() => retry((dueAt) => dueAt === failed[0]));
+    restore();
+
+    const isUnpaid = (dueAt: number) =>
+      varies('takes every offered retry') || !paid.includes(dueAt);
+    await serve(async () => {
+      if (!varies('takes no offered retry')) await person.follow([() => retry(isUnpaid)]);
+    });
+    const counts = failed.map((dueAt) => paid.filter((each) => each === dueAt).length);
+    world.check(Math.max(...counts) <= 1, 'a period is paid twice');
+    world.check(Math.min(...counts) >= 1, 'a period is never paid');
   },
 );
 
