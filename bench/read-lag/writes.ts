@@ -5,7 +5,7 @@ import { median, range } from '../common/statistics.ts';
 
 /** The long lag keeps every write waiting. The short one copies writes while others arrive. */
 const LAGS_MS = [60_000, 100];
-const ROUNDS = 5;
+const ROUNDS = 3;
 const QUICK_SHARE = 0.02;
 
 const TableName = 'items';
