@@ -10,7 +10,8 @@ const PIPELINE = section(
 The table can't tell a dead server from one that is cut off, so a pipeline says how many servers must confirm its change.
 
 1. In your servers, pass \`report: true\` to \`config()\`, and [call \`close()\` on SIGTERM](shutdown.md). In scripts and cron jobs, omit \`report\`.
-2. For each pull request, check the file against [your schema](#check-changes-against-your-schema):
+2. [Name your schemas](#check-changes-against-your-schema), and check the file for each pull request. The check needs read access to
+   the table, prints the old and the new values, and fails during a rollout:
 
    \`\`\`sh
    npx --no -- holdfast config set limits limits.json --dry-run
@@ -19,8 +20,8 @@ The table can't tell a dead server from one that is cut off, so a pipeline says 
 3. Deploy the code that accepts the new values, and wait until the old servers have stopped.
 4. Set \`RUNNING\` to the number of your server processes, as your orchestrator counts them. If only Lambda functions read the document,
    set it to 1, and keep calling a function during the next step.
-5. Publish the file, and let every exit code but 0 fail the job. If a function caches the document for more than 50 seconds, add a
-   \`--timeout\` that is ten seconds longer than its cache time.
+5. Publish the file, and let every exit code but 0 fail the job. If a function caches the document for more than 50 seconds, and
+   at most 15 minutes, add a \`--timeout\` that is ten seconds longer than its cache time.
 
    \`\`\`sh
    npx --no -- holdfast config set limits limits.json --at-least "$RUNNING"
