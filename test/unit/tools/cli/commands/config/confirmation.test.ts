@@ -4,8 +4,9 @@ import { z } from 'zod';
 import type { ConfigOptions } from '../../../../../../lib/config/index.ts';
 import { SeededRandom } from '../../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../../mutation/control.ts';
-import type { Library } from '../../../../../mutation/load.ts';
+import { type Library, loadLibrary } from '../../../../../mutation/load.ts';
 import * as asItIs from '../../../../../mutation/surface.ts';
+import { propertySeed } from '../../../../../support/runner/seed.ts';
 import { captureWarnings } from '../../../../../support/stage/warnings.ts';
 import { Fleet, type Limits, reporting } from './fleet.ts';
 import { deploy, type Read } from './functions.ts';
@@ -136,11 +137,12 @@ async function play(seed: number, way: Way, members: readonly Member[], library:
 }
 
 /** Plays healthy fleets, or such fleets with one broken member. Returns the kinds of result. */
-async function playFleets(condition: 'healthy' | 'broken', library?: Library) {
+async function playFleets(condition: 'healthy' | 'broken', firstSeed: number, library?: Library) {
   const results = new Set<string>();
   for (const way of ['all', 'count'] as const) {
     const { healthy, [condition]: subjects } = WAYS[way];
-    for (const [seed, subject] of subjects.entries()) {
+    for (const [index, subject] of subjects.entries()) {
+      const seed = firstSeed + index;
       const random = new SeededRandom(`${way} ${condition} ${seed}`);
       const others = healthy.filter(() => random.chance(0.3));
       results.add(await play(seed, way, [...others, subject], library));
@@ -158,14 +160,16 @@ guarantee(
     },
   },
   async (library) => {
-    const results = await playFleets('healthy', library);
+    // A negative control keeps its seed.
+    const firstSeed = library === (await loadLibrary()) ? propertySeed(0) : 0;
+    const results = await playFleets('healthy', firstSeed, library);
     return { isTruthful: !results.has('falsely confirmed'), confirms: !results.has('stopped') };
   },
 );
 
 test('a wait stops broken fleets', async () => {
   captureWarnings();
-  expect(await playFleets('broken')).toEqual(new Set(['stopped']));
+  expect(await playFleets('broken', propertySeed(0))).toEqual(new Set(['stopped']));
 });
 
 test.each<[Way, Member[], string]>([
