@@ -55,9 +55,9 @@ beforeAll(async () => {
   const output = 'tools/verify-aws/hurried.mjs';
   program = await bundle('tools/verify-aws/main.ts', { output, plugins: [HURRIED] });
   cwd = mkdtempSync(join(tmpdir(), 'holdfast-cleanup-'));
-  mkdirSync(join(cwd, 'node_modules/.bin'), { recursive: true });
+  mkdirSync(join(cwd, 'node_modules/aws-cdk/bin'), { recursive: true });
   // The mock has every stack already, so the CDK has nothing to do.
-  writeFileSync(join(cwd, 'node_modules/.bin/cdk'), '#!/bin/sh\nexit $CDK_CODE\n', { mode: 0o755 });
+  writeFileSync(join(cwd, 'node_modules/aws-cdk/bin/cdk'), 'process.exit(process.env.CDK_CODE);');
   return () => rmSync(cwd, { recursive: true });
 });
 
