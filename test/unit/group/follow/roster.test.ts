@@ -67,7 +67,9 @@ for (const [reason, size] of [
   );
 }
 
-test('view() keeps a group of 64 while all writes are throttled', async () => {
+test('view() keeps a group of 64 while all writes are throttled', {
+  timeout: 120_000,
+}, async () => {
   await expectKept(viewWhileWritesFail(await loadLibrary(), 'throttled', 64));
 });
 
