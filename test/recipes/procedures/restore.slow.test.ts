@@ -30,7 +30,8 @@ your applications, follow these steps in each namespace, with \`HOLDFAST_TABLE\`
 
 Use the script only for a job that the restored table lacks. For another job, its empty callback could take the place of a missed run.
 
-A run that you retried after the restore point shows as failed again, and \`npx holdfast schedule show purge\` offers its retry.
+If a run failed before the restore point and you retried it afterward, it shows as failed again, and
+\`npx holdfast schedule show purge\` offers its retry.
 **Before you [repeat a failed run](schedules.md#repeat-a-failed-run), check in your own data whether its work has been done since.**
 `,
 );
