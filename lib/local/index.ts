@@ -6,6 +6,7 @@
  */
 
 export type { LocalContext } from '../testing/lambda-context.ts';
+export type { CrashTestOptions, CrashTestResult } from './crash-test/types.ts';
 export { LocalHints } from './local-hints.ts';
 export { localHoldfast } from './local-holdfast.ts';
 export {

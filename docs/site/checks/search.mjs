@@ -21,6 +21,7 @@ const DEFINITIONS = {
   'debug logging': 'operations.html#debug-logging',
   'health check': 'membership.html#add-a-health-check',
   'retry a request': 'membership.html#retry-a-request-on-another-member',
+  crash: 'testing.html#crash-a-handler-at-every-step',
   hangs: 'stuck-work.html#work-that-hangs',
   refund: 'payments.html#refund-a-payment',
   ConsistentRead: 'locks.html#read-under-a-lock',

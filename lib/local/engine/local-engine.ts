@@ -37,7 +37,7 @@ export class LocalEngine {
   /** Change feeds, by {@link itemPrefix} of the table. */
   readonly #feeds = new Map<string, Feed>();
   /** Committed transactions by their tokens, oldest first. */
-  readonly #accepted = new Map<unknown, { readonly digest: string; readonly atMs: number }>();
+  readonly #accepted = new Map<unknown, { readonly digest: string; atMs: number }>();
   readonly #sequenceNumbers: SequenceNumbers;
   readonly #usage: LocalUsage;
   readonly #requests = new Queue();
@@ -66,6 +66,12 @@ export class LocalEngine {
   /** Lets every read see the writes so far. */
   catchUp(): void {
     this.#lagging?.catchUp();
+  }
+
+  /** Acts as if time had passed: reads see all writes, and the tokens of transactions get older. */
+  passTime(durationMs: number): void {
+    this.catchUp();
+    for (const transaction of this.#accepted.values()) transaction.atMs -= durationMs;
   }
 
   /** @throws ServiceError */

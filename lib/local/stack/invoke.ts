@@ -10,6 +10,8 @@ import { OwnTime } from './own-time.ts';
 /** Name of the function that all local handlers run as. */
 export const FUNCTION_NAME = 'holdfast-local';
 
+export const DEFAULT_TIMEOUT_MS = 30_000;
+
 /** Lambda's longest time limit. A local handler may be meant for Managed Instances. */
 export const TIMEOUT_MS_MAX = LONGEST_TIMEOUT_MS.managed;
 
@@ -40,14 +42,14 @@ export interface InvokeOptions {
  */
 export function deploy<Event, Result>(
   handler: LocalHandler<Event, Result>,
-  { timeoutMs = 30_000 }: InvokeOptions,
+  { timeoutMs = DEFAULT_TIMEOUT_MS }: InvokeOptions,
 ): (event: unknown) => Promise<Awaited<Result>> {
   checkCallback('handler', handler, 'a local function');
   checkFunctionTimeout(timeoutMs, TIMEOUT_MS_MAX);
   return async (event = {}): Promise<Awaited<Result>> => {
-    const payload = JSON.parse(stringify('event', event) ?? '{}');
+    const payload = JSON.parse(stringifyPayload('event', event) ?? '{}');
     const result = await runHandler(handler, payload, timeoutMs);
-    stringify('result of the handler', result);
+    stringifyPayload('result of the handler', result);
     return result as Awaited<Result>;
   };
 }
@@ -82,7 +84,8 @@ async function runHandler<Event>(
   });
 }
 
-function stringify(argument: string, value: unknown): string | undefined {
+/** Converts an event or a result to JSON, within Lambda's limit. @throws `invalid-argument` */
+export function stringifyPayload(argument: string, value: unknown): string | undefined {
   let json: string | undefined;
   try {
     json = JSON.stringify(value);

@@ -71,7 +71,7 @@ it("a unit test that mocks the SDK passes with the manual's table in memory", as
     const { stdout } = await runProcess(process.execPath, vitest, { cwd: consumer.folder });
     return JSON.parse(stdout);
   };
-  const recipe = findBlock('javascript');
+  const recipe = codeBlocks(page).find(({ code }) => code.includes('resetMemory'))?.code ?? '';
   expect(await runWith(recipe)).toMatchObject({ success: true, numPassedTests: 3 });
   // The control: without the reset, the second test meets the first one's state.
   const leaking = recipe.replace(/^beforeEach.*/m, '');

@@ -3,6 +3,8 @@ import { isNode, isType, type Node, nameOf, type Place, walk } from './walk.ts';
 
 /** The only files that may use the platform's clocks, timers, random numbers and globals. */
 const ALLOWED = /^lib\/core\/util\/(clock|random|kernel-random|event-loop|real-timers|copies)\.ts$/;
+/** These make the date of a crash test's handlers, which never run in a simulation. */
+const SHIFTS_DATE = /^lib\/local\/crash-test\/environment\/(thread|simulated-date)\.ts$/;
 
 /** Globals with clocks, timers or random numbers, and their harmless members. */
 const GLOBALS: Readonly<Record<string, { readonly pure?: RegExp; readonly instead: string }>> = {
@@ -34,7 +36,7 @@ const MODULES: Readonly<Record<string, RegExp>> = {
  */
 export function checkAmbient(files: readonly SourceFile[]): Finding[] {
   return files
-    .filter(({ path }) => isProduct(path) && !ALLOWED.test(path))
+    .filter(({ path }) => isProduct(path) && !ALLOWED.test(path) && !SHIFTS_DATE.test(path))
     .flatMap((file) => [...moduleFindings(file), ...globalFindings(file)]);
 }
 

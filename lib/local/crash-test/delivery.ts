@@ -1,0 +1,99 @@
+import { stringifyThrown } from '../../core/util/reason.ts';
+import type { Outcome } from './environment/environment.ts';
+
+/** How the sender of the events retries them. */
+export interface RetryPolicy {
+  readonly retryDelaysMs: readonly number[];
+  shouldRetry(result: unknown): unknown;
+}
+
+/** One event of a run, as its sender sees it: what is left to deliver, and when. */
+export class Delivery {
+  readonly index: number;
+  /** The event, or those of its records that have failed. */
+  json: string;
+  /** `failed` means that the last retry has failed. */
+  state: 'new' | 'retrying' | 'done' | 'failed' = 'new';
+  /** The simulated time of the next attempt, from the start of the run. */
+  dueMs = 0;
+  /** What the last attempt has returned or thrown. There is none after a kill or a timeout. */
+  result: unknown;
+  readonly #wholeJson: string;
+  readonly #policy: RetryPolicy;
+  #retries = 0;
+
+  constructor(index: number, json: string, policy: RetryPolicy) {
+    this.index = index;
+    this.json = json;
+    this.#wholeJson = json;
+    this.#policy = policy;
+  }
+
+  get isPending(): boolean {
+    return this.state === 'new' || this.state === 'retrying';
+  }
+
+  /** True if some records of a batch have succeeded, and others have failed. */
+  get isPartial(): boolean {
+    return this.json !== this.#wholeJson;
+  }
+
+  /** Takes the outcome of the attempt that was due. */
+  async finishAttempt(outcome: Outcome): Promise<void> {
+    this.result = resultOf(outcome);
+    // `shouldRetry` gets no errors, or a test of `statusCode` would make every throw final.
+    if (outcome.kind === 'returned' && !(await this.#shouldRetry())) {
+      this.state = 'done';
+      return;
+    }
+    this.json = failedPartOf(this.json, this.result);
+    const delayMs = this.#policy.retryDelaysMs[this.#retries];
+    this.state = delayMs === undefined ? 'failed' : 'retrying';
+    this.dueMs += delayMs ?? 0;
+    this.#retries += 1;
+  }
+
+  async #shouldRetry(): Promise<unknown> {
+    try {
+      return await this.#policy.shouldRetry(this.result);
+    } catch (cause) {
+      throw new Error(`\`shouldRetry\` throws ${stringifyThrown(cause)}`, { cause });
+    }
+  }
+}
+
+/** The default of `shouldRetry`. */
+export function reportsFailure(result: unknown): boolean {
+  const { statusCode, batchItemFailures } = Object(result);
+  return statusCode >= 500 || batchItemFailures?.length > 0;
+}
+
+function resultOf(outcome: Outcome): unknown {
+  if (outcome.kind === 'returned') return JSON.parse(outcome.json);
+  if (outcome.kind !== 'threw') return undefined;
+  return { errorType: outcome.errorType, errorMessage: outcome.errorMessage };
+}
+
+/**
+ * SQS sends the reported messages again, and a stream all records from the first reported one.
+ * An unknown identifier fails the whole batch.
+ */
+function failedPartOf(json: string, result: unknown): string {
+  const event = JSON.parse(json);
+  const { batchItemFailures: failures } = Object(result);
+  if (!Array.isArray(failures) || !Array.isArray(event?.Records)) return json;
+  const records: unknown[] = event.Records;
+  const identifiers = records.map(identifierOf);
+  const failed = failures.map((failure) => failure?.itemIdentifier);
+  const areKnown = failed.every((each) => each !== undefined && identifiers.includes(each));
+  if (failed.length === 0 || !areKnown) return json;
+  const hasFailed = (record: unknown): boolean => failed.includes(identifierOf(record));
+  const isQueue = 'messageId' in Object(records[0]);
+  const Records = isQueue ? records.filter(hasFailed) : records.slice(records.findIndex(hasFailed));
+  return JSON.stringify({ ...event, Records });
+}
+
+function identifierOf(record: unknown): unknown {
+  const { messageId, dynamodb, kinesis } = Object(record);
+  return messageId ?? dynamodb?.SequenceNumber ?? kinesis?.sequenceNumber;
+}

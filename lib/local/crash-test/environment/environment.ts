@@ -1,0 +1,177 @@
+import { URL } from 'node:url';
+import { Worker } from 'node:worker_threads';
+import { systemClock, type Timer } from '../../../core/util/clock.ts';
+import { systemRandom } from '../../../core/util/random.ts';
+import { stringifyThrown } from '../../../core/util/reason.ts';
+import type { Message } from '../../engine/dynalite.ts';
+import { FUNCTION_NAME } from '../../stack/invoke.ts';
+import { type Endpoint, openEndpoint, type Request, type Respond } from './endpoint.ts';
+import { createSharedNumber, type SimulatedDate } from './simulated-date.ts';
+import type { Completion, InvokeMessage, Printed, ThreadSettings } from './thread.ts';
+import { THREAD_SOURCE } from './thread-source.ts';
+import { redirectToPort, type Variables } from './variables.ts';
+
+/** The code and the settings of the function under test. */
+export interface Deployment {
+  /** The file as the test has named it, for messages. */
+  readonly file: string;
+  readonly url: string;
+  readonly handler: string;
+  readonly env: Variables;
+  readonly timeoutMs: number;
+}
+
+/** The thread has stopped. `how` completes a sentence, as "times out" does. */
+interface Death {
+  readonly kind: 'died';
+  readonly how: string;
+}
+
+export type Outcome = Completion | Death;
+
+/** Hears what no outcome tells. */
+export interface Observer {
+  onOutput?(printed: Printed): void;
+  onOtherService?(service: string): void;
+  /** A request has arrived after its handler has returned. */
+  onFrozenRequest?(request: Request): void;
+  /** The thread has stopped by itself between two invocations. */
+  onFrozenDeath?(how: string): void;
+}
+
+type State =
+  | { readonly kind: 'frozen' }
+  | { readonly kind: 'busy'; readonly respond: Respond; readonly end: (outcome: Outcome) => void }
+  | { readonly kind: 'dead'; readonly death: Promise<Death> };
+
+/**
+ * An execution environment of Lambda: a thread with its own modules, variables, and endpoint.
+ *
+ * - It is `busy` while it loads the handler's file, or runs an invocation.
+ * - In between it is `frozen`. Its timers run on, but its requests wait for the next invocation.
+ * - After a kill, a timeout, or a crash it is `dead`, and none of its requests gets through.
+ */
+export class Environment {
+  readonly #deployment: Deployment;
+  readonly #date: SimulatedDate;
+  readonly #observer: Observer;
+  readonly #deadlineMs = createSharedNumber();
+  readonly #endpoint: Promise<Endpoint>;
+  /** Each of these wakes a request that waits for the next invocation. */
+  readonly #thawListeners: (() => void)[] = [];
+  #state: State = { kind: 'frozen' };
+  #wasInvoked = false;
+  #worker: Worker | undefined;
+  #timeout: Timer | undefined;
+
+  constructor(deployment: Deployment, date: SimulatedDate, observer: Observer = {}) {
+    this.#deployment = deployment;
+    this.#date = date;
+    this.#observer = observer;
+    this.#endpoint = openEndpoint({
+      date,
+      respond: (request) => this.#respond(request),
+      onOtherService: (service) => observer.onOtherService?.(service),
+    });
+  }
+
+  get isAlive(): boolean {
+    return this.#state.kind !== 'dead';
+  }
+
+  /** Starts the thread, and loads the handler's file. */
+  async load(timeoutMs: number, respond: Respond): Promise<Outcome> {
+    const { port } = await this.#endpoint;
+    if (this.isAlive) this.#worker = this.#startThread(port);
+    return this.#becomeBusy(timeoutMs, respond);
+  }
+
+  invoke(json: string, respond: Respond): Promise<Outcome> {
+    this.#wasInvoked = true;
+    const outcome = this.#becomeBusy(this.#deployment.timeoutMs, respond);
+    this.#worker?.postMessage({ json, awsRequestId: systemRandom.id() } satisfies InvokeMessage);
+    return outcome;
+  }
+
+  /** Keeps the invocation from timing out while the test holds it up. Its limit then begins anew. */
+  async withoutTimeout(work: () => Promise<void>): Promise<void> {
+    this.#timeout?.cancel();
+    await work();
+    if (this.#state.kind === 'busy') this.#startTimeout(this.#deployment.timeoutMs);
+  }
+
+  /** Stops the thread, so that no `catch` or `finally` runs. Resolves when its port is closed too. */
+  async kill(how = 'is killed'): Promise<void> {
+    const before = this.#state;
+    const death = before.kind === 'dead' ? before.death : this.#release(how);
+    this.#state = { kind: 'dead', death };
+    const outcome = await death;
+    if (before.kind === 'busy') before.end(outcome);
+  }
+
+  async #release(how: string): Promise<Death> {
+    this.#timeout?.cancel();
+    // If the port couldn't be opened, `load` has thrown the error.
+    const endpoint = await this.#endpoint.catch(() => undefined);
+    // The thread goes first, or the handler would see its connections break.
+    await this.#worker?.terminate();
+    await endpoint?.close();
+    return { kind: 'died', how };
+  }
+
+  #startThread(port: number): Worker {
+    const { url, handler, env } = this.#deployment;
+    const workerData: ThreadSettings = {
+      url,
+      handler,
+      functionName: env.AWS_LAMBDA_FUNCTION_NAME ?? FUNCTION_NAME,
+      aheadMs: this.#date.aheadMs,
+      deadlineMs: this.#deadlineMs,
+    };
+    const program = new URL(`data:text/javascript,${encodeURIComponent(THREAD_SOURCE)}`);
+    // The test's own flags could load its mocks or its secrets, as `--require dotenv/config` does.
+    return new Worker(program, { workerData, env: redirectToPort(env, port), execArgv: [] })
+      .on('message', (message: Completion | Printed) => this.#receive(message))
+      .on('error', (error) => this.#crash(`crashes with ${stringifyThrown(error)}`))
+      .on('exit', (code) => this.#crash(`exits with code ${code}`));
+  }
+
+  #receive(message: Completion | Printed): void {
+    if (message.kind === 'printed') {
+      this.#observer.onOutput?.(message);
+    } else if (this.#state.kind === 'busy') {
+      this.#timeout?.cancel();
+      this.#state.end(message);
+      this.#state = { kind: 'frozen' };
+    }
+  }
+
+  #crash(how: string): void {
+    if (this.#state.kind === 'frozen') this.#observer.onFrozenDeath?.(how);
+    void this.kill(how);
+  }
+
+  #becomeBusy(timeoutMs: number, respond: Respond): Promise<Outcome> {
+    if (this.#state.kind === 'dead') return this.#state.death;
+    return new Promise((end) => {
+      this.#state = { kind: 'busy', respond, end };
+      this.#startTimeout(timeoutMs);
+      for (const wake of this.#thawListeners.splice(0)) wake();
+    });
+  }
+
+  #startTimeout(timeoutMs: number): void {
+    this.#deadlineMs[0] = this.#date.nowMs() + timeoutMs;
+    const timeOut = () => void this.kill(`times out after ${timeoutMs} ms`);
+    this.#timeout = systemClock.startTimer(timeoutMs, timeOut);
+  }
+
+  async #respond(request: Request): Promise<Message> {
+    const isLeftOver = this.#state.kind === 'frozen' && this.#wasInvoked;
+    if (isLeftOver) this.#observer.onFrozenRequest?.(request);
+    while (this.#state.kind !== 'busy') {
+      await new Promise<void>((wake) => this.#thawListeners.push(wake));
+    }
+    return this.#state.respond(request);
+  }
+}

@@ -1,0 +1,72 @@
+import { raceAbort } from '../../../core/util/abort.ts';
+import { InvalidArgumentError } from '../../../core/util/errors.ts';
+import { escapeName } from '../../../core/util/escape.ts';
+import type { Respond } from './endpoint.ts';
+import { type Deployment, Environment, type Outcome } from './environment.ts';
+import { SimulatedDate } from './simulated-date.ts';
+
+/** Longer than Lambda's limit, because many threads may start at once on a busy machine. */
+const LOAD_MS_MAX = 60_000;
+const TRIAL_MS_MAX = 10_000;
+
+/** Node's errors for a source file that only a bundler or a test runner can load. */
+const NEEDS_BUNDLE = /MODULE_NOT_FOUND|ERR_UNKNOWN_FILE_EXTENSION|ERR_UNSUPPORTED_/;
+const TYPESCRIPT = /\.[cm]?tsx?$/;
+
+/** Loads the handler's file into a new environment. @throws an `Error` that says why it can't */
+export async function loadHandler(
+  environment: Environment,
+  deployment: Deployment,
+  respond: Respond,
+): Promise<void> {
+  const outcome = await environment.load(LOAD_MS_MAX, respond);
+  if (outcome.kind !== 'loaded') throw new Error(explainFailure(deployment, outcome));
+}
+
+/**
+ * Loads the handler's file once without the tables, so that a wrong file or export empties none.
+ * Leaves any other failure to the first run, because the file may need what `setup` prepares.
+ *
+ * @throws `invalid-argument`
+ */
+export async function checkLoadable(deployment: Deployment, signal: AbortSignal): Promise<void> {
+  const environment = new Environment(deployment, new SimulatedDate());
+  const loading = environment.load(TRIAL_MS_MAX, () => environment.kill().then(() => ({})));
+  const outcome = await raceAbort(loading, signal).finally(() => environment.kill());
+  const argument = outcome.kind === 'export-missing' ? 'handler' : 'file';
+  if (argument === 'file' && !needsBundle(deployment, outcome)) return;
+  const message = escapeName(explainFailure(deployment, outcome));
+  throw new InvalidArgumentError(argument, 'a bundled handler', deployment[argument], message);
+}
+
+/** Returns the end of a sentence about an environment, such as "returns null". */
+export function describeOutcome(outcome: Outcome): string {
+  switch (outcome.kind) {
+    case 'loaded':
+      return 'has loaded';
+    case 'export-missing':
+      return `exports ${outcome.functions.join(', ') || 'no function'}`;
+    case 'returned':
+      return `returns ${outcome.json}`;
+    case 'threw':
+      return `throws ${outcome.errorType}: ${outcome.errorMessage}`;
+    case 'died':
+      return outcome.how;
+  }
+}
+
+function needsBundle({ url }: Deployment, outcome: Outcome): boolean {
+  if (outcome.kind !== 'threw') return false;
+  const hasUnknownSyntax = TYPESCRIPT.test(url) && outcome.errorType === 'SyntaxError';
+  return hasUnknownSyntax || NEEDS_BUNDLE.test(outcome.code);
+}
+
+function explainFailure(deployment: Deployment, outcome: Outcome): string {
+  const { file, handler } = deployment;
+  const what = describeOutcome(outcome).replace(/\s*\n\s*/g, ' ');
+  if (outcome.kind === 'export-missing') {
+    return `${file} has no function '${handler}': it ${what}. Name your export in \`handler\``;
+  }
+  const advice = needsBundle(deployment, outcome) ? '. Bundle it first, as for Lambda' : '';
+  return `${file} can't be loaded: it ${what}${advice}`;
+}

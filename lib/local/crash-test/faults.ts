@@ -1,0 +1,151 @@
+import type { Message } from '../engine/dynalite.ts';
+import { cancellation } from '../engine/transaction.ts';
+import type { Request } from './environment/endpoint.ts';
+import type { Summary } from './summary.ts';
+
+/** The request that a fault strikes, and what the fault can do. A remark goes into the report. */
+export interface Target {
+  readonly request: Request;
+  /** Lets the table carry out the request, or `input` in its place. */
+  send(remark?: string, input?: Message): Promise<Message>;
+  /** Holds the invocation's requests back while the fault's rivals run, and then sends this one. */
+  sendAfterRivals(): Promise<Message>;
+  /** Sends the request when its event has been retried. */
+  sendAfterRetry(remark: string): void;
+  /** Shows the request in the report, although the table hasn't got it. */
+  note(remark: string): void;
+  /** Stops the thread. The result stands for a response, which nobody receives. */
+  kill(): Promise<Message>;
+}
+
+export interface Fault {
+  readonly name: string;
+  /** Stands between "events[0] goes wrong if" and the request. */
+  readonly story: string;
+  /** What runs in other environments during {@link Target.sendAfterRivals}. */
+  readonly rivals?: 'later-events' | 'own-event';
+  /** Also strikes the SDK's retries of the request. */
+  readonly strikesRetries?: boolean;
+  appliesTo(request: Summary): boolean;
+  /** Returns the response, or throws the error, that the handler gets. */
+  strike(target: Target): Promise<Message>;
+}
+
+/** A kill at a read leaves the tables as one at a write does, and a lost read is only sent again. */
+const isWrite = (request: Summary): boolean => request.isWrite;
+/** Holdfast hides a fault of the network at its own rows, so a handler couldn't notice one there. */
+const isYours = (request: Summary): boolean => !request.isInternal;
+const isYourWrite = (request: Summary): boolean => isYours(request) && isWrite(request);
+
+const overlap: Fault = {
+  name: 'overlap',
+  story: 'the later events run just before',
+  rivals: 'later-events',
+  appliesTo: () => true,
+  strike: (target) => target.sendAfterRivals(),
+};
+
+const duplicate: Fault = {
+  name: 'duplicate',
+  story: 'a duplicate runs just before',
+  rivals: 'own-event',
+  appliesTo: () => true,
+  strike: (target) => target.sendAfterRivals(),
+};
+
+const killAfter: Fault = {
+  name: 'kill-after',
+  story: 'it is killed just after',
+  appliesTo: isWrite,
+  strike: (target) => target.send().finally(target.kill),
+};
+
+const killBefore: Fault = {
+  name: 'kill-before',
+  story: 'it is killed just before',
+  appliesTo: isWrite,
+  strike(target) {
+    target.note('never arrives');
+    return target.kill();
+  },
+};
+
+const loseAnswer: Fault = {
+  name: 'lose-answer',
+  story: 'it loses the response to',
+  appliesTo: isYourWrite,
+  strike: (target) => target.send('the response is lost').finally(target.request.breakConnection),
+};
+
+const serverError: Fault = {
+  name: 'error',
+  story: 'it gets server errors for',
+  strikesRetries: true,
+  appliesTo: isYours,
+  async strike(target) {
+    target.note('InternalServerError');
+    throw new Error('crashTest has injected this error');
+  },
+};
+
+const throttle: Fault = {
+  name: 'throttle',
+  story: 'DynamoDB throttles a part of',
+  appliesTo: (request) => isYours(request) && request.hasParts,
+  strike: (target) =>
+    target.request.operation.startsWith('Transact')
+      ? cancelTransaction(target)
+      : processFirstItem(target),
+};
+
+const lateWrite: Fault = {
+  name: 'late-write',
+  story: 'it is killed, and its retry overtakes',
+  appliesTo: isYourWrite,
+  strike(target) {
+    target.note('is delayed in the network');
+    target.sendAfterRetry('arrives late');
+    return target.kill();
+  },
+};
+
+/** Frozen, so that no upgrade fails a test. The likeliest faults come first. */
+export const DEFAULT_FAULTS: readonly Fault[] = [
+  overlap,
+  duplicate,
+  killAfter,
+  killBefore,
+  loseAnswer,
+  serverError,
+  throttle,
+];
+
+/** A new fault belongs here, and runs only in a test that names it. */
+export const FAULTS: readonly Fault[] = [...DEFAULT_FAULTS, lateWrite];
+
+async function cancelTransaction(target: Target): Promise<never> {
+  const [, ...others] = target.request.input.TransactItems as unknown[];
+  target.note('canceled with ThrottlingError');
+  throw cancellation([
+    { Code: 'ThrottlingError', Message: 'Throughput exceeds the current capacity of your table.' },
+    ...others.map(() => ({ Code: 'None' })),
+  ]);
+}
+
+async function processFirstItem({ request, send }: Target): Promise<Message> {
+  const isRead = request.operation === 'BatchGetItem';
+  const [table = ''] = Object.keys(Object(request.input.RequestItems));
+  const { [table]: asked, ...otherTables } = Object(request.input.RequestItems);
+  const [first, ...rest]: unknown[] = isRead ? asked.Keys : asked;
+  const askFor = (items: unknown[]) => ({ [table]: isRead ? { ...asked, Keys: items } : items });
+  const field = isRead ? 'UnprocessedKeys' : 'UnprocessedItems';
+  const input = { ...request.input, RequestItems: askFor([first]) };
+  const output = await send(`the rest is in ${field}`, input);
+  // A program may expect a list of items for each table that it has asked.
+  const noItems = Object.fromEntries(Object.keys(otherTables).map((name) => [name, []]));
+  return {
+    ...output,
+    ...(isRead && { Responses: { ...noItems, ...Object(output.Responses) } }),
+    [field]: { ...(rest.length > 0 && askFor(rest)), ...otherTables },
+  };
+}

@@ -1,0 +1,129 @@
+import type { Message, ServiceError } from '../engine/dynalite.ts';
+import type { LocalEngine } from '../engine/local-engine.ts';
+import type { Request } from './environment/endpoint.ts';
+import { type Deployment, Environment } from './environment/environment.ts';
+import { loadHandler } from './environment/loading.ts';
+import { SimulatedDate } from './environment/simulated-date.ts';
+import { History } from './report/history.ts';
+import { Output } from './report/output.ts';
+import { type Catalog, type Summary, summarize } from './summary.ts';
+
+/** An environment of a fleet. */
+export interface Member {
+  /** Its letter in the report. */
+  readonly name: string;
+  readonly environment: Environment;
+  readonly output: Output;
+}
+
+const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
+
+/**
+ * The execution environments of one run, with their way to the table, and a record of what they do.
+ * Each run has a new fleet, because a handler's correct cache would be wrong after a reset.
+ */
+export class Fleet {
+  readonly history = new History();
+  /** The other AWS services that the handler has called, and that have no stand-in. */
+  readonly refusedServices = new Set<string>();
+  readonly #deployment: Deployment;
+  readonly #engine: LocalEngine;
+  readonly #catalog: Catalog;
+  readonly #date = new SimulatedDate();
+  readonly #members: Member[] = [];
+  readonly #stopping = new AbortController();
+
+  constructor(deployment: Deployment, engine: LocalEngine, catalog: Catalog) {
+    this.#deployment = deployment;
+    this.#engine = engine;
+    this.#catalog = catalog;
+  }
+
+  /** Like Lambda, prefers a warm environment. No invocation may be running. */
+  async reuseOrStart(): Promise<Member> {
+    return this.#members.find(({ environment }) => environment.isAlive) ?? this.start();
+  }
+
+  async start(): Promise<Member> {
+    this.#stopping.signal.throwIfAborted();
+    const name = LETTERS[this.#members.length] ?? `${this.#members.length + 1}`;
+    const output = new Output();
+    const environment = new Environment(this.#deployment, this.#date, {
+      onOutput: (printed) => output.add(printed),
+      onFrozenRequest: (request) => this.note(member, request, 'frozen, because nobody awaits it'),
+      onFrozenDeath: (how) => this.history.add(name, how),
+      onOtherService: (service) => {
+        this.refusedServices.add(service);
+        this.history.add(name, `calls ${service}`, toEnding('refused, because it has no stand-in'));
+      },
+    });
+    const member: Member = { name, environment, output };
+    this.#members.push(member);
+    await loadHandler(environment, this.#deployment, (request) => this.send(member, request));
+    return member;
+  }
+
+  summarize(request: Request): Summary {
+    return summarize(this.#catalog, request);
+  }
+
+  /** Lets the table carry out a request, and records that. @throws ServiceError */
+  async send({ name }: Member, request: Request, remark?: string): Promise<Message> {
+    this.#stopping.signal.throwIfAborted();
+    const { text, isInternal } = this.summarize(request);
+    let answer = '';
+    try {
+      const output = await this.#engine.respond(request.operation, request.input);
+      if (!isInternal) answer = describeOutput(request, output);
+      return output;
+    } catch (error) {
+      answer = isInternal ? 'refused' : describeRefusal(error as ServiceError);
+      throw error;
+    } finally {
+      this.history.add(name, text, (answer && `: ${answer}`) + toEnding(remark));
+    }
+  }
+
+  /** Records a request that doesn't reach the table now. */
+  note({ name }: Member, request: Request, remark: string): void {
+    this.history.add(name, this.summarize(request).text, toEnding(remark));
+  }
+
+  /** Lets simulated time pass. No invocation may be running, so that the jump is only a freeze. */
+  jumpTo(elapsedMs: number): void {
+    this.#stopping.signal.throwIfAborted();
+    const delayMs = elapsedMs - this.#date.aheadMs[0];
+    this.#date.jump(delayMs);
+    this.#engine.passTime(delayMs);
+    this.history.addDelay(delayMs);
+  }
+
+  /** Returns the last lines that each environment has printed, behind its name. */
+  output(): string[] {
+    return this.#members.flatMap(({ name, output }) =>
+      output.lines().map((line) => `${name}  ${line}`),
+    );
+  }
+
+  /** Ends all threads. From this call on, the fleet starts none, and touches no table. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await Promise.all(this.#members.map(({ environment }) => environment.kill()));
+  }
+}
+
+function toEnding(remark: string | undefined): string {
+  return remark === undefined ? '' : `  <- ${remark}`;
+}
+
+function describeOutput({ operation }: Request, { Item, Count }: Message): string {
+  if (operation === 'GetItem') return Item === undefined ? 'not found' : 'found';
+  return Count === undefined ? '' : `${Count} found`;
+}
+
+function describeRefusal({ body }: Partial<ServiceError>): string {
+  const { __type = 'InternalServerError', CancellationReasons: reasons, message } = body ?? {};
+  const type = `${__type}`.replace(/.*#/, '');
+  if (Array.isArray(reasons)) return `${type} [${reasons.map(({ Code }) => Code).join(', ')}]`;
+  return type === 'ValidationException' ? `${type} (${message})` : type;
+}

@@ -1,0 +1,141 @@
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { checkFunctionTimeout } from '../../core/lambda/longest-timeout.ts';
+import { DAY_MS } from '../../core/util/clock.ts';
+import { InvalidArgumentError } from '../../core/util/errors.ts';
+import { escapeName } from '../../core/util/escape.ts';
+import {
+  checkCallback,
+  checkKnown,
+  checkLength,
+  checkWhole,
+} from '../../core/util/option-checks.ts';
+import { isRecord } from '../../core/util/record.ts';
+import { DEFAULT_TIMEOUT_MS, stringifyPayload, TIMEOUT_MS_MAX } from '../stack/invoke.ts';
+import { type RetryPolicy, reportsFailure } from './delivery.ts';
+import type { Deployment } from './environment/environment.ts';
+import { mergeVariables, type Variables } from './environment/variables.ts';
+import { DEFAULT_FAULTS, FAULTS } from './faults.ts';
+import { isListed, type Selection } from './plans.ts';
+import type { CrashTestOptions } from './types.ts';
+
+/** The checked options of a crash test, with their defaults. */
+export interface Settings extends Deployment, RetryPolicy, Selection {
+  /** Each event as JSON. */
+  readonly events: readonly string[];
+  setup(): unknown;
+  check(results: unknown[]): unknown;
+}
+
+const KNOWN: readonly (keyof CrashTestOptions)[] = [
+  'events',
+  'check',
+  'setup',
+  'env',
+  'handler',
+  'timeoutMs',
+  'shouldRetry',
+  'retryDelaysMs',
+  'faults',
+  'skip',
+];
+
+/** Frozen, like the default faults. A later retry would hide a key that is blocked for an hour. */
+const DEFAULT_RETRY_DELAYS_MS = [60_000, 300_000, 1_800_000];
+const RETRY_DELAY_MS_MAX = 365 * DAY_MS;
+/** Lambda's limit. */
+const HANDLER_LENGTH_MAX = 128;
+
+/** @throws `invalid-argument` */
+export function readOptions(
+  file: string | URL,
+  options: CrashTestOptions,
+  stackVariables: Variables,
+): Settings {
+  const path = findFile(file);
+  checkKnown(options, KNOWN);
+  const { check, setup = () => {}, shouldRetry = reportsFailure, env = {} } = options;
+  const { handler = 'handler', timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const { retryDelaysMs: delays = DEFAULT_RETRY_DELAYS_MS } = options;
+  const callbacks = { check, setup, shouldRetry };
+  for (const [name, callback] of Object.entries(callbacks)) checkCallback(name, callback);
+  checkLength('handler', handler, HANDLER_LENGTH_MAX);
+  checkFunctionTimeout(timeoutMs, TIMEOUT_MS_MAX);
+  const retryDelaysMs = copyList('retryDelaysMs', delays);
+  for (const delayMs of retryDelaysMs) checkWhole('retryDelaysMs', delayMs, 0, RETRY_DELAY_MS_MAX);
+  const events = copyList('events', options.events).map(readEvent);
+  return {
+    ...callbacks,
+    ...readSelection(options, events.length),
+    file: path,
+    url: pathToFileURL(path).href,
+    handler,
+    env: mergeVariables(stackVariables, readVariables(env)),
+    timeoutMs,
+    retryDelaysMs,
+    events,
+  };
+}
+
+function findFile(file: string | URL): string {
+  const expected = "the path of the handler's bundle";
+  // Don't test `instanceof URL`: a test runner may have a class of its own.
+  let path = typeof file === 'string' ? file : file?.href;
+  if (typeof path !== 'string') throw new InvalidArgumentError('file', expected, file);
+  try {
+    if (path.startsWith('file:')) path = fileURLToPath(path);
+    if (statSync(path).isFile()) return path;
+  } catch {
+    // Reported below.
+  }
+  const message = `there is no file ${escapeName(resolve(path))}: bundle the handler, and pass the bundle's path`;
+  throw new InvalidArgumentError('file', expected, file, message);
+}
+
+function copyList<Member>(argument: string, list: readonly Member[]): Member[] {
+  if (Array.isArray(list) && list.length > 0) return [...list];
+  throw new InvalidArgumentError(argument, "a list that isn't empty", list);
+}
+
+function readEvent(event: unknown = {}): string {
+  const json = stringifyPayload('events', event);
+  if (json !== undefined) return json;
+  throw new InvalidArgumentError('events', 'values that Lambda can send as JSON', event);
+}
+
+function readVariables(env: unknown): Variables {
+  if (!isRecord(env) || Symbol.iterator in env) {
+    throw new InvalidArgumentError('env', 'an object with variables by name', env);
+  }
+  const given = Object.entries(env).filter(([, value]) => value !== undefined);
+  for (const [name, value] of given) {
+    // Like `process.env`, take a port or a flag that isn't in quotes.
+    if (['string', 'number', 'boolean'].includes(typeof value)) continue;
+    throw new InvalidArgumentError(`env.${name}`, 'a string', value);
+  }
+  return Object.fromEntries(given.map(([name, value]) => [name, `${value}`]));
+}
+
+function readSelection(options: CrashTestOptions, eventCount: number): Selection {
+  const { faults: named = DEFAULT_FAULTS.map(({ name }) => name), skip: skipped = [] } = options;
+  const faults = readRunNames('faults', copyList('faults', named));
+  const skip = readRunNames('skip', skipped);
+  const excluded = eventCount > 1 ? skip : [...skip, 'overlap'];
+  if (faults.some((name) => !isListed(name, excluded))) return { faults, skip };
+  const message = faults.every((name) => isListed(name, skip))
+    ? '`faults` and `skip` leave no run with a fault: skip less'
+    : "there is no run with a fault, because an overlap needs two events: add one, or use 'duplicate'";
+  throw new InvalidArgumentError('faults', 'a fault that applies', faults, message);
+}
+
+function readRunNames(argument: string, list: readonly string[]): string[] {
+  const known = FAULTS.map(({ name }) => name);
+  const expected = `a list of faults (${known.join(', ')}), or of names of runs`;
+  if (!Array.isArray(list)) throw new InvalidArgumentError(argument, expected, list);
+  for (const name of list) {
+    if (typeof name === 'string' && isListed(name, known)) continue;
+    throw new InvalidArgumentError(argument, expected, name);
+  }
+  return [...list];
+}

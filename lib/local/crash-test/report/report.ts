@@ -1,0 +1,68 @@
+import { escapeName } from '../../../core/util/escape.ts';
+import { stringifyThrown } from '../../../core/util/reason.ts';
+import { shorten } from '../../../core/util/shorten.ts';
+import { nameOf } from '../plans.ts';
+import type { Run } from '../run.ts';
+import { STEP_LENGTH_MAX } from './history.ts';
+import { splitLines } from './lines.ts';
+
+/** Conflict, Locked, and Too Many Requests, after which some senders try again. */
+const BUSY_STATUSES: readonly unknown[] = [409, 423, 429];
+
+/**
+ * Tells the story of a run that has gone wrong.
+ *
+ * @param hasPassed whether the same order of events has passed before, without a fault
+ */
+export function writeReport(
+  run: Run,
+  cause: unknown,
+  { hasPassed }: { readonly hasPassed: boolean },
+): string {
+  const { plan, struck, fleet } = run;
+  const output = fleet.output();
+  const evidence = [
+    fleet.history.lines(),
+    splitLines(stringifyThrown(cause).trim()),
+    output.length > 0 ? ['Last output:', ...output] : [],
+    fleet.refusedServices.size > 0 ? [adviseStandIn(fleet.refusedServices)] : [],
+  ];
+  if (plan.fault === undefined || struck === undefined) {
+    const title = `the test fails without a fault, if events[${plan.first}] comes first`;
+    const advice = hasPassed
+      ? 'The same run has passed before. Look for a stand-in or a counter that `setup` must reset, or for a missing await.'
+      : 'Look for an outdated read, a missing await, a missing item or variable, or a stand-in that `setup` must reset.';
+    return joinParagraphs([[title], ...evidence, [advice]]);
+  }
+  const request = shorten(struck.text, STEP_LENGTH_MAX);
+  return joinParagraphs([
+    [`events[${plan.event}] goes wrong if ${plan.fault.story}: ${request}`],
+    ...evidence,
+    adviseRetry(run),
+    [`Run only this with faults: ['${nameOf(plan)}'], or accept it with \`skip\`.`],
+  ]);
+}
+
+export function adviseStandIn(services: ReadonlySet<string>): string {
+  return (
+    `The test lacks a stand-in for ${[...services].join(' and ')}. Start a local server, and ` +
+    'give its address in `env`, as AWS_ENDPOINT_URL_<SERVICE>.'
+  );
+}
+
+function adviseRetry({ deliveries }: Run): string[] {
+  const status = deliveries
+    .filter(({ state }) => state === 'done')
+    .map(({ result }) => Object(result).statusCode)
+    .find((each) => BUSY_STATUSES.includes(each));
+  if (status === undefined) return [];
+  return [`If your sender repeats a request after a ${status}, say so in \`shouldRetry\`.`];
+}
+
+/** Escapes every line, because keys, results, and output could command a terminal, or forge a step. */
+function joinParagraphs(paragraphs: readonly (readonly string[])[]): string {
+  return paragraphs
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.map(escapeName).join('\n'))
+    .join('\n\n');
+}

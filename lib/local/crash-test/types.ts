@@ -1,0 +1,52 @@
+import type { InvokeOptions } from '../stack/invoke.ts';
+
+/** Options of {@link LocalStack.crashTest}. `Result` is the handler's result after it has been JSON. */
+export interface CrashTestOptions<Result = unknown> extends InvokeOptions {
+  /** Events that may arrive in any order, or at the same time. Each in turn comes first. */
+  readonly events: readonly unknown[];
+  /**
+   * Judges a run, after {@link LocalStack.settled}. Fails it by throwing, or by returning `false`.
+   *
+   * @param results the last result of each event, in the order of {@link events}. An event that the
+   *   handler refuses by throwing has `{ errorType, errorMessage }`.
+   */
+  readonly check: (results: Result[]) => unknown;
+  /**
+   * Writes the items that a run needs, and resets your stand-ins. Each run starts with empty tables.
+   * @default none
+   */
+  readonly setup?: (() => unknown) | undefined;
+  /**
+   * Environment variables of the function, which doesn't see the test's `process.env`. They win over
+   * those of {@link LocalStack.env}, except for the endpoint of DynamoDB.
+   * @default none
+   */
+  readonly env?: Readonly<Record<string, string | undefined>> | undefined;
+  /** Name of the exported function. @default 'handler' */
+  readonly handler?: string | undefined;
+  /**
+   * Tells whether the sender repeats an event after this result. A throw, a kill, and a timeout are
+   * always retried.
+   * @default true for a `statusCode` from 500, and for `batchItemFailures` that aren't empty
+   */
+  readonly shouldRetry?: ((result: Result) => boolean) | undefined;
+  /**
+   * The sender's simulated wait before each retry, in milliseconds.
+   * @default 1, 5, and 30 minutes
+   */
+  readonly retryDelaysMs?: readonly number[] | undefined;
+  /**
+   * The runs to make: names from a report, or their first words, such as `'kill-before'` or
+   * `'kill-before tokens'`. The fault `'late-write'` runs only if you name it.
+   * @default ['overlap', 'duplicate', 'kill-after', 'kill-before', 'lose-answer', 'error', 'throttle']
+   */
+  readonly faults?: readonly string[] | undefined;
+  /** The runs to leave out, named as in {@link faults}. @default none */
+  readonly skip?: readonly string[] | undefined;
+}
+
+/** The result of a {@link LocalStack.crashTest} that has passed. */
+export interface CrashTestResult {
+  /** The number of runs, including those without a fault. It can vary, so assert no exact number. */
+  readonly runs: number;
+}
