@@ -24,6 +24,7 @@ import type { CrashTestOptions } from './types.ts';
 export interface Settings extends Deployment, RetryPolicy, Selection {
   /** Each event as JSON. */
   readonly events: readonly string[];
+  readonly timeoutMs: number;
   setup(): unknown;
   check(results: unknown[]): unknown;
 }

@@ -6,7 +6,7 @@ import { stringifyThrown } from '../../../core/util/reason.ts';
 import type { Message } from '../../engine/dynalite.ts';
 import { FUNCTION_NAME } from '../../stack/invoke.ts';
 import { type Endpoint, openEndpoint, type Request, type Respond } from './endpoint.ts';
-import { createSharedNumber, type SimulatedDate } from './simulated-date.ts';
+import type { SimulatedDate } from './simulated-date.ts';
 import type { Completion, InvokeMessage, Printed, ThreadSettings } from './thread.ts';
 import { THREAD_SOURCE } from './thread-source.ts';
 import { redirectToPort, type Variables } from './variables.ts';
@@ -18,7 +18,6 @@ export interface Deployment {
   readonly url: string;
   readonly handler: string;
   readonly env: Variables;
-  readonly timeoutMs: number;
 }
 
 /** The thread has stopped. `how` completes a sentence, as "times out" does. */
@@ -55,7 +54,6 @@ export class Environment {
   readonly #deployment: Deployment;
   readonly #date: SimulatedDate;
   readonly #observer: Observer;
-  readonly #deadlineMs = createSharedNumber();
   readonly #endpoint: Promise<Endpoint>;
   /** Each of these wakes a request that waits for the next invocation. */
   readonly #thawListeners: (() => void)[] = [];
@@ -86,18 +84,12 @@ export class Environment {
     return this.#becomeBusy(timeoutMs, respond);
   }
 
-  invoke(json: string, respond: Respond): Promise<Outcome> {
+  invoke(json: string, timeoutMs: number, respond: Respond): Promise<Outcome> {
+    const deadlineMs = this.#date.nowMs() + timeoutMs;
+    const message: InvokeMessage = { json, awsRequestId: systemRandom.id(), deadlineMs };
     this.#wasInvoked = true;
-    const outcome = this.#becomeBusy(this.#deployment.timeoutMs, respond);
-    this.#worker?.postMessage({ json, awsRequestId: systemRandom.id() } satisfies InvokeMessage);
-    return outcome;
-  }
-
-  /** Keeps the invocation from timing out while the test holds it up. Its limit then begins anew. */
-  async withoutTimeout(work: () => Promise<void>): Promise<void> {
-    this.#timeout?.cancel();
-    await work();
-    if (this.#state.kind === 'busy') this.#startTimeout(this.#deployment.timeoutMs);
+    this.#worker?.postMessage(message);
+    return this.#becomeBusy(timeoutMs, respond);
   }
 
   /** Stops the thread, so that no `catch` or `finally` runs. Resolves when its port is closed too. */
@@ -126,7 +118,6 @@ export class Environment {
       handler,
       functionName: env.AWS_LAMBDA_FUNCTION_NAME ?? FUNCTION_NAME,
       aheadMs: this.#date.aheadMs,
-      deadlineMs: this.#deadlineMs,
     };
     const program = new URL(`data:text/javascript,${encodeURIComponent(THREAD_SOURCE)}`);
     // The test's own flags could load its mocks or its secrets, as `--require dotenv/config` does.
@@ -155,15 +146,10 @@ export class Environment {
     if (this.#state.kind === 'dead') return this.#state.death;
     return new Promise((end) => {
       this.#state = { kind: 'busy', respond, end };
-      this.#startTimeout(timeoutMs);
+      const timeOut = () => void this.kill(`times out after ${timeoutMs} ms`);
+      this.#timeout = systemClock.startTimer(timeoutMs, timeOut);
       for (const wake of this.#thawListeners.splice(0)) wake();
     });
-  }
-
-  #startTimeout(timeoutMs: number): void {
-    this.#deadlineMs[0] = this.#date.nowMs() + timeoutMs;
-    const timeOut = () => void this.kill(`times out after ${timeoutMs} ms`);
-    this.#timeout = systemClock.startTimer(timeoutMs, timeOut);
   }
 
   async #respond(request: Request): Promise<Message> {

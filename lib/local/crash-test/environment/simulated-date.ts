@@ -4,7 +4,7 @@ import type { SharedNumber } from './thread.ts';
 /** The `Date.now` of a context of its own, which a test runner's fake timers don't reach. */
 let realNow: (() => number) | undefined;
 
-export function createSharedNumber(): SharedNumber {
+function createSharedNumber(): SharedNumber {
   const memory = new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT);
   return new Float64Array(memory) as Float64Array & SharedNumber;
 }

@@ -18,14 +18,14 @@ export interface ThreadSettings {
   readonly functionName: string;
   /** How far the simulated date is ahead of the real one. */
   readonly aheadMs: SharedNumber;
-  /** The simulated date at which the current invocation times out. */
-  readonly deadlineMs: SharedNumber;
 }
 
 /** What the test sends to the thread. */
 export interface InvokeMessage {
   readonly json: string;
   readonly awsRequestId: string;
+  /** The simulated date at which the invocation times out. */
+  readonly deadlineMs: number;
 }
 
 /** How the loading of the handler's file, or an invocation, has ended. */
@@ -78,13 +78,13 @@ export async function runThread(imports: Imports): Promise<void> {
     return complete({ kind: 'export-missing', functions });
   }
 
-  port.on('message', ({ json, awsRequestId }: InvokeMessage) => {
+  port.on('message', ({ json, awsRequestId, deadlineMs }: InvokeMessage) => {
     new Promise((resolve, reject) => {
       const done = (error: unknown, result: unknown) => (error ? reject(error) : resolve(result));
       const context = imports.createContext({
         functionName: settings.functionName,
         awsRequestId,
-        getRemainingTimeInMillis: () => Math.max(0, Math.floor(settings.deadlineMs[0] - nowMs())),
+        getRemainingTimeInMillis: () => Math.max(0, Math.floor(deadlineMs - nowMs())),
         done,
       });
       const returned = handler(JSON.parse(json), context, done);
