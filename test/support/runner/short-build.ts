@@ -64,6 +64,9 @@ export const RELEASE_ONLY: readonly string[] = [
   // It runs the sample of the comparison a second time, to measure its coverage.
   'test/behavior/compare/coverage.slow.test.ts',
 
+  // It tries each fault of a crash test on each sample, to show that no fault can go.
+  'test/unit/local/crash-test/faults-matrix.slow.test.ts',
+
   // It makes each call of the contract dozens of times.
   'test/contract/accidents.slow.test.ts',
 

@@ -1,0 +1,112 @@
+import { describe, expect, it, vi } from 'vitest';
+import { createDeferred } from '../../../../lib/core/util/deferred.ts';
+import { captureWarnings } from '../../../support/stage/warnings.ts';
+import { reportOf, startRig } from './rig.ts';
+
+describe('an event that fails in every retry', () => {
+  it('reaches the check if it is also refused without a fault', async () => {
+    const { crash } = await startRig();
+    const refusal = { errorType: 'Error', errorMessage: 'ConditionalCheckFailedException' };
+    const test = crash(`await put('seat', IF_NEW); return 'yours';`, {
+      events: [1, 2],
+      faults: ['overlap'],
+      check: (results) => expect(new Set(results)).toEqual(new Set(['yours', refusal])),
+    });
+    expect(await test).toEqual({ runs: 4 });
+  });
+
+  it.each([
+    ['only after a fault', `await put('a', IF_NEW);`, [1], /^events\[0\] goes wrong/],
+    ['like all others', `await put('a'); throw 'no';`, [1, 2], /without a fault.*string: no/s],
+    ['by an exit', `await put('a'); if (event) process.exit(3);`, [0, 1], /exits with code 3/],
+  ])('fails the test if it does so %s', async (_, handler, events, story) => {
+    const { crash } = await startRig();
+    const report = await reportOf(crash(handler, { events, retryDelaysMs: [1] }));
+    expect(report).toMatch(story);
+    expect(report).toContain('fails in every retry');
+  });
+});
+
+it('a crash test fails if its faults miss their requests', async () => {
+  const { crash, put } = await startRig();
+  let runs = 0;
+  const test = crash(`if (!(await get('a'))) await put('a');`, { setup: () => runs++ && put('a') });
+  expect(await reportOf(test)).toContain('1 of 1 faults missed their request');
+});
+
+it("a subscriber's error fails the run that has caused it", async () => {
+  const { crash, stack } = await startRig();
+  const filters = [{ eventName: ['MODIFY'] }];
+  await stack.subscribeToTable('data', () => Promise.reject(new Error('twice')), { filters });
+  const report = await reportOf(crash(`await send('UpdateItem', increment);`));
+  expect(report).toMatch(/is killed just after.*Error: twice/s);
+});
+
+describe('a call to another AWS service', () => {
+  const publish = `require('node:http').get(process.env.AWS_ENDPOINT_URL,
+    { headers: { authorization: 'Credential=local/20270101/local/sns/aws4_request' } }, done)`;
+  const overHttp2 = `require('node:http2').connect(process.env.AWS_ENDPOINT_URL)
+    .on('error', done).on('close', done)`;
+
+  it.each([
+    ['sns', publish],
+    ['an AWS service over HTTP/2', overHttp2],
+  ])('gets one warning if the handler swallows its refusal: %s', async (service, call) => {
+    const { crash } = await startRig();
+    const warnings = captureWarnings();
+    await crash(`await put('a'); await new Promise((done) => ${call});`);
+    expect(warnings).toEqual([expect.stringContaining(`lacks a stand-in for ${service}.`)]);
+  });
+
+  it('stands in the report instead if the run fails', async () => {
+    const { crash } = await startRig();
+    const warnings = captureWarnings();
+    const test = crash(`await new Promise((done) => ${publish});`, { check: () => false });
+    expect(await reportOf(test)).toMatch(/A {2}calls sns.*lacks a stand-in for sns/s);
+    expect(warnings).toEqual([]);
+  });
+});
+
+describe('a crash test that its runner has given up', () => {
+  const countResources = () =>
+    process.getActiveResourcesInfo().filter((kind) => /TCPServerWrap|MessagePort/.test(kind))
+      .length;
+
+  it('ends at a reset, and leaves no thread, port, or write', async () => {
+    const { crash, stack, get } = await startRig();
+    const before = countResources();
+    const ended = crash(`for (;;) await put('a');`).catch((error) => error);
+    await vi.waitUntil(() => get('a'), 20_000);
+    expect(countResources()).toBeGreaterThan(before);
+    await expect(crash('')).rejects.toThrow('another crashTest is still running');
+    await stack.reset();
+    expect(await ended).toMatchObject({ code: 'closed' });
+    expect(await get('a')).toBeUndefined();
+    expect(countResources()).toBeLessThanOrEqual(before);
+    expect(await crash(`await put('b');`, { setup: () => stack.reset() })).toEqual({ runs: 2 });
+  });
+
+  it('ends at a stop before its first thread has started', async () => {
+    const { crash, stack } = await startRig();
+    const ended = crash('').catch((error) => error);
+    const stopped = stack.stop();
+    await expect(crash('')).rejects.toMatchObject({ code: 'closed' });
+    await stopped;
+    expect(await ended).toMatchObject({ code: 'closed' });
+  });
+
+  it("leaves none of its setup's items to the next test, and can't reset that test", async () => {
+    const { crash, stack, put, get } = await startRig();
+    const [begun, lateReset] = [createDeferred<void>(), createDeferred<unknown>()];
+    async function setup() {
+      begun.resolve();
+      for (const id of 'abcdefgh') await put(id);
+      lateReset.resolve(await stack.reset().catch((error) => error));
+    }
+    const ended = crash('', { setup }).catch((error) => error);
+    await begun.promise;
+    await stack.reset();
+    expect(await lateReset.promise).toBe(await ended);
+    expect(await get('h')).toBeUndefined();
+  });
+});

@@ -1,0 +1,54 @@
+import { describe, expect, it } from 'vitest';
+import { Delivery, reportsFailure } from '../../../../lib/local/crash-test/delivery.ts';
+
+const POLICY = { retryDelaysMs: [10, 20], shouldRetry: reportsFailure };
+const returned = (result: unknown) => ({ kind: 'returned', json: JSON.stringify(result) }) as const;
+
+describe("a crash test's sender", () => {
+  it.each([
+    [null, 'done'],
+    [{ statusCode: 499 }, 'done'],
+    [{ statusCode: 500 }, 'retrying'],
+    [{ batchItemFailures: [] }, 'done'],
+    [{ batchItemFailures: [{}] }, 'retrying'],
+  ])('after the result %j is %s', async (result, state) => {
+    const delivery = new Delivery(0, '{}', POLICY);
+    await delivery.finishAttempt(returned(result));
+    expect(delivery).toMatchObject({ state, result });
+  });
+
+  it('retries a crash after each delay, whatever shouldRetry says', async () => {
+    const delivery = new Delivery(0, '{}', { ...POLICY, shouldRetry: () => false });
+    const attempts = [];
+    while (delivery.isPending) {
+      attempts.push(delivery.dueMs);
+      await delivery.finishAttempt({ kind: 'died', how: 'is killed' });
+    }
+    expect([attempts, delivery.state]).toEqual([[0, 10, 30], 'failed']);
+  });
+
+  it('awaits shouldRetry, and names it in its error', async () => {
+    const shouldRetry = () => Promise.reject(new Error('no body'));
+    const finished = new Delivery(0, '{}', { ...POLICY, shouldRetry }).finishAttempt(returned(1));
+    await expect(finished).rejects.toThrow('`shouldRetry` throws Error: no body');
+  });
+
+  const RECORDS = {
+    SQS: (messageId: string) => ({ messageId }),
+    DynamoDB: (SequenceNumber: string) => ({ dynamodb: { SequenceNumber } }),
+    Kinesis: (sequenceNumber: string) => ({ kinesis: { sequenceNumber } }),
+  };
+  it.each([
+    ['SQS', '42', '24'],
+    ['SQS', '29', '1234'],
+    ['DynamoDB', '42', '234'],
+    ['Kinesis', '3', '34'],
+  ] as const)('of %s answers the failed records %s with %s', async (source, failed, repeated) => {
+    const batchOf = (ids: string) =>
+      JSON.stringify({ Records: [...ids].map<object>(RECORDS[source]) });
+    const delivery = new Delivery(0, batchOf('1234'), POLICY);
+    const batchItemFailures = [...failed].map((itemIdentifier) => ({ itemIdentifier }));
+    await delivery.finishAttempt(returned({ batchItemFailures }));
+    expect(delivery).toMatchObject({ json: batchOf(repeated), isPartial: repeated !== '1234' });
+  });
+});

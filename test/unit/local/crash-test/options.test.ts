@@ -1,0 +1,57 @@
+import { describe, expect, it } from 'vitest';
+import { readOptions } from '../../../../lib/local/crash-test/options.ts';
+
+const read = (options: object, file: unknown = 'package.json') =>
+  readOptions(file as string, { events: [{}], check() {}, ...options }, {});
+
+describe('the options of a crash test', () => {
+  it('have frozen defaults', () => {
+    expect(read({})).toMatchObject({
+      faults: 'overlap duplicate kill-after kill-before lose-answer error throttle'.split(' '),
+      retryDelaysMs: [60_000, 300_000, 1_800_000],
+      timeoutMs: 30_000,
+      handler: 'handler',
+    });
+  });
+
+  it.each([
+    [{ events: [] }, 'events'],
+    [{ events: {} }, 'events'],
+    [{ events: [1n] }, 'events'],
+    [{ events: [() => {}] }, 'events'],
+    [{ check: undefined }, 'check'],
+    [{ setUp() {} }, 'options'],
+    [{ shouldRetry: true }, 'shouldRetry'],
+    [{ handler: () => {} }, 'handler'],
+    [{ timeoutMs: 0 }, 'timeoutMs'],
+    [{ retryDelaysMs: [] }, 'retryDelaysMs'],
+    [{ retryDelaysMs: [-1] }, 'retryDelaysMs'],
+    [{ env: 'A=1' }, 'env'],
+    [{ env: new Map() }, 'env'],
+    [{ env: { A: {} } }, 'env.A'],
+    [{ faults: ['kill'] }, 'faults'],
+    [{ faults: ['overlap'] }, 'faults'],
+    [{ faults: ['error data'], skip: ['error'] }, 'faults'],
+    [{ skip: 'error' }, 'skip'],
+  ])('refuse %o', (options, argument) => {
+    const error = expect.objectContaining({ code: 'invalid-argument', argument });
+    expect(() => read(options)).toThrow(error);
+  });
+
+  it.each([() => {}, null, 'missing.cjs', 'lib'])('refuse the file %o', (file) => {
+    expect(() => read({}, file)).toThrow(expect.objectContaining({ argument: 'file' }));
+  });
+
+  it('are copied at once', () => {
+    const given = { events: [[1]], faults: ['error'], retryDelaysMs: [1], env: { PORT: 80 } };
+    const settings = read(given);
+    for (const list of [...given.events, given.faults, given.retryDelaysMs]) list.pop();
+    given.env.PORT = 81;
+    expect(settings).toMatchObject({
+      events: ['[1]'],
+      faults: ['error'],
+      retryDelaysMs: [1],
+      env: { PORT: '80' },
+    });
+  });
+});
