@@ -149,6 +149,7 @@ test.each<[ProgramName, RegExp[]]>([
       /(\S+) tries a\d .* \1 tries a\d .* \1 tries b\d /s,
       /(\S+) tries (?:.*? \1 tries ){3}/s,
       /(\S+) tries (\w+) "hangs".* \1 abandons \2 \{"name":"TimeoutError"/s,
+      /(\S+) tries (\w+) "refuses".* \1 ends .* \1 abandons \2 \{"name":"TimeoutError"/s,
       /abandons .*the visitor has left/,
       /ends .*the visitor has left/,
       /ends .*"TimeoutError"/,
@@ -196,6 +197,9 @@ test.each<[ProgramName, RegExp[]]>([
       /late-throw is canceled "cancelled".* late-throw shows [^\n]*"pending"/s,
     ],
   ],
+  ['respelledEvent', [/\.000Z runs as "[^"]*:00Z"/, /\.000Z runs as "[^"]*:00\.000Z"/]],
+  ['longerCache', [/ write .*"cacheMs":\D*(?!60000)\d/, / write .*"cacheMs":\D*60000/]],
+  ['exitAfterLateSuccess', [/(\S+) pays [^\n]*"isStuck":true.* \1 closes .* \1 returns "paid"/s]],
 ])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {
   let missing = outcomes;
   for (const id of sampleOf(program)) {

@@ -194,4 +194,32 @@ export const FREEZE_MUTANTS = [
     find: "{ ...seen, cancellation: 'stored' }",
     replace: "{ ...seen, cancellation: 'waiting' }",
   },
+  {
+    name: 'thrown-attempt-is-aborted-later',
+    realBug: 'A rule is tuned, and an attempt that has thrown keeps its connection for longer',
+    file: 'lib/group/balancer/retries.ts',
+    find: 'startTimer(attemptTimeoutMs, abort)',
+    replace: 'startTimer(attemptTimeoutMs + 50, abort)',
+  },
+  {
+    name: 'respelled-event-reads-one-row',
+    realBug: 'A read is saved, and an event looks only for the lock of an earlier run',
+    file: 'lib/extras/jobs/schedule/function-events.ts',
+    find: "[lock, { ...lock, part: 'result' }]",
+    replace: '[lock]',
+  },
+  {
+    name: 'amendment-is-awaited-briefly',
+    realBug: 'A rule is tuned, and a handler hardly waits for the report of its cache time',
+    file: 'lib/config/reports/reporter.ts',
+    find: 'AMENDMENT_WAIT_MS = 250',
+    replace: 'AMENDMENT_WAIT_MS = 1',
+  },
+  {
+    name: 'close-pauses-after-a-stuck-run',
+    realBug: 'A turn of the event loop becomes a pause, which delays `close()`',
+    file: 'lib/extras/jobs/once/late-records.ts',
+    find: 'Promise.race([yieldToEventLoop(), sleep(client.clock, 0)])',
+    replace: 'sleep(client.clock, 500)',
+  },
 ] as const satisfies readonly Mutant[];

@@ -137,6 +137,10 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['fewer-runs-pass-a-retry', 'retriedRun', /\+ .* (get|write) .*#schedule/],
   ['resumed-cancel-waits-anew', 'canceledKey', /- .* (is undone|write .*#once)/],
   ['late-run-keeps-the-wait', 'canceledLateRun', /\+ .* write .*#once.*"waiting"/],
+  ['thrown-attempt-is-aborted-later', 'withRetries', /- .* abandons .*"TimeoutError"/],
+  ['respelled-event-reads-one-row', 'respelledEvent', /- .* get .*#once.*result/],
+  ['amendment-is-awaited-briefly', 'longerCache', /\+ .* returns /],
+  ['close-pauses-after-a-stuck-run', 'exitAfterLateSuccess', /- .* closes /],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
   const released = await movedBaseline();
   const [changed, unchanged] = [await changedToday(bug), await changedToday()];

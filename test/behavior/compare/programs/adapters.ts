@@ -66,6 +66,30 @@ export const ADAPTERS = {
       };
     },
   }),
+  /** An operator repeats a failed run with another spelling of its time, or sends that one first. */
+  respelledEvent: program({
+    ...FUNCTION,
+    since: '1.0.0-rc.20',
+    callsMax: 2,
+    draw: (dice) => ({ endings: dice.chance(0.6) ? ['Z', '.000Z'] : ['.000Z', 'Z', '.000Z'] }),
+    deploy: (world, { endings }) => ({
+      isUnwrapped: true,
+      start({ holdfast }) {
+        const handler = world.lib.onSchedule(holdfast, ({ schedule, time }) => {
+          if (world.count(schedule) === 1) throw new Error('the report has failed');
+          return time;
+        });
+        return async ({ id }, _, killedAtMs) => {
+          const schedule = `arn:aws:scheduler:eu-west-1:123456789012:schedule/default/${id}`;
+          for (const ending of endings) {
+            const event = { schedule, time: `2030-03-18T02:00:00${ending}` };
+            const end = await handler(event, contextOf(world, killedAtMs)).catch((error) => error);
+            world.trace.note(`${ending} runs as`, end);
+          }
+        };
+      },
+    }),
+  }),
   /** Each process has a job of NestJS, and each arrival is a tick of node-cron. */
   cronJobs: program({
     needsService: true,

@@ -106,4 +106,25 @@ export const DEPLOYS = {
       };
     },
   }),
+  /** A function preloads a document, and then allows ever older values. */
+  longerCache: program({
+    since: '1.0.0-rc.20',
+    needsFunction: true,
+    callsMax: 6,
+    draw: (dice) => ({ pollMs: dice.logInteger(1_000, 30_000) }),
+    async deploy(world, { pollMs }) {
+      const { config } = world.lib;
+      await config(world.startOperator().holdfast, 'pool').publish(1);
+      return {
+        start({ holdfast }) {
+          const pool = config(holdfast, 'pool', { report: true, pollMs });
+          return async (_, wait) => {
+            await pool.ready(wait);
+            await pool.get(wait);
+            return pool.get({ ...wait, maxAgeMs: 60_000 });
+          };
+        },
+      };
+    },
+  }),
 };

@@ -195,4 +195,27 @@ export const HANGS = {
         },
     }),
   }),
+  /** A script awaits its stuck charge, and then closes and exits. */
+  exitAfterLateSuccess: program({
+    ...LIMITS,
+    since: '1.0.0-rc.20',
+    draw: (dice) => ({ chargeMs: dice.logInteger(2_000, 20_000) }),
+    needsService: true,
+    deploy: (world, { chargeMs }) => ({
+      start:
+        ({ holdfast }) =>
+        async ({ id }, wait) => {
+          const { once } = world.lib;
+          const script = world.startService(`script-${id}`);
+          const charging = sleep(script.clock, chargeMs).then(() => 'paid');
+          const options = { stuckAfterMs: 500, leaseMs: 3_000 };
+          const paying = once(script.holdfast, id, () => charging, options);
+          world.trace.note(`${id} pays`, await paying.catch((error) => error));
+          await charging;
+          world.trace.note(`${id} closes`, await script.holdfast.close());
+          script.kill();
+          return once(holdfast, id, () => 'repeated', wait);
+        },
+    }),
+  }),
 };
