@@ -228,4 +228,11 @@ export const JOBS_CANCEL_MUTANTS = [
     find: 'trackRecord(runtime, record)',
     replace: 'record',
   },
+  {
+    name: 'close-overtakes-lost-undo',
+    realBug: 'a shutdown drops the record of a refund that has lost its lock',
+    file: 'lib/extras/jobs/once/cancel.ts',
+    find: 'watchForLateEnd(runtime, hold);\n    try',
+    replace: '() => {};\n    try',
+  },
 ] as const satisfies readonly Mutant[];

@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
 import { DAY_MS } from '../../../../../lib/core/util/clock.ts';
+import { createDeferred } from '../../../../../lib/core/util/deferred.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../../mutation/load.ts';
 import { hang } from '../../../../support/features/callbacks.ts';
@@ -190,3 +191,118 @@ guarantee(
     return (await stage.status())?.cancellation === 'pending';
   },
 );
+
+guarantee(
+  'close() waits for a success behind async functions, if the run has lost its lock',
+  { without: 'close-overtakes-lost-run' },
+  async (library) => {
+    const stage = new Shutdowns(library);
+    const charging = stage.sleep(3 * AFTER_LEASE_MS).then(() => 'paid');
+    const shop = await stage.begin('shop', () => wrap(30, charging));
+    await stage.run(stage.loseLock(shop));
+    await stage.run(charging.then(() => stage.exit(shop)));
+    return (await stage.pay('retry')) === 'paid';
+  },
+);
+
+test.each(['timers-first', 'answers-first'] as const)(
+  'close() waits for a success that has arrived in a long pause: %s',
+  async (order) => {
+    const stage = new Shutdowns(await loadLibrary());
+    let end = (_: string) => {};
+    const charging = new Promise<string>((resolve) => (end = resolve));
+    const shop = await stage.begin('shop', () => wrap(30, charging));
+    const exiting = charging.then(() => stage.exit(shop));
+    shop.clock.pause();
+    await stage.advance(AFTER_LEASE_MS);
+    shop.clock.deliver(() => end('paid'));
+    shop.clock.resume(order);
+    await stage.run(exiting);
+    expect(await stage.pay('retry')).toBe('paid');
+  },
+);
+
+guarantee(
+  'a later handler waits for a success behind async functions, if the run has outlived its invocation',
+  { without: 'close-overtakes-lost-run' },
+  async (library) => {
+    const stage = new Shutdowns(library);
+    const shop = stage.process('shop', { mode: 'lambda' });
+    allowWarning('HOLDFAST_STILL_RUNNING');
+    let end = (_: string) => {};
+    const charging = new Promise<string>((resolve) => (end = resolve));
+    await stage.invoke(shop, () => {
+      void stage.call(shop, () => wrap(30, charging));
+      return stage.sleep(1_000);
+    });
+    await stage.advance(AFTER_LEASE_MS);
+    await stage.invoke(shop, () => {
+      shop.network.onNext({ kind: 'drop' });
+      end('paid');
+    });
+    shop.die();
+    return (await stage.pay('retry')) === 'paid';
+  },
+);
+
+guarantee(
+  'close() waits for an undo behind async functions that has lost its lock',
+  { without: 'close-overtakes-lost-undo' },
+  async (library) => {
+    const stage = new Shutdowns(library);
+    await stage.chargeAndFail();
+    const script = stage.process('script');
+    const exiting = new Promise<void>((resolve) => {
+      const undo = async () => {
+        const refunding = stage.loseLock(script);
+        resolve(refunding.then(() => stage.exit(script)));
+        await wrap(30, refunding);
+      };
+      void stage.startCancel({ undo, undoAfterMs: 1 }, script);
+    });
+    await stage.run(exiting);
+    return (await stage.status())?.cancellation === 'undone';
+  },
+);
+
+test('close() does not wait for work that goes on without its lock', async () => {
+  const stage = new Shutdowns(await loadLibrary());
+  const shop = await stage.begin('shop', hang);
+  await stage.run(stage.loseLock(shop));
+  const startMs = stage.clock.monotonicMs();
+  await stage.run(shop.holdfast.close());
+  expect(stage.clock.monotonicMs()).toBe(startMs);
+});
+
+test('close() does not wait for an outage to end if the run throws at the loss of its lock', async () => {
+  const stage = new Shutdowns(await loadLibrary());
+  const lost = createDeferred<void>();
+  const shop = await stage.begin('shop', async ({ signal }) => {
+    signal.addEventListener('abort', () => lost.resolve());
+    await lost.promise;
+    throw signal.reason;
+  });
+  shop.network.isolate();
+  const closingMs = lost.promise.then(async () => {
+    const startMs = stage.clock.monotonicMs();
+    await shop.holdfast.close();
+    return stage.clock.monotonicMs() - startMs;
+  });
+  expect(await stage.run(closingMs)).toBe(0);
+});
+
+test('a handler does not wait for an outage to end if the run throws at the loss of its lock', async () => {
+  const stage = new Shutdowns(await loadLibrary());
+  const shop = stage.process('shop', { mode: 'lambda' });
+  const lost = createDeferred<number>();
+  await stage.invoke(shop, () => {
+    void stage.call(shop, async ({ signal }) => {
+      shop.network.isolate();
+      signal.addEventListener('abort', () => lost.resolve(stage.clock.monotonicMs()));
+      await lost.promise;
+      throw signal.reason;
+    });
+    return lost.promise;
+  });
+  expect(stage.clock.monotonicMs()).toBe(await lost.promise);
+});
