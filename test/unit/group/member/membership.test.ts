@@ -367,3 +367,66 @@ test('a signal cuts a drain short', async () => {
   const draining = (await stage.enters(a)).drain(60_000, { signal: AbortSignal.abort() });
   expect(await stage.run(draining, 1_000)).toEqual({ outcome: 'left' });
 });
+
+describe('a second join with one id', () => {
+  guarantee(
+    'ends the first membership for good, even if it leaves before the next heartbeat',
+    { without: 'replaced-membership-rejoins' },
+    async (library) => {
+      const stage = new GroupStage(library);
+      const a = stage.process('a');
+      const first = await stage.enters(a);
+      await stage.run((await stage.enters(a)).leave());
+      await stage.advance(2 * LEASE_MS);
+      expect(stage.members()).toEqual(first.state === 'ended' ? [] : ['a']);
+      return first.state === 'ended';
+    },
+  );
+
+  guarantee(
+    'ends a first membership whose rejoin is under way',
+    { without: 'slow-rejoin-outlives-its-successor' },
+    async (library) => {
+      const stage = new GroupStage(library);
+      const [a, b] = await stage.processes('a', 'b');
+      await stage.enters(a, { address: 'first:80' });
+      await stage.run((await stage.enters(b, { id: 'a' })).leave());
+      const isRejoin = (call: unknown) => JSON.stringify(call).includes('first:80');
+      const fault = a.network.onNext({ kind: 'drop' }, isRejoin);
+      await stage.until(() => fault.hit);
+      await stage.run((await stage.enters(a)).leave());
+      await stage.advance(2 * LEASE_MS);
+      return stage.members().length === 0;
+    },
+  );
+
+  guarantee(
+    'replaces nothing if it fails, or is for another group or instance',
+    { without: 'join-replaces-in-every-group' },
+    async (library) => {
+      const stage = new GroupStage(library);
+      const [a, b] = await stage.processes('a', 'b');
+      const first = await stage.enters(a);
+      await stage.advance(LEASE_MS);
+      await stage.run(library.group(a.holdfast, 'other').join({ id: 'a' }));
+      a.network.isolate();
+      await expect(stage.enters(a, { timeoutMs: 500 })).rejects.toThrow();
+      a.network.heal();
+      await stage.run((await stage.enters(b, { id: 'a' })).leave());
+      await stage.advance(3 * LEASE_MS);
+      return first.state === 'joined';
+    },
+  );
+
+  test('at the same moment leaves one membership, which rejoins after an outage', async () => {
+    const stage = new GroupStage();
+    const a = stage.process('a');
+    const join = () => stage.group(a).join({ id: 'a', leaseMs: LEASE_MS });
+    const both = await stage.run(Promise.all([join(), join()]));
+    a.network.isolate();
+    await stage.advance(2 * LEASE_MS);
+    a.network.heal();
+    await stage.advance(3 * LEASE_MS);
+    expect(both.map(({ state }) => state).sort()).toEqual(['ended', 'joined']);
+  });
+});
