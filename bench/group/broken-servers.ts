@@ -27,6 +27,8 @@ interface Clients {
   readonly perSecond: number;
   /** True for a way that the manual teaches. Only those are also measured with a check. */
   readonly followsManual: boolean;
+  /** Most requests that may fail with two broken servers and no check, if the balancer can help. */
+  readonly percentMax?: number;
   start(site: Site): Promise<Request>;
 }
 
@@ -66,6 +68,7 @@ const CLIENTS: readonly Clients[] = [
     name: 'a busy service that throws for a 5xx',
     perSecond: 50,
     followsManual: true,
+    percentMax: 30,
     async start({ table, send }) {
       const servers = await follow(table);
       return () => servers.using((server) => send(server).then(throwFor5xx));
@@ -149,13 +152,15 @@ async function figureOf(trial: Trial, seeds: number): Promise<Figure> {
   }
   const value = percents.reduce((sum, percent) => sum + percent) / seeds;
   // If few requests failed without a check, the limit with a check would prove nothing.
-  const control = broken === 2 ? atLeast(value, 35) : undefined;
+  const control = atLeast(value, 35);
+  const forTwo = clients.percentMax === undefined ? control : atMost(value, clients.percentMax);
+  const withoutCheck = broken === 2 ? forTwo : undefined;
   return {
     name: `${clients.name}, ${broken} broken${hasCheck ? ', with a check' : ''}`,
     value,
     unit: '%',
     spread: `${Math.min(...percents).toFixed(2)} to ${Math.max(...percents).toFixed(2)}`,
-    target: hasCheck ? atMost(value, PERCENT_WITH_CHECK_MAX) : control,
+    target: hasCheck ? atMost(value, PERCENT_WITH_CHECK_MAX) : withoutCheck,
   };
 }
 

@@ -4,6 +4,7 @@ import {
   Balancer,
   type BalancerOptions,
   ownersOf,
+  type PickedMember,
 } from '../../../../lib/group/balancer/balancer.ts';
 import type { GroupMember } from '../../../../lib/group/index.ts';
 import { Stage } from '../../../support/stage/stage.ts';
@@ -271,5 +272,51 @@ describe('the key of an owner', () => {
   test.each([undefined, null, Number.NaN, { id: 7 }, true])('is refused if it is %o', (key) => {
     const { balancer } = new Scene(members);
     expect(() => balancer.owner(key as never)).toThrow(/key: expected a string or a number/);
+  });
+});
+
+describe('a failing member that cannot be ejected', () => {
+  const FIVE = [...'abcde'].map((id) => member(id));
+
+  /**
+   * Makes 2,000 picks, and returns the share that `counted` have got. A broken member fails at
+   * once, a hung one never responds, and a healthy one responds ten picks later.
+   */
+  function shareOf({ balancer }: Scene, counted: string, { broken = '', hung = '' }): number {
+    const picks: PickedMember[] = [];
+    const finish = (pick: PickedMember | undefined): void => {
+      if (pick !== undefined && !hung.includes(pick.member.id)) pick.done();
+    };
+    while (picks.length < 2_000) {
+      const pick = balancer.pick();
+      if (broken.includes(pick.member.id)) pick.failed();
+      finish(picks.at(-10));
+      picks.push(pick);
+    }
+    picks.slice(-10).forEach(finish);
+    return picks.filter((pick) => counted.includes(pick.member.id)).length / picks.length;
+  }
+
+  test('attracts little more than its share, which is a quarter', () => {
+    expect(shareOf(new Scene(FIVE), 'ab', { broken: 'ab' })).toBeLessThan(0.33);
+  });
+
+  test('gets its share after a recovery in a quiet time', async () => {
+    const scene = new Scene(FIVE);
+    shareOf(scene, 'ab', { broken: 'ab' });
+    await scene.stage.advance(10_000);
+    const { a = 0, b = 0 } = scene.picks(1_000);
+    expect(Math.min(a, b)).toBeGreaterThan(150);
+  });
+
+  test('still draws work away from a member that hangs', () => {
+    const scene = new Scene(FIVE);
+    shareOf(scene, 'e', {});
+    expect(shareOf(scene, 'e', { broken: 'abcd', hung: 'e' })).toBeLessThan(0.01);
+  });
+
+  test('leaves a canary its small share', () => {
+    const scene = new Scene([...FIVE.slice(0, 4), member('e', { weight: 0.04 })]);
+    expect(shareOf(scene, 'e', { broken: 'ab' })).toBeLessThan(0.03);
   });
 });
