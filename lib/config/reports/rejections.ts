@@ -1,0 +1,155 @@
+/**
+ * A process has one report for a document, but its modules may read that with different schemas.
+ * One schema's acceptance must not overwrite another's rejection, or a wait would confirm a version
+ * that a module doesn't run.
+ *
+ * A rejection ends when its version is replaced, or its reader stops. A reader that doesn't poll
+ * can also be dropped unnoticed, so its rejection has three more ends:
+ *
+ * - Another reader with the same schema accepts the version.
+ * - A schema reads that has come into use only after the rejection was last repeated, and not in
+ *   the same invocation. A program that builds a schema for each request recovers in this way.
+ * - Nobody has repeated the rejection for five minutes.
+ */
+import type { Runtime } from '../../core/runtime/runtime.ts';
+import { ageOf, type Instant, instantOf } from '../../core/util/clock.ts';
+import type { StoredReport } from '../rows.ts';
+import { REPORT_EVERY_MS } from './reports.ts';
+
+/** What a reader says about the version with this id. It must not refer to the reader's schema. */
+export interface Verdict
+  extends Pick<StoredReport, 'version' | 'state' | 'runningVersion' | 'issues'> {
+  readonly id: string;
+}
+
+/** A point in the life of an instance. */
+interface Moment {
+  /** Number of schemas that had come into use by then. */
+  readonly schemas: number;
+  /** Number of the wrapped invocation, if one was running. */
+  readonly invocation: number | undefined;
+}
+
+/** The moment at which a schema came into use. Stands for it without keeping it in memory. */
+export type SchemaTag = Moment;
+
+/** What decides how long a reader's rejection lasts. */
+export interface Judge {
+  readonly schemaTag: SchemaTag;
+  /** True while `ready()` or a watch keeps the reader up to date in a service. */
+  readonly isPolled: boolean;
+}
+
+interface Rejection {
+  readonly verdict: Verdict;
+  /** The last read with this verdict. Absent if the reader polls. */
+  readonly repeated?: Moment & { readonly at: Instant };
+}
+
+const NO_SCHEMA: SchemaTag = { schemas: 0, invocation: undefined };
+
+/** Returns the same tag for all readers with one schema. */
+export function tagSchema(runtime: Runtime, schema: object | undefined): SchemaTag {
+  if (schema === undefined) return NO_SCHEMA;
+  const known = schemasOf(runtime);
+  let tag = known.tags.get(schema);
+  if (tag === undefined) {
+    known.count += 1;
+    tag = momentOf(runtime);
+    known.tags.set(schema, tag);
+  }
+  return tag;
+}
+
+/** The rejections by the readers of one document in one instance. */
+export class Rejections {
+  readonly #runtime: Runtime;
+  /** By reader. */
+  readonly #polled = new Map<object, Rejection>();
+  /** By the schema's tag, with the most recently repeated rejection last. */
+  readonly #unpolled = new Map<object, Rejection>();
+  /** Key of the rejection in the report. Two readers that reject must not take turns writing. */
+  #reported: object | undefined;
+
+  constructor(runtime: Runtime) {
+    this.#runtime = runtime;
+  }
+
+  /** Replaces what a reader has said before. */
+  note(reader: Judge, verdict: Verdict): void {
+    this.#remove(reader);
+    if (verdict.state !== 'rejected') return;
+    if (reader.isPolled) {
+      this.#polled.set(reader, { verdict });
+    } else {
+      const repeated = { ...momentOf(this.#runtime), at: instantOf(this.#runtime.client.clock) };
+      this.#unpolled.set(reader.schemaTag, { verdict, repeated });
+    }
+  }
+
+  /** Ends the rejection of a reader that has stopped, and keeps no reference to that reader. */
+  forget(reader: Judge): void {
+    this.#remove(reader);
+    if (this.#reported === reader) this.#reported = undefined;
+  }
+
+  #remove(reader: Judge): void {
+    this.#polled.delete(reader);
+    this.#unpolled.delete(reader.schemaTag);
+  }
+
+  /**
+   * Returns the rejection to report after a read, if one stands. Looks no further than to the first
+   * that does, because a process can have thousands of readers.
+   *
+   * @param dueIds the versions whose rejections still matter
+   */
+  find({ schemaTag }: Judge, dueIds: readonly string[]): Verdict | undefined {
+    const stands = ({ verdict, repeated }: Rejection): boolean => {
+      if (!dueIds.includes(verdict.id)) return false;
+      if (repeated === undefined) return true;
+      if (isAfter(schemaTag, repeated)) return false;
+      return ageOf(this.#runtime.client.clock, repeated.at) < REPORT_EVERY_MS;
+    };
+    const firstPolled = dropUntil(this.#polled, stands);
+    const firstUnpolled = dropUntil(this.#unpolled, stands);
+    const reported = this.#get(this.#reported);
+    if (reported !== undefined && stands(reported)) return reported.verdict;
+    this.#reported = firstPolled ?? firstUnpolled;
+    return this.#get(this.#reported)?.verdict;
+  }
+
+  #get(key: object | undefined): Rejection | undefined {
+    return key && (this.#polled.get(key) ?? this.#unpolled.get(key));
+  }
+}
+
+/** Removes the rejections before the first that stands, and returns the key of that one. */
+function dropUntil(
+  rejections: Map<object, Rejection>,
+  stands: (rejection: Rejection) => boolean,
+): object | undefined {
+  for (const [key, rejection] of rejections) {
+    if (stands(rejection)) return key;
+    rejections.delete(key);
+  }
+  return undefined;
+}
+
+/** Schemas of one invocation are in use side by side, whichever of them comes first. */
+function isAfter(one: Moment, other: Moment): boolean {
+  if (one.invocation !== undefined && one.invocation === other.invocation) return false;
+  return one.schemas > other.schemas;
+}
+
+function momentOf(runtime: Runtime): Moment {
+  const { platform } = runtime;
+  // Thaws count the invocations only where those don't overlap.
+  const isCounted = platform.isInHandler && platform.thaws > 0 && !runtime.renews;
+  const invocation = isCounted ? platform.thaws : undefined;
+  return { schemas: schemasOf(runtime).count, invocation };
+}
+
+function schemasOf(runtime: Runtime): { count: number; readonly tags: WeakMap<object, SchemaTag> } {
+  return runtime.shared('config schemas', () => ({ count: 0, tags: new WeakMap() }));
+}
