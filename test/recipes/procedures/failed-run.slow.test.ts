@@ -60,7 +60,8 @@ const BACKLOG = section(
   `
 If a job has \`catchUp: 'all'\` and no \`overlap\`, a retry runs before all due times that have not started.
 
-**Only one retry can wait, and the backlog follows it even if it fails.** An interrupted run also restarts before the retry. If one of
+**You can request only one retry during the pause, and the later periods run even if that retry fails.**
+An interrupted run also restarts before the retry. If one of
 these rules would break your order, as when several periods have failed, use the script of step 2.
 
 1. Keep the job paused, and follow steps 1 to 3 of [Repeat a failed run](#repeat-a-failed-run).
