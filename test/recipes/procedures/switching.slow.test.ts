@@ -251,7 +251,7 @@ async function deposit(world: World, attribute: string): Promise<boolean> {
 }
 
 const RENAME = section(
-  'docs/transactions.md#Rename your own version attribute',
+  'docs/reference/transactions.md#Rename your own version attribute',
   `
 Transactions overwrite the attribute \`_v\`. If your own code uses that name, rename the attribute before the first transaction:
 
