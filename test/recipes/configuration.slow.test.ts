@@ -10,6 +10,8 @@ import { captureWarnings } from '../support/stage/warnings.ts';
 import { findBlock, type Place } from './blocks.ts';
 import type { Edit } from './load.ts';
 
+const DEPLOYMENT_SCRIPT = { path: 'docs/reference/configuration.md', has: '.converged(' };
+
 const { z } = zod;
 const CLOSES_WITH_MODULE = { find: 'const holdfast', replace: 'await using holdfast' };
 
@@ -182,7 +184,7 @@ describe('a deployment that waits for its readers', () => {
         await run(config(table.process('server').holdfast, 'pool', options).ready());
       }
       const process = { exitCode: 0 };
-      await start({ path: 'docs/rollouts.md', has: '.converged(' }, edit, { process });
+      await start(DEPLOYMENT_SCRIPT, edit, { process });
       return process.exitCode;
     };
     expect([await exitCodeOf([20]), await exitCodeOf([10]), await exitCodeOf([])]).toEqual([
@@ -218,7 +220,7 @@ describe('a deployment that waits for its readers', () => {
       }
       const process = { exitCode: 0 };
       const provided = { process, ...(setTo && { longestPollMs: setTo }) };
-      await start({ path: 'docs/rollouts.md', has: '.converged(' }, edit, provided);
+      await start(DEPLOYMENT_SCRIPT, edit, provided);
       const isAnyBehind = servers.some(({ pool }) => pool.current.size === 10);
       return { exitCode: process.exitCode, isAnyBehind };
     };
