@@ -17,9 +17,14 @@ export async function buildThisRelease(): Promise<string> {
   return folder;
 }
 
-/** Bundles a function as the README does, with the package in `folder`. */
-export async function bundleFunction(source: string, folder: string): Promise<string> {
-  const outfile = resolve(OUTPUT, `${basename(source, '.ts')}-${basename(folder)}.cjs`);
+/** Bundles a function with the package in `folder`, by default as the README does. */
+export async function bundleFunction(
+  source: string,
+  folder: string,
+  format: 'cjs' | 'esm' = 'cjs',
+): Promise<string> {
+  const extension = format === 'esm' ? 'mjs' : 'cjs';
+  const outfile = resolve(OUTPUT, `${basename(source, '.ts')}-${basename(folder)}.${extension}`);
   const contents = readFileSync(source, 'utf8');
   await build({
     // Within a package, its own name leads to its exports.
@@ -29,6 +34,7 @@ export async function bundleFunction(source: string, folder: string): Promise<st
     outfile,
     bundle: true,
     platform: 'node',
+    format,
     external: ['@aws-sdk/*'],
   });
   return outfile;

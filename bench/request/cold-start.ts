@@ -49,6 +49,19 @@ export const start: Section = {
 
 /** The files in `functions/`, and how far each is measured. */
 const FUNCTIONS = { lock: 'to its first lock', typical: 'to its first result' };
+/** Node loads more of its own modules for an `import` than for a `require`, so both are measured. */
+const FORMATS = [
+  ['cjs', 'CommonJS'],
+  ['esm', 'an ES module'],
+] as const;
+const BUNDLES = Object.entries(FUNCTIONS).flatMap(([file, end]) =>
+  FORMATS.map(([format, title]) => ({
+    name: `${file} as ${title}`,
+    source: `bench/request/functions/${file}.ts`,
+    format,
+    end,
+  })),
+);
 
 export const previous: Section = {
   name: 'previous',
@@ -59,9 +72,10 @@ export const previous: Section = {
       await withEngine(engine, async ({ port, client }) => {
         await using creator = new Holdfast({ table: 'accounts', clientConfig: client });
         await creator.createTable();
-        for (const [name, end] of Object.entries(FUNCTIONS)) {
-          const source = `bench/request/functions/${name}.ts`;
-          const files = await Promise.all(packages.map((each) => bundleFunction(source, each)));
+        for (const { name, source, format, end } of BUNDLES) {
+          const files = await Promise.all(
+            packages.map((each) => bundleFunction(source, each, format)),
+          );
           const [baseMs = [], ourMs = []] = await sample(files, port, scale === 'quick' ? 1 : 60);
           const [baseKb = 0, ourKb = 0] = files.map((file) =>
             Math.round(statSync(file).size / 1e3),

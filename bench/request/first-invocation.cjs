@@ -4,6 +4,7 @@
  */
 const { Agent } = require('node:http');
 const { connect } = require('node:net');
+const { pathToFileURL } = require('node:url');
 
 // Lambda's runtime client has loaded these before the function.
 require('node:os');
@@ -22,8 +23,13 @@ Agent.prototype.createSocket = function (...parameters) {
   return createSocket.apply(this, parameters);
 };
 
-const start = process.cpuUsage();
-const { handler } = require(bundle);
-handler({ id }, { getRemainingTimeInMillis: () => 10_000 }).then(({ user, system }) => {
+async function measure() {
+  const start = process.cpuUsage();
+  const { handler } = bundle.endsWith('.mjs')
+    ? await import(pathToFileURL(bundle))
+    : require(bundle);
+  const { user, system } = await handler({ id }, { getRemainingTimeInMillis: () => 10_000 });
   console.log((user + system - start.user - start.system) / 1_000);
-});
+}
+
+void measure();

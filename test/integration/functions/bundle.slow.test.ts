@@ -21,6 +21,19 @@ const environment = {
   HOLDFAST_SENTINEL_QUEUE_URL: 'https://queue',
 };
 
+/** Imports a module in a new process. */
+async function loadsUndici(specifier: string): Promise<boolean> {
+  const program = `
+    await import('${specifier}');
+    console.log(process.moduleLoadList.some((name) => name.includes('undici')));`;
+  const args = ['--input-type=module', '--eval', program];
+  return JSON.parse((await runOrThrow(process.execPath, args, { env: environment })).stdout);
+}
+
+test('control: the check for undici notices a module that loads it', async () => {
+  expect(await loadsUndici('data:text/javascript,new Headers()')).toBe(true);
+});
+
 describe.each(FUNCTIONS)('the bundle of %s', (name) => {
   test('is small, starts, and does not include packages of the runtime', async () => {
     const path = await bundleOf(name);
@@ -46,6 +59,10 @@ describe.each(FUNCTIONS)('the bundle of %s', (name) => {
     const size = `${Math.ceil(text.length / 1_024)} KB`;
     const times = `imported in ${ownMs.toFixed()} ms, after ${sdkMs.toFixed()} ms for those`;
     console.log(`${name}: ${size} without the SDK's clients, ${times}.`);
+  });
+
+  test('starts without undici', async () => {
+    expect(await loadsUndici(pathToFileURL(await bundleOf(name)).href)).toBe(false);
   });
 
   test('names a missing environment variable', async () => {

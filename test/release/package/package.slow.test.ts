@@ -21,6 +21,7 @@ const CORE_GZIP_BYTES_MAX = 64 * 1024;
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
   readonly bin: string;
+  readonly peerDependencies: Readonly<Record<string, string>>;
   readonly exports: Readonly<Record<string, unknown>>;
 };
 const modules = Object.keys(manifest.exports)
@@ -110,6 +111,10 @@ describe('the package', () => {
     expect(await consumer.run(program)).toBe('function true\n'.repeat(3));
   });
 
+  it('names its command as npm 12 demands, without a leading ./', () => {
+    expect(consumer.packedFiles).toContain(manifest.bin);
+  });
+
   it('has a command line that needs nothing else', async () => {
     const program = join(consumer.packageFolder, manifest.bin);
     const { stdout } = await runOrThrow(process.execPath, [program, 'table', '--help']);
@@ -158,6 +163,25 @@ describe('the package', () => {
     console.log(`The core is ${bytes} bytes, minified and gzipped, without the AWS SDK.`);
     expect(bytes).toBeGreaterThan(1_000);
     expect(bytes).toBeLessThanOrEqual(CORE_GZIP_BYTES_MAX);
+  });
+
+  it('imports node:http, which loads undici, only for the local table', async () => {
+    const importers: string[] = [];
+    for (const name of light) {
+      const { metafile } = await build({
+        stdin: { contents: `export * from '${name}';`, resolveDir: consumer.folder },
+        bundle: true,
+        platform: 'node',
+        format: 'esm',
+        external: Object.keys(manifest.peerDependencies),
+        metafile: true,
+        write: false,
+      });
+      const imports = Object.values(metafile.outputs).flatMap((output) => output.imports);
+      const eager = imports.filter(({ kind }) => kind === 'import-statement');
+      if (eager.some(({ path }) => /^(node:)?http$/.test(path))) importers.push(name);
+    }
+    expect(importers).toEqual(['holdfast/local']);
   });
 
   it("adds none of the table's statements to a subscriber that only reads its events", async () => {
