@@ -438,3 +438,16 @@ describe('the other operations of the embedded table', () => {
     expect(Attributes).toEqual({ l: L(a, b) });
   });
 });
+
+test('the refusal of a new index names the local table, and asks for no throughput', async () => {
+  const index = {
+    IndexName: 'late',
+    KeySchema: schema('tier'),
+    Projection: { ProjectionType: 'ALL' },
+  };
+  const add = (Create: Message) =>
+    send('UpdateTable', { GlobalSecondaryIndexUpdates: [{ Create }] });
+  await expect(add(index)).rejects.toThrow("The local table can't add an index");
+  const ProvisionedThroughput = { ReadCapacityUnits: 1, WriteCapacityUnits: 1 };
+  expect(await add({ ...index, ProvisionedThroughput })).toHaveProperty('TableDescription');
+});
