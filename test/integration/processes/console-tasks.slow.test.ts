@@ -86,6 +86,36 @@ describe('editing in the console', { timeout: TIME_LIMIT_MS }, () => {
     expect(warning).toContain('The last version that differs is 1.');
   });
 
+  /** Publishes 25 versions, and expands the oldest one that the page lists. */
+  async function expandOldest(name: string, options: { readonly versions?: number } = {}) {
+    const document = config(operator, name, options);
+    for (let uploads = 1; uploads <= 25; uploads += 1)
+      await document.publish({ uploads, zone: 'a' });
+    await document.compact();
+    const page = await openConsole(browser, url);
+    await follow(page, 'Documents', name);
+    const oldest = page.locator('.version').last();
+    await oldest.locator('summary').click();
+    return oldest;
+  }
+
+  it('compares the oldest listed version with the one before, which is not listed', async () => {
+    const oldest = await expandOldest('long-history');
+    const cells = oldest.locator('.differences tbody tr > *');
+    await cells.first().waitFor();
+    expect(await cells.allTextContents()).toEqual(['uploads', '5', '6']);
+    expect(await oldest.getByLabel('Compare with').inputValue()).toBe('5');
+    await oldest.getByLabel('Compare with').selectOption('25');
+    await expect.poll(() => cells.allTextContents()).toEqual(['uploads', '25', '6']);
+  });
+
+  it('says so if the version before the oldest is no longer stored', async () => {
+    const oldest = await expandOldest('short-history', { versions: 10 });
+    await oldest.getByText('is no longer stored').waitFor();
+    expect(await oldest.locator('.differences').count()).toBe(0);
+    expect(await oldest.textContent()).toContain('zone');
+  });
+
   it('advises steps that lead to the wanted version when a rollout refuses a rollback', async () => {
     const document = config(operator, 'detour');
     for (const value of ['good', 'bad']) await document.publish(value);
