@@ -12,7 +12,7 @@ const EXCEPTIONS: Readonly<Record<string, RegExp>> = {
   'lib/core/util/copies.ts': /^holdfast … …$/,
   'tools/cli/commands/run/declare.ts': /holdfast semaphore resize <name> <permits>$/,
   'tools/cli/parsing/format-examples.ts': /^ {2}# …\n {2}holdfast …$/,
-  'tools/cli/parsing/operands.ts': /then the command: holdfast …$/,
+  'tools/cli/parsing/operands.ts': /^holdfast …$/,
   'tools/cli/commands/inspect/show.ts': /only for `show once`$|^`show …` takes one name/,
 };
 

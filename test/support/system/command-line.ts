@@ -1,7 +1,7 @@
 /** Runs the command line in the test's process, on a terminal of its own. */
 import { PassThrough } from 'node:stream';
 import { Holdfast } from '../../../lib/index.ts';
-import { setTarget } from '../../../tools/admin/format/shell-command.ts';
+import { setLauncher, setTarget } from '../../../tools/admin/format/shell-command.ts';
 import type { Cli, Context } from '../../../tools/cli/context.ts';
 import { runProgram } from '../../../tools/cli/program.ts';
 import { reportError } from '../../../tools/cli/terminal/report-error.ts';
@@ -66,7 +66,10 @@ export class TestCli implements Cli {
   run(words: readonly string[], report?: (error: unknown) => number): Promise<number> {
     return runProgram(this, words, '0.0.0')
       .then(() => this.exitCode, report)
-      .finally(() => setTarget({}));
+      .finally(() => {
+        setTarget({});
+        setLauncher([]);
+      });
   }
 }
 
