@@ -9,7 +9,8 @@ const PIPELINE = section(
   `
 The table can't tell a dead server from one that is cut off, so a pipeline says how many servers must confirm its change.
 
-1. In your servers, pass \`report: true\` to \`config()\`, and [call \`close()\` on SIGTERM](shutdown.md). In scripts and cron jobs, omit \`report\`.
+1. In your servers and Lambda functions, pass \`report: true\` to \`config()\`. They need write access to the table for their reports.
+   In servers, also [call \`close()\` on SIGTERM](shutdown.md). In scripts and cron jobs, omit \`report\`.
 2. [Name your schemas](#check-changes-against-your-schema), and check the file for each pull request. The check needs read access to
    the table, prints the old and the new values, and fails during a rollout:
 
@@ -20,12 +21,15 @@ The table can't tell a dead server from one that is cut off, so a pipeline says 
 3. Deploy the code that accepts the new values, and wait until the old servers have stopped.
 4. Set \`RUNNING\` to the number of your server processes, as your orchestrator counts them. If only Lambda functions read the document,
    set it to 1, and keep calling a function during the next step.
-5. Publish the file, and let every exit code but 0 fail the job. If a function caches the document for more than 50 seconds, and
-   at most 15 minutes, add a \`--timeout\` that is ten seconds longer than its cache time.
+5. Publish the file, and let every exit code but 0 fail the job.
 
    \`\`\`sh
    npx --no -- holdfast config set limits limits.json --at-least "$RUNNING"
    \`\`\`
+
+   The command waits for up to a minute. A function sees the version only when its cache expires, so the wait must outlast that
+   cache by ten seconds. For a cache of five minutes, add \`--timeout 310s\`. Once enough processes have confirmed, the command
+   doesn't wait for a cache of more than 15 minutes.
 
 6. If the job fails, the version may be live. Read the output. Then either [roll back](#roll-back-a-configuration), or remove the cause
    and repeat from step 4.
@@ -38,8 +42,10 @@ time](reference/commands.md#wait-for-a-number-of-readers). It doesn't show that 
 
 - **Without \`--at-least\`, a wait exits with 3 after a crash**, although all running servers have the change.
 - **A server that polls less often than every 15 seconds can reject the version after exit code 0**, if others have filled the count.
-  [Hints](events.md#hints) make polls that rare, so this includes a server that misses its hint. Run \`config status\` again after the longest interval.
-- **A busy Lambda function counts too**, so it can fill the count in place of a server that is stuck. The output names the silent processes.
+  A server with [hints](events.md#hints) polls every 30 seconds by default, so one lost hint is enough. Run \`config status\` again
+  after your servers' longest polling interval.
+- **A busy Lambda function counts too, and so does each start of a server that keeps crashing.** They can fill the count in place of a
+  server that is stuck. The output names the silent processes.
 - **An [idle function](reference/commands.md#idle-functions) hasn't tried the version.** Its schema may yet reject it, or its next read may fail.
 `,
 );
