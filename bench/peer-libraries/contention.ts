@@ -38,7 +38,7 @@ function contest(
   return field.withOne(library, async (worker, way) => {
     await worker.tell('join', size);
     const before = await way.count();
-    const { grants, served, longestWaitMs } = await worker.tell('contend', durationMs);
+    const { grants, served, longestWaitMs, busyShare } = await worker.tell('contend', durationMs);
     const requests = (await way.count()) - before;
     const { name } = library;
     return [
@@ -46,6 +46,7 @@ function contest(
       { name: `${name}: requests`, value: requests / Math.max(1, grants), unit: 'a grant' },
       { name: `${name}: served`, value: served, unit: `of ${size}` },
       { name: `${name}: longest wait`, value: longestWaitMs, unit: 'ms' },
+      { name: `${name}: event loop busy`, value: 100 * busyShare, unit: '%' },
     ];
   });
 }

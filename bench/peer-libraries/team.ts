@@ -28,6 +28,8 @@ export interface Contest {
   readonly grants: number;
   readonly served: number;
   readonly longestWaitMs: number;
+  /** Share of the time in which the clients' one event loop was busy. Near 1, it limits the rate. */
+  readonly busyShare: number;
 }
 
 export interface CommandResult {

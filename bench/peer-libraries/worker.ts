@@ -53,6 +53,7 @@ const commands: Commands = {
 
   async contend(durationMs) {
     const endMs = performance.now() + durationMs;
+    const loopAtStart = performance.eventLoopUtilization();
     const waits = clients.map(() => ({ sinceMs: performance.now(), longestMs: 0, grants: 0 }));
     const contender = async (client: Client, own: (typeof waits)[number]) => {
       while (performance.now() < endMs) {
@@ -76,6 +77,7 @@ const commands: Commands = {
       grants: waits.reduce((total, { grants }) => total + grants, 0),
       served: waits.filter(({ grants }) => grants > 0).length,
       longestWaitMs: Math.max(...stillMs, ...waits.map(({ longestMs }) => longestMs)),
+      busyShare: performance.eventLoopUtilization(loopAtStart).utilization,
     };
   },
 
