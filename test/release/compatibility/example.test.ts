@@ -1,4 +1,4 @@
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runProcess } from '../../support/system/processes.ts';
@@ -28,6 +28,9 @@ describe.each(WITH_EXAMPLE)("the example of %s, with today's package", (_, relea
     consumer = await installPackage();
     shop = join(consumer.folder, 'shop');
     cpSync(join(released, EXAMPLE), shop, { recursive: true });
+    // The example's crash test bundles a function.
+    const esbuild = 'node_modules/esbuild';
+    symlinkSync(resolve(esbuild), join(consumer.folder, esbuild), 'junction');
   });
 
   afterAll(() => consumer?.remove());
@@ -37,7 +40,7 @@ describe.each(WITH_EXAMPLE)("the example of %s, with today's package", (_, relea
     const { code, stdout, stderr } = await runTests();
     expect(code, stdout + stderr).toBe(0);
     expect(stdout).toMatch(/Tests +(\d+) passed \(\1\)/);
-  }, 180_000);
+  }, 600_000);
 
   it('does neither once the package loses an entry point', async () => {
     removeLocalEntryPoint(consumer);
