@@ -70,6 +70,16 @@ export const RELEASE_ONLY: readonly string[] = [
   // It makes each call of the contract dozens of times.
   'test/contract/accidents.slow.test.ts',
 
+  // They start each printed program dozens of times, with a fault at each of its requests.
+  'test/recipes/crashes/claims.slow.test.ts',
+  'test/recipes/crashes/event-store.slow.test.ts',
+  'test/recipes/crashes/idempotency.slow.test.ts',
+  'test/recipes/crashes/inherited.slow.test.ts',
+  'test/recipes/crashes/locks.slow.test.ts',
+  'test/recipes/crashes/shop.slow.test.ts',
+  'test/recipes/crashes/transactions.slow.test.ts',
+  'test/recipes/crashes/tutorials.slow.test.ts',
+
   // It starts the commands of the release's checks.
   'test/simulation/long-runs/commands.slow.test.ts',
 
