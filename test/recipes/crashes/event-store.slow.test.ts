@@ -1,7 +1,7 @@
 /** Plays the manual's advice on a query in a transaction's callback, with a control for each condition. */
 import { expect, test } from 'vitest';
 import { transactions } from '../../../lib/transaction/index.ts';
-import { describeProgram } from './program.ts';
+import { describeProgram, expectSentence } from './program.ts';
 import { startTables } from './tables.ts';
 
 const { stack, put, scan } = await startTables({
@@ -15,6 +15,16 @@ const { stack, put, scan } = await startTables({
       { AttributeName: 'version', AttributeType: 'N' },
     ],
   },
+});
+
+test('the manual names the conditions that the event store needs', () => {
+  expectSentence(
+    'docs/transactions.md',
+    'Your callback can safely query an event store with your own client if it passes ' +
+      '`ConsistentRead: true`, and every writer only appends the next version of that stream' +
+      ' with `tx.insert`. Pass [a `key`](#handle-a-request-once), and repeat the call if the' +
+      ' insert throws `check-failed`, which means that another writer took that version.',
+  );
 });
 
 const EVENT_STORE = `
