@@ -25,6 +25,8 @@ const PINNED_SDK = `${SDK}@${SDK_VERSIONS.at(-1)}`;
 const NODE_VERSIONS = ['20.19.0', '22.24.0', '24.24.0'];
 const NODE_TYPES = '@types/node@20.19.25';
 const STRICTLY = '--strict --noEmit --target es2020 --lib es2020 --types node'.split(' ');
+/** Without the first option, npm may only warn about conflicting peers. */
+const NPM_OPTIONS = ['--strict-peer-deps', '--prefer-offline', '--ignore-scripts'];
 const PLATFORM = `${process.platform}-${process.arch}`;
 /** Entries that need an optional peer for their types. */
 const WITH_PEERS = /infra|mqtt|openfeature|opentelemetry/;
@@ -63,9 +65,7 @@ function makeProject(): string {
 
 async function installByNpm(...packages: readonly string[]): Promise<string> {
   const folder = makeProject();
-  // Without the first option, npm may only warn about conflicting peers.
-  const options = ['--strict-peer-deps', '--prefer-offline', '--ignore-scripts'];
-  await execute(folder, 'npm', 'install', ...options, ...packages);
+  await execute(folder, 'npm', 'install', ...NPM_OPTIONS, ...packages);
   return folder;
 }
 
@@ -96,11 +96,22 @@ async function lockByNode(node: string, folder: string): Promise<void> {
   await execute(folder, node, '--no-experimental-require-module', 'lock.cjs');
 }
 
-async function withSdk(version: string, node: string): Promise<void> {
-  await lockByNode(node, await installByNpm(tarball, `${SDK}@${version}`));
+/** Returns the path on which `node` means that Node, also for the programs that a command starts. */
+function pathWith(node: string): string {
+  return `${dirname(node)}${delimiter}${process.env.PATH}`;
 }
 
-/** Runs npm on that Node too, because npm picks and checks the SDK's dependencies by its own Node. */
+/**
+ * Runs npm on that Node too, because npm picks the SDK's dependencies by its own Node. A pinned
+ * client doesn't pin them.
+ */
+async function withSdk(version: string, node: string, npm: string): Promise<void> {
+  const folder = makeProject();
+  await execute(folder, node, npm, 'install', ...NPM_OPTIONS, tarball, `${SDK}@${version}`);
+  await lockByNode(node, folder);
+}
+
+/** Like {@link withSdk}, and npm also refuses a package that doesn't support that Node. */
 async function withNewestSdk(major: string, published: readonly Published[]): Promise<void> {
   const ask = ['node', '--print', 'JSON.stringify([process.execPath, process.versions.node])'];
   const { stdout } = await runOrThrow('.ci/with-node', [major, ...ask]);
@@ -108,7 +119,7 @@ async function withNewestSdk(major: string, published: readonly Published[]): Pr
   const sdk = `${SDK}@${newestFor(version, published)}`;
   console.log(`Node ${version} gets ${sdk}`);
   const folder = makeProject();
-  const path = `PATH=${dirname(node)}${delimiter}${process.env.PATH}`;
+  const path = `PATH=${pathWith(node)}`;
   const options = ['--engine-strict', '--strict-peer-deps', '--ignore-scripts'];
   await execute(folder, 'env', path, 'npm', 'install', ...options, tarball, sdk);
   await lockByNode(node, folder);
@@ -126,25 +137,25 @@ async function withGit(...npm: readonly string[]): Promise<void> {
 
 /** npm 12 doesn't run on Node 20, so it gets the newest Node. */
 async function withGitAndNpm12(node: string): Promise<void> {
-  const path = `PATH=${dirname(node)}${delimiter}${process.env.PATH}`;
+  const path = `PATH=${pathWith(node)}`;
   await withGit(path, node, await fetchProgram('npm@12.2.3', 'bin/npm-cli.js'));
 }
 
 /** Follows the README in a copy of this repository, once for npm and once for pnpm. */
-async function withReadme(): Promise<void> {
+async function withReadme(node: string): Promise<void> {
   const tools = await installByNpm('pnpm@10.34.10');
-  const PATH = `${join(tools, 'node_modules/.bin')}${delimiter}${process.env.PATH}`;
+  const PATH = `${join(tools, 'node_modules/.bin')}${delimiter}${pathWith(node)}`;
   await followReadme(mkdtempSync(join(root, 'readme-')), tarball, { ...process.env, PATH });
 }
 
 /** With Yarn, packages can only import their declared dependencies. */
-async function withYarn(): Promise<void> {
+async function withYarn(node: string): Promise<void> {
   const yarn = await fetchProgram('@yarnpkg/cli-dist@4.18.1', 'bin/yarn.js');
   const folder = makeProject();
   writeFileSync(join(folder, 'yarn.lock'), '');
-  await execute(folder, process.execPath, yarn, 'add', `holdfast@file:${tarball}`, PINNED_SDK);
-  await execute(folder, process.execPath, yarn, 'node', 'lock.mjs');
-  await execute(folder, process.execPath, yarn, 'node', 'lock.cjs');
+  await execute(folder, node, yarn, 'add', `holdfast@file:${tarball}`, PINNED_SDK);
+  await execute(folder, node, yarn, 'node', 'lock.mjs');
+  await execute(folder, node, yarn, 'node', 'lock.cjs');
 }
 
 async function withJest(): Promise<void> {
@@ -279,25 +290,30 @@ async function checkNewestSdks(): Promise<void> {
 }
 
 async function checkProjects(): Promise<void> {
-  const [project, bun, deno, ...nodes] = await Promise.all([
+  const [project, npm, bun, deno, ...nodes] = await Promise.all([
     installByNpm(tarball, PINNED_SDK, 'typescript@5.9.3', NODE_TYPES),
+    // The machine's own npm may be 12, which doesn't run on Node 20.
+    fetchProgram('npm@11.13.0', 'bin/npm-cli.js'),
     fetchRuntime(`@oven/bun-${PLATFORM.replace('arm', 'aarch')}@1.4.5`, 'bin/bun'),
     fetchRuntime(`@deno/${PLATFORM}${process.platform === 'linux' ? '-glibc' : ''}@2.9.6`, 'deno'),
     ...NODE_VERSIONS.map(fetchNode),
   ]);
+  const newestNode = nodes.at(-1);
+  // pnpm and Yarn take the SDK's newest dependencies, whichever Node those need.
+  const modernNode = newestNode ?? process.execPath;
   // Two or three at a time, because they often wait for the registry.
   await Promise.all([
-    check('the README, with npm and pnpm', withReadme()),
+    check('the README, with npm and pnpm', withReadme(modernNode)),
     check('from git', withGit('npm')),
-    check('Yarn', withYarn()),
+    check('Yarn', withYarn(modernNode)),
     check('Jest', withJest()),
   ]);
   for (const [index, version] of SDK_VERSIONS.entries()) {
     const turn = index % nodes.length;
     const node = nodes[turn];
-    if (node) await check(`SDK ${version}, Node ${NODE_VERSIONS[turn]}`, withSdk(version, node));
+    if (node)
+      await check(`SDK ${version}, Node ${NODE_VERSIONS[turn]}`, withSdk(version, node, npm));
   }
-  const newestNode = nodes.at(-1);
   await Promise.all([
     newestNode && check('from git, with npm 12', withGitAndNpm12(newestNode)),
     check('a bundle in CommonJS', withBundler(project)),
