@@ -138,6 +138,11 @@ export class LocalEngine {
     });
   }
 
+  /** Drops the oldest records of each change feed, beyond `keptCount`. */
+  trimChanges(keptCount: number): void {
+    for (const { changes } of this.#feeds.values()) changes.trim(keptCount);
+  }
+
   /** Deletes the items of all tables, and tells no change feed. Tables and indexes stay. */
   clear(): Promise<void> {
     return this.#requests.run(async () => {
