@@ -4,7 +4,7 @@ import type { Outcome } from './environment/environment.ts';
 /** How the sender of the events retries them. */
 export interface RetryPolicy {
   readonly retryDelaysMs: readonly number[];
-  shouldRetry(result: unknown): unknown;
+  readonly shouldRetry?: ((result: unknown) => unknown) | undefined;
 }
 
 /** One event of a run, as its sender sees it: what is left to deliver, and when. */
@@ -54,8 +54,10 @@ export class Delivery {
   }
 
   async #shouldRetry(): Promise<unknown> {
+    const { shouldRetry } = this.#policy;
+    if (shouldRetry === undefined) return reportsFailure(JSON.parse(this.json), this.result);
     try {
-      return await this.#policy.shouldRetry(this.result);
+      return await shouldRetry(this.result);
     } catch (cause) {
       throw new Error(`\`shouldRetry\` throws ${stringifyThrown(cause)}`, { cause });
     }
@@ -63,9 +65,16 @@ export class Delivery {
 }
 
 /** The default of `shouldRetry`. */
-export function reportsFailure(result: unknown): boolean {
+function reportsFailure(event: unknown, result: unknown): boolean {
   const { statusCode, batchItemFailures } = Object(result);
-  return statusCode >= 500 || batchItemFailures?.length > 0;
+  return (statusCode >= 500 && !ignoresStatus(event)) || batchItemFailures?.length > 0;
+}
+
+/** True for an event of SQS, SNS, S3, a stream, or EventBridge, for which a returned 500 is a success. */
+function ignoresStatus(event: unknown): boolean {
+  const { Records, 'detail-type': detailType } = Object(event);
+  const { eventSource, EventSource } = Object(Records?.[0]);
+  return detailType !== undefined || `${eventSource ?? EventSource}`.startsWith('aws:');
 }
 
 function resultOf(outcome: Outcome): unknown {

@@ -50,6 +50,7 @@ export class Fleet {
     const output = new Output();
     const environment = new Environment(this.#deployment, this.#date, {
       onOutput: (printed) => output.add(printed),
+      onCall: ({ text }) => this.history.add(name, text),
       onFrozenRequest: (request) => this.note(member, request, 'frozen, because nobody awaits it'),
       onFrozenDeath: (how) => this.history.add(name, how),
       onOtherService: (service) => {

@@ -13,7 +13,7 @@ import {
 } from '../../core/util/option-checks.ts';
 import { isRecord } from '../../core/util/record.ts';
 import { DEFAULT_TIMEOUT_MS, stringifyPayload, TIMEOUT_MS_MAX } from '../stack/invoke.ts';
-import { type RetryPolicy, reportsFailure } from './delivery.ts';
+import type { RetryPolicy } from './delivery.ts';
 import type { Deployment } from './environment/environment.ts';
 import { mergeVariables, type Variables } from './environment/variables.ts';
 import { DEFAULT_FAULTS, FAULTS } from './faults.ts';
@@ -56,18 +56,21 @@ export function readOptions(
 ): Settings {
   const path = findFile(file);
   checkKnown(options, KNOWN);
-  const { check, setup = () => {}, shouldRetry = reportsFailure, env = {} } = options;
+  const { check, setup = () => {}, shouldRetry, env = {} } = options;
   const { handler = 'handler', timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const { retryDelaysMs: delays = DEFAULT_RETRY_DELAYS_MS } = options;
-  const callbacks = { check, setup, shouldRetry };
-  for (const [name, callback] of Object.entries(callbacks)) checkCallback(name, callback);
+  checkCallback('check', check);
+  checkCallback('setup', setup);
+  if (shouldRetry !== undefined) checkCallback('shouldRetry', shouldRetry);
   checkLength('handler', handler, HANDLER_LENGTH_MAX);
   checkFunctionTimeout(timeoutMs, TIMEOUT_MS_MAX);
   const retryDelaysMs = copyList('retryDelaysMs', delays);
   for (const delayMs of retryDelaysMs) checkWhole('retryDelaysMs', delayMs, 0, RETRY_DELAY_MS_MAX);
   const events = copyList('events', options.events).map(readEvent);
   return {
-    ...callbacks,
+    check,
+    setup,
+    shouldRetry,
     ...readSelection(options, events.length),
     file: path,
     url: pathToFileURL(path).href,

@@ -27,7 +27,8 @@ export interface CrashTestOptions<Result = unknown> extends InvokeOptions {
   /**
    * Tells whether the sender repeats an event after this result. A throw, a kill, and a timeout are
    * always retried.
-   * @default true for a `statusCode` from 500, and for `batchItemFailures` that aren't empty
+   * @default true for any `batchItemFailures`, and for a `statusCode` from 500, unless the event is
+   *   from SQS, SNS, S3, a stream, or EventBridge, which ignore a status
    */
   readonly shouldRetry?: ((result: Result) => boolean) | undefined;
   /**

@@ -30,7 +30,9 @@ const link = (name: string) =>
 it("the manual's tests of functions pass in a new project, in parallel files", async () => {
   write('worker.mjs', findBlock('js'));
   // The page's later blocks add tests to its first.
-  const parts = codeBlocks(page).filter(({ language }) => language === 'typescript');
+  const parts = codeBlocks(page).filter(
+    ({ language, code }) => language === 'typescript' && !code.includes('export const handler'),
+  );
   const name = /functions\.test\.\w+/.exec(page)?.[0];
   const tests = {
     [`one.${name}`]: parts.map(({ code }) => code).join('\n'),

@@ -7,7 +7,7 @@ import type { Message } from '../../engine/dynalite.ts';
 import { FUNCTION_NAME } from '../../stack/invoke.ts';
 import { type Endpoint, openEndpoint, type Request, type Respond } from './endpoint.ts';
 import type { SimulatedDate } from './simulated-date.ts';
-import type { Completion, InvokeMessage, Printed, ThreadSettings } from './thread.ts';
+import type { Called, Completion, InvokeMessage, Printed, ThreadSettings } from './thread.ts';
 import { THREAD_SOURCE } from './thread-source.ts';
 import { redirectToPort, type Variables } from './variables.ts';
 
@@ -31,6 +31,7 @@ export type Outcome = Completion | Death;
 /** Hears what no outcome tells. */
 export interface Observer {
   onOutput?(printed: Printed): void;
+  onCall?(called: Called): void;
   onOtherService?(service: string): void;
   /** A request has arrived after its handler has returned. */
   onFrozenRequest?(request: Request): void;
@@ -122,14 +123,16 @@ export class Environment {
     const program = new URL(`data:text/javascript,${encodeURIComponent(THREAD_SOURCE)}`);
     // The test's own flags could load its mocks or its secrets, as `--require dotenv/config` does.
     return new Worker(program, { workerData, env: redirectToPort(env, port), execArgv: [] })
-      .on('message', (message: Completion | Printed) => this.#receive(message))
+      .on('message', (message) => this.#receive(message))
       .on('error', (error) => this.#crash(`crashes with ${stringifyThrown(error)}`))
       .on('exit', (code) => this.#crash(`exits with code ${code}`));
   }
 
-  #receive(message: Completion | Printed): void {
+  #receive(message: Completion | Printed | Called): void {
     if (message.kind === 'printed') {
       this.#observer.onOutput?.(message);
+    } else if (message.kind === 'called') {
+      this.#observer.onCall?.(message);
     } else if (this.#state.kind === 'busy') {
       this.#timeout?.cancel();
       this.#state.end(message);

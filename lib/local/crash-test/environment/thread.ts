@@ -4,6 +4,7 @@
  * `thread-source.ts` sends these functions to the thread as text. So each of them may use only its
  * parameters and Node's globals, and this file may import only types.
  */
+import type { ClientRequest } from 'node:http';
 import type { MessagePort } from 'node:worker_threads';
 import type { createContext } from '../../../testing/lambda-context.ts';
 
@@ -48,14 +49,23 @@ export interface Printed {
   readonly text: string;
 }
 
+/** The handler has sent an HTTP request to a stand-in, or to another address outside the stack. */
+export interface Called {
+  readonly kind: 'called';
+  /** Such as `POST 127.0.0.1:4000/charges`. */
+  readonly text: string;
+}
+
 /** What {@link runThread} would otherwise import. */
 interface Imports {
   readonly parentPort: MessagePort;
   readonly workerData: ThreadSettings;
   readonly load: (url: string) => Promise<Record<string, unknown>>;
+  readonly subscribe: (channel: string, listener: (message: unknown) => void) => void;
   readonly createContext: typeof createContext;
   readonly describeThrown: typeof describeThrown;
   readonly forwardOutput: typeof forwardOutput;
+  readonly reportCalls: typeof reportCalls;
   readonly shiftDate: typeof shiftDate;
 }
 
@@ -64,6 +74,7 @@ export async function runThread(imports: Imports): Promise<void> {
   const complete = (completion: Completion): void => port.postMessage(completion);
   const fail = (error: unknown): void => complete(imports.describeThrown(error));
   imports.forwardOutput(port);
+  imports.reportCalls(imports);
   const nowMs = imports.shiftDate(settings.aheadMs);
 
   const loaded = await imports.load(settings.url).catch(fail);
@@ -123,6 +134,24 @@ export function forwardOutput(port: MessagePort): void {
       return true;
     };
   }
+}
+
+/** Reports the requests of `fetch` and `node:http`, so that a report shows both of two charges. */
+export function reportCalls({ parentPort, subscribe }: Imports): void {
+  const stackHost = new URL(`${process.env.AWS_ENDPOINT_URL_DYNAMODB}`).host;
+  const report = (method: string, host: string, path: string): void => {
+    // Leave out the query, which can have a secret.
+    const text = `${method} ${host}${path.split('?')[0]}`;
+    if (host !== stackHost) parentPort.postMessage({ kind: 'called', text } satisfies Called);
+  };
+  subscribe('undici:request:create', (message) => {
+    const { request } = message as { request: { method: string; origin: unknown; path: string } };
+    report(request.method, `${request.origin}`.replace(/^\w+:\/\/|\/$/g, ''), request.path);
+  });
+  subscribe('http.client.request.start', (message) => {
+    const { request } = message as { request: ClientRequest };
+    report(request.method, `${request.getHeader('host') ?? request.host}`, request.path);
+  });
 }
 
 /** Describes any thrown value in the fields that Lambda returns to a caller. */

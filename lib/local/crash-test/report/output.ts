@@ -3,11 +3,10 @@ import type { Printed } from '../environment/thread.ts';
 import { abridge, splitLines } from './lines.ts';
 
 const MESSAGES_MAX = 5;
-/** Lines that stay at each end of a long message, such as an error with all its fields. */
+/** Lines that stay at each end of a long message, such as a whole event. */
 const MESSAGE_MARGIN = 3;
 const LINE_LENGTH_MAX = 2_000;
-/** An empty line, or a frame of a stack trace. */
-const NOISE = /^\s*$|^\s+at .*(:\d+|\))( \{)?$/;
+const STACK_FRAME = /^\s+at .*:\d+:\d+/;
 
 /** The last messages that an environment has printed, in whole lines. */
 export class Output {
@@ -31,6 +30,8 @@ export class Output {
 
 function toLines(message: string): string[] {
   const lines = splitLines(message).map((line) => shorten(line, LINE_LENGTH_MAX));
-  const telling = lines.filter((line) => !NOISE.test(line));
+  // After its stack trace, an error of the SDK has a dozen lines of metadata.
+  const end = lines.findIndex((line) => STACK_FRAME.test(line));
+  const telling = (end === -1 ? lines : lines.slice(0, end)).filter((line) => line.trim() !== '');
   return abridge(telling, MESSAGE_MARGIN);
 }

@@ -50,13 +50,18 @@ export function adviseStandIn(services: ReadonlySet<string>): string {
   );
 }
 
+/** Explains a result that looks like a failure, and wasn't retried. */
 function adviseRetry({ deliveries }: Run): string[] {
-  const status = deliveries
-    .filter(({ state }) => state === 'done')
-    .map(({ result }) => Object(result).statusCode)
-    .find((each) => BUSY_STATUSES.includes(each));
-  if (status === undefined) return [];
-  return [`If your sender repeats a request after a ${status}, say so in \`shouldRetry\`.`];
+  return deliveries.flatMap(({ state, index, result }) => {
+    if (state !== 'done') return [];
+    const { statusCode, batchItemFailures } = Object(result);
+    const fact = `events[${index}] wasn't retried after its`;
+    const advice = 'If its sender would retry, say so in `shouldRetry`.';
+    if (batchItemFailures?.length > 0) return `${fact} batchItemFailures. ${advice}`;
+    if (BUSY_STATUSES.includes(statusCode)) return `${fact} ${statusCode}. ${advice}`;
+    const reason = 'SQS, SNS, S3, streams, and EventBridge ignore a status, so throw for them.';
+    return statusCode >= 500 ? `${fact} ${statusCode}. ${reason} ${advice}` : [];
+  });
 }
 
 /** Escapes every line, because keys, results, and output could command a terminal, or forge a step. */

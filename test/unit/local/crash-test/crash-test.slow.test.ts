@@ -34,6 +34,16 @@ it('a crash test fails if its faults miss their requests', async () => {
   expect(await reportOf(test)).toContain('1 of 1 faults missed their request');
 });
 
+it('a crash test finds the message that a consumer of SQS loses by returning 500', async () => {
+  const { crash, get } = await startRig();
+  const test = crash(`return put('a').catch(() => ({ statusCode: 500 }));`, {
+    events: [{ Records: [{ eventSource: 'aws:sqs' }] }],
+    faults: ['error'],
+    check: async () => Boolean(await get('a')),
+  });
+  expect(await reportOf(test)).toContain("events[0] wasn't retried after its 500. SQS");
+});
+
 it("a subscriber's error fails the run that has caused it", async () => {
   const { crash, stack } = await startRig();
   const filters = [{ eventName: ['MODIFY'] }];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Delivery, reportsFailure } from '../../../../lib/local/crash-test/delivery.ts';
+import { Delivery } from '../../../../lib/local/crash-test/delivery.ts';
 
-const POLICY = { retryDelaysMs: [10, 20], shouldRetry: reportsFailure };
+const POLICY = { retryDelaysMs: [10, 20] };
 const returned = (result: unknown) => ({ kind: 'returned', json: JSON.stringify(result) }) as const;
 
 describe("a crash test's sender", () => {
@@ -15,6 +15,17 @@ describe("a crash test's sender", () => {
     const delivery = new Delivery(0, '{}', POLICY);
     await delivery.finishAttempt(returned(result));
     expect(delivery).toMatchObject({ state, result });
+  });
+
+  it.each([
+    [{ Records: [{ eventSource: 'aws:sqs' }] }, 'done'],
+    [{ Records: [{ EventSource: 'aws:sns' }] }, 'done'],
+    [{ 'detail-type': 'Order placed' }, 'done'],
+    [{ Records: [{ title: 'an album' }] }, 'retrying'],
+  ])('of %j is %s after a status of 500', async (event, state) => {
+    const delivery = new Delivery(0, JSON.stringify(event), POLICY);
+    await delivery.finishAttempt(returned({ statusCode: 500 }));
+    expect(delivery.state).toBe(state);
   });
 
   it('retries a crash after each delay, whatever shouldRetry says', async () => {

@@ -44,6 +44,18 @@ describe('an execution environment of a crash test', () => {
     expect(report).toContain('Last output:\nA  one\nA  two\nB  one\nB  two\nB  finally\n');
   });
 
+  it('shows the calls to a stand-in, without their queries', async () => {
+    const { crash } = await startRig();
+    const standIn = (await startRig()).stack.clientConfig.endpoint;
+    const handler = `await fetch('${standIn}/charges?secret=1', { method: 'PUT' });
+      await put('a');
+      await put('a', {}, { endpoint: '${standIn}/mail' });`;
+    const { host } = new URL(standIn);
+    expect(await reportOf(crash(handler, { check: () => false }))).toContain(
+      `A  PUT ${host}/charges\nA  PutItem data id=a\nA  POST ${host}/mail\nA  returns`,
+    );
+  });
+
   it('applies no write that is sent after the handler has returned', async () => {
     const { crash, get } = await startRig();
     const test = crash(`put('a');`, { check: async () => Boolean(await get('a')) });
