@@ -5,7 +5,7 @@
  *
  * Covers each version, package manager, runtime and format, but not every combination.
  */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -159,7 +159,8 @@ async function withYarn(node: string): Promise<void> {
 }
 
 async function withJest(): Promise<void> {
-  const folder = await installByNpm(tarball, PINNED_SDK, 'jest@30.5.2');
+  const folder = await installByNpm(tarball, PINNED_SDK, 'jest@30.5.2', 'dynalite@4.0.0');
+  copyFileSync('test/release/install/crash-in-jest.cjs', join(folder, 'crash.test.js'));
   writeFileSync(join(folder, 'lock.test.js'), cjs.replace(/main\(\);\n$/, "test('it', main);\n"));
   await execute(folder, process.execPath, 'node_modules/jest/bin/jest.js');
 }
