@@ -20,6 +20,8 @@ export interface JobRun {
 
 /** Checks that finished work is not done again. `Tenures` checks that running work is not. */
 export class JobRuns {
+  /** True once a process has started the schedule with `overlap`. */
+  hasOverlap = false;
   readonly #verdict: Verdict;
   readonly #runs: JobRun[] = [];
 

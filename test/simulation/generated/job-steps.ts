@@ -53,11 +53,21 @@ export async function runSchedule({ overlap, ms, body }: Schedule, scope: Scope)
   const { holdfast, host, clock } = instance;
   if (host.actor.platform.kind !== 'service') return;
   const span = world.beginSpan(scope);
+  world.jobRuns.hasOverlap ||= overlap;
   const stopSchedule = () =>
     world.calls.make({ name: 'stop', span: world.beginSpan(scope) }, () => running.stop());
   const callback = async (hold: Hold, dueAt: number) => {
     const job = `the run due at ${dueAt - (world.table.clock.wallMs() - world.verdict.nowMs)} ms`;
-    const held = takeJob(scope, hold, span, overlap ? [job] : [job, "schedule 'job'"]);
+    // A run is taken over with its own lock, which with `overlap` covers only its due time.
+    const hasOwnLock = JSON.stringify(hold.grant.row.address).includes('run#');
+    const inheritsOverlap = !overlap && world.jobRuns.hasOverlap && hasOwnLock;
+    if (inheritsOverlap) world.verdict.count('overlapping run is taken over');
+    const held = takeJob(
+      scope,
+      hold,
+      span,
+      overlap || inheritsOverlap ? [job] : [job, "schedule 'job'"],
+    );
     const [run] = world.jobRuns.begin(job, world.continueSpan(span));
     world.verdict.count('scheduled run');
     try {

@@ -37,3 +37,23 @@ it('a lock must not pass on while a transaction still runs', async () => {
   expectFound(bug, violation?.message, /beside running work/);
   expect((await runProgram(await loadLibrary(), program)).violation).toBeUndefined();
 });
+
+it('a run that began with overlap keeps it when a process without that option takes over', async () => {
+  const service = (overlap: boolean, ...body: Body): Program['actors'][number] => ({
+    platform: { kind: 'service' },
+    leaseMs: undefined,
+    isFlaky: false,
+    tasks: [{ atMs: overlap ? 0 : 6_000, body: [{ kind: 'schedule', overlap, ms: 40_000, body }] }],
+  });
+  const leftRunning = using({ kind: 'work', ms: 22_000, onAbort: 'ignores' });
+  const actors = [
+    service(true, { kind: 'fault', fault: 'kill', afterMs: 0, ms: 0 }, leftRunning),
+    service(false, {
+      kind: 'all',
+      branches: [[{ kind: 'work', ms: 100, onAbort: 'ignores' }, { kind: 'throw' }], [leftRunning]],
+    }),
+  ];
+  const { violation, reached } = await runProgram(await loadLibrary(), { actors });
+  expect(violation).toBeUndefined();
+  expect(reached['overlapping run is taken over']).toBe(1);
+});
