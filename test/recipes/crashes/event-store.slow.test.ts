@@ -20,8 +20,8 @@ const { stack, put, scan } = await startTables({
 test('the manual names the conditions that the event store needs', () => {
   expectSentence(
     'docs/transactions.md',
-    'Your callback can safely query an event store with your own client if it passes ' +
-      '`ConsistentRead: true`, and every writer only appends the next version of that stream' +
+    'In an event store, your callback can safely query the stream to which it appends, if your' +
+      " client passes `ConsistentRead: true`, and every writer only appends a stream's next version" +
       ' with `tx.insert`. Pass [a `key`](#handle-a-request-once), and repeat the call if the' +
       ' insert throws `check-failed`, which means that another writer took that version.',
   );
@@ -89,6 +89,13 @@ describeProgram<string>(stack, 'an event store that has money for one of two wit
       replace: `if (id === 'w1') tx.update('events', { account, version: 1 }, { add: { amount } });
         else await tx.insert`,
       fault: 'overlap',
+      violation: 'booked and booked',
+    },
+    {
+      title: 'if one writer appends to another stream than it has queried',
+      find: '{ account, version, id, amount }',
+      replace: `{ account: id === 'w1' ? 'other' : account, version, id, amount }`,
+      fault: 'none',
       violation: 'booked and booked',
     },
     {
