@@ -28,8 +28,9 @@ The table can't tell a dead server from one that is cut off, so a pipeline says 
    \`\`\`
 
    The command waits for up to a minute. A function sees the version only when its cache expires, so the wait must outlast that
-   cache by ten seconds. For a cache of five minutes, add \`--timeout 310s\`. Once enough processes have confirmed, the command
-   doesn't wait for a cache of more than 15 minutes.
+   cache by ten seconds. For a cache of five minutes, add \`--timeout 310s\`. With a shorter wait, the command can exit with 0
+   while a function still serves the old version. Once enough processes have confirmed, the command doesn't wait for a cache of more
+   than 15 minutes.
 
 6. If the job fails, the version may be live. Read the output. Then either [roll back](#roll-back-a-configuration), or remove the cause
    and repeat from step 4.
