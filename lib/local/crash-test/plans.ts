@@ -37,6 +37,10 @@ export interface Selection {
 
 const RUNS_MAX = 1_000;
 
+export const NO_REQUEST =
+  'the handler sent no request to the stack: check the events, that the handler awaits its ' +
+  'requests, and that its client is from version 3 of the AWS SDK, with no `endpoint` in its code';
+
 /** Users' tests contain these names, so their form is frozen. */
 export function nameOf({ fault, request, event, first }: FaultPlan): string {
   const order = event === first ? '' : ` after events[${first}]`;
@@ -59,12 +63,7 @@ export function planFaults(
   { faults, skip }: Selection,
 ): FaultPlan[] {
   const places = findPlaces(paths);
-  if (places.length === 0) {
-    throw new Error(
-      'the handler sent no request to the stack: check the events, that the handler awaits its ' +
-        'requests, and that its client has no `endpoint` in its code',
-    );
-  }
+  if (places.length === 0) throw new Error(NO_REQUEST);
   const possible = FAULTS.flatMap((fault) =>
     places.filter((place) => canStrike(fault, place)).map((place) => ({ ...place, fault })),
   );

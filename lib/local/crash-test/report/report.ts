@@ -1,7 +1,7 @@
 import { escapeName } from '../../../core/util/escape.ts';
 import { stringifyThrown } from '../../../core/util/reason.ts';
 import { shorten } from '../../../core/util/shorten.ts';
-import { nameOf } from '../plans.ts';
+import { NO_REQUEST, nameOf } from '../plans.ts';
 import type { Run } from '../run.ts';
 import { STEP_LENGTH_MAX } from './history.ts';
 import { splitLines } from './lines.ts';
@@ -19,26 +19,27 @@ export function writeReport(
   cause: unknown,
   { hasPassed }: { readonly hasPassed: boolean },
 ): string {
-  const { plan, struck, fleet } = run;
+  const { plan, struck, fleet, paths } = run;
   const output = fleet.output();
   const evidence = [
     fleet.history.lines(),
     splitLines(stringifyThrown(cause).trim()),
     output.length > 0 ? ['Last output:', ...output] : [],
     fleet.refusedServices.size > 0 ? [adviseStandIn(fleet.refusedServices)] : [],
+    adviseRetry(run),
   ];
   if (plan.fault === undefined || struck === undefined) {
     const title = `the test fails without a fault, if events[${plan.first}] comes first`;
     const advice = hasPassed
       ? 'The same run has passed before. Look for a stand-in or a counter that `setup` must reset, or for a missing await.'
       : 'Look for an outdated read, a missing await, a missing item or variable, or a stand-in that `setup` must reset.';
-    return joinParagraphs([[title], ...evidence, [advice]]);
+    const isIdle = paths.length > 0 && paths.every(({ size }) => size === 0);
+    return joinParagraphs([[title], ...evidence, isIdle ? [`Note: ${NO_REQUEST}.`] : [], [advice]]);
   }
   const request = shorten(struck.text, STEP_LENGTH_MAX);
   return joinParagraphs([
     [`events[${plan.event}] goes wrong if ${plan.fault.story}: ${request}`],
     ...evidence,
-    adviseRetry(run),
     [`Run only this with faults: ['${nameOf(plan)}'], or accept it with \`skip\`.`],
   ]);
 }

@@ -25,6 +25,40 @@ describe('an event that fails in every retry', () => {
     expect(report).toMatch(story);
     expect(report).toContain('fails in every retry');
   });
+
+  // A correct consumer can refuse other records after a fault, so only the check can judge them.
+  it('shows the check a record that fails for good beside a poison message', async () => {
+    const { crash } = await startRig();
+    const handler = `
+      const batchItemFailures = [];
+      for (const { messageId: itemIdentifier } of event.Records) {
+        const isStored = itemIdentifier === 'good' && (await put('a', IF_NEW).catch(() => false));
+        if (!isStored) batchItemFailures.push({ itemIdentifier });
+      }
+      return { batchItemFailures };`;
+    const test = crash(handler, {
+      events: [{ Records: [{ messageId: 'good' }, { messageId: 'poison' }] }],
+      check: ([result]) =>
+        expect(result).toEqual({ batchItemFailures: [{ itemIdentifier: 'poison' }] }),
+    });
+    expect(await reportOf(test)).toMatch(/is killed just after.*returns .*"good".*"poison"/s);
+  });
+});
+
+describe('a test that fails without a fault', () => {
+  it('says that a 409 was not retried', async () => {
+    const { crash } = await startRig();
+    const test = crash(`await put('a'); return { statusCode: 409 };`, { check: () => false });
+    const report = await reportOf(test);
+    expect(report).toMatch(/without a fault.*wasn't retried after its 409.*`shouldRetry`/s);
+    expect(report).not.toContain('no request');
+  });
+
+  it('says that no request has reached the stack', async () => {
+    const { crash } = await startRig();
+    const report = await reportOf(crash('', { check: () => false }));
+    expect(report).toMatch(/without a fault.*sent no request to the stack.*`endpoint`/s);
+  });
 });
 
 it('a crash test fails if its faults miss their requests', async () => {
