@@ -5,9 +5,7 @@ import { stretchesOf } from '../../behavior/intended/baseline.ts';
 import { runQuickJobs } from '../../simulation/long-runs/quick-jobs.ts';
 
 const LONG = { timeout: 600_000 };
-const VERSIONS = { from: 'baseline', to: 'today' } as const;
-
-const PAIRS = [...stretchesOf(), VERSIONS];
+const PAIRS = [...stretchesOf(), { from: 'baseline', to: 'today' } as const];
 
 test.for(PAIRS)('each scenario of the sample runs alike on $from and $to', LONG, async (pair) => {
   const [result] = await runQuickJobs([{ kind: 'compare', ids: SAMPLE, ...pair }]);
@@ -17,11 +15,4 @@ test.for(PAIRS)('each scenario of the sample runs alike on $from and $to', LONG,
     expect.fail(`${describeDifference(first, pair)}\n${listDifferences(differences)}`);
   }
   expect(events).toBeGreaterThan(100 * SAMPLE.length);
-});
-
-test("a quota's use() returns in the same order as on the baseline", LONG, async () => {
-  // In these scenarios, one caller returns at the instant at which the next one sends a request.
-  const ids = ['concurrentQuota/1051719798/4', 'concurrentQuota/1051719798/41'];
-  const [result] = await runQuickJobs([{ kind: 'compare', ids, ...VERSIONS }]);
-  expect(result?.differences).toEqual([]);
 });

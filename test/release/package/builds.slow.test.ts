@@ -106,21 +106,26 @@ const PACK = 'program test/release/package/pack-dist.ts';
 const BENCH = 'with-node 24 npm run --silent bench --';
 const IN_FULL = ['lock contention', 'lock burst', 'under-load stock'].map((it) => `${BENCH} ${it}`);
 const SHORT_STEPS = ['npm test', 'npm start', PACK, SLOW, 'compatibility', 'planted'];
+/** The release runs this sample in `compatibility`. */
+const COMPARE = 'with-node 24 npm run --silent compare';
 
 describe('the short build', () => {
   it('runs its steps without the files of the release, and ends with the counts', () => {
     expect(build('.ci/run')).toMatchObject({
       status: 0,
-      calls: expect.arrayContaining(SHORT_STEPS),
+      calls: expect.arrayContaining([...SHORT_STEPS, COMPARE]),
       shortFlags: ['true'],
       lastLine: '3 passed, 0 failed',
     });
   });
 
-  it.each(SHORT_STEPS)('fails with the step %s, and still runs the others', (FAIL) => {
-    const calls = expect.arrayContaining(SHORT_STEPS);
-    expect(build('.ci/run', { FAIL })).toMatchObject({ status: 1, calls });
-  });
+  it.each([...SHORT_STEPS, COMPARE])(
+    'fails with the step %s, and still runs the others',
+    (FAIL) => {
+      const calls = expect.arrayContaining(SHORT_STEPS);
+      expect(build('.ci/run', { FAIL })).toMatchObject({ status: 1, calls });
+    },
+  );
 
   it('stops if the packages are not installed', () => {
     const FAIL = 'npm ci --no-progress';

@@ -61,6 +61,9 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/simulation/long-runs/proof.slow.test.ts',
   'test/support/system/processes.slow.test.ts',
 
+  // `.ci/run` compares the same sample by `npm run compare`, beside the slow tests.
+  'test/release/compatibility/freeze.test.ts',
+
   // It runs the sample of the comparison a second time, to measure its coverage.
   'test/behavior/compare/coverage.slow.test.ts',
 
