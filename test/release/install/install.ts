@@ -159,10 +159,15 @@ async function withYarn(node: string): Promise<void> {
 }
 
 async function withJest(): Promise<void> {
-  const folder = await installByNpm(tarball, PINNED_SDK, 'jest@30.5.2', 'dynalite@4.0.0');
-  copyFileSync('test/release/install/crash-in-jest.cjs', join(folder, 'crash.test.js'));
+  const folder = await installByNpm(tarball, PINNED_SDK, 'jest@30.5.2');
+  const runJest = (file: string) =>
+    execute(folder, process.execPath, 'node_modules/jest/bin/jest.js', file);
   writeFileSync(join(folder, 'lock.test.js'), cjs.replace(/main\(\);\n$/, "test('it', main);\n"));
-  await execute(folder, process.execPath, 'node_modules/jest/bin/jest.js');
+  await runJest('lock.test.js');
+  // The first program expects dynalite to be missing.
+  await execute(folder, 'npm', 'install', ...NPM_OPTIONS, 'dynalite@4.0.0');
+  copyFileSync('test/release/install/crash-in-jest.cjs', join(folder, 'crash.test.js'));
+  await runJest('crash.test.js');
 }
 
 async function withRuntime(

@@ -14,7 +14,8 @@ async function main() {
     const error = await errorOf(holdfast.lock('door').tryAcquire());
     if (!(error instanceof ClosedError) || error.name !== 'ClosedError') throw error;
   }
-  const missing = await errorOf(startLocalTable());
+  // A table that does start must stop, or the check would hang instead of failing.
+  const missing = await errorOf(startLocalTable().then((table) => table.stop()));
   if (!isHoldfastError(missing, 'peer-missing')) throw missing;
 }
 
