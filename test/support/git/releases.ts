@@ -29,6 +29,7 @@ const COMMITS = {
   '1.0.0-rc.18': 'bc5bcf9c',
   '1.0.0-rc.19': 'd65edde1',
   '1.0.0-rc.20': '94f34fff',
+  '1.0.0-rc.21': '0fde503d',
 } as const;
 
 /** Has row format 0, so it can't share a table with the others. Its tables are migrated. */
