@@ -176,7 +176,7 @@ describe('commands in the documents', () => {
 });
 
 describe('the manual', () => {
-  const pages = documents.filter((path) => /^docs\/(reference\/)?[\w-]+\.md$/.test(path));
+  const pages = documents.filter((path) => /^docs\/(reference\/|recipes\/)?[\w-]+\.md$/.test(path));
 
   it('is listed in llms.txt, page by page', () => {
     const index = readText('llms.txt');

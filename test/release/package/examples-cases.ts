@@ -3,7 +3,7 @@ import type { Consumer } from './consumer.ts';
 import { readDocuments } from './markdown.ts';
 import { compileExamples, type Example, examplesOf, GROUPS, runExamples } from './run-examples.ts';
 
-const PAGES = /^(README|docs\/(reference\/)?[\w-]+)\.md$/;
+const PAGES = /^(README|docs\/(reference\/|recipes\/)?[\w-]+)\.md$/;
 
 /** The manual of an earlier release, whose programs may warn and linger as they did. */
 interface ReleasedManual {
