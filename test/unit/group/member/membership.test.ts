@@ -368,6 +368,33 @@ test('a signal cuts a drain short', async () => {
   expect(await stage.run(draining, 1_000)).toEqual({ outcome: 'left' });
 });
 
+guarantee(
+  'an id that leaves and joins again at once gets a larger generation, in any process',
+  {
+    without: {
+      'generation-ignores-a-departed-member': 'grows',
+      'generation-inherits-versions': 'countsNoRejoins',
+    },
+  },
+  async (library) => {
+    const stage = new GroupStage(library);
+    const [a, b] = [stage.process('a'), stage.process('b')];
+    // A `Date` has whole seconds, so each later response of this second lowers the estimated time.
+    await stage.advance(1_000 - (stage.clock.wallMs() % 1_000));
+    const generations: number[] = [];
+    for (const process of [a, a, b, a, b]) {
+      const membership = await stage.enters(process, { id: 'shared' });
+      generations.push(membership.generation);
+      // The second join replaces a present member, whose version goes into the next base.
+      if (generations.length > 1) await stage.run(membership.leave());
+    }
+    return {
+      grows: generations.every((generation, at) => generation > (generations[at - 1] ?? 0)),
+      countsNoRejoins: generations.every((generation) => generation % 1_000 === 0),
+    };
+  },
+);
+
 describe('a second join with one id', () => {
   guarantee(
     'ends the first membership for good, even if it leaves before the next heartbeat',
