@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { VirtualFunctionOptions } from '../../../lib/testing/index.ts';
+import type { FaultEngine, VirtualFunctionOptions } from '../../../lib/testing/index.ts';
 import { expectKept, guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 
@@ -44,6 +44,17 @@ test.each([
   expect(await invokeInOutage(await loadLibrary(), setup)).toBe('store-unavailable');
 });
 
+/** After a freeze, a renewal asks for the table's time once more. Makes that fail too. */
+function spoilSecondTry(network: FaultEngine): void {
+  let layoutWrites = 0;
+  // This line matches no request. It only takes the `Date` from the next write of the layout.
+  network.onNextWrite({ kind: 'drop' }, (write) => {
+    const isSecondTry = JSON.stringify(write).includes('layout') && layoutWrites++ === 0;
+    network.setRates(isSecondTry ? { 'date-missing': 1 } : {});
+    return false;
+  });
+}
+
 for (const frozenClock of ['runs', 'stops'] as const) {
   guarantee(
     `ids: a renewal that a handler has left behind fails no later one, if the clock ${frozenClock}`,
@@ -64,6 +75,7 @@ for (const frozenClock of ['runs', 'stops'] as const) {
       parcels.network.onNext(delay, (call) => JSON.stringify(call).includes('until'));
       await table.clock.run(parcels.invoke({}));
       await table.clock.advance(300_000);
+      spoilSecondTry(parcels.network);
       return typeof (await table.clock.run(parcels.invoke({}).catch(String))) === 'bigint';
     },
   );
@@ -161,6 +173,7 @@ async function closeAfterFreeze({ VirtualTable, ids }: Library, { hasSlot }: { h
     JSON.stringify(write).includes('slot#'),
   );
   const lastIdMs = await invoke(hasSlot ? 'make an id' : 'warm up');
+  spoilSecondTry(parcels.network);
   await invoke('idle');
   await invoke('close');
   const [slot] = table.engine.tables.itemsOf('memory').filter((item) => 'until' in item);

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { decodeId, layoutOf, textOfId } from '../../../lib/naming/id-layout.ts';
 import * as naming from '../../../lib/naming/index.ts';
+import { afterRequest } from '../../behavior/sweep/mishaps.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
 import { Stage } from '../../support/stage/stage.ts';
@@ -258,6 +259,37 @@ describe('ids', () => {
     expect(make({ reserveMs: 1 })).toThrow(/reserveMs/);
     expect(stage.ledger.arrivals).toEqual([]);
   });
+});
+
+guarantee(
+  'ids: ready() succeeds if the clock is set during any one of its requests',
+  { without: { 'ids-ask-for-the-time-once': 'succeeds' } },
+  async (library) => {
+    const errorsMs: number[] = [];
+    // The requests fix the layout, read a slot, and reserve it.
+    for (const request of [1, 2, 3]) {
+      const stage = new Stage(library);
+      const a = stage.process('a');
+      afterRequest(stage, a, request, () => a.clock.stepWall(60_000));
+      const orders = library.ids(a.holdfast, 'orders');
+      const error = await stage.run(orders.ready()).catch((thrown: unknown) => thrown);
+      if (error !== undefined) expect(error).toMatchObject({ code: 'clock-unknown' });
+      else errorsMs.push(orders.decode(orders.next()).timeMs - stage.clock.wallMs());
+    }
+    return {
+      succeeds: errorsMs.length === 3,
+      datesIdsRight: errorsMs.every((errorMs) => Math.abs(errorMs) < 2_000),
+    };
+  },
+);
+
+test('ids: ready() asks a table that sends no date only twice', async () => {
+  const stage = new Stage();
+  stage.dated = false;
+  const a = stage.process('a');
+  await expect(stage.run(idsOf(a).ready())).rejects.toMatchObject({ code: 'clock-unknown' });
+  // Each try writes the layout, and lists the slots.
+  expect(a.sent).toHaveLength(4);
 });
 
 describe('the layout of an id', () => {

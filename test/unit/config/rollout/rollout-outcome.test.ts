@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { z } from 'zod';
+import { afterRequest } from '../../../behavior/sweep/mishaps.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
 import { Configs, type Limits } from '../../../support/features/configs.ts';
@@ -185,4 +186,63 @@ test('an abort outlasts the next version, also if its publisher records no outco
   expect(await stage.run(pipeline.converged({ version: 2 }))).toMatchObject(aborted);
   const history = await stage.run(pipeline.history());
   expect(history.map(({ rollout }) => rollout)).toEqual([undefined, aborted.rollout, undefined]);
+});
+
+/** An operator whose clock is set during the request with this number. */
+function steppedOperator(configs: Configs, request: number) {
+  const { stage } = configs;
+  const process = stage.process('stepped');
+  afterRequest(stage, process, request, () => process.clock.stepWall(60_000));
+  return { process, rollout: configs.of(process).rollout };
+}
+
+for (const [name, request] of Object.entries({ read: 1, write: 2 })) {
+  guarantee(
+    `a change of a rollout succeeds if the clock is set during its ${name}`,
+    { without: 'rollout-asks-for-the-time-once' },
+    async (library) => {
+      const { configs, stage } = await rollingOut(library);
+      const aborting = steppedOperator(configs, request).rollout.abort();
+      const end = await stage.run(aborting.then(({ state }) => state).catch(({ code }) => code));
+      expect(['aborted', 'clock-unknown']).toContain(end);
+      return end === 'aborted';
+    },
+  );
+}
+
+guarantee(
+  'pause() leaves a finished rollout alone if the clock is set during its read',
+  { without: 'rollout-keeps-an-undated-head' },
+  async (library) => {
+    const { configs, stage } = await rollingOut(library);
+    await stage.advance(30_000);
+    const { revision } = configs.head();
+    const { state } = await stage.run(steppedOperator(configs, 1).rollout.pause());
+    expect(state).toBe('finished');
+    return configs.head().revision === revision;
+  },
+);
+
+guarantee(
+  'a change that reads the head again spares a rollout that has begun meanwhile',
+  { without: 'rollout-order-hits-the-next-version' },
+  async (library) => {
+    const { configs, stage, pipeline } = await rollingOut(library);
+    const { process, rollout } = steppedOperator(configs, 1);
+    process.network.onNext({ kind: 'delay-answer', byMs: 500 });
+    const aborting = rollout.abort({ expectedVersion: 2 }).catch(({ code }) => code);
+    await stage.advance(100);
+    await stage.run(pipeline.publish({ uploads: 3 }, { rollout: HOLDING, supersede: true }));
+    expect(await stage.run(aborting)).toBe('rollout-missing');
+    return configs.head().rollout?.state === 'running';
+  },
+);
+
+test('a change of a rollout asks a table that sends no date only twice', async () => {
+  const { configs, stage } = await rollingOut();
+  stage.dated = false;
+  const process = stage.process('undated');
+  const aborting = stage.run(configs.of(process).rollout.abort());
+  await expect(aborting).rejects.toMatchObject({ code: 'clock-unknown' });
+  expect(process.sent).toHaveLength(2);
 });
