@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { rosterOf } from '../../../lib/group/follow/roster.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { GroupStage, LEASE_MS, SWEEP_MS, Told } from '../../support/features/groups.ts';
 
 describe('watching a group', () => {
@@ -206,4 +207,39 @@ describe('watching a group', () => {
     await outcome;
     expect(told.error).toBeUndefined();
   });
+});
+
+guarantee(
+  'a watch reports a clean departure as left, although a sweeper ends its session afterwards',
+  { without: 'ended-absence-is-a-death' },
+  async (library) => {
+    const stage = new GroupStage(library);
+    const [a, sweeper, watcher] = await stage.processes('a', 's', 'w');
+    const membership = await stage.enters(a, { leaseMs: 3_000 });
+    // The sweeper remembers the lease for a long time, and the watcher polls only after its end.
+    await stage.advance(15_000);
+    await stage.run(stage.group(sweeper, { sweepMs: 30_000, pollMs: 10_000 }).follow());
+    const told = new Told(stage.group(watcher, { sweepMs: 30_000, pollMs: 10_000 }).watch());
+    await stage.advance(500);
+    await stage.run(membership.leave());
+    await stage.until(() => stage.memberRows().some(({ beats }) => beats === 0));
+    expect(told.words).toEqual(['snapshot']);
+    await stage.until(() => told.words.length > 1);
+    return told.words[1] === 'left a';
+  },
+);
+
+test('a watch reports a member as left that rejoins before anybody has removed it', async () => {
+  const stage = new GroupStage();
+  const [a, watcher] = await stage.processes('a', 'w');
+  await stage.enters(a);
+  const told = stage.watches(watcher);
+  await stage.advance(3_000);
+  for (const { network } of [a, watcher]) network.isolate();
+  await stage.advance(2 * LEASE_MS);
+  a.network.heal();
+  await stage.advance(LEASE_MS);
+  watcher.network.heal();
+  await stage.advance(15_000);
+  expect(told.words).toEqual(['snapshot', 'left a', 'joined a']);
 });
