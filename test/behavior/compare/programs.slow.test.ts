@@ -200,6 +200,9 @@ test.each<[ProgramName, RegExp[]]>([
   ['respelledEvent', [/\.000Z runs as "[^"]*:00Z"/, /\.000Z runs as "[^"]*:00\.000Z"/]],
   ['longerCache', [/ write .*"cacheMs":\D*(?!60000)\d/, / write .*"cacheMs":\D*60000/]],
   ['exitAfterLateSuccess', [/(\S+) pays [^\n]*"isStuck":true.* \1 closes .* \1 returns "paid"/s]],
+  ['twoSchemas', [/returns .*"rejected"/, /returns .*"version":3,"state":"applied"/]],
+  ['secondJoin', [/(\S+) leaves \{"outcome":"left"\}.* \1 returns "ended"/s]],
+  ['exitAfterLostLock', [/(\S+) loses [^\n]*"not-renewed".* \1 closes .* \1 returns "paid"/s]],
 ])('the sample of %s has each outcome of its feature', LONG, async (program, outcomes) => {
   let missing = outcomes;
   for (const id of sampleOf(program)) {

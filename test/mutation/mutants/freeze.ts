@@ -222,4 +222,32 @@ export const FREEZE_MUTANTS = [
     find: 'Promise.race([yieldToEventLoop(), sleep(client.clock, 0)])',
     replace: 'sleep(client.clock, 500)',
   },
+  {
+    name: 'failing-member-looks-busier',
+    realBug: 'A rule is tuned, and a failing member that stays listed gets fewer picks',
+    file: 'lib/group/balancer/balancer.ts',
+    find: 'leastLoad = this.#healthyLoad',
+    replace: 'leastLoad = this.#healthyLoad + 1',
+  },
+  {
+    name: 'report-awaits-no-other-schema',
+    realBug: 'A wait is saved, and a version is reported while another schema checks it',
+    file: 'lib/config/reports/reporter.ts',
+    find: 'reader.schemaTag) return row.verdict',
+    replace: 'reader.schemaTag) return own',
+  },
+  {
+    name: 'replaced-membership-leaves-again',
+    realBug: 'A check is saved, and a replaced membership rejoins before it leaves again',
+    file: 'lib/group/member/membership.ts',
+    find: 'isReplaced || this.#hasSuccessor',
+    replace: 'isReplaced',
+  },
+  {
+    name: 'lost-run-is-awaited-briefly',
+    realBug: 'A rule is tuned, and `close()` hardly waits for the record of a run without its lock',
+    file: 'lib/extras/jobs/once/late-records.ts',
+    find: 'aborted(scope.abandoned)',
+    replace: 'sleep(runtime.client.clock, 1)',
+  },
 ] as const satisfies readonly Mutant[];

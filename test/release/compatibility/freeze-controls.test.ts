@@ -141,6 +141,10 @@ test.each<[MutantName, ProgramName, RegExp]>([
   ['respelled-event-reads-one-row', 'respelledEvent', /- .* get .*#once.*result/],
   ['amendment-is-awaited-briefly', 'longerCache', /\+ .* returns /],
   ['close-pauses-after-a-stuck-run', 'exitAfterLateSuccess', /- .* closes /],
+  ['failing-member-looks-busier', 'retryStorm', /- .* tries .*\+ .* tries /s],
+  ['report-awaits-no-other-schema', 'twoSchemas', /\+ .* write .*"applied"/],
+  ['replaced-membership-leaves-again', 'secondJoin', /\+ .* write .*#group#servers/],
+  ['lost-run-is-awaited-briefly', 'exitAfterLostLock', /\+ .* closes /],
 ])('the sample notices the change %s', LONG, async (bug, program, expected) => {
   const released = await movedBaseline();
   const [changed, unchanged] = [await changedToday(bug), await changedToday()];

@@ -1,4 +1,6 @@
 /** Pipelines that change a document, steer its rollout, and wait until the servers run it. */
+import { z } from 'zod';
+import { sleep } from '../../../../lib/core/util/clock.ts';
 import { program } from '../program.ts';
 import type { World } from '../world.ts';
 
@@ -122,6 +124,37 @@ export const DEPLOYS = {
             await pool.ready(wait);
             await pool.get(wait);
             return pool.get({ ...wait, maxAgeMs: 60_000 });
+          };
+        },
+      };
+    },
+  }),
+  /** Two modules of a process read one document, and the slower schema refuses odd sizes. */
+  twoSchemas: program({
+    since: '1.0.0-rc.21',
+    spanMaxMs: 12_000,
+    gapMinMs: 1_000,
+    callsMax: 3,
+    draw: (dice) => ({ checkMs: dice.logInteger(10, 200) }),
+    async deploy(world, { checkMs }) {
+      const { config } = world.lib;
+      const published = config(world.startOperator().holdfast, 'pool');
+      await published.publish(0);
+      return {
+        start({ holdfast, clock }) {
+          const even = z
+            .number()
+            .refine((size) => sleep(clock, checkMs).then(() => size % 2 === 0));
+          const options = { report: true, fallback: 0, pollMs: 1_000 };
+          const modules = [even, z.number()].map((schema) =>
+            config(holdfast, 'pool', { ...options, schema }),
+          );
+          return async (_, wait) => {
+            for (const pool of modules) await pool.ready(wait);
+            await published.publish(world.count('changes'));
+            await sleep(clock, 1_200);
+            for (const pool of modules) await pool.get(wait);
+            return published.readers();
           };
         },
       };

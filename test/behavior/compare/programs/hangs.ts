@@ -218,4 +218,34 @@ export const HANGS = {
         },
     }),
   }),
+  /** A script loses its lock during a charge, awaits that charge, and then closes and exits. */
+  exitAfterLostLock: program({
+    ...LIMITS,
+    since: '1.0.0-rc.21',
+    draw: (dice) => ({ chargeMs: dice.logInteger(6_000, 20_000) }),
+    needsService: true,
+    deploy: (world, { chargeMs }) => ({
+      start:
+        ({ holdfast }) =>
+        async ({ id }, wait) => {
+          const { lib, trace } = world;
+          const script = world.startService(`script-${id}`);
+          const network = world.networks.at(-1);
+          const charging = sleep(script.clock, chargeMs).then(() => 'paid');
+          const pay = async ({ signal }: Hold) => {
+            network?.isolate();
+            signal.addEventListener('abort', () => {
+              trace.note(`${id} loses`, signal.reason);
+              network?.heal();
+            });
+            return charging;
+          };
+          lib.once(script.holdfast, id, pay, { leaseMs: 3_000 }).catch(() => undefined);
+          await charging;
+          trace.note(`${id} closes`, await script.holdfast.close());
+          script.kill();
+          return lib.once(holdfast, id, () => 'repeated', wait);
+        },
+    }),
+  }),
 };

@@ -29,6 +29,27 @@ export const WRITERS = {
       },
     }),
   }),
+  /** A server joins twice with one id, and leaves before the first membership's next heartbeat. */
+  secondJoin: program({
+    since: '1.0.0-rc.21',
+    needsService: true,
+    spanMaxMs: 10_000,
+    callsMax: 2,
+    draw: (dice) => ({ leaseMs: dice.logInteger(3_000, 15_000) }),
+    deploy: (world, { leaseMs }) => ({
+      start({ holdfast }) {
+        const servers = world.lib.group(holdfast, 'servers');
+        return async ({ id }, { signal, timeoutMs = 30_000 }) => {
+          const options = { id, leaseMs, signal, timeoutMs };
+          await using first = await servers.join(options);
+          const second = await servers.join(options);
+          world.trace.note(`${id} leaves`, await second.leave());
+          await world.sleep(leaseMs);
+          return first.state;
+        };
+      },
+    }),
+  }),
   /** Servers send work to each other, and lower their own weight after it. */
   balancer: program({
     since: '1.0.0-rc.3',
