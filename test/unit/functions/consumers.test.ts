@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { DETAIL_TYPES } from '../../../functions/events.ts';
 import {
   type BusEvent,
   type LockReleasedDetail,
@@ -52,6 +53,16 @@ describe('a function for changes', () => {
     expect(heard).toEqual([detail]);
     expect(heard.map(({ sequence, changedAt }) => [sequence, changedAt])).toEqual([[7, 5_000]]);
   });
+
+  test.each(DETAIL_TYPES)(
+    "gets a whole sequence for a test's %s without any number",
+    async (type) => {
+      const heard: number[] = [];
+      const react = ({ sequence }: { sequence: number }) => heard.push(sequence);
+      await onChanges({ [type]: react })(event(type));
+      expect(heard.map(Number.isSafeInteger)).toEqual([true]);
+    },
+  );
 
   test('fails if its reaction does, so that the event is retried', async () => {
     const handler = onChanges({ 'lock.released': () => Promise.reject(new Error('busy')) });
