@@ -49,6 +49,11 @@ test.each([
     description: { Replicas: Replicas.slice(0, 1) },
     found: /are there\nadvice +time to live +off.*\nadvice +stream +off/,
   },
+  {
+    about: 'a stream of keys',
+    description: { StreamSpecification: { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' } },
+    found: /\nadvice +stream +has the view type KEYS_ONLY, but .* needs NEW_AND_OLD_IMAGES\n/,
+  },
   { about: 'eventual replicas', description: { Replicas }, found: /\nproblem +replicas .*west-2/ },
   {
     about: 'strong replicas',
