@@ -83,13 +83,14 @@ export class SentinelStage extends GroupStage {
     return membership;
   }
 
-  /** Runs the hourly schedule. */
-  async restart(): Promise<number> {
+  /** Runs the hourly schedule, or with `isQueueNew` what the local stack does at its start. */
+  async restart(options?: { readonly isQueueNew: boolean }): Promise<number> {
     const instance = this.#cold();
     const runtime = this.#invoke(instance);
     const send = (message: SentinelMessage, delayMs: number) =>
       this.#send(instance, message, delayMs);
-    return (await this.run(this.#sentinels.restartOverdue(runtime, TABLE, send))).restarted;
+    return (await this.run(this.#sentinels.restartOverdue(runtime, TABLE, send, options)))
+      .restarted;
   }
 
   get chain() {

@@ -6,6 +6,7 @@ import {
   INTERVAL_MS,
   QUIET_MS,
   SentinelStage,
+  type Sentinels,
 } from '../../../support/features/sentinels.ts';
 
 describe('the sentinel', () => {
@@ -186,6 +187,43 @@ guarantee(
     const lost = stage.links;
     await stage.restart();
     expect(lost).toBe(0);
+    return stage.links === 1;
+  },
+);
+
+/** Returns a stage whose group has a member and a running chain, whose message is lost. */
+async function withLostMessage(library: Sentinels) {
+  const stage = new SentinelStage(library);
+  const [a, b] = await stage.processes('a', 'b');
+  await stage.enters(a);
+  stage.queue.loses = (body) => body.includes('link');
+  await stage.advance(2 * INTERVAL_MS);
+  stage.queue.loses = () => false;
+  expect([stage.links, stage.chain.runs]).toEqual([0, true]);
+  return { stage, b };
+}
+
+guarantee(
+  'sentinel: joins resume a chain that is five minutes overdue, and only once',
+  { without: { 'sentinel-not-resumed-by-a-join': 'resumesOneChain' } },
+  async (library) => {
+    const { stage, b } = await withLostMessage(library);
+    await stage.enters(b);
+    await stage.advance(310_000);
+    const isPatient = stage.links === 0;
+    for (let joins = 0; joins < 3; joins += 1) stage.tellOfJoin();
+    await stage.advance(QUIET_MS);
+    return { isPatient, resumesOneChain: stage.links === 1 };
+  },
+);
+
+guarantee(
+  'sentinel: with a new queue, a chain resumes before it is overdue',
+  { without: 'sentinel-trusts-a-new-queue' },
+  async (library) => {
+    const { stage } = await withLostMessage(library);
+    await stage.restart({ isQueueNew: true });
+    await stage.advance(QUIET_MS);
     return stage.links === 1;
   },
 );
