@@ -3,6 +3,7 @@ import { openDeploymentTime } from './deployment-time.ts';
 import { fanOut } from './fan-out.ts';
 import { noteLosses } from './losses.ts';
 import { measureOf } from './measure.ts';
+import { notesOf } from './notes.ts';
 import { openSinks } from './sinks.ts';
 import type { BatchResponse, StreamEvent } from './stream-record.ts';
 
@@ -16,6 +17,6 @@ export async function handler({ Records }: StreamEvent): Promise<BatchResponse> 
   const sinceMs = await readDeploymentTime();
   const report = await fanOut(Records, sinks, { ...settings, sinceMs, nowMs: Date.now() });
   measure(report);
-  await noteLosses(settings.failuresQueueUrl, report, sinceMs);
+  await noteLosses(settings.failuresQueueUrl, notesOf(report, sinceMs));
   return report.response;
 }

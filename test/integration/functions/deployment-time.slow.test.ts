@@ -51,9 +51,20 @@ test.each([
   expect(failures.queue.sent).toBe(notes);
 });
 
-test('the fan-out leaves a note of events that it gives up', async () => {
-  await using failures = await startSqs(UNREAD, 1, HOUR_SECONDS);
+test('the fan-out leaves the events that it gives up in a note that SQS takes', async () => {
+  const bodies: string[] = [];
+  const consume = async ({ body }: { body: string }) => void bodies.push(body);
+  await using failures = await startSqs({ ...UNREAD, consume }, 1, HOUR_SECONDS);
   const seconds = failures.createdSeconds + 1;
-  expect(await announceAround(seconds, failures.queueUrl, 'missing')).toEqual([]);
-  expect(failures.queue.sent).toBe(1);
+  expect(await announceAround(seconds, failures.queueUrl, 'missing\uFFFF')).toEqual([]);
+  await expect.poll(() => bodies).toEqual([expect.not.stringContaining('\uFFFF')]);
+  expect(JSON.parse(bodies[0] ?? '').events).toEqual(
+    ['before', 'after'].map((name, index) => ({
+      Source: 'holdfast',
+      DetailType: 'config.changed',
+      Detail: expect.stringContaining(`"name":"${name}"`),
+      EventBusName: 'missing\uFFFF',
+      Time: new Date((seconds - 1 + index) * 1_000).toISOString(),
+    })),
+  );
 });

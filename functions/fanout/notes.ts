@@ -1,0 +1,38 @@
+import { EXPIRING_AGE_MS } from '../settings.ts';
+import { type EventEntry, requestsOf } from './entries.ts';
+import type { FanOutReport } from './fan-out.ts';
+
+/** A message for the queue of failures. Operators read it, so its fields are public. */
+export interface Note {
+  readonly problem: string;
+  /** Changes of the whole batch that stay unannounced. */
+  readonly givenUp: number;
+  readonly lagMs: number;
+  readonly failure: string | undefined;
+  /** Dropped events, as many as one `PutEvents` request takes. Absent if changes are lost. */
+  readonly events?: readonly EventEntry[];
+}
+
+const EXPIRING = 'The fan-out is almost a day behind, so changes may have expired from the stream';
+const INCOMPLETE = 'Changes were not announced, because the stream lacks images of their rows';
+const DROPPED = 'Events were dropped after their retries';
+
+/**
+ * Returns the notes that a batch deserves. Lambda could report losses by their age, but it can't
+ * tell a lost change from one that is older than the fan-out.
+ *
+ * Changes that can't be sent again get a note of their own. If that note had events too, an
+ * operator would send those, and believe that nothing is missing.
+ *
+ * @param sinceMs time of the deployment, or 0 if that is unknown and old changes may be history
+ */
+export function notesOf(report: FanOutReport, sinceMs: number): readonly Note[] {
+  const { givenUp, dropped, lagMs = 0, failure, skipped } = report;
+  const noteOf = (problem: string): Note => ({ problem, givenUp, lagMs, failure });
+  const notes = requestsOf(dropped, (entry) => entry).map((events) => ({
+    ...noteOf(DROPPED),
+    events,
+  }));
+  if (sinceMs > 0 && lagMs > EXPIRING_AGE_MS) return [noteOf(EXPIRING), ...notes];
+  return skipped.incomplete > 0 ? [noteOf(INCOMPLETE), ...notes] : notes;
+}
