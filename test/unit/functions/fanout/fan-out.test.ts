@@ -221,6 +221,27 @@ describe('several changes of one resource in a batch', () => {
     expect([report.coalesced, failuresOf(report)]).toEqual([1, ['102']]);
   });
 
+  test('keep a start beside its last change, unless the end follows', async () => {
+    const term = (event: string, before: object, after?: object) =>
+      transition('election', 'it', event, before, after);
+    const [first, second] = [{ token: 9 }, { token: 9, value: 'new' }];
+    const outside = new Outside();
+    await outside.fanOut(
+      recordsOf(
+        ...[join('a'), change('a', { version: 2 }), change('a', { version: 3 })],
+        ...[join('b'), change('b', { version: 2 }), leave('b')],
+        ...[term('taken', {}, first), term('proclaimed', first, second)],
+      ),
+    );
+    expect(outside.events).toMatchObject([
+      { type: 'group.member-joined', member: 'a', version: 1 },
+      { type: 'group.member-changed', member: 'a', version: 3 },
+      { type: 'group.member-left', member: 'b' },
+      { change: 'elected' },
+      { change: 'proclaimed' },
+    ]);
+  });
+
   test('are merged only if member, kind and name are the same', async () => {
     const outside = new Outside();
     await outside.fanOut(
