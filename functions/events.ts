@@ -65,8 +65,9 @@ export interface MemberLeftDetail extends MemberDetail {
   /**
    * Why the member is gone, in the words of `watch()`. Absent if the row doesn't show that.
    *
-   * - `left`: it left, or another process took its id.
-   * - `expired`: it died, or was cut off from the table.
+   * - `expired`: another process found its lease expired, and removed it. It may only be cut off.
+   * - `left`: every other departure. It left, another process took its id, or it lost its lease and
+   *   rejoined before anybody removed it.
    */
   readonly cause?: 'left' | 'expired';
 }

@@ -12,6 +12,7 @@ import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalStack, startLocalStack } from '../../../lib/local/index.ts';
 import { deploy } from '../../../lib/local/stack/invoke.ts';
+import { ClientClock } from '../../../lib/testing/client-clock.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
 
 const tables = { photos: ['pk', 'sk'] } as const;
@@ -171,6 +172,50 @@ describe('a subscriber of the local stack', () => {
       await expect(subscribing).rejects.toMatchObject({ code: 'invalid-argument' });
     },
   );
+});
+
+describe('a local stack with eventTypes', () => {
+  it('sends only those, and refuses a subscription to another', async () => {
+    await using chosen = await startLocalStack({ eventTypes: ['group.member-left'] });
+    const types: string[] = [];
+    await chosen.subscribe((event) => types.push(event['detail-type']));
+    await chosen.holdfast.lock('a').using(() => {});
+    await (await group(chosen.holdfast, 'workers').join()).leave();
+    await chosen.settled();
+    expect(types).toEqual(['group.member-left']);
+    const subscribing = chosen.subscribe(() => {}, { types: ['lock.released'] });
+    await expect(subscribing).rejects.toThrow('never get lock.released: add that to eventTypes');
+  });
+
+  it('is refused a misspelled type', async () => {
+    await expect(startLocalStack({ eventTypes: ['lock.release' as never] })).rejects.toMatchObject({
+      code: 'invalid-argument',
+      message: expect.stringContaining('lock.released'),
+    });
+  });
+});
+
+describe('a stored local stack', () => {
+  it('reports a worker that has died before its restart', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-restart-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    {
+      await using first = await startLocalStack({ directory });
+      const clock = new ClientClock(systemClock);
+      const worker = new Holdfast({ clientConfig: first.clientConfig, clock, mode: 'service' });
+      await group(worker, 'workers').join({ id: 'w1', leaseMs: 3_000 });
+      clock.stop();
+      const dynamo = new DynamoDB(first.clientConfig);
+      const scan = async () => JSON.stringify(await dynamo.scan({ TableName: 'coordination' }));
+      await expect.poll(scan, { timeout: 30_000 }).toContain('"runs"');
+    }
+    await using second = await startLocalStack({ directory });
+    const heard: unknown[] = [];
+    await second.subscribe(({ detail }) => heard.push(detail));
+    await expect
+      .poll(() => heard, { timeout: 60_000 })
+      .toMatchObject([{ member: 'w1', cause: 'expired' }]);
+  });
 });
 
 describe('the tables of the local stack', () => {
