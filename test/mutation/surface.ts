@@ -1,6 +1,8 @@
 /** Exports for tests with planted bugs: everything public, and some internal parts. */
 export { errorsOfEntries } from '../../functions/fanout/entries.ts';
+export { filtersFor } from '../../functions/fanout/event-types.ts';
 export { fanOut } from '../../functions/fanout/fan-out.ts';
+export { notesOf } from '../../functions/fanout/notes.ts';
 export { sweepGarbage } from '../../functions/garbage/sweep.ts';
 export { onChanges } from '../../functions/on-changes.ts';
 export { partsOf, restartOverdue, serve } from '../../functions/sentinel/serve.ts';

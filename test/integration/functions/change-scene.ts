@@ -16,6 +16,7 @@ import { FaultEngine, SeededRandom, VirtualClock } from '../../../lib/testing/in
 import { ItemHistory } from '../../../lib/testing/item-history.ts';
 import type { Library } from '../../mutation/load.ts';
 import type { Fact } from '../../simulation/checkers/consumer.ts';
+import { streamRecordOf } from '../../support/tables/stream-records.ts';
 
 const FILTERS = Object.values(STREAM_FILTERS).map((filter) => JSON.parse(JSON.stringify(filter)));
 
@@ -91,17 +92,8 @@ export class ChangeScene {
 
   #note(change: ItemChange): void {
     this.#history.record(change);
-    const { key, before, after } = change;
-    const record = {
-      eventName: before === undefined ? 'INSERT' : after === undefined ? 'REMOVE' : 'MODIFY',
-      dynamodb: {
-        ApproximateCreationDateTime: Math.floor(this.clock.wallMs() / 1_000),
-        SequenceNumber: `${this.records.length}`,
-        Keys: key,
-        OldImage: before,
-        NewImage: after,
-      },
-    } as StreamRecord;
+    const { after } = change;
+    const record = streamRecordOf(change, this.records.length, this.clock.wallMs());
     if (FILTERS.some((filter) => matchesPattern(filter, record))) this.records.push(record);
     const fact = after && this.#factIn(after);
     if (fact !== undefined) this.table.push(fact);
