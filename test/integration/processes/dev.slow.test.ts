@@ -5,8 +5,12 @@ import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { connectAsync } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
+import { group } from '../../../lib/group/index.ts';
+import { Holdfast } from '../../../lib/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { startProcess } from '../../support/system/processes.ts';
+
+const credentials = { accessKeyId: 'local', secretAccessKey: 'local' };
 
 /** Takes each port that the command asks for by its number, just before the command does. */
 const TAKE_PORTS = `import { Server } from 'node:net';
@@ -18,6 +22,13 @@ Server.prototype.listen = function (port, ...rest) {
 
 /** Starts `dev` on free ports until the test ends, and returns what it has printed. */
 async function startDev(nodeOptions: readonly string[], flags: readonly string[] = []) {
+  const output = await spawnDev(nodeOptions, flags);
+  await expect.poll(() => output.printed, { timeout: 60_000 }).toContain('mqtt://');
+  return output.printed;
+}
+
+/** Like {@link startDev}, but doesn't wait. The result's texts grow. */
+async function spawnDev(nodeOptions: readonly string[], flags: readonly string[]) {
   const data = mkdtempSync(join(tmpdir(), 'holdfast-dev-'));
   const tables = join(data, 'tables.json');
   writeFileSync(tables, '{ "items": ["id"] }');
@@ -30,10 +41,10 @@ async function startDev(nodeOptions: readonly string[], flags: readonly string[]
     await exited;
     rmSync(data, { recursive: true });
   });
-  let printed = '';
-  child.stdout.on('data', (text) => (printed += text));
-  await expect.poll(() => printed, { timeout: 60_000 }).toContain('mqtt://');
-  return printed;
+  const output = { printed: '', errors: '' };
+  child.stdout.on('data', (text) => (output.printed += text));
+  child.stderr.on('data', (text) => (output.errors += text));
+  return output;
 }
 
 test('dev --port 0 takes and prints free ports if the next ones are in use', async () => {
@@ -53,11 +64,40 @@ test('with dev --read-lag, only a consistent read sees a new item', async () => 
   const printed = await startDev([], ['--read-lag', '1m']);
   expect(printed).toContain('lag by 60000 ms');
   const [endpoint = ''] = /http:[\d/.:]+/.exec(printed) ?? [];
-  const credentials = { accessKeyId: 'local', secretAccessKey: 'local' };
   const dynamo = new DynamoDB({ endpoint, region: 'local', credentials });
   onTestFinished(() => dynamo.destroy());
   const TableName = 'items';
   await dynamo.putItem({ TableName, Item: { id: { S: 'a' } } });
   expect(await dynamo.scan({ TableName })).toMatchObject({ Count: 0 });
   expect(await dynamo.scan({ TableName, ConsistentRead: true })).toMatchObject({ Count: 1 });
+});
+
+/** Writes while it loads, as a worker does that has been waiting for the port. */
+const HANDLER = `
+const Item = { pk: { S: 'default#config#early' }, sk: { S: 'head' }, revision: { N: '1' }, version: { N: '1' } };
+await fetch(process.env.AWS_ENDPOINT_URL_DYNAMODB, {
+  method: 'POST',
+  headers: { 'x-amz-target': 'DynamoDB_20120810.PutItem', 'content-type': 'application/x-amz-json-1.0' },
+  body: JSON.stringify({ TableName: process.env.HOLDFAST_TABLE, Item }),
+});
+export async function handler({ detail }) {
+  if (detail.member) throw new Error('no members, please');
+}`;
+
+test('dev passes on the events from while its handler loads, and prints each outcome', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-handler-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'handler.mjs'), HANDLER);
+  const output = await spawnDev([], ['--handler', join(folder, 'handler.mjs')]);
+  await expect.poll(() => output.printed, { timeout: 60_000 }).toContain('mqtt://');
+  const [endpoint = ''] = /http:[\d/.:]+/.exec(output.printed) ?? [];
+  const clientConfig = { endpoint, region: 'local', credentials };
+  await using holdfast = new Holdfast({ table: 'coordination', clientConfig });
+  await group(holdfast, 'workers').join({ id: 'w\u001b1' });
+  await expect.poll(() => output.errors, { timeout: 60_000 }).toContain('no members, please');
+  expect(output.errors.match(/^holdfast: .*/gm)?.slice(0, 2)).toEqual([
+    'holdfast: config.changed default/early: the handler has returned',
+    'holdfast: group.member-joined default/workers w\\u001b1: the handler has failed, next attempt in 5 s',
+  ]);
+  expect(output.printed).not.toContain('the handler has');
 });
