@@ -41,8 +41,10 @@ export async function runFleet(stack: DeployedStack): Promise<void> {
 export async function runSplit(stacks: DeployedStack): Promise<void> {
   const table = stacks.nameOf('DynamoDB::GlobalTable', 'Holdfast');
   await stacks.function('client').invoke({});
-  await untilEvents(stacks, 'lock.released door', 'leader.changed boss', 'config.changed limits');
+  await untilEvents(stacks, 'leader.changed boss', 'config.changed limits', 'group.member-left');
   await abortRollout(stacks, table, stacks.nameOf('CloudWatch::Alarm', 'Errors'));
+  // The client has also released a lock, and joined groups.
+  assert.doesNotMatch(stacks.function('subscriber').log, /lock\.released|member-joined/);
   assert.doesNotMatch(stacks.function('HoldfastFanOut').log, /time of deployment is unknown/);
 }
 

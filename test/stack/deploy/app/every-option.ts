@@ -20,7 +20,12 @@ function partsIn(stack: Stack, endpoint: string): Required<PartsProps> {
     privateSubnetIds: ['subnet-0123456789abcdef0'],
   });
   return {
-    fanOut: { eventBus, memberMetadata: true, push: { endpoint, topicRoot: 'photos' } },
+    fanOut: {
+      eventBus,
+      eventTypes: ['config.changed'],
+      memberMetadata: true,
+      push: { endpoint, topicRoot: 'photos' },
+    },
     sentinel: { intervalSeconds: 60 },
     guardedRollouts: [{ alarm: { alarmName: 'errors' }, namespace: 'photos', name: 'limits' }],
     alarms: { topic: Topic.fromTopicArn(stack, 'Topic', 'arn:aws:sns:eu-west-1:123456789012:ops') },

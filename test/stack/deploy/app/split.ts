@@ -1,4 +1,7 @@
-/** An application whose table is in one stack, and whose functions, alarm and topic in another. */
+/**
+ * An application whose table is in one stack, and whose functions, alarm and topic in another. It
+ * sends only some types of events.
+ */
 import { App, Duration, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { Runtime } from 'aws-cdk-lib/aws-lambda';
 import { NodejsFunction } from 'aws-cdk-lib/aws-lambda-nodejs';
@@ -8,7 +11,7 @@ import { Holdfast } from 'holdfast/infra';
 const app = new App();
 const data = new Stack(app, 'Data', { env: { region: 'us-east-1' } });
 const coordination = new Holdfast(data, 'Holdfast', {
-  fanOut: true,
+  fanOut: { eventTypes: ['config.changed', 'leader.changed', 'group.member-left'] },
   removalPolicy: RemovalPolicy.DESTROY,
   deletionProtection: false,
 });
