@@ -18,7 +18,7 @@ interface Savings {
 }
 
 /** Starts the example fleet, and returns its bill at rest. */
-async function exampleFleet(fleet: Fleet, size: number, { hasHints, join }: Savings) {
+export async function exampleFleet(fleet: Fleet, size: number, { hasHints, join }: Savings) {
   const hints = hasHints ? fleet.hints() : undefined;
   const servers = fleet.start(size, hints);
   await fleet.settle(servers, ['servers', 'workers'], join);

@@ -2,6 +2,7 @@ import type { HintSubscriber, HintTransport } from '../../../lib/core/runtime/hi
 import { sleep } from '../../../lib/core/util/clock.ts';
 import { type Group, group, type JoinOptions, type Membership } from '../../../lib/group/index.ts';
 import type { Bill } from '../../../lib/testing/capacity-meter.ts';
+import type { ItemChange } from '../../../lib/testing/emulator/tables.ts';
 import { type Process, World } from '../world.ts';
 
 /** A measurement that is repeated for fleets of several sizes. */
@@ -35,8 +36,8 @@ export class Fleet extends World {
   readonly failedStarts = new Set<Server>();
   readonly #started: Server[] = [];
 
-  constructor(seed: number) {
-    super(seed);
+  constructor(seed: number, onChange?: (change: ItemChange) => void) {
+    super(seed, onChange);
     this.capacity.throttles = false;
   }
 
