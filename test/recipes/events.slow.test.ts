@@ -123,12 +123,44 @@ promise<Handler>(
     const invoke = world.functions(({ holdfast }) => recipe({ holdfast }));
     const types = ['joined', 'changed', 'changed', 'left'];
     await world.callers(types.length, 20, (sequence) => {
-      const detail = { name: 'workers', member: 'w1', sequence };
+      const detail = { name: 'workers', member: 'w1', incarnation: 'a', sequence };
       return world.deliver(() => invoke(eventOf(`group.member-${types[sequence]}`, detail)));
     });
-    const id = JSON.stringify(['default', 'workers', 'w1']);
+    const id = JSON.stringify(['default', 'workers', 'w1', 'a']);
     const [item] = await transactions(world.observer(), { tables }).read([['members', { id }]]);
     world.check(item?.sequence === 3 && item.isOnline === false, 'older event written last');
+  },
+);
+
+promise<Handler>(
+  'a member stays online if a second process with its id joins and dies',
+  {
+    names: ['handler', 'saveMember'],
+    tables,
+    controls: [
+      { find: 'member, incarnation])', replace: 'member])', violation: 'shown as offline' },
+    ],
+  },
+  async (world, recipe) => {
+    const invoke = world.functions(({ holdfast }) => recipe({ holdfast }));
+    const changes = [
+      ['joined', 'first'],
+      ['joined', 'second'],
+      ['left', 'second'],
+    ];
+    await world.callers(changes.length, 20, (sequence) => {
+      const [type, incarnation] = changes[sequence] ?? [];
+      const detail = { name: 'workers', member: 'w1', incarnation, sequence };
+      return world.deliver(() => invoke(eventOf(`group.member-${type}`, detail)));
+    });
+    const keys = [[], ['first'], ['second']].map(
+      (rest) => ['members', { id: JSON.stringify(['default', 'workers', 'w1', ...rest]) }] as const,
+    );
+    const items = await transactions(world.observer(), { tables }).read(keys);
+    world.check(
+      items.some((item) => item?.isOnline),
+      'shown as offline',
+    );
   },
 );
 

@@ -80,6 +80,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/recipes/crashes/inherited.slow.test.ts',
   'test/recipes/crashes/locks.slow.test.ts',
   'test/recipes/crashes/shop.slow.test.ts',
+  'test/recipes/crashes/subscriber.slow.test.ts',
   'test/recipes/crashes/transactions.slow.test.ts',
   'test/recipes/crashes/tutorials.slow.test.ts',
 
