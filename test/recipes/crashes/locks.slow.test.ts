@@ -1,4 +1,4 @@
-/** The programs of the guide to locks. */
+/** The programs of the guide to locks, and its recipe for OAuth tokens. */
 import { expect } from 'vitest';
 import { readBlock } from '../blocks.ts';
 import { applyEdit } from '../load.ts';
@@ -35,10 +35,11 @@ describeProgram(stack, "the fenced write, which keeps the latest holder's value"
   ],
 });
 
+const recipePath = 'docs/recipes/oauth-tokens.md';
 const sentTokens: string[] = [];
 
 describeProgram(stack, 'the renewal that sends an OAuth token once, and stores the next', {
-  source: `${readDeclarations({ path, has: 'const renewToken' }, { askProvider: "(token, signal) => callService('renew', token, signal)" })}
+  source: `${readDeclarations({ path: recipePath, has: 'const renewToken' }, { askProvider: "(token, signal) => callService('renew', token, signal)" })}
     export const handler = holdfast.handler(({ id }) => renewToken(id));`,
   services: {
     renew(token: string) {
@@ -59,7 +60,7 @@ describeProgram(stack, 'the renewal that sends an OAuth token once, and stores t
     expect(await scan('tokens')).toMatchObject([{ accessToken: 'new', refreshToken: 'next' }]);
   },
   limit: {
-    page: path,
+    page: recipePath,
     sentence:
       "The same can happen if the holder crashes or loses the lock before its write, or can't write for 15 seconds.",
     faults: ['kill-before tokens'],
@@ -70,7 +71,7 @@ describeProgram(stack, 'the renewal that sends an OAuth token once, and stores t
       title: "if it doesn't repeat a failed write",
       find: 'Date.now() > endMs',
       replace: 'true',
-      fault: 'error tokens PutItem',
+      fault: 'error tokens UpdateItem',
       violation: 'invalid_grant',
     },
   ],
