@@ -29,6 +29,8 @@ export function command(
   input = '',
 ): Promise<ProcessResult> {
   const { bin } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  // Up to rc.21, `bin` is the path itself.
+  const program = join(folder, bin.holdfast ?? bin);
   const env = {
     PATH: process.env.PATH,
     AWS_EC2_METADATA_DISABLED: 'true',
@@ -38,5 +40,5 @@ export function command(
     AWS_ACCESS_KEY_ID: 'local',
     AWS_SECRET_ACCESS_KEY: 'local',
   };
-  return runProcess(process.execPath, [join(folder, bin), ...words], { env, input });
+  return runProcess(process.execPath, [program, ...words], { env, input });
 }

@@ -20,7 +20,7 @@ import { describeShopSettings } from './shop-settings-cases.ts';
 const CORE_GZIP_BYTES_MAX = 64 * 1024;
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
-  readonly bin: string;
+  readonly bin: { readonly holdfast: string };
   readonly peerDependencies: Readonly<Record<string, string>>;
   readonly exports: Readonly<Record<string, unknown>>;
 };
@@ -112,11 +112,16 @@ describe('the package', () => {
   });
 
   it('names its command as npm 12 demands, without a leading ./', () => {
-    expect(consumer.packedFiles).toContain(manifest.bin);
+    expect(consumer.packedFiles).toContain(manifest.bin.holdfast);
+  });
+
+  it('names its command as npm records it, so that `npm publish` corrects nothing', () => {
+    const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8'));
+    expect(manifest.bin).toEqual(packages[''].bin);
   });
 
   it('has a command line that needs nothing else', async () => {
-    const program = join(consumer.packageFolder, manifest.bin);
+    const program = join(consumer.packageFolder, manifest.bin.holdfast);
     const { stdout } = await runOrThrow(process.execPath, [program, 'table', '--help']);
     expect(stdout).toContain('create the table');
   });
