@@ -171,6 +171,27 @@ test.each([
   },
 );
 
+test.each([
+  { outcome: 'spares a paid item that began with `paid`', created: { paid: 0 }, isKept: true },
+  { outcome: 'deletes a paid item that began without it', created: {}, isKept: false },
+])('without a declaration, "delete unless paid" $outcome', async ({ created, isKept }) => {
+  const stage = await given(new TransactionStage(), created);
+  const [, hold] = await twoHolders(stage);
+  await addTen(stage, 'value', hold);
+  await stage.client().transact((tx) => tx.update('items', key, { set: { value: 1 } }));
+  const pay = async () => {
+    versionRemovers.delete('items');
+    expect(await addTen(stage, 'paid', hold)).toBe('applied');
+  };
+  const deleteUnlessPaid = interrupted(pay, async (tx, pause) => {
+    const item = await tx.get('items', key);
+    await pause();
+    if (!item?.paid) tx.delete('items', key);
+  });
+  await stage.clock.run(stage.client().transact(deleteUnlessPaid));
+  expect(storedIn(stage) !== undefined).toBe(isKept);
+});
+
 describe.each<[string, (tx: Transaction, stale: Hold) => unknown]>([
   ['a put', (tx) => tx.put('items', key)],
   ['a read and a put', (tx) => tx.get('items', key).then(() => tx.put('items', key))],
