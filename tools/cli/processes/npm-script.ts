@@ -19,6 +19,19 @@ export function isWholeScript(environment: NodeJS.ProcessEnv): boolean {
   return isNamedInScript(environment) && countPackageManagers(environment) === 1;
 }
 
+/** Whether the script's own text gives an option this value, or a value that the shell computes. */
+export function isSetInScript(
+  { npm_lifecycle_script: script = '' }: NodeJS.ProcessEnv,
+  { long, short }: { readonly long: string; readonly short: string | undefined },
+  value: string | undefined,
+): boolean {
+  const flags = short === undefined ? `${long}[=\\s]` : `${long}[=\\s]|${short}`;
+  const options = script
+    .replace(/["']/g, '')
+    .matchAll(new RegExp(`\\s(?:${flags})\\s*(\\S+)`, 'g'));
+  return [...options].some(([, text = '']) => text === value || /[$%`]/.test(text));
+}
+
 /**
  * Returns how many package managers stand above this process. An inner npm overwrites the variables
  * of an outer one, but each adds to the path: npm, pnpm, and Yarn their `node-gyp-bin`, and npm and
