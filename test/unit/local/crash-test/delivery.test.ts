@@ -44,6 +44,25 @@ describe("a crash test's sender", () => {
     await expect(finished).rejects.toThrow('`shouldRetry` throws Error: no body');
   });
 
+  it('makes an event for each attempt, but sends the rest of a batch as it was', async () => {
+    const batchAt = (nowMs: number, ids = 'ab') =>
+      JSON.stringify({ Records: [...ids].map((id) => ({ messageId: `${id}${nowMs}` })) });
+    const delivery = new Delivery(0, async (nowMs) => batchAt(nowMs), POLICY);
+    expect(await delivery.beginAttempt(1)).toBe(batchAt(1));
+    await delivery.finishAttempt({ kind: 'died', how: 'is killed' });
+    expect(await delivery.beginAttempt(2)).toBe(batchAt(2));
+    // A duplicate must not replace the event of the attempt that is running.
+    expect(await delivery.jsonAt(3)).toBe(batchAt(3));
+    await delivery.finishAttempt(returned({ batchItemFailures: [{ itemIdentifier: 'b2' }] }));
+    expect(await delivery.beginAttempt(4)).toBe(batchAt(2, 'b'));
+    expect(delivery.successes).toEqual([false, true]);
+  });
+
+  it("names an event's function in its error", async () => {
+    const delivery = new Delivery(2, () => Promise.reject(new Error('no key')), POLICY);
+    await expect(delivery.beginAttempt(0)).rejects.toThrow('events[2] fails with Error: no key');
+  });
+
   const RECORDS = {
     SQS: (messageId: string) => ({ messageId }),
     DynamoDB: (SequenceNumber: string) => ({ dynamodb: { SequenceNumber } }),

@@ -28,6 +28,13 @@ describe("a crash test's report", () => {
     expect(history.lines()).toHaveLength(102);
   });
 
+  it('merges equal calls only if they have ended alike', () => {
+    const history = new History();
+    const endings = [1, 2, 3].map(() => history.add('A', 'sns Publish'));
+    for (const end of endings.slice(0, 2)) end(': fails with 500');
+    expect(history.lines()).toEqual(['A  sns Publish: fails with 500 (2 times)', 'A  sns Publish']);
+  });
+
   it('has whole lines of output, without stack traces or colors', () => {
     const output = new Output();
     output.add({ kind: 'printed', stream: 'stdout', text: 'char' });
