@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { CrashTestOptions, LocalStack } from '../../../lib/local/index.ts';
+import { captureWarnings } from '../../support/stage/warnings.ts';
 import { applyEdit, type Edit } from '../load.ts';
 import { bundle } from './source.ts';
 import { SERVICE_CLIENT, type Services, startStandIn } from './stand-in.ts';
@@ -64,8 +65,13 @@ export function describeProgram<Result>(
   }
 
   describe(title, { timeout: TIMEOUT_MS }, () => {
-    test('passes its crash test', () =>
-      run(limit?.retryDelaysMs ? { retryDelaysMs: limit.retryDelaysMs } : { skip: limit?.faults }));
+    test('passes its crash test', async () => {
+      const warnings = captureWarnings();
+      const { retryDelaysMs, faults } = limit ?? {};
+      await run(retryDelaysMs ? { retryDelaysMs } : { skip: faults });
+      // On Node 20, the SDK's first client warns of that version.
+      expect(warnings.filter((text) => !text.startsWith('NodeVersionSupport'))).toEqual([]);
+    });
 
     if (survivesLateWrites) test('survives a late write', () => run({ faults: ['late-write'] }));
 
