@@ -1,6 +1,11 @@
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
+import type { LocalStack } from '../../lib/local/index.ts';
 import { collectGarbage } from '../../test/support/garbage.ts';
+import { buildRelease, LATEST_RELEASE } from '../../test/support/git/releases.ts';
+import { buildThisRelease } from '../common/functions.ts';
 import { atMost, exactly, type Figure, type Scale, type Section, timed } from '../common/report.ts';
 import { median, range } from '../common/statistics.ts';
 import { crash, prepare, startCold, WORKLOADS, type Workload } from './workloads.ts';
@@ -49,6 +54,46 @@ export const cost: Section = {
       "A whole test's processor time, divided by its runs. A cold start loads the same bundle in " +
       `a plain thread, and invokes it once. Medians of ${rounds} rounds.`;
     return { title: 'The cost of a run', method, figures };
+  },
+};
+
+async function prepareBuild(folder: string): Promise<LocalStack> {
+  const local = await import(pathToFileURL(join(folder, 'dist/lib/local/index.mjs')).href);
+  return prepare(local.startLocalStack);
+}
+
+export const release: Section = {
+  name: 'release',
+  async run(scale) {
+    await using released = await prepareBuild(buildRelease(LATEST_RELEASE));
+    await using today = await prepareBuild(await buildThisRelease());
+    const rounds = scale === 'full' ? 8 : 1;
+    const figures: Figure[] = [];
+    for (const workload of workloadsAt(scale)) {
+      const [releasedMs, todayMs]: [number[], number[]] = [[], []];
+      const sides = [
+        { stack: released, samples: releasedMs },
+        { stack: today, samples: todayMs },
+      ];
+      while (todayMs.length < rounds) {
+        // Each side comes first in every other round, because the first one meets colder caches.
+        for (const { stack, samples } of sides.reverse()) {
+          const startMs = performance.now();
+          await crash(stack, workload);
+          samples.push(performance.now() - startMs);
+        }
+      }
+      const ratios = todayMs.map((ms, round) => ms / (releasedMs[round] ?? 0));
+      const [name, value] = [workload.handler, median(ratios)];
+      const target = timed(atMost(value, 1.05));
+      figures.push(
+        { name: `${name}: ${LATEST_RELEASE}`, value: median(releasedMs), unit: 'ms' },
+        { name: `${name}: today`, value: median(todayMs), unit: 'ms' },
+        { name, value, unit: 'times as long', spread: range(ratios, 2), target },
+      );
+    }
+    const method = `The real time of a whole test, on one bundle. Medians of ${rounds} rounds.`;
+    return { title: `A test, beside ${LATEST_RELEASE}`, method, figures };
   },
 };
 

@@ -19,8 +19,12 @@ export const WORKLOADS: readonly Workload[] = [
 
 const BUNDLE = resolve('.build/bench/crash-test/handlers.cjs');
 
-/** Bundles the handlers with the SDK, and starts their stack. */
-export async function prepare(): Promise<LocalStack> {
+/**
+ * Bundles the handlers with the SDK, and starts their stack.
+ *
+ * @param start of another build than today's sources
+ */
+export async function prepare(start = startLocalStack): Promise<LocalStack> {
   await build({
     entryPoints: ['bench/crash-test/handlers.ts'],
     outfile: BUNDLE,
@@ -29,7 +33,7 @@ export async function prepare(): Promise<LocalStack> {
     platform: 'node',
     mainFields: ['module', 'main'],
   });
-  return startLocalStack({ tables: { data: ['id'] }, readLagMs: 60_000 });
+  return start({ tables: { data: ['id'] }, readLagMs: 60_000 });
 }
 
 /** Runs a crash test with the default faults, and returns the number of its runs. */
