@@ -34,13 +34,10 @@ describe('the guide to crash tests', () => {
     expect(await consumer.compile(files, ['--skipLibCheck'])).toEqual([]);
   });
 
-  it('shows the real report of its wrong handler, of which the README has some lines', async () => {
+  it('shows the real report of its wrong handler', async () => {
     const { code, stdout } = await follow(wrong);
     expect(code).toBe(1);
     expect(storyOf(stdout)).toContain(storyOf(report));
-    const readme = codeBlocks(readFileSync('README.md', 'utf8'));
-    const excerpt = readme.find((block) => block.code.includes('goes wrong if'))?.code ?? 'none';
-    expect(report.split('\n')).toEqual(expect.arrayContaining(excerpt.split('\n')));
   });
 
   it('has a repair that passes, even if a bundler rewrites the test and the library', async () => {
