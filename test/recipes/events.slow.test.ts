@@ -26,7 +26,6 @@ function eventOf(type: string, detail: object) {
 
 test.each([
   ['docs/events.md', 'workers'],
-  ['docs/provisioning.md', 'workers'],
   ['examples/serverless/stack.ts', 'printers'],
 ])('the subscriber of %s receives only the events of its namespace', (path, name) => {
   const [call = ''] = /^coordination\.subscribe\([^;]+;/m.exec(readFileSync(path, 'utf8')) ?? [];

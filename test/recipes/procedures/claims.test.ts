@@ -36,9 +36,6 @@ prompt appeared, or has extended its claim to a later time. A retry still loses 
 
 If two jobs must never overlap, let the lease expire instead. [A guard](claims.md#write-only-while-you-have-the-claim) stops the
 transactions of a job that has lost its claim.
-
-The command line can't show the maximum number of owners for a name, because that limit is set only in your code. Holdfast
-keeps no history of past claims.
 `,
 );
 const QUESTION = message(

@@ -21,21 +21,14 @@ const TAKING_BACK = introduction(
    npx holdfast end lock deploy <id>
    \`\`\`
 
-**Always pass the holder's id.** Without it, \`end\` revokes the current hold, so a late or retried command can revoke
-the next holder's. With the id, the command spares a holder in another process. However, the next caller in the same process can
+**Always pass the holder's id.** Without it, \`end\` revokes every current hold, such as all permits of a semaphore, and a late or
+retried command can revoke the next holder's. With the id, the command spares a holder in another process. However, the next caller in the same process can
 inherit the id during [that process's turn](reference/holds.md#turns), and then loses the lock.
-
-To have a stuck holder give up its lock without an operator, set [\`stuckAfterMs\`](stuck-work.md).
 
 The id begins with a label that identifies the holder's process. For a Lambda function, use the label to [find its
 logs](reference/lambda.md#from-a-holder-to-its-logs).
 
-In code, call the lock's \`explain()\` to list the \`holders\`, and \`end(id)\` to end a [hold](concepts.md). Elections and semaphores have these
-methods too. On a read-write lock, call them on \`.read\` or \`.write\`.
-
-\`show\` and \`explain()\` list the processes in [the lock's queue](reference/holds.md#the-queue-and-its-tickets), whose room is
-limited. A process that has died or frozen stays listed for up to a minute. \`explain()\` estimates the unlisted waiters in
-\`moreWaiting\`: processes that don't fit in the queue, and additional waiting calls in your own process.
+In code, call the lock's \`explain()\` to list the \`holders\`, and \`end(id)\` to end a [hold](concepts.md).
 
 > [!WARNING]
 > After you run \`end\`, the holder's \`AbortSignal\` aborts within about a third of the lease duration: 5 seconds for the default
