@@ -94,22 +94,7 @@ job-1 must stop
 job-3 is admitted
 \`\`\`
 
-On AWS, \`admitJob\`, \`continueJob\`, and \`endJob\` can each be a separate [Lambda function](lambda.md):
-
-\`\`\`mermaid
-sequenceDiagram
-  participant A as admitJob
-  participant C as continueJob
-  participant E as endJob
-  participant T as Table
-  A->>T: tryAcquire(job-1)
-  T-->>A: acquired, for 15 minutes
-  Note over A,E: No function runs. The claim stays.
-  C->>T: extend(job-1)
-  T-->>C: 15 minutes from now
-  E->>T: release(job-1)
-  T-->>E: the place is free
-\`\`\`
+On AWS, \`admitJob\`, \`continueJob\`, and \`endJob\` can each be a separate [Lambda function](lambda.md).
 
 **Check \`result.acquired\`.** The result of \`tryAcquire\` is an object, and always truthy, so
 \`if (await jobs.tryAcquire(…))\` would admit every job.
@@ -139,8 +124,7 @@ All claims with the same name are stored in one item. DynamoDB bills each write 
 rejected. If the owners are UUIDs, every nine claims in the item add about one write unit to each write.
 
 **Expired claims cost extra write units until they are removed** from the item, although \`explain()\` doesn't list
-them. \`tryAcquire\` normally removes them only when it needs room for the new claim. \`tx.claim\` and \`tx.releaseClaim\`
-remove them when they commit. To remove them yourself, call \`release\` with an owner id that you don't use, as in
+them. To remove them yourself, call \`release\` with an owner id that you don't use, as in
 \`release({ owner: 'nobody' })\`.
 
 The following figures come from a model of DynamoDB (\`npm run bench -- claims extensions jobs\`), and are rounded down.
@@ -155,12 +139,9 @@ extend each claim no more often than the last column shows.
 
 - **Transactions that change claims with the same name commit one after another**, because they all write the same item.
   That item can become a [hot key](../under-load.md#a-popular-item). If you use the guide's \`startJob\` and \`finishJob\`,
-  plan for 5 jobs per second for each name. When the benchmark submitted 20 jobs per second, only about 14 per second
-  completed, and some calls failed.
+  plan for 5 jobs per second for each name.
 - **When you extend a claim, pass the same \`leaseMs\` that you acquired it with.** A shorter \`leaseMs\` can make \`extend\`
   slower: Holdfast must rewrite the whole item, and retry if another caller changes the item first.
-- **A caller with high latency to the table can time out under contention.** If faster callers change the item several
-  times per round trip, the slow caller's writes keep conflicting with theirs.
 `,
 );
 
