@@ -4,7 +4,7 @@ import type { RateLimit } from '../../lib/api/rate-limit.ts';
 import { sleep } from '../../lib/core/util/clock.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
 import { captureWarnings } from '../support/stage/warnings.ts';
-import { findBlock } from './blocks.ts';
+import { findBlock, RETIRED } from './blocks.ts';
 import { type Edit, findRecipe } from './load.ts';
 
 const console = { log() {} };
@@ -13,7 +13,7 @@ test('two instances never migrate concurrently after an outage', async () => {
   captureWarnings();
   const mostConcurrent = async (edit?: Edit) => {
     const table = new VirtualTable();
-    const start = findBlock({ path: 'docs/idempotency.md', has: 'migrateOnce' }, edit);
+    const start = findBlock({ path: RETIRED, has: 'migrateOnce' }, edit);
     let [running, most] = [0, 0];
     const instances = ['a', 'b'].map((label) => {
       const { holdfast, clock, network } = table.process(label);
@@ -39,7 +39,7 @@ test('a migration whose last step returns early at a shutdown runs again', async
   captureWarnings();
   const isFinished = async (edit?: Edit) => {
     const table = new VirtualTable();
-    const start = findBlock({ path: 'docs/idempotency.md', has: 'migrateOnce' }, edit);
+    const start = findBlock({ path: RETIRED, has: 'migrateOnce' }, edit);
     const finished: string[] = [];
     const runStep = (step: string, signal: AbortSignal) =>
       sleep(table.clock, 2_000, signal).then(() => signal.aborted || finished.push(step));
@@ -92,7 +92,7 @@ test('a call that the service rejects costs no tokens, and one that times out do
     const table = new VirtualTable();
     let failure: Error | undefined;
     const askModel = async () => (failure ? Promise.reject(failure) : { usedTokens: 500 });
-    const start = findBlock<Declared>({ path: 'docs/rate-limits.md', has: 'askModel' }, edit);
+    const start = findBlock<Declared>({ path: RETIRED, has: 'askModel' }, edit);
     const { holdfast } = table.process('api');
     const { tokens, askWithinLimit } = await table.clock.run(
       start({ holdfast, askModel, console }),

@@ -1,6 +1,7 @@
 /** The programs of the guide to claims. */
 import { expect } from 'vitest';
 import { claims } from '../../../lib/api/recipes.ts';
+import { type Place, RETIRED } from '../blocks.ts';
 import { applyEdit } from '../load.ts';
 import { describeProgram } from './program.ts';
 import { readDeclarations } from './source.ts';
@@ -18,8 +19,8 @@ const CRASH_AFTER_ADMISSION = {
 };
 
 /** Reads a program that the page runs on a local table, with the change that it names for AWS. */
-function readForAws(has: string): string {
-  return applyEdit(readDeclarations({ path, has }, { holdfast: 'new Holdfast()' }), {
+function readForAws(place: Place): string {
+  return applyEdit(readDeclarations(place, { holdfast: 'new Holdfast()' }), {
     find: "{ localHoldfast } from 'holdfast/local'",
     replace: "{ Holdfast } from 'holdfast'",
   });
@@ -35,7 +36,7 @@ const services = { start: (job: { id: string; atMs: number }) => started.push(jo
 const forgetStarts = () => started.splice(0);
 
 describeProgram(stack, 'the admission that starts one of two jobs', {
-  source: `${readForAws('function admitJob')}
+  source: `${readForAws({ path, has: 'function admitJob' })}
     export const handler = holdfast.handler(async ({ id }) => {
       const answer = await admitJob('acme', id, { jobs: 1 });
       if (answer.endsWith('is admitted')) await callService('start', { id, atMs: Date.now() });
@@ -63,7 +64,7 @@ describeProgram(stack, 'the admission that starts one of two jobs', {
 let editorToken: number | undefined;
 
 describeProgram(stack, "the editor, whose delayed save can't undo a later one", {
-  source: `${readForAws('const savePage')}
+  source: `${readForAws({ path: RETIRED, has: 'const savePage' })}
     export const handler = holdfast.handler(async ({ text, number }) => {
       await savePage('home', 'ada', await callService('token'), text, number);
     });`,

@@ -31,7 +31,7 @@ original \`dueAt\`, under the job's lock. Don't use \`schedule run\` for this, b
 4. If the job is paused, note the due time of the last scheduled run before the pause, for step 7. **If its periods must run in order,
    keep it paused**, and [repeat the run before the backlog](#repeat-a-run-before-a-backlog). Resume any other job once it is safe to
    run, because no retry starts during a pause.
-5. Request a retry of the oldest failed run. If you add \`--wait\`, the command exits with 0 if the retry succeeds, and with 1 if it fails:
+5. Request a retry of the oldest failed run:
 
    \`\`\`sh
    npx holdfast schedule retry report --due 2030-03-18T02:00:00Z --wait
@@ -51,8 +51,7 @@ The command refuses a run whose work may be done. Add a flag only after its chec
 
 If you repeat a command, leave out \`--again\`. Its retry may have succeeded meanwhile, and the job would run once more.
 
-In a program, call [\`retry(dueAt)\`](reference/schedules.md#retries). A Lambda function with \`onSchedule\` has [steps of its
-own](#repeat-a-failed-run-of-a-function).
+In a program, call [\`retry(dueAt)\`](reference/schedules.md#retries).
 `,
 );
 const BACKLOG = section(
@@ -89,11 +88,7 @@ must, these steps repeat the current period's work. In that case, do the work of
    \`REQUESTED BY\`. If the pause is over, ignore the runs that were due after the time in \`Resumed\`. If the run has left the
    history, take its time from your notes or logs.
 2. Resume the job if it is still paused. The command of step 1 now prints the end of the pause as \`Resumed\`.
-3. List the due times after that run and before the end of the pause. Two kinds of job need more care:
-   - If the job is due more often than every 30 seconds, also list the times before its first scheduled run after the pause. A resume
-     can take that long.
-   - If the expression or time zone has changed, list the current expression's time for each period that has had no run. For example,
-     after a move from 3:00 to 4:00, list 4:00 of each missed day. Check that your job does that period's work for that time.
+3. List the due times after that run and before the end of the pause.
 4. If \`schedule show\` still lists failed runs, repeat them now, with steps 1 to 6 of [Repeat a failed run](#repeat-a-failed-run).
    The next step can push them out of the history and the status.
 5. Request a retry for each listed time, oldest first. **Cross off each time that has succeeded**, because Holdfast
@@ -103,8 +98,6 @@ must, these steps repeat the current period's work. In that case, do the work of
    npx holdfast schedule retry report --due 2030-03-19T02:00:00Z --force --wait
    \`\`\`
 
-Each retry delays the scheduled runs. If a run takes over 90% of the period, a series of retries can make the job skip one. For such a
-job, wait after each retry until \`schedule show\` has no \`running\` run, and its \`Next due\` is in the future.
 `,
 );
 const FUNCTION = section(

@@ -140,8 +140,6 @@ extend each claim no more often than the last column shows.
 - **Transactions that change claims with the same name commit one after another**, because they all write the same item.
   That item can become a [hot key](../under-load.md#a-popular-item). If you use the guide's \`startJob\` and \`finishJob\`,
   plan for 5 jobs per second for each name.
-- **When you extend a claim, pass the same \`leaseMs\` that you acquired it with.** A shorter \`leaseMs\` can make \`extend\`
-  slower: Holdfast must rewrite the whole item, and retry if another caller changes the item first.
 `,
 );
 

@@ -203,8 +203,6 @@ every instance has stopped scheduling it:
    npx holdfast schedule delete report
    \`\`\`
 
-If an instance schedules the job again, for example after a rollback, the job begins with its next due time. A job that was paused
-when you deleted it is then still paused.
 `,
 );
 const UPGRADE = row(

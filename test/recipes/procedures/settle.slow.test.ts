@@ -11,12 +11,10 @@ const STEPS = section(
 **A run that has died or failed may have done some or all of its work.** Its key shows as \`died\` or \`failed\` until a run
 succeeds, or [its record expires](reference/idempotency.md#the-record).
 
-No alarm of Holdfast watches these keys, so follow these steps after crashes, shutdowns, and timeouts. They also apply to other
-work, such as a parcel or a migration. If you have restored the table, first [check its keys](restore.md#check-the-idempotency-keys),
+No alarm of Holdfast watches these keys, so follow these steps after crashes, shutdowns, and timeouts. If you have restored the table, first [check its keys](restore.md#check-the-idempotency-keys),
 because completed work can be listed too.
 
-1. List the keys that have died or failed. [The console](console.md) has the same list. To narrow it, add an option such as
-   \`--prefix payment/\`.
+1. List the keys that have died or failed.
 
    \`\`\`sh
    npx holdfast ls once --unfinished

@@ -23,7 +23,7 @@ function synthesizeInput(edit?: Edit): unknown {
   return JSON.parse(schedule?.Properties.Target.Input);
 }
 
-test("the manual's CDK code gives a schedule the input that onSchedule needs", () => {
+test('the retired CDK recipe gives a schedule the input that onSchedule needs', () => {
   const blocks = codeBlocks(readFileSync('docs/schedules.md', 'utf8'));
   const needed = JSON.parse(blocks.find(({ language }) => language === 'json')?.code ?? '');
   expect(synthesizeInput()).toEqual(needed);
