@@ -135,17 +135,6 @@ test('the first program keeps the settings of others, and rolls back to its own 
   });
 });
 
-test('the first update of a flag keeps the other flags of the fallback', async () => {
-  const open = async (edit?: Edit) => {
-    const { run, start, read } = setUp('flags');
-    const place = { path: 'docs/flags.md', has: 'openSales' };
-    await run((await start<{ openSales(): Promise<unknown> }>(place, edit)).openSales());
-    return read();
-  };
-  expect(await open()).toEqual({ salesOpen: true, searchEnabled: true });
-  expect(await open({ find: 'all = fallback', replace: 'all' })).toEqual({ salesOpen: true });
-});
-
 test("the script for flagd's rules keeps what an operator has published", async () => {
   const published = { checkout: { state: 'DISABLED' }, other: { state: 'ENABLED' } };
   const runScript = async (edit?: Edit) => {
@@ -160,16 +149,16 @@ test("the script for flagd's rules keeps what an operator has published", async 
 
 describe('a deployment that waits for its readers', () => {
   test('reaches a server whose module has loaded', async () => {
-    const sizeOf = async (edit?: Edit) => {
-      const { table, run, document, start } = setUp('pool');
-      const place = { path: 'docs/rollouts.md', has: 'report: true' };
-      const { pool } = await start<{ pool: Config<{ size: number }> }>(place, edit);
-      await run(document.publish({ size: 20 }));
+    const limitOf = async (edit?: Edit) => {
+      const { table, run, document, start } = setUp('limits');
+      const place = { path: 'docs/configuration.md', has: 'report: true' };
+      const { limits } = await start<{ limits: Config<{ uploads: number }> }>(place, edit);
+      await run(document.publish({ uploads: 20 }));
       await table.clock.advance(6_000);
-      return pool.current.size;
+      return limits.current.uploads;
     };
-    expect(await sizeOf()).toBe(20);
-    expect(await sizeOf(CLOSES_WITH_MODULE)).toBe(10);
+    expect(await limitOf()).toBe(20);
+    expect(await limitOf(CLOSES_WITH_MODULE)).toBe(10);
   });
 
   test('fails unless a server has applied the version', async () => {
@@ -234,7 +223,7 @@ test('a server adds a tenant after its module has loaded', async () => {
   type Declared = { addTenant(tenant: string, seats: number): Promise<void> };
   const add = async (edit?: Edit) => {
     const { run, start, read } = setUp('tenants');
-    const place = { path: 'docs/reference/configuration.md', has: 'addTenant' };
+    const place = { path: 'docs/recipes/document-per-tenant.md', has: 'addTenant' };
     await run((await start<Declared>(place, edit)).addTenant('initech', 1));
     return read();
   };

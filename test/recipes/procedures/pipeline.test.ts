@@ -29,8 +29,8 @@ The table can't tell a dead server from one that is cut off, so a pipeline says 
 
    The command waits for up to a minute. A function sees the version only when its cache expires, so the wait must outlast that
    cache by ten seconds. For a cache of five minutes, add \`--timeout 310s\`. With a shorter wait, the command can exit with 0
-   while a function still serves the old version. Once enough processes have confirmed, the command doesn't wait for a cache of more
-   than 15 minutes.
+   while a function still serves the old version. Once enough processes have confirmed, the command ignores a function that caches for
+   longer than 15 minutes.
 
 6. If the job fails, the version may be live. Read the output. Then either [roll back](#roll-back-a-configuration), or remove the cause
    and repeat from step 4.
@@ -39,15 +39,15 @@ The table can't tell a dead server from one that is cut off, so a pipeline says 
 stop. Keep kill switches in a document that no pipeline publishes.
 
 Exit code 0 means that enough processes have accepted the version, and that [no other has rejected it in
-time](reference/commands.md#wait-for-a-number-of-readers). It doesn't show that they still work, so keep your health checks. A wait has four limits:
+time](reference/configuration.md#wait-for-a-number-of-readers). It doesn't show that they still work, so keep your health checks.
+A wait has three limits:
 
-- **Without \`--at-least\`, a wait exits with 3 after a crash**, although all running servers have the change.
 - **A server that polls less often than every 15 seconds can reject the version after exit code 0**, if others have filled the count.
   A server with [hints](events.md#hints) polls every 30 seconds by default, so one lost hint is enough. Run \`config status\` again
   after your servers' longest polling interval.
 - **A busy Lambda function counts too, and so does each start of a server that keeps crashing.** They can fill the count in place of a
-  server that is stuck. The output names the silent processes.
-- **An [idle function](reference/commands.md#idle-functions) hasn't tried the version.** Its schema may yet reject it, or its next read may fail.
+  server that is stuck.
+- **An [idle function](reference/configuration.md#idle-functions) hasn't tried the version.** Its schema may yet reject it, or its next read may fail.
 `,
 );
 

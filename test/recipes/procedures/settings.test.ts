@@ -149,9 +149,7 @@ that rollout. Run that command, which returns readers to the version from before
 refusal also prints the rollback to run right after the abort.
 
 **Always pass \`--to\`.** Without it, the command republishes the version that applied before the newest one, skipping aborted
-rollouts. A second rollback, by a colleague or a retried script, can therefore bring the bad version back. If the newest version is
-identical to the one that it replaced, a rollback without \`--to\` changes nothing. The command then prints a warning that names the
-most recent version with different content.
+rollouts. A second rollback, by a colleague or a retried script, can therefore bring the bad version back.
 `,
 );
 
