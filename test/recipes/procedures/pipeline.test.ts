@@ -7,8 +7,6 @@ import { procedure } from './procedure.ts';
 const PIPELINE = section(
   'docs/command-line.md#Publish from a pipeline',
   `
-The table can't tell a dead server from one that is cut off, so a pipeline says how many servers must confirm its change.
-
 1. In your servers and Lambda functions, pass \`report: true\` to \`config()\`. They need write access to the table for their reports.
    In servers, also [call \`close()\` on SIGTERM](shutdown.md). In scripts and cron jobs, omit \`report\`.
 2. [Name your schemas](#check-changes-against-your-schema), and check the file for each pull request. The check needs read access to
@@ -29,8 +27,7 @@ The table can't tell a dead server from one that is cut off, so a pipeline says 
 
    The command waits for up to a minute. A function sees the version only when its cache expires, so the wait must outlast that
    cache by ten seconds. For a cache of five minutes, add \`--timeout 310s\`. With a shorter wait, the command can exit with 0
-   while a function still serves the old version. Once enough processes have confirmed, the command ignores a function that caches for
-   longer than 15 minutes.
+   while a function still serves the old version.
 
 6. If the job fails, the version may be live. Read the output. Then either [roll back](#roll-back-a-configuration), or remove the cause
    and repeat from step 4.
@@ -40,14 +37,13 @@ stop. Keep kill switches in a document that no pipeline publishes.
 
 Exit code 0 means that enough processes have accepted the version, and that [no other has rejected it in
 time](reference/configuration.md#wait-for-a-number-of-readers). It doesn't show that they still work, so keep your health checks.
-A wait has three limits:
+A wait has two limits:
 
 - **A server that polls less often than every 15 seconds can reject the version after exit code 0**, if others have filled the count.
   A server with [hints](events.md#hints) polls every 30 seconds by default, so one lost hint is enough. Run \`config status\` again
   after your servers' longest polling interval.
 - **A busy Lambda function counts too, and so does each start of a server that keeps crashing.** They can fill the count in place of a
   server that is stuck.
-- **An [idle function](reference/configuration.md#idle-functions) hasn't tried the version.** Its schema may yet reject it, or its next read may fail.
 `,
 );
 

@@ -145,8 +145,7 @@ A rollback undoes all changes after the version that you restore, including your
 3. Read the changes, and confirm only if you want all of them.
 
 During a [staged rollout](rollouts.md#roll-out-a-change-in-stages), the rollback is refused, and prints the command that aborts
-that rollout. Run that command, which returns readers to the version from before the rollout. If you asked for another version, the
-refusal also prints the rollback to run right after the abort.
+that rollout. Run that command, which returns readers to the version from before the rollout.
 
 **Always pass \`--to\`.** Without it, the command republishes the version that applied before the newest one, skipping aborted
 rollouts. A second rollback, by a colleague or a retried script, can therefore bring the bad version back.
