@@ -19,10 +19,10 @@ const { stack, put, scan } = await startTables({
 
 test('the manual names the conditions that the event store needs', () => {
   expectSentence(
-    'docs/transactions.md',
-    'In an event store, your callback can safely query the stream to which it appends, if your' +
-      " client passes `ConsistentRead: true`, and every writer only appends a stream's next version" +
-      ' with `tx.insert`. Pass [a `key`](#handle-a-request-once), and repeat the call if the' +
+    'docs/reference/transactions.md',
+    'In an event store, your callback can safely query the events of the aggregate to which it' +
+      ' appends, if your client passes `ConsistentRead: true`, and every writer only appends an' +
+      " aggregate's next version with `tx.insert`. Pass [a `key`](#keys), and repeat the call if the" +
       ' insert throws `check-failed`, which means that another writer took that version.',
   );
 });

@@ -29,7 +29,7 @@ const NUMBERED = findRecipe<MoveInOrder>(['moveInOrder'], {
 });
 
 const FIFO = section(
-  'docs/reference/transactions.md#Keep the order of a FIFO queue',
+  'docs/recipes/fifo-order.md#Commit one message of each group at a time',
   `
 An input that fails doesn't stop the later ones. If a message that sets an address to A fails, and the next one sets it to B,
 the redelivery of the first overwrites B. Reporting the second message as failed doesn't help, because its redelivery is a replay.
@@ -39,9 +39,7 @@ Messages of different groups still share a commit:
 
 [program 4931a327]
 
-Each message of one group then needs a commit of its own, so this doesn't speed up a hot key. [The ticket
-shop](../../examples/serverless/README.md#sell-in-a-rush) chooses speed over order: if a booking fails and is delivered again,
-later bookings get their seats first.
+Each message of one group then needs a commit of its own, so this doesn't speed up a hot key.
 
 > [!WARNING]
 > If the queue has a dead-letter queue, a message that you redrive from there arrives after the customer's later moves, and would

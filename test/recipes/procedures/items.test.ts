@@ -20,7 +20,7 @@ interface ForBothShapes {
 type Version = (tx: Transaction, sku: string, cents: number) => Promise<number | undefined>;
 
 const STEPS = section(
-  'docs/reference/transactions.md#Migrate items of an older shape',
+  'docs/recipes/migrate-items.md#Steps',
   `
 A new attribute needs only a default. For any other change, read the item with \`tx.get\`, and write it through the typed
 table. In these steps, \`cents\` replaces \`price\`:
