@@ -162,7 +162,7 @@ function plotsOf(found: readonly Findings[]): ReadonlyMap<string, string> {
       }),
     ],
     [
-      'docs/images/peers-cut-off.svg',
+      'bench/results/peers-cut-off.svg',
       draw('A holder that is cut off', 'Seconds since the holder was cut off, for 13 s', holdersOf),
     ],
   ]);

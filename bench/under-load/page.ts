@@ -82,9 +82,9 @@ export function pageFiles(): [string, string][] {
       'if locked for 4 ms': (scenario) => served(`${scenario}, 4 ms`),
       'dollars per million': (scenario) => rounded(median(`${scenario}, 12 ms`, 'price')),
     }),
-    bursts: tableOf('one-second burst', BURSTS, { 'longest call': wait('longest'), errors }),
   };
   const badDays = {
+    bursts: tableOf('one-second burst', BURSTS, { 'longest call': wait('longest'), errors }),
     slow: tableOf('median call', SLOW, {
       'responses of 1.5 s': slow(1_500),
       'responses of 3 s': slow(3_000),

@@ -59,24 +59,29 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
       })),
     );
   const costs = seriesOf(STEADY).filter(({ key }) => key === 'dollars');
-  const ceilings = seriesOf(STEADY)
-    .filter(({ key }) => key.startsWith('ceiling'))
-    .map((series) => [series.label, cellOf(series, 1_000)]);
+  const ceilingsOf = (wanted: string) =>
+    markdownOf([
+      ['', 'maximum for one partition key'],
+      ...seriesOf(STEADY)
+        .filter(({ key }) => key === wanted)
+        .map((series) => [series.label, cellOf(series, 1_000)]),
+    ]);
   const delays = seriesOf(STEADY).filter(({ unit }) => unit === 's');
   const churn = seriesOf(CHURN);
   return new Map([
     fill('docs/costs.md', { bills: billsTableOf(results) }),
-    fill('docs/limits.md', {
-      ceilings: markdownOf([['', 'maximum for one partition key'], ...ceilings]),
-    }),
+    fill('docs/limits.md', { ceilings: ceilingsOf('ceiling') }),
     fill(FLEET_PAGE, {
+      worst: ceilingsOf('ceilingUnshared'),
       month: tableOf(costs, [10, ...CLIFF, 100, 1_000]),
       delays: tableOf(delays, SIZES),
       churn: tableOf(churn, [...SIZES, 3_000]),
       prices: markdownOf(priceTable(results, SIZES)),
       jobs: jobsTableOf(results),
     }),
-    fill('docs/comparison.md', { prices: markdownOf(priceTable(results, [100])) }),
+    fill('docs/comparison.md', {
+      prices: markdownOf(priceTable(results, [100]).filter(([name]) => !name?.includes('hints'))),
+    }),
     [
       'bench/results/fleet-cost.svg',
       plotOf('Cents a month for each process', costs, (size) => 100 / size),

@@ -141,8 +141,25 @@ test('worker threads have labels of their own, which a handover can name', LIMIT
   assert.equal(terms.indexOf(Math.min(...terms)), 1);
 });
 
-test('the recipe for Hono', LIMIT, async (t) => {
-  const { environment } = await start(t, await bundle('hono.mjs', readRecipe('Hono')));
+/** This is text, because Hono is installed only for this check. */
+const HONO_APP = `
+  import { Holdfast } from 'holdfast';
+  import { Hono } from 'hono';
+  import { handle } from 'hono/aws-lambda';
+
+  const holdfast = new Holdfast();
+  const app = new Hono();
+
+  app.post('/albums/:id/resize', (c) => {
+    const album = holdfast.lock(\`album/\${c.req.param('id')}\`);
+    return album.using((hold) => c.text(\`resized under token \${hold.token}\`));
+  });
+
+  export const handler = holdfast.handler(handle(app));
+`;
+
+test('a wrapped app of Hono', LIMIT, async (t) => {
+  const { environment } = await start(t, await bundle('hono.mjs', HONO_APP));
   const { body } = await environment.invoke({
     version: '2.0',
     rawPath: '/albums/hono/resize',
