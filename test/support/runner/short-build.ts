@@ -70,6 +70,9 @@ export const RELEASE_ONLY: readonly string[] = [
   // It tries each fault of a crash test on each sample, to show that no fault can go.
   'test/unit/local/crash-test/faults-matrix.slow.test.ts',
 
+  // It makes a whole crash test of a wrong and a correct handler for each kind of sender.
+  'test/unit/local/crash-test/verdicts.slow.test.ts',
+
   // It makes each call of the contract dozens of times.
   'test/contract/accidents.slow.test.ts',
 
@@ -81,6 +84,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/recipes/crashes/locks.slow.test.ts',
   'test/recipes/crashes/reassign-jobs.slow.test.ts',
   'test/recipes/crashes/shop.slow.test.ts',
+  'test/recipes/crashes/stand-in-guide.slow.test.ts',
   'test/recipes/crashes/subscriber.slow.test.ts',
   'test/recipes/crashes/transactions.slow.test.ts',
   'test/recipes/crashes/tutorials.slow.test.ts',
