@@ -7,7 +7,7 @@ import { codeBlocks } from '../../release/package/markdown.ts';
 import { runProcess } from '../../support/system/processes.ts';
 import { readBlock } from '../blocks.ts';
 import { applyEdit, type Edit } from '../load.ts';
-import { expectSentence, TIMEOUT_MS } from './program.ts';
+import { TIMEOUT_MS } from './program.ts';
 
 interface Outcome {
   readonly hasPassed: boolean;
@@ -52,8 +52,7 @@ describe('the crash test of "Sell a seat"', { timeout: TIMEOUT_MS }, () => {
     expect(output).not.toContain('HOLDFAST_');
   });
 
-  test('shows a refused buyer after the change that the page suggests', async () => {
-    expectSentence(path, 'remove the options `key` and `fingerprint` from `sell.ts`');
+  test('shows a refused buyer without the idempotency key', async () => {
     const { hasPassed, output } = await followPage(
       source.replace(/^ +(key|fingerprint): .*/gm, ''),
     );

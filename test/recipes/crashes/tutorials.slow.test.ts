@@ -1,7 +1,7 @@
 /** The tutorials' functions. `inherited.slow.test.ts` has the first version of "Sell a seat". */
 import { expect } from 'vitest';
 import { config } from '../../../lib/config/index.ts';
-import { readBlock } from '../blocks.ts';
+import { RETIRED, readBlock } from '../blocks.ts';
 import { describeProgram } from './program.ts';
 import { startTables } from './tables.ts';
 
@@ -12,7 +12,7 @@ const publish = (salesOpen: boolean) => config(stack.holdfast, 'sales').publish(
 describeProgram<{ body: string }>(stack, 'the sale that numbers its orders without gaps', {
   source: readBlock({ path: 'docs/sell-a-seat.md', has: 'export const handler' }).replace(
     /^async function sell\(.+?^}$/ms,
-    () => readBlock({ path: 'docs/sell-a-seat.md', has: 'tx.next(numbers)' }),
+    () => readBlock({ path: RETIRED, has: 'tx.next(numbers)' }),
   ),
   events: CUSTOMERS.map((userId, index) => ({
     headers: { 'idempotency-key': 'k1' },
@@ -58,7 +58,7 @@ describeProgram<string>(stack, "the CDK app's checkout, which sells a seat once"
 });
 
 describeProgram(stack, "the CDK app's subscriber, which records the latest version", {
-  source: readBlock({ path: 'docs/cdk-app.md', has: 'function saveStatus' }),
+  source: readBlock({ path: RETIRED, has: 'function saveStatus' }),
   events: [
     ...(await recordEvents(() => publish(true))),
     ...(await recordEvents(() => publish(false))),

@@ -1,7 +1,8 @@
 /**
  * Follows docs/cdk-app.md as printed, in a real project from `cdk init`. The local stack stands in
- * for the deployment. The checkout must work before the project has the subscriber or Vitest. Each
- * control then makes one mistake, which the page's commands must report.
+ * for the deployment. The checkout must work before the project has Vitest, or the subscriber of
+ * test/recipes/retired.md. Each control then makes one mistake, which the page's commands must
+ * report.
  */
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,8 +17,11 @@ import { copyRepository, OFFLINE } from './readme.ts';
 
 const STACK = 'lib/shop-stack.ts';
 const page = readFileSync('docs/cdk-app.md', 'utf8');
-const [checkoutPart = '', subscriberPart = '', vitestPart = ''] = page.split(
+const [checkoutPart = '', , vitestPart = ''] = page.split(
   /^## (?:Add a subscriber|Test with Vitest instead)$/m,
+);
+const [, subscriberPart = ''] = readFileSync('test/recipes/retired.md', 'utf8').split(
+  /^## (?:The CDK app's subscriber|Other recipes)$/m,
 );
 assert.doesNotMatch(checkoutPart, /subscriber|sentinel|fanOut|vitest/i);
 
