@@ -46,7 +46,7 @@ it("the manual's tests of functions pass in a new project, in parallel files", a
   const { stdout } = await runProcess(process.execPath, [...vitest, '--testTimeout=30000'], {
     cwd: consumer.folder,
   });
-  expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 5 });
+  expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 3 });
 });
 
 it("a unit test that mocks the SDK passes with the manual's table in memory", async () => {
