@@ -34,7 +34,7 @@ describe('the guide to crash tests', () => {
     expect(await consumer.compile(files, ['--skipLibCheck'])).toEqual([]);
   });
 
-  it('shows how the real report begins for its wrong handler', async () => {
+  it('shows the real report of its wrong handler', async () => {
     const { code, stdout } = await follow(wrong);
     expect(code).toBe(1);
     expect(storyOf(stdout)).toContain(storyOf(report));
