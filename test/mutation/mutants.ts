@@ -12,6 +12,7 @@ import { TABLE_DYNAMO_MUTANTS } from './mutants/core/table/dynamo.ts';
 import { TABLE_MUTANTS } from './mutants/core/table.ts';
 import { UTIL_MUTANTS } from './mutants/core/util.ts';
 import { WATCH_MUTANTS } from './mutants/core/watch.ts';
+import { WORK_RESTARTS_MUTANTS } from './mutants/core/work/restarts.ts';
 import { WORK_STUCK_MUTANTS } from './mutants/core/work/stuck.ts';
 import { WORK_MUTANTS } from './mutants/core/work.ts';
 import { ELECTION_MUTANTS } from './mutants/election.ts';
@@ -63,6 +64,7 @@ export const MUTANTS = [
   ...UTIL_MUTANTS,
   ...WATCH_MUTANTS,
   ...WORK_MUTANTS,
+  ...WORK_RESTARTS_MUTANTS,
   ...WORK_STUCK_MUTANTS,
   ...ELECTION_MUTANTS,
   ...BARRIER_MUTANTS,

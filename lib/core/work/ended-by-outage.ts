@@ -16,10 +16,10 @@ const CAUSES_MAX = 4;
  * Warns if a call that outlasts outages ends because its function has thrown the table's error. In a
  * log, that error looks like one that passes. It stays unchanged, because programs may compare it.
  */
-export function warnIfEndedByOutage(name: string, error: unknown, remedy: string): void {
+export function warnIfEndedByOutage(name: string, error: unknown): void {
   if (!comesFromOutage(error)) return;
   const message = `${name}: your function threw the table's error, so the call has ended for good`;
-  warn('HOLDFAST_ENDED_BY_OUTAGE', `${message}. To outlast outages, ${remedy}`);
+  warn('HOLDFAST_ENDED_BY_OUTAGE', `${message}. To outlast outages, pass onError`);
 }
 
 function comesFromOutage(error: unknown, depth = 0): boolean {

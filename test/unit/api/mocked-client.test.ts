@@ -40,6 +40,19 @@ describe.each([undefined, {}])('with a mocked client that returns %j', (output) 
   });
 });
 
+guarantee(
+  'lead with onError fails at once on a mock',
+  { without: 'mock-retried-for-good' },
+  async (library) => {
+    const stop = new AbortController();
+    const options = { signal: stop.signal, onError: () => stop.abort() };
+    const leading = open(library)
+      .holdfast.election('it')
+      .lead(1, () => {}, options);
+    return `${await leading.catch(String)}`.includes('MemoryEngine');
+  },
+);
+
 // A mock that returns `{}` looks like an empty group.
 test.each([{}, { timeoutMs: 20_000 }])('atLeast with %j fails at once on a mock', async (wait) => {
   await expect(group(open().holdfast, 'it').atLeast(2, wait)).rejects.toThrow('MemoryEngine');
