@@ -40,8 +40,11 @@ server.listen(0, '127.0.0.1');
 await once(server, 'listening');
 const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
 await new Promise<void>((joined) => {
-  // Takes the name again after a loss. Ends when the instance closes.
-  void serverNumbers.keep((slot) => serveAs(slot, joined), { leaseMs: NAME_LEASE_MS });
+  // Takes the name again after a loss or an error. Ends when the instance closes.
+  void serverNumbers.keep((slot) => serveAs(slot, joined), {
+    leaseMs: NAME_LEASE_MS,
+    onError: (error) => log('failed', `can't serve under a name: ${error}`),
+  });
 });
 log('ready', 'keeps pictures');
 
@@ -58,18 +61,11 @@ schedule(holdfast, 'sums', '*/5 * * * * *', addUp, {
 
 await imageServers.follow();
 const servers = imageServers.balancer();
-for (;;) {
-  try {
-    // Campaigns again after a loss, but ends if the callback throws, even the table's error.
-    await holdfast
-      .election('thumbnails')
-      .lead(address, makeThumbnails, { stuckAfterMs: STUCK_AFTER_MS });
-    break;
-  } catch (error) {
-    log('failed', `can't make thumbnails: ${error}`);
-    await delay(1_000);
-  }
-}
+// Campaigns again after a loss or an error. Ends when the instance closes.
+await holdfast.election('thumbnails').lead(address, makeThumbnails, {
+  stuckAfterMs: STUCK_AFTER_MS,
+  onError: (error) => log('failed', `can't make thumbnails: ${error}`),
+});
 
 /** Writes an uploaded picture to the disk, and returns the status of the response. */
 function store(path: string, picture: Buffer): number {

@@ -6,7 +6,7 @@ import { Holdfast } from '../../lib/index.ts';
 import { slots } from '../../lib/naming/index.ts';
 import { MemoryEngine, VirtualTable } from '../../lib/testing/index.ts';
 import { findRecipe } from './load.ts';
-import { promise } from './promise.ts';
+import { promise, QUIET } from './promise.ts';
 
 const SPELLINGS = ['Zoë', 'ZOË', 'zoë', ' Zoë'];
 const LEAVE = 'void slot.whenEnded().then(() => membership.leave());';
@@ -49,12 +49,11 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
     const observer = world.observer();
     const numbers = slots(observer, 'image-servers', { size: 16 });
     const cutOff = world.table.process('cut-off');
-    void recipe()(cutOff.holdfast, 'cut-off');
+    void recipe({ console: QUIET })(cutOff.holdfast, 'cut-off');
     await world.sleep(1_000);
-    // A server that has never reached the table fails, and its platform starts it again.
     for (const label of ['a', 'b']) {
       const { holdfast } = world.process(label);
-      void world.retry(() => recipe()(holdfast, label));
+      void recipe({ console: QUIET })(holdfast, label);
     }
     await world.sleep(20_000);
     cutOff.network.isolate();
@@ -78,8 +77,8 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
     faults: {},
     controls: [
       {
-        find: 'const membership =',
-        replace: 'await images.view({ timeoutMs: 2_000 }); const membership =',
+        find: 'await serve(slot);',
+        replace: 'await images.view({ timeoutMs: 2_000 }).then(() => serve(slot), () => {});',
         violation: 'keep has ended',
       },
     ],
@@ -135,7 +134,7 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
     names: ['runImageWorker'],
     controls: [
       { find: LEAVE, replace: '', violation: 'not in its group once' },
-      { find: 'stuckAfterMs: 60_000', replace: '', violation: 'the work has stopped' },
+      { find: 'stuckAfterMs: 60_000,', replace: '', violation: 'the work has stopped' },
       { find: 'slot.reportProgress();', replace: '', violation: 'a healthy worker loses its slot' },
     ],
   },
@@ -148,8 +147,8 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
       steps += 1;
       if (steps === 5) await sleep(hangMs);
     };
-    const run = recipe({ work }, { 'node:timers/promises': { setTimeout: sleep } });
-    void world.retry(() => run(holdfast, 'worker'));
+    const run = recipe({ work, console: QUIET }, { 'node:timers/promises': { setTimeout: sleep } });
+    void run(holdfast, 'worker');
     await world.sleep(200_000);
     const [before, stepsBefore] = [await listed(), steps];
     await world.sleep(90_000);

@@ -18,8 +18,8 @@ promise<Promise<unknown>>(
     faults: { duplicated: 0.3 },
     controls: [
       { find: 'leadership.reportProgress();', replace: '', violation: 'a healthy leader goes' },
-      { find: ', { stuckAfterMs: 60_000 }', replace: '', violation: 'nobody works' },
-      { find: '.catch(console.error)', replace: '', violation: 'a replica has ended' },
+      { find: 'stuckAfterMs: 60_000,', replace: '', violation: 'nobody works' },
+      { find: '.catch(console.error)', replace: '', violation: 'a healthy leader goes' },
     ],
   },
   async (world, block) => {

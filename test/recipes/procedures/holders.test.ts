@@ -56,7 +56,7 @@ A *candidate* is a process that is waiting to be elected. A leader can choose it
 1. Stop your work, and wait until it has ended. The next leader doesn't wait for your callback to end.
 2. Call \`await leadership.transferTo('green')\`, or \`resign()\` if any candidate may follow.
 3. To remain a candidate, call \`lead\` again when the current call has ended. After a transfer or a resignation, \`lead\` doesn't
-   campaign again, but returns or throws as your callback does.
+   campaign again, but returns or throws as your callback does. With \`onError\`, it [campaigns again if your callback fails](#errors-of-leaders-and-slots).
 
 If no candidate [in the queue](#the-queue-and-its-tickets) has that label, the result's \`outcome\` is \`not-a-candidate\`, and the
 leader doesn't change. In that case, resume your work, or call \`resign()\`.
