@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { RESTARTING } from '../contract/restart-subjects.ts';
 import { SUBJECTS } from '../contract/subjects.ts';
 import type { Library } from '../mutation/load.ts';
 import { EXPERIENCED } from './experienced.ts';
@@ -41,6 +42,7 @@ const CASES = [
   ...casesOf(PROGRAMS, /^free(?!, after close)/),
   ...casesOf(SINGLE_PROGRAMS, /^free$/),
   ...casesOf(EXPERIENCED, /^(free|silent|free, lambda handler awaits)$|^one fault/),
+  ...casesOf(RESTARTING, /./),
 ];
 
 export function loadPackage(folder: string): Library {

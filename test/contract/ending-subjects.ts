@@ -1,4 +1,5 @@
 /** The calls of the contract, as requests that leave nothing running. */
+import { RESTARTING } from './restart-subjects.ts';
 import { type Context, direct, type Subject } from './subject.ts';
 import { SUBJECTS, TABLES } from './subjects.ts';
 
@@ -19,6 +20,7 @@ const sharded = ({ lib, holdfast }: Context) =>
 
 export const ENDING_SUBJECTS: Readonly<Record<string, Subject>> = {
   ...SUBJECTS,
+  ...RESTARTING,
   // What still runs keeps the context that has started it, as a program's own timer does.
   'Leadership.proclaim': within(term, (it) => it.proclaim('second')),
   'Leadership.transferTo': within(term, (it) => it.transferTo('nobody')),

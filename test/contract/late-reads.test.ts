@@ -5,11 +5,12 @@ import { loadLibrary } from '../mutation/load.ts';
 import { allowWarning } from '../support/stage/warnings.ts';
 import { findLateReads } from './late-reads.ts';
 import { NESTED } from './nested-subjects.ts';
+import { RESTARTING } from './restart-subjects.ts';
 import type { Subject } from './subject.ts';
 import { SUBJECTS } from './subjects.ts';
 import { SYNCHRONOUS } from './synchronous-subjects.ts';
 
-const CALLS = { ...SUBJECTS, ...SYNCHRONOUS, ...NESTED };
+const CALLS = { ...SUBJECTS, ...SYNCHRONOUS, ...NESTED, ...RESTARTING };
 
 /** The argument that a call must go on reading, as `docs/calls.md` says. Programs change it on purpose. */
 const LIVE: Readonly<Record<string, number>> = {

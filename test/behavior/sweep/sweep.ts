@@ -3,6 +3,7 @@
  * of a dead process, a service's clocks also jump at each request. `rules.ts` judges the runs.
  */
 
+import { RESTARTING } from '../../contract/restart-subjects.ts';
 import type { Subject } from '../../contract/subject.ts';
 import { SUBJECTS } from '../../contract/subjects.ts';
 import type { Library } from '../../mutation/load.ts';
@@ -67,8 +68,8 @@ function settingsOf(call: string, subject: Subject): Setting[] {
   });
 }
 
-export const SETTINGS = Object.entries({ ...SUBJECTS, ...EXPERIENCED }).flatMap(([call, subject]) =>
-  settingsOf(call, subject),
+export const SETTINGS = Object.entries({ ...SUBJECTS, ...EXPERIENCED, ...RESTARTING }).flatMap(
+  ([call, subject]) => settingsOf(call, subject),
 );
 
 export interface Findings {
