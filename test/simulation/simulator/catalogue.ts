@@ -26,6 +26,7 @@ import { PermitsWorkload } from './workloads/permits.ts';
 import { QuotaWorkload } from './workloads/quota.ts';
 import { RateLimitWorkload } from './workloads/rate-limit.ts';
 import { ResizingWorkload } from './workloads/resizing.ts';
+import { RestartsWorkload } from './workloads/restarts.ts';
 import { RetriedScheduleWorkload } from './workloads/retried-schedule.ts';
 import { RolloutWorkload } from './workloads/rollout.ts';
 import { ScheduleWorkload } from './workloads/schedule.ts';
@@ -84,6 +85,7 @@ export const WORKLOADS = {
   'retried-schedule': (random) => new RetriedScheduleWorkload(random),
   claims: (random) => new ClaimsWorkload(random),
   stuck: (random) => new StuckWorkload(random),
+  restarts: (random) => new RestartsWorkload(random),
   'slow-table': (random) => {
     const Chosen = random.pick([
       LockWorkload,

@@ -59,6 +59,7 @@ const LATE_JOINS = only(
 const LOST_CHANGES = only({ rates: { 'request-dropped': 0.6 } }, CHECKED);
 
 const STUCK: Search = { workload: WORKLOADS.stuck };
+const RESTARTS: Search = { workload: WORKLOADS.restarts };
 const ONCE: Search = { workload: WORKLOADS.once };
 const CANCEL: Search = { workload: WORKLOADS.cancel };
 
@@ -148,6 +149,10 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['stuck-hold-not-lost', 'limits', 'kept', STUCK],
   ['progress-ignored', 'limits', 'early', STUCK],
   ['stuck-hold-released-at-once', 'exclusion', 'two-holders', { ...STUCK, fleet: '1.0.0-rc.17' }],
+  ['restart-forgotten', 'restarts', 'ended', RESTARTS],
+  ['any-abort-excused', 'restarts', 'unreported', RESTARTS],
+  ['loss-reported-as-failure', 'restarts', 'needless-report', RESTARTS],
+  ['reported-before-the-release', 'restarts', 'still-held', RESTARTS],
   ['place-never-passed-on', 'sockets', 'place-lost', queueing('lock')],
   ['sent-commit-taken-for-unsent', 'lists', 'violation', queueing('transactions')],
 ];
