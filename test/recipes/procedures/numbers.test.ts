@@ -12,8 +12,7 @@ const SEQUENCES = section(
 [program 93245c08]
 
 A *sequence* generates unique numbers. Each process reserves a block of numbers with one write, and then returns them from
-memory. So **the numbers have gaps**, and are in increasing order only within one process. For example, calls that
-alternate among three processes may return 1, 11, 21, 2, 12, 22.
+memory. So **the numbers have gaps**, and are in increasing order only within one process.
 
 If later orders must have larger numbers, use \`sequence(holdfast, 'orders', { ordered: true })\` in every process. Each
 call then costs one write, and returns a larger number than all previously completed calls. Concurrent calls get their
