@@ -88,7 +88,11 @@ must, these steps repeat the current period's work. In that case, do the work of
    \`REQUESTED BY\`. If the pause is over, ignore the runs that were due after the time in \`Resumed\`. If the run has left the
    history, take its time from your notes or logs.
 2. Resume the job if it is still paused. The command of step 1 now prints the end of the pause as \`Resumed\`.
-3. List the due times after that run and before the end of the pause.
+3. List the due times after that run and before the end of the pause. Two kinds of job need more care:
+   - If the job is due more often than every 30 seconds, also list the times before its first scheduled run after the pause. A resume
+     can take that long.
+   - If the expression or time zone has changed, list the current expression's time for each period that has had no run. For example,
+     after a move from 3:00 to 4:00, list 4:00 of each missed day. Check that your job does that period's work for that time.
 4. If \`schedule show\` still lists failed runs, repeat them now, with steps 1 to 6 of [Repeat a failed run](#repeat-a-failed-run).
    The next step can push them out of the history and the status.
 5. Request a retry for each listed time, oldest first. **Cross off each time that has succeeded**, because Holdfast
