@@ -47,7 +47,7 @@ test.each([
   {
     about: 'one region',
     description: { Replicas: Replicas.slice(0, 1) },
-    found: /are there\nadvice +time to live +off.*\nadvice +stream +off/,
+    found: /are there\nadvice +time to live +off.*\nadvice +stream +off.*deletes every item/,
   },
   {
     about: 'a stream of keys',
