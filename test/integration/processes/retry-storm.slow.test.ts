@@ -119,7 +119,7 @@ describe('after a stall, servers on real sockets', () => {
     expect(await errorsAtEnd(withoutBudget)).toEqual(Array(LAST_CALLS).fill('AbortError'));
   });
 
-  test('recover even without a budget if they shed load as the guide shows', async () => {
+  test('recover even without a budget if they shed load as the guide advises', async () => {
     const shedLoad = findRecipe<(limit: number, handle: Handler) => Handler>(['shedLoad'])();
     expect(await errorsAtEnd(withoutBudget, (handle) => shedLoad(5, handle))).toEqual([]);
   });

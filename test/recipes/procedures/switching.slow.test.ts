@@ -184,6 +184,48 @@ procedure(
   },
 );
 
+const DOWNTIME = section(
+  'docs/migrate.md#Switch locks with downtime',
+  `
+If a short downtime is acceptable, you don't need a version that acquires both locks:
+
+1. Stop all processes that use the old library's lock.
+2. Wait until their locks have ended.
+3. Start the version that acquires only the Holdfast lock.
+
+Roll back in the same way: stop all processes, wait until their locks have ended, and then start the old version.
+`,
+);
+
+procedure(
+  'a switch of locks with downtime leaves one holder',
+  {
+    passages: [DOWNTIME],
+    faults: {},
+    slowMs: 20_000,
+    controls: [
+      { variation: 'skips the wait', violation: 'two holders' },
+      { variation: 'rolls back without downtime', violation: 'two holders' },
+    ],
+  },
+  async (play) => {
+    const { world, person, varies } = play;
+    const servers = new Servers<Version>(world, 'old');
+    const stop = runExclusiveJobs(play, servers);
+    const restart = async (version: Version) => {
+      await servers.stop();
+      if (!varies('skips the wait')) await world.sleep(JOB_MS);
+      servers.start(version);
+    };
+    const undo = () =>
+      varies('rolls back without downtime') ? servers.deploy('old') : restart('old');
+    await world.sleep(10_000);
+    await person.follow([{ run: () => restart('new'), undo }]);
+    await world.sleep(10_000);
+    await stop();
+  },
+);
+
 const ACCOUNT = { table: 'accounts', key: encodeItem({ id: 'ada' }) };
 
 const readAccount = ({ table }: World) =>
