@@ -38,6 +38,8 @@ interface Program<Result> extends Omit<CrashTestOptions<Result>, keyof Selection
   readonly services?: Services;
   readonly env?: (standInUrl: string) => Record<string, string>;
   readonly survivesLateWrites?: boolean;
+  /** A write that only a retry sends, of which the crash test must warn. Another test covers it. */
+  readonly workOfRetry?: string;
   readonly limit?: Limit;
   readonly controls?: readonly Control[];
 }
@@ -47,8 +49,8 @@ export function describeProgram<Result>(
   title: string,
   program: Program<Result>,
 ): void {
-  const { source, folder, services, env, survivesLateWrites, limit, controls, ...options } =
-    program;
+  const { source, folder, services, env, survivesLateWrites, workOfRetry, ...rest } = program;
+  const { limit, controls, ...options } = rest;
 
   async function run(selection: Selection, edit?: Edit): Promise<void> {
     const file = await bundle(applyEdit(source, edit) + SERVICE_CLIENT, folder);
@@ -70,7 +72,9 @@ export function describeProgram<Result>(
       const { retryDelaysMs, faults } = limit ?? {};
       await run(retryDelaysMs ? { retryDelaysMs } : { skip: faults });
       // On Node 20, the SDK's first client warns of that version.
-      expect(warnings.filter((text) => !text.startsWith('NodeVersionSupport'))).toEqual([]);
+      expect(warnings.filter((text) => !text.startsWith('NodeVersionSupport'))).toEqual(
+        workOfRetry ? [expect.stringContaining(`gets no faults: ${workOfRetry}`)] : [],
+      );
     });
 
     if (survivesLateWrites) test('survives a late write', () => run({ faults: ['late-write'] }));
