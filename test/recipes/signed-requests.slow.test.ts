@@ -40,6 +40,6 @@ describe.each([
   });
 
   test('say what to do when the exported keys expire', () => {
-    expect(page).toMatch(/exported keys.+expire.+new terminal/);
+    expect(page).toMatch(/exported (keys|credentials).+expire.+\snew terminal/);
   });
 });
