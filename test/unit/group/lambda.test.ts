@@ -1,13 +1,9 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
 import type { Session } from '../../../lib/core/hold/session/session.ts';
 import { holdsOf } from '../../../lib/core/holdable/holds.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { GroupStage, LEASE_MS } from '../../support/features/groups.ts';
-
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
+import { collectUntilStable } from '../../support/garbage.ts';
 
 describe('a group in Lambda mode', () => {
   const begin = (stage: GroupStage, label: string) => {
@@ -49,7 +45,7 @@ describe('a group in Lambda mode', () => {
       await stage.advance(20_000);
     }
     expect(cleanups.size).toBe(0);
-    collectGarbage();
+    await collectUntilStable(sessions);
     expect(sessions).toHaveLength(5);
     expect(sessions.filter((each) => each.deref() !== undefined).length).toBeLessThanOrEqual(1);
   });
