@@ -67,7 +67,7 @@ export const release: Section = {
   async run(scale) {
     await using released = await prepareBuild(buildRelease(LATEST_RELEASE));
     await using today = await prepareBuild(await buildThisRelease());
-    const rounds = scale === 'full' ? 8 : 1;
+    const rounds = scale === 'full' ? 4 : 1;
     const figures: Figure[] = [];
     for (const workload of workloadsAt(scale)) {
       const [releasedMs, todayMs]: [number[], number[]] = [[], []];
