@@ -19,7 +19,8 @@ a guard.**
 - Use a guard to change a balance or a list, because the next holder would overwrite a change that it hasn't read. Also use one if
   the write is right only while another item stays unchanged.
 
-For a single item, you can also read with a fenced update that has \`ReturnValues: 'ALL_NEW'\`. The fence then rejects every earlier
+For a single item, you can also read with a fenced update, such as \`SET n = if_not_exists(n, :zero)\`, that has
+\`ReturnValues: 'ALL_NEW'\`. The fence then rejects every earlier
 holder from that read on.`,
 );
 
