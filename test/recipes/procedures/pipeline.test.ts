@@ -37,7 +37,7 @@ stop. Keep kill switches in a document that no pipeline publishes.
 
 Exit code 0 means that enough processes have accepted the version, and that [no other has rejected it in
 time](reference/configuration.md#wait-for-a-number-of-readers). It doesn't show that they still work, so keep your health checks.
-Exit code 0 can mislead in two ways:
+Even after a wait that outlasts every function's cache, exit code 0 can mislead:
 
 - **A server that polls less often than every 15 seconds can reject the version after exit code 0**, if others have filled the count.
   A server with [hints](events.md#hints) polls every 30 seconds by default, so one lost hint is enough. Run \`config status\` again
