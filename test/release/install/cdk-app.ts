@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { startLocalStack } from '../../../lib/local/index.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
@@ -66,9 +66,17 @@ try {
   rmSync(root, { recursive: true, force: true });
 }
 
+/**
+ * `cdk init` pins its own CLI, but takes the newest library, whose templates an older CLI can't read.
+ * So this installs the newest CLI, as the page says, instead of using the repository's.
+ */
 async function createProject(): Promise<void> {
-  // The repository's CDK CLI stands in for the reader's global installation.
-  const PATH = [resolve('node_modules/.bin'), process.env.PATH].join(delimiter);
+  const installCli = /`(npm install --global aws-cdk)`/.exec(page)?.[1];
+  assert(installCli, 'The page must say how to install the CLI.');
+  const prefix = join(root, 'global');
+  const env = { npm_config_prefix: prefix, npm_config_prefer_offline: 'false' };
+  await shell(installCli, { cwd: root, env });
+  const PATH = [join(prefix, 'bin'), process.env.PATH].join(delimiter);
   await shell(commands.init, { cwd: root, env: { PATH } });
 }
 
