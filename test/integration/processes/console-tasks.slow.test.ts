@@ -58,8 +58,13 @@ function join(label: string): Holdfast {
   return holdfast;
 }
 
-async function follow(page: Page, ...links: readonly string[]): Promise<void> {
-  for (const name of links) await page.getByRole('link', { name }).first().click();
+/** Clicks a link. If there is a `next`, the first link is one of the navigation. */
+async function follow(page: Page, name: string, next?: string): Promise<void> {
+  await page.getByRole('link', { name }).first().click();
+  if (next === undefined) return;
+  // The previous view can still be there, and have a link of the same name.
+  await page.locator('nav [aria-current]', { hasText: name }).waitFor();
+  await follow(page, next);
 }
 
 /** Clicks a button, and the one that confirms it. */

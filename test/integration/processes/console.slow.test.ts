@@ -349,13 +349,18 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     };
     for (const name of Object.keys(shown)) await stranger.lock(name).acquire();
     const page = await open();
+    // The page draws a view only after the click, or the step back, has returned.
+    const title = () =>
+      expect.poll(() => page.getByRole('heading', { level: 1 }).textContent(), { timeout: 15_000 });
     for (const [name, expected] of Object.entries(shown)) {
       await page.getByLabel('Find a lock').fill(name.slice(0, 5));
+      expect(await page.locator('main img').count()).toBe(0);
       await page.getByRole('table').getByRole('link').click();
-      expect(await page.getByRole('heading', { level: 1 }).textContent()).toBe(expected);
+      await title().toBe(expected);
+      expect(await page.locator('main img').count()).toBe(0);
       await page.goBack();
+      await title().not.toBe(expected);
     }
-    expect(await page.locator('main img').count()).toBe(0);
     // The Arabic name must not change the direction of the page.
     expect(await page.evaluate('document.dir + getComputedStyle(document.body).direction')).toBe(
       'ltr',
