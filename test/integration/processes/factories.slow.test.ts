@@ -1,6 +1,4 @@
 import { getEventListeners } from 'node:events';
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   barrier,
@@ -17,6 +15,7 @@ import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import { ids, names, sequence, slots } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
+import { collectInThisTurn } from '../../support/garbage.ts';
 import { TcpProxy } from '../../support/system/tcp-proxy.ts';
 
 type Factory = (holdfast: Holdfast) => () => Promise<unknown>;
@@ -94,9 +93,6 @@ beforeAll(async () => {
 });
 afterAll(() => local.stop());
 
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
-
 /** Simulates requests that each call the function. Returns the memory and listeners in use. */
 async function handle(
   requests: number,
@@ -106,7 +102,7 @@ async function handle(
     const use = make(holdfast);
     if (request % 100 === 0) await use();
   }
-  collectGarbage();
+  collectInThisTurn();
   const { stopping, cleanups } = runtimeOf(holdfast).scope;
   const listeners = getEventListeners(stopping, 'abort').length + cleanups.size;
   return { heapBytes: process.memoryUsage().heapUsed, listeners };

@@ -1,12 +1,8 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { createDeferred } from '../../../../lib/core/util/deferred.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
-
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
+import { collectInThisTurn } from '../../../support/garbage.ts';
 
 type Round = (library: Library, holdfast: Holdfast, work: (hold: object) => void) => unknown;
 
@@ -34,7 +30,7 @@ for (const [name, round] of Object.entries(ROUNDS)) {
       const holds: WeakRef<object>[] = [];
       const kept = createDeferred<number>();
       const count = () => {
-        collectGarbage();
+        collectInThisTurn();
         kept.resolve(holds.filter((hold) => hold.deref() !== undefined).length);
       };
       let last: unknown;
