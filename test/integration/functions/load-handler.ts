@@ -2,7 +2,8 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { buildFunctions } from '../../../scripts/build-functions.mjs';
 
-const FOLDER = '.build/functions';
+/** One for each of Vitest's workers, or a test could load a bundle that another is still writing. */
+const FOLDER = `.build/functions/worker-${process.env.VITEST_POOL_ID ?? 0}`;
 const ROOT = join(import.meta.dirname, '../../..');
 let built: Promise<void> | undefined;
 
