@@ -5,8 +5,9 @@
  *   node scripts/run.mjs scripts/screenshots.ts
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { rateLimit, schedule } from '../lib/api/once.ts';
+import { rateLimit } from '../lib/api/rate-limit.ts';
 import { semaphore } from '../lib/api/recipes.ts';
+import { schedule } from '../lib/api/schedule.ts';
 import { config } from '../lib/config/index.ts';
 import { group } from '../lib/group/index.ts';
 import { Holdfast } from '../lib/index.ts';

@@ -1,10 +1,10 @@
 import { type Config, config } from '../../lib/config/index.ts';
 import { DynamoEngine } from '../../lib/core/table/dynamo/engine.ts';
 import { Holdfast } from '../../lib/index.ts';
-import { LocalHints } from '../../lib/local/local-hints.ts';
 import { MemoryEngine } from '../../lib/testing/emulator/engine.ts';
 import { SeededRandom } from '../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../lib/testing/virtual-clock.ts';
+import { LocalHints } from '../../test/support/features/local-hints.ts';
 import { TABLE, TABLES, WIRE_ENGINES, type WireEngine, withEngine } from '../common/engines.ts';
 import { atMost, exactly, type Section, timed } from '../common/report.ts';
 import { middleHalf, quantile } from '../common/statistics.ts';

@@ -1,4 +1,5 @@
-import { once, schedule, scheduleControl } from '../../lib/api/once.ts';
+import { once } from '../../lib/api/once.ts';
+import { schedule, scheduleControl } from '../../lib/api/schedule.ts';
 import { sleep } from '../../lib/core/util/clock.ts';
 import { atMost, type Section } from '../common/report.ts';
 import { publish } from './fleet/publish.ts';

@@ -7,7 +7,9 @@ import type { handler as fanOutHandler } from '../../functions/fanout/handler.ts
 import type { StreamEvent } from '../../functions/fanout/stream-record.ts';
 import { config } from '../../lib/config/index.ts';
 import { Holdfast } from '../../lib/index.ts';
-import { type EventPattern, StreamBridge, startLocalTable } from '../../lib/local/index.ts';
+import { startLocalTable } from '../../lib/local/index.ts';
+import type { EventPattern } from '../../lib/local/stream-bridge/event-pattern.ts';
+import { StreamBridge } from '../../lib/local/stream-bridge/stream-bridge.ts';
 import { startEventBridge } from '../../test/integration/functions/event-bridge-stub.ts';
 import { loadHandlerAt } from '../../test/integration/functions/load-handler.ts';
 import { IotStub } from '../../test/integration/functions/mqtt-broker.ts';

@@ -1,6 +1,6 @@
 import type { UpdateItemCommandInput } from '@aws-sdk/client-dynamodb';
 import { RateLimiterDynamo, RateLimiterRes } from 'rate-limiter-flexible';
-import { type RateLimitOptions, rateLimit } from '../../lib/api/once.ts';
+import { type RateLimitOptions, rateLimit } from '../../lib/api/rate-limit.ts';
 import type { Attributes } from '../../lib/core/table/attribute.ts';
 import { backoffMs } from '../../lib/core/util/backoff.ts';
 import { sleep } from '../../lib/core/util/clock.ts';

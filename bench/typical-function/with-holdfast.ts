@@ -1,4 +1,5 @@
-import { once, rateLimit } from '../../lib/api/once.ts';
+import { once } from '../../lib/api/once.ts';
+import { rateLimit } from '../../lib/api/rate-limit.ts';
 import { type Sequence, sequence } from '../../lib/naming/index.ts';
 import { type Transaction, transactions } from '../../lib/transaction/index.ts';
 import { TABLES } from '../fleet-size/calls/metered-world.ts';

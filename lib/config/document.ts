@@ -9,7 +9,6 @@ export class ConfigInvalidError extends HoldfastError {
   /** The problems that the schema found. */
   readonly issues: readonly SchemaIssue[];
 
-  /** @internal */
   constructor(name: string, issues: readonly SchemaIssue[]) {
     super('config-invalid', `config '${escapeName(name)}': ${joinIssues(issues)}`);
     this.issues = issues;

@@ -15,7 +15,6 @@ export class NameTakenError extends HoldfastError {
   /** The name as the caller wrote it. */
   readonly takenName: string;
 
-  /** @internal */
   constructor(scope: string, name: string, problem = 'belongs to another owner') {
     super('name-taken', `names '${escapeName(scope)}': '${name}' ${problem}`);
     this.scope = scope;

@@ -5,13 +5,14 @@ import { join } from 'node:path';
 import { RESTARTING } from '../contract/restart-subjects.ts';
 import { SUBJECTS } from '../contract/subjects.ts';
 import type { Library } from '../mutation/load.ts';
+import { forgetWarnings } from '../support/stage/forget-warnings.ts';
 import { EXPERIENCED } from './experienced.ts';
 import { type Built, folderOf } from './intended/baseline.ts';
 import { PROGRAMS, SINGLE_PROGRAMS } from './nested-calls.ts';
 import { parseRecord, RECORD_PATH, type Row } from './rows.ts';
 import { type Recorded, Scene } from './scene.ts';
 import { SITUATIONS, type Situation } from './situations.ts';
-import { forgetWarnings, withWarnings } from './warnings.ts';
+import { withWarnings } from './warnings.ts';
 
 type Load = () => Library | Promise<Library>;
 
@@ -24,7 +25,10 @@ const ENTRY_POINTS = [
   '/group',
   '/naming',
   '/once',
+  '/rate-limit',
   '/recipes',
+  '/schedule',
+  '/sharing',
   '/testing',
   '/transaction',
 ];
@@ -68,7 +72,7 @@ async function play(lib: Library, [call, subject, { name, platform, script }]: C
   try {
     const mode = platform === 'service' ? 'service' : 'lambda';
     const { result, codes } = await withWarnings(() => new Scene(lib, subject, mode).play(script));
-    if (codes.length > 0) await forgetWarnings(lib);
+    if (codes.length > 0) forgetWarnings(lib);
     const notes = [result.notes, ...codes].filter(Boolean).join(', ');
     return { ...result, call, situation: name, notes };
   } catch (cause) {
@@ -82,7 +86,7 @@ async function play(lib: Library, [call, subject, { name, platform, script }]: C
 export async function record(load: Load, calls: Pick<RegExp, 'test'> = /./): Promise<Row[]> {
   forgetOtherCopies();
   const lib = await load();
-  await forgetWarnings(lib);
+  forgetWarnings(lib);
   const rows: Row[] = [];
   for (const each of CASES) if (calls.test(each[0])) rows.push(await play(lib, each));
   return rows;

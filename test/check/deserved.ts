@@ -43,7 +43,7 @@ export const ROWS: readonly Row[] = [
   {
     subject: 'rows, exports, options, flags, or the record of behavior',
     files: anyOf(
-      '(lib|functions|infra)/(.*[/-])?(rows?|statements|index|options|deprecated)\\.ts',
+      '(lib|functions|infra)/(.*[/-])?(rows?|statements|index|options)\\.ts',
       'lib/api/',
       'lib/core/table/(codec|format-0|key-names|schema)\\.',
       'tools/cli/(program|parsing/guesses|commands/.*/(declare|options))\\.ts',

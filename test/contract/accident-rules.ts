@@ -1,9 +1,9 @@
 /** What every call owes to a program that passes it an accidental value. */
 import { isHoldfastError } from '../../lib/index.ts';
 import type { Library } from '../mutation/load.ts';
+import { forgetWarnings } from '../support/stage/forget-warnings.ts';
 import { type Accident, callEdited, type Edit } from './accidents.ts';
 import type { Subject } from './subject.ts';
-import { Trial } from './trial.ts';
 
 const SIGNAL = new AbortController().signal;
 
@@ -62,6 +62,7 @@ export async function findMishandled(
     for (const [label, value] of Object.entries(VALUES)) {
       const accident = await call(slot.put(value));
       if (isMisleading(accident)) found.push(`${slot.name} = ${label}: ${accident.how}`);
+      if (isLate(accident)) found.push(`${slot.name} = ${label}: refused after a request`);
     }
   }
 
@@ -106,14 +107,10 @@ async function optionsOf(
     .map(slotOf);
 }
 
-function isMisleading({ how, error }: Accident): boolean {
-  return error !== undefined && (!isHoldfastError(error) || MISLEADING.test(how));
+function isLate({ refusal, requests }: Accident): boolean {
+  return refusal !== undefined && requests > 0;
 }
 
-const MANY_OPTIONS = Object.fromEntries(Array.from({ length: 1_001 }, (_, at) => [at, true]));
-
-/** The library emits a message once, but remembers only a thousand. */
-function forgetWarnings(lib: Library): void {
-  const { holdfast } = new Trial(lib).context;
-  Reflect.apply(holdfast.lock, holdfast, ['it', MANY_OPTIONS]);
+function isMisleading({ how, error }: Accident): boolean {
+  return error !== undefined && (!isHoldfastError(error) || MISLEADING.test(how));
 }

@@ -13,7 +13,8 @@ const CALLS = { ...SUBJECTS, ...SYNCHRONOUS };
 const HARMLESS: Readonly<Record<string, RegExp>> = {
   'ignores these options, so that a claim can be passed back as it is':
     /^(Claims\.(extend|release)|Transaction\.releaseClaim): (until|leaseMs) = 'false'/,
-  'is only called after an error': /^schedule: onError = 'false'/,
+  'is valid, but the stored state needs `force`':
+    /^(OnceControl\.cancel|ScheduleControl\.retry): (force|argument 2) = .*after a request/,
 };
 
 async function sweep(lib: Library, name: string): Promise<string[]> {

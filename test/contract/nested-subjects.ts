@@ -1,6 +1,6 @@
 /** Calls with the nested values and the options that the subjects of the matrix leave out. */
 import type { StandardSchema, Transaction } from '../../lib/transaction/index.ts';
-import { type Context, direct, on, type Subject, until } from './subject.ts';
+import { type Context, direct, on, type Subject } from './subject.ts';
 import { TABLES } from './subjects.ts';
 
 const VALUE = { server: { ports: [80, { tls: 443 }] } };
@@ -34,11 +34,6 @@ async function published(context: Context) {
   return config(context);
 }
 
-async function claimed(context: Context) {
-  await names(context).claim('ada', CLAIM);
-  return names(context);
-}
-
 /** Each name ends with the method that is called. */
 export const NESTED: Readonly<Record<string, Subject>> = {
   'nested Election.campaign': on(election, (it) => it.campaign(VALUE)),
@@ -48,7 +43,6 @@ export const NESTED: Readonly<Record<string, Subject>> = {
     (it) => it.proclaim(VALUE),
   ),
   'nested Names.claim': on(names, (it) => it.claim('ada', CLAIM)),
-  'Names.rename': on(claimed, (it) => it.rename('ada', 'bob', { owner: 'a' })),
   'nested Group.join': on(group, (it) => it.join({ meta: VALUE })),
   'checked Group.join': on(checkedGroup, (it) => it.join({ meta: ITEM, check: () => true })),
   'nested Membership.update': on(
@@ -57,9 +51,6 @@ export const NESTED: Readonly<Record<string, Subject>> = {
   ),
   'nested Config.publish': on(published, (it) => it.publish(VALUE, STAGED)),
   'nested Config.rollback': on(published, (it) => it.rollback(STAGED)),
-  'Config.patch': on(published, (it) => it.patch(VALUE, STAGED)),
-  'Config.acknowledge': on(published, (it) => it.acknowledge({})),
-  'Names.watch': on(claimed, (it) => until(it.watch({}), Boolean)),
   'running lib.schedule': direct(async ({ lib, holdfast, work, sleep }) => {
     const job = lib.schedule(holdfast, 'it', '*/5 * * * * *', work, {});
     await sleep(12_000);

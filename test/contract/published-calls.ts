@@ -87,9 +87,8 @@ function isInternal(member: ts.Symbol): boolean {
   return member.getJsDocTags().some(({ name }) => name === 'internal');
 }
 
-/** Deprecated calls stay as they were released, and the compatibility check covers them. */
 function isHidden(declared: ts.Signature): boolean {
-  return declared.getJsDocTags().some(({ name }) => name === 'internal' || name === 'deprecated');
+  return declared.getJsDocTags().some(({ name }) => name === 'internal');
 }
 
 function ownerOf({ parent }: ts.Node): string {

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import type { SentinelMessage } from '../../../functions/sentinel/queue.ts';
 import { partsOf, serve } from '../../../functions/sentinel/serve.ts';
-import { partitions, quota, schedule } from '../../../lib/api/once.ts';
 import { latch } from '../../../lib/api/recipes.ts';
+import { schedule } from '../../../lib/api/schedule.ts';
+import { partitions, quota } from '../../../lib/api/sharing.ts';
 import { config } from '../../../lib/config/index.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { group } from '../../../lib/group/index.ts';

@@ -1,4 +1,5 @@
-import { once, partitions } from '../../../lib/api/once.ts';
+import { once } from '../../../lib/api/once.ts';
+import { partitions } from '../../../lib/api/sharing.ts';
 import type { Case, Cases } from './metered-world.ts';
 
 const takePartitions =

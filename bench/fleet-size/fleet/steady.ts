@@ -1,6 +1,6 @@
 /** Bills of fleets in which nothing changes. */
 
-import { quota as quotaOf, partitions as share } from '../../../lib/api/once.ts';
+import { quota as quotaOf, partitions as share } from '../../../lib/api/sharing.ts';
 import { config } from '../../../lib/config/index.ts';
 import { HOLDERS_MAX } from '../../../lib/core/hold/decide.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';

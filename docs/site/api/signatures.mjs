@@ -3,8 +3,8 @@ import { Comment } from 'typedoc';
 /** @import { DeclarationReflection, SignatureReflection } from 'typedoc' */
 
 /**
- * Puts the ordinary overload first, and hides deprecated types and parameters that take nothing. The
- * source has its special cases first, because the compiler takes the first overload that fits.
+ * Puts the ordinary overload first, and hides parameters that take nothing. The source
+ * has its special cases first, because the compiler takes the first overload that fits.
  *
  * @param {DeclarationReflection} symbol a function, a method, or a constructor
  */
@@ -19,10 +19,6 @@ export function tidySignatures(symbol) {
     signature.parameters = (signature.parameters ?? []).filter(
       ({ type }) => type?.type !== 'tuple' || type.elements.length > 0,
     );
-    for (const { type } of signature.parameters) {
-      if (type?.type !== 'union') continue;
-      type.types = type.types.filter((member) => !String(member).startsWith('Deprecated'));
-    }
   }
 }
 

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
-import { Application, Converter, ReflectionKind } from 'typedoc';
+import { Application, ReflectionKind } from 'typedoc';
 import { listImports, ROOT } from '../imports.mjs';
 import { ApiRouter } from './router.mjs';
 import { tidySignatures } from './signatures.mjs';
 import { ApiTheme } from './theme.mjs';
 
-/** @import { ProjectReflection, Reflection, TypeDocOptions } from 'typedoc' */
+/** @import { TypeDocOptions } from 'typedoc' */
 /** @import { PluginOptions } from 'typedoc-plugin-markdown' */
 
 /** @type {TypeDocOptions & PluginOptions} */
@@ -52,17 +52,12 @@ const OPTIONS = {
  * @returns {Promise<void>}
  */
 export async function writeApi() {
-  // A symbol is described in the first module that exports it. `holdfast/once` also exports the
-  // features of three other modules, so it comes last.
-  const listed = listImports();
-  const imports = listed.toSorted(
-    (a, b) => Number(a.name === 'holdfast/once') - Number(b.name === 'holdfast/once'),
-  );
+  // A symbol is described in the first module that exports it.
+  const imports = listImports();
   const entryPoints = imports.map(({ source }) => join(ROOT, source));
   const app = await Application.bootstrapWithPlugins({ ...OPTIONS, entryPoints });
   app.renderer.defineRouter('api', ApiRouter);
   app.renderer.defineTheme('api', ApiTheme);
-  app.converter.on(Converter.EVENT_RESOLVE_BEGIN, ({ project }) => removeDeprecated(project));
   const project = await app.convert();
   if (project === undefined) throw new Error('The sources can not be read.');
   // Users know a module by what they import, and not by its file.
@@ -70,7 +65,7 @@ export async function writeApi() {
     const file = project.getSymbolIdFromReflection(module)?.packagePath;
     module.name = imports.find(({ source }) => source === file)?.name ?? module.name;
   }
-  const order = listed.map(({ name }) => name);
+  const order = imports.map(({ name }) => name);
   project.groups?.[0]?.children.sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name));
   const callable = ReflectionKind.FunctionOrMethod | ReflectionKind.Constructor;
   for (const symbol of project.getReflectionsByKind(callable)) {
@@ -78,19 +73,4 @@ export async function writeApi() {
   }
   await app.generateOutputs(project);
   if (app.logger.hasErrors()) throw new Error('The API pages can not be written.');
-}
-
-/**
- * New programs shouldn't find these. Editors still show them, and `UPGRADING.md` lists them.
- *
- * @param {ProjectReflection} project
- */
-function removeDeprecated(project) {
-  /** @type {Reflection[]} */
-  const deprecated = [];
-  project.traverse(function visit(symbol) {
-    if (symbol.isDeprecated()) deprecated.push(symbol);
-    else symbol.traverse(visit);
-  });
-  for (const symbol of deprecated) project.removeReflection(symbol);
 }

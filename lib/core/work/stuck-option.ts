@@ -1,5 +1,10 @@
 import { InvalidArgumentError } from '../util/errors.ts';
-import { checkCallback, checkNumber, TIMEOUT_MS_MAX } from '../util/option-checks.ts';
+import {
+  checkCallback,
+  checkFunction,
+  checkNumber,
+  TIMEOUT_MS_MAX,
+} from '../util/option-checks.ts';
 import { runUntilStuck } from './stuck.ts';
 
 /** Options of every call that runs a callback under a hold. */
@@ -47,9 +52,12 @@ export function applyStuckOption<Made, Result, Options extends StuckOptions>(
   body: Work<Made, Result>,
   options: Options,
 ): [Work<Made, Result>, Omit<Options, 'stuckAfterMs'>] {
+  // A generator may run under an outer hold, which only the reentrant call itself can tell.
+  const mayBeNested = Object(options).reentrant === true && options.stuckAfterMs === undefined;
+  if (mayBeNested) checkFunction('body', body);
+  else checkCallback('body', body, 'using()');
   if (options.stuckAfterMs === undefined) return [body, options];
   const { stuckAfterMs, ...others } = options;
   checkStuckAfter(stuckAfterMs);
-  checkCallback('body', body, 'using()');
   return [(hold) => runUntilStuck(stuckAfterMs, () => body(hold)), others];
 }

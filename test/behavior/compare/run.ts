@@ -1,7 +1,8 @@
 /** Runs one scenario on one release, in virtual time. */
 import type { Library } from '../../mutation/load.ts';
+import { forgetWarnings } from '../../support/stage/forget-warnings.ts';
 import { unhandledDuring } from '../rejections.ts';
-import { forgetWarnings, withWarnings } from '../warnings.ts';
+import { withWarnings } from '../warnings.ts';
 import { Dice } from './dice.ts';
 import { isWorking, playPeriod } from './history.ts';
 import { drawTimes, type Load } from './load.ts';
@@ -206,7 +207,7 @@ export async function observe(
     () => unhandledDuring(() => run.play()),
     (warning) => trace.note('warning', warning),
   );
-  if (codes.length > 0) await forgetWarnings(lib);
+  if (codes.length > 0) forgetWarnings(lib);
   trace.note('end', { tally, rejections });
   return {
     tally: { ...tally, unhandled: rejections.length, warnings: codes.length },

@@ -2,10 +2,11 @@
 
 import type { Start, Subject } from '../../contract/subject.ts';
 import type { Library } from '../../mutation/load.ts';
+import { forgetWarnings } from '../../support/stage/forget-warnings.ts';
 import { unhandledDuring } from '../rejections.ts';
 import { describeError, describeValue } from '../results.ts';
 import { steadyTrial } from '../steady-trial.ts';
-import { forgetWarnings, withWarnings } from '../warnings.ts';
+import { withWarnings } from '../warnings.ts';
 import { leftoversFor, liveAndDie } from './leftovers.ts';
 import { aim, type Mishap } from './mishaps.ts';
 import { LIMIT, otherCalls, PASTS, type PastName } from './pasts.ts';
@@ -136,6 +137,6 @@ export async function run(
     const { result, codes } = await withWarnings(() => playing.call(fault));
     observed = { ...result, warnings: codes };
   });
-  if (observed.warnings.length > 0) await forgetWarnings(lib);
+  if (observed.warnings.length > 0) forgetWarnings(lib);
   return { ...observed, rejections: rejections.map(String) };
 }

@@ -5,15 +5,11 @@ import type { StreamEvent } from '../../../functions/fanout/stream-record.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
-import {
-  type EventPattern,
-  type EventSourceMapping,
-  type LocalTable,
-  openDynamoStream,
-  StreamBridge,
-  type StreamSource,
-  startLocalTable,
-} from '../../../lib/local/index.ts';
+import { type LocalTable, type StreamSource, startLocalTable } from '../../../lib/local/index.ts';
+import type { EventPattern } from '../../../lib/local/stream-bridge/event-pattern.ts';
+import type { EventSourceMapping } from '../../../lib/local/stream-bridge/mapping.ts';
+import { StreamBridge } from '../../../lib/local/stream-bridge/stream-bridge.ts';
+import { openDynamoStream } from '../../support/tables/dynamo-stream.ts';
 import type { BusEvent, EventBridgeStub } from '../functions/event-bridge-stub.ts';
 import { startEventBridge } from '../functions/event-bridge-stub.ts';
 import { loadHandler } from '../functions/load-handler.ts';

@@ -9,7 +9,7 @@ import {
   onSchedule,
   runCoordinator,
   type ScheduledEvent,
-} from '../../../lib/api/once.ts';
+} from '../../../lib/api/schedule.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { MemoryEngine } from '../../../lib/testing/index.ts';
 

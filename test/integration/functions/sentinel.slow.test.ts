@@ -6,13 +6,10 @@ import type { StreamEvent } from '../../../functions/fanout/stream-record.ts';
 import type { handler as sentinelHandler } from '../../../functions/sentinel/handler.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
-import {
-  type EventPattern,
-  openDynamoStream,
-  StreamBridge,
-  type StreamSource,
-  startLocalTable,
-} from '../../../lib/local/index.ts';
+import { type StreamSource, startLocalTable } from '../../../lib/local/index.ts';
+import type { EventPattern } from '../../../lib/local/stream-bridge/event-pattern.ts';
+import { StreamBridge } from '../../../lib/local/stream-bridge/stream-bridge.ts';
+import { openDynamoStream } from '../../support/tables/dynamo-stream.ts';
 import { ENGINES, TABLE, useEngine } from '../conformance/engines.ts';
 import { startEventBridge } from './event-bridge-stub.ts';
 import { loadHandler } from './load-handler.ts';

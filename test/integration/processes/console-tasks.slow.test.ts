@@ -2,15 +2,10 @@ import { EventEmitter, once } from 'node:events';
 import { DynamoDBClient, type ScanInput } from '@aws-sdk/client-dynamodb';
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import {
-  onceControl,
-  onSchedule,
-  rateLimit,
-  once as runOnce,
-  schedule,
-  scheduleControl,
-} from '../../../lib/api/once.ts';
+import { onceControl, once as runOnce } from '../../../lib/api/once.ts';
+import { rateLimit } from '../../../lib/api/rate-limit.ts';
 import { claims } from '../../../lib/api/recipes.ts';
+import { onSchedule, schedule, scheduleControl } from '../../../lib/api/schedule.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
@@ -96,7 +91,8 @@ describe('editing in the console', { timeout: TIME_LIMIT_MS }, () => {
     const document = config(operator, name, options);
     for (let uploads = 1; uploads <= 25; uploads += 1)
       await document.publish({ uploads, zone: 'a' });
-    await document.compact();
+    const kept = async () => (await document.history({ limit: 100 })).length;
+    await expect.poll(kept).toBeLessThanOrEqual(Math.min(25, (options.versions ?? 25) + 9));
     const page = await openConsole(browser, url);
     await follow(page, 'Documents', name);
     const oldest = page.locator('.version').last();

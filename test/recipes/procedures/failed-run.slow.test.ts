@@ -1,4 +1,5 @@
-import { type CatchUp, once, onSchedule, schedule } from '../../../lib/api/once.ts';
+import { once } from '../../../lib/api/once.ts';
+import { type CatchUp, onSchedule, schedule } from '../../../lib/api/schedule.ts';
 import type { VirtualEnvironment } from '../../../lib/testing/index.ts';
 import { introduction, message, row, section } from '../passage.ts';
 import type { World } from '../world.ts';

@@ -34,7 +34,7 @@ To switch, or to roll back:
 2. If you have just made ids in bulk, as in an import, wait until the time in the largest id has passed. That time can be in the
    future. To read it, call \`decode(id).timeMs\` on the generator that made the id.
 3. Then wait for the \`reserveMs\` of the version that you have stopped, which is a minute by default.
-4. Start the other version. If you pass the deprecated option \`epochMs\` or \`bits\`, both versions need the same \`epochMs\`, the same
+4. Start the other version. If you pass the option \`epochMs\` or \`bits\`, both versions need the same \`epochMs\`, the same
    \`as\`, and the same sum of \`bits.slot\` and \`bits.sequence\`. Otherwise, new ids can repeat old ones however long you wait.
 `,
 );
@@ -169,7 +169,7 @@ procedure(
 const SWITCH = section(
   'docs/reference/naming.md#When a layout has no timestamps left',
   `
-The default layout of ids has timestamps until the year 2094. With the deprecated options \`bits\` and \`epochMs\`, the timestamps can end
+The default layout of ids has timestamps until the year 2094. With the options \`bits\` and \`epochMs\`, the timestamps can end
 earlier, or begin in the future. \`next()\` then throws \`ids-exhausted\` with a message that names the layout. Neither \`ready()\` nor a new
 name with the same options helps. Switch to the default layout:
 

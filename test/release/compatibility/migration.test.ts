@@ -250,7 +250,6 @@ describe('unusual data of version 0.1.0', { timeout: 120_000 }, () => {
     await expect(ids(after, 'custom').ready()).rejects.toMatchObject({ code: 'layout-mismatch' });
     const today = ids(after, 'custom', options);
     await today.ready();
-    expect(today.layout).toEqual(custom.layout);
     expect(today.decode(customId)).toEqual(custom.decode(customId));
     expect(ids(after, 'usual', { as: 'string' }).decode(usualId)).toEqual(usual.decode(usualId));
     await expect.poll(() => today.next() > customId, { timeout: 10_000 }).toBe(true);
@@ -275,7 +274,7 @@ describe('unusual data of version 0.1.0', { timeout: 120_000 }, () => {
     const [newest, aborted, ...older] = history;
     const outcome = { rollout: { state: 'aborted' } };
     expect(await today.history()).toEqual([newest, { ...aborted, ...outcome }, ...older]);
-    expect((await today.watch({ from: cursor, mode: 'every' }).next()).value).toMatchObject({
+    expect((await today.watch({ cursor, mode: 'every' }).next()).value).toMatchObject({
       type: 'changed',
       version: 5,
     });

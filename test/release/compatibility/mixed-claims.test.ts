@@ -7,7 +7,8 @@ import type { handler as sentinelHandler } from '../../../functions/sentinel/han
 import type { QueueRecord } from '../../../functions/sentinel/queue.ts';
 import { type Claims, claims } from '../../../lib/api/recipes.ts';
 import { Holdfast } from '../../../lib/index.ts';
-import { StreamBridge, startLocalTable } from '../../../lib/local/index.ts';
+import { startLocalTable } from '../../../lib/local/index.ts';
+import { StreamBridge } from '../../../lib/local/stream-bridge/stream-bridge.ts';
 import { startEventBridge } from '../../integration/functions/event-bridge-stub.ts';
 import { loadHandlerAt } from '../../integration/functions/load-handler.ts';
 import { startSqs } from '../../integration/functions/sqs-stub.ts';

@@ -36,19 +36,8 @@ function listUnexported(entries: readonly EntryPoint[]): string[] {
     .filter((finding) => !EXPORTED_ELSEWHERE.test(finding));
 }
 
-/**
- * Lists internal members that editors don't strike out, and others with the build's notice. The
- * constructor of an error is among the others, because users' fakes need it.
- */
-function listMismarked(entries: readonly EntryPoint[]): string[] {
-  return entries
-    .flatMap(listMembers)
-    .filter(({ path, isInternal, deprecation }) =>
-      isInternal && !path.endsWith('Error.constructor')
-        ? deprecation === undefined
-        : deprecation?.includes('Internal'),
-    )
-    .map(({ path }) => path);
+function listTagged(entries: readonly EntryPoint[]): string[] {
+  return entries.flatMap(listMembers).flatMap(({ path, isHidden }) => (isHidden ? [path] : []));
 }
 
 export function describeDeclarations(consumer: () => Consumer): void {
@@ -59,32 +48,27 @@ export function describeDeclarations(consumer: () => Consumer): void {
       entries = readEntryPoints(consumer().packageFolder);
     });
 
-    it('keep the internal members, and strike out all but the constructors of errors', () => {
-      const internal = entries.flatMap(listMembers).filter(({ isInternal }) => isInternal);
-      expect(internal.map(({ path }) => path)).toEqual(
-        expect.arrayContaining(['Slot.close', 'Config.listen', 'FanOut.constructor']),
-      );
-      expect(listMismarked(entries)).toEqual([]);
+    it('have no internal or deprecated member', () => {
+      const paths = entries.flatMap(listMembers).map(({ path }) => path);
+      expect(paths).toContain('Hold.release');
+      expect(paths).not.toContain('Config.listen');
+      expect(listTagged(entries)).toEqual([]);
     });
 
     it('export the types that public signatures name, for each entry point by itself', () => {
       expect(listUnexported(entries)).toEqual([]);
     });
 
-    it('are found wrong with a missing export, import or mark, or a mark too many', () => {
+    it('are found wrong with a missing export or import, or a deprecated member', () => {
       const broken = readEntryPoints(consumer().packageFolder, (text) =>
         text
           .replace(/^(export type \{ NumberValueLike|import type \{\}).*/gm, '')
-          .replaceAll('@deprecated Internal', 'Internal')
-          .replace('Reads an item of a type of yours.', '@deprecated Internal.')
-          .replace(/@internal(?= \*\/\s+constructor\(code)/, '@deprecated Internal.'),
+          .replace('Reads an item of a type of yours.', '@deprecated'),
       );
       expect(listUnexported(broken)).toEqual(
         expect.arrayContaining(['holdfast/transaction: NumberValueLike', 'holdfast/naming: Hold']),
       );
-      expect(listMismarked(broken)).toEqual(
-        expect.arrayContaining(['Hold.close', 'Transaction.get', 'HoldfastError.constructor']),
-      );
+      expect(listTagged(broken)).toContain('Transaction.get');
     });
 
     it('speak of no earlier release', () => {
@@ -92,7 +76,7 @@ export function describeDeclarations(consumer: () => Consumer): void {
       const texts = readdirSync(folder, { recursive: true, encoding: 'utf8' })
         .filter((file) => file.endsWith('.d.ts'))
         .map((file) => readFileSync(join(folder, file), 'utf8'));
-      // Give maintainers a `//` comment, and list the limits of mixed fleets in UPGRADING.md.
+      // Give maintainers a `//` comment instead.
       expect(texts.flatMap(findHistoryInComments)).toEqual([]);
       const controls = texts.map((text) => text.replace('Reads an item of a type', '$& in rc.3'));
       expect(controls.flatMap(findHistoryInComments)).toEqual([expect.stringContaining('rc.3')]);

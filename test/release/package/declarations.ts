@@ -84,8 +84,7 @@ export function listMembers({ checker, exports }: EntryPoint) {
     ]);
     return declarations.map((node) => ({
       path: `${owner}.${ts.getNameOfDeclaration(node)?.getText() ?? 'constructor'}`,
-      isInternal: hasTag(node, 'internal'),
-      deprecation: ts.getJSDocDeprecatedTag(node)?.getText(),
+      isHidden: hasTag(node, 'internal') || hasTag(node, 'deprecated'),
     }));
   });
 }

@@ -4,15 +4,13 @@ import type { handler as fanOutHandler } from '../../../functions/fanout/handler
 import type { StreamEvent } from '../../../functions/fanout/stream-record.ts';
 import type { handler as garbageHandler } from '../../../functions/garbage/handler.ts';
 import { Holdfast } from '../../../lib/index.ts';
-import {
-  type EventPattern,
-  type EventSourceMapping,
-  openDynamoStream,
-  StreamBridge,
-} from '../../../lib/local/index.ts';
+import type { EventPattern } from '../../../lib/local/stream-bridge/event-pattern.ts';
+import type { EventSourceMapping } from '../../../lib/local/stream-bridge/mapping.ts';
+import { StreamBridge } from '../../../lib/local/stream-bridge/stream-bridge.ts';
 import { type BusEvent, startEventBridge } from '../../integration/functions/event-bridge-stub.ts';
 import { loadHandlerAt } from '../../integration/functions/load-handler.ts';
 import { startSqs, UNREAD } from '../../integration/functions/sqs-stub.ts';
+import { openDynamoStream } from '../../support/tables/dynamo-stream.ts';
 import type { Item, Key } from '../../support/tables/language.ts';
 import { WireTable } from '../../support/tables/wire-table.ts';
 

@@ -1,4 +1,5 @@
-import { once, rateLimit } from '../../../lib/api/once.ts';
+import { once } from '../../../lib/api/once.ts';
+import { rateLimit } from '../../../lib/api/rate-limit.ts';
 import * as recipes from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';

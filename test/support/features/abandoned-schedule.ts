@@ -1,4 +1,4 @@
-import { schedule } from '../../../lib/api/once.ts';
+import { schedule } from '../../../lib/api/schedule.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import type { Run } from '../../../lib/extras/jobs/schedule/rows.ts';
 import { controlRow, scheduleRow } from '../../../lib/extras/jobs/schedule/versioned-row.ts';

@@ -35,22 +35,42 @@ describe('drain()', () => {
   }
 
   test.each([Number.NaN, '', Symbol('ms')])('warns of the time %o, and leaves', async (forMs) => {
-    const warnings = [expect.stringMatching(/^forMs: .* leaves at once$/)];
+    const warnings = [expect.stringMatching(/^drain.. ignores the time .*, and leaves at once/)];
     expect(await drain(forMs)).toEqual({ seconds: 0, warnings });
   });
 
   test.each([
-    [3_000, 3, 'ignores it'],
-    [Infinity, 0, 'leaves at once'],
-  ])('warns of a wrong signal, and leaves a wait of %d ms', async (forMs, seconds, reading) => {
-    const warnings = [expect.stringMatching(`^signal: .*AbortController, so drain.. ${reading}`)];
-    expect(await drain(forMs, { signal: new AbortController() })).toEqual({ seconds, warnings });
+    [3_000, 3, new AbortController()],
+    [Infinity, 0, 'SIGTERM'],
+  ])('warns of a wrong signal, and leaves a wait of %d ms', async (forMs, seconds, signal) => {
+    const warnings = [expect.stringMatching(/^drain.. ignores the option 'signal': .*AbortSignal/)];
+    expect(await drain(forMs, { signal })).toEqual({ seconds, warnings });
+  });
+
+  test('warns of an unknown option, and still heeds its signal', async () => {
+    const options = { signal: AbortSignal.abort(), reason: 'deploy' };
+    const warnings = [expect.stringMatching(/^drain.. ignores the option 'reason'/)];
+    expect(await drain(9_000, options)).toEqual({ seconds: 0, warnings });
   });
 
   test.each(['3000', { valueOf: () => 3_000 }])('waits for %o without a warning', async (forMs) => {
     expect(await drain(forMs)).toEqual({ seconds: 3, warnings: [] });
   });
 });
+
+test.each([{ reason: 'deploy' }, { timeoutMs: '5s' }, AbortSignal.abort()])(
+  'releaseExport() warns of %o, and releases',
+  async (options) => {
+    const { lib, stage, holdfast, warnings } = openUnused();
+    const lock = holdfast.lock('it');
+    const exported = await stage.run(
+      lib.exportHold(await stage.run(lock.acquire()), { leaseMs: 60_000 }),
+    );
+    await stage.run(lib.releaseExport(holdfast, exported, options as never));
+    expect(await stage.run(lock.isHeld())).toBe(false);
+    expect(warnings).toEqual([expect.stringMatching(/^releaseExport.. ignores/)]);
+  },
+);
 
 describe('a generator function', () => {
   guarantee('does not use up a key of once', { without: 'once-takes-a-generator' }, async (lib) => {
@@ -62,17 +82,16 @@ describe('a generator function', () => {
     return runs === 1;
   });
 
-  test('gets a warning as a callback that the sweep has no call for', async () => {
-    const { lib, stage, holdfast, warnings } = openUnused();
-    lib.onChanges({ 'config.changed': rows });
+  test('is refused as a callback that the sweep has no call for', async () => {
+    const { lib, stage, holdfast } = openUnused();
+    expect(() => lib.onChanges({ 'config.changed': rows })).toThrow(/config.changed.*generator/);
     const context = { getRemainingTimeInMillis: () => 60_000 };
     const scheduled = lib.onSchedule(holdfast, rows.bind(null));
-    await stage.run(scheduled({ schedule: 'report', time: 'noon' }, context));
-    const owners = warnings.filter((it) => /generator/.test(it)).map((it) => it.split(':')[0]);
-    expect(owners).toEqual(["onChanges() for 'config.changed'", 'onSchedule()']);
+    const running = stage.run(scheduled({ schedule: 'report', time: 'noon' }, context));
+    await expect(running).rejects.toThrow(/onSchedule.*generator/);
   });
 
-  test('gets no warning as a result, or while it is still protected', async () => {
+  test('is valid as a result, or while it is still protected', async () => {
     const { lib, stage, holdfast, warnings } = openUnused();
     const lock = holdfast.lock('it');
     await stage.run(lock.using(async () => rows()));
@@ -105,42 +124,37 @@ describe('a long name', () => {
   });
 });
 
-test('a boolean option gets a warning only if its value says the opposite', async () => {
-  const { stage, holdfast, warnings } = openUnused();
+test.each(['true', 'false', 1, 0, ''])('a boolean option refuses %o', async (value) => {
+  const { stage, holdfast } = openUnused();
   const lock = holdfast.lock('it');
-  for (const value of ['true', '1', 1, 0, '', null, 'false'] as never[]) {
-    await stage.run(lock.using(() => {}, { reentrant: value }));
-  }
-  for (const value of ['false', 0, 'true'] as never[]) {
-    await stage.run(lock.end('nobody', { immediate: value }));
-  }
-  expect(warnings).toEqual([
-    "reentrant: expected true or false, got 'false', so it counts as true",
-    "immediate: expected true or false, got 'true', so it counts as false",
-  ]);
+  const using = stage.run(lock.using(() => {}, { reentrant: value as never }));
+  await expect(using).rejects.toThrow('reentrant: expected true or false');
+  const ending = stage.run(lock.end('nobody', { immediate: value as never }));
+  await expect(ending).rejects.toThrow('immediate: expected true or false');
 });
 
 test.each([
-  ['Europe/London', '@every 1h', 0],
-  ['UTC', '0 3 * * *', 0],
-  ['Europe/London', '0 3 * * *', 1],
+  ['Europe/London', '@every 1h', false],
+  ['UTC', '0 3 * * *', false],
+  ['Europe/London', '0 3 * * *', true],
 ])(
-  "an empty time zone on a machine in %s, with '%s', has %d warnings",
-  async (zone, cron, count) => {
+  "an empty time zone on a machine in %s, with '%s', is refused: %s",
+  async (zone, cron, isRefused) => {
     vi.stubEnv('TZ', zone);
     onTestFinished(() => void vi.unstubAllEnvs());
-    const { lib, stage, holdfast, warnings } = openUnused();
-    await stage.run(lib.schedule(holdfast, 'it', cron, () => {}, { timeZone: '' }).stop());
-    expect(warnings).toEqual(Array(count).fill(expect.stringMatching(/^timeZone: .* machine's/)));
+    const { lib, stage, holdfast } = openUnused();
+    const start = () => lib.schedule(holdfast, 'it', cron, () => {}, { timeZone: '' });
+    if (isRefused) expect(start).toThrow(/^timeZone: /);
+    else await expect(stage.run(start().stop())).resolves.toBeUndefined();
   },
 );
 
-test('a value that can match nothing gets a warning', async () => {
-  const { lib, stage, holdfast, warnings } = openUnused();
-  lib.group(holdfast, 'web').balancer({ zone: 1 as never });
-  await stage.run(lib.endings(holdfast, 'it', { kind: 'slots', part: 3 as never }));
-  eventPattern({ names: 'limits' as never });
-  expect(warnings.map((it) => it.split(':')[0])).toEqual(['zone', 'part', 'names']);
+test('a value that can match nothing is refused', async () => {
+  const { lib, stage, holdfast } = openUnused();
+  expect(() => lib.group(holdfast, 'web').balancer({ zone: 1 as never })).toThrow(/^zone: /);
+  const listing = lib.endings(holdfast, 'it', { kind: 'slots', part: 3 as never });
+  await expect(stage.run(listing)).rejects.toThrow(/^part: /);
+  expect(() => eventPattern({ names: 'limits' as never })).toThrow(/^names: /);
 });
 
 test('end() refuses an id that is no string only if there is a holder', async () => {
@@ -158,21 +172,8 @@ test('fence() refuses an empty attribute, which later transactions would use', a
   expect(() => hold.fence(put, { attribute: '' })).toThrow(/^attribute: /);
 });
 
-test('acknowledge() refuses a reason that is no string, which later reads would fail on', async () => {
-  const { lib, stage, holdfast } = openUnused();
-  const limits = lib.config(holdfast, 'limits');
-  await stage.run(limits.publish(1));
-  const acknowledging = stage.run(limits.acknowledge({ reject: new Error('bad') as never }));
-  await expect(acknowledging).rejects.toMatchObject({ argument: 'reject' });
-});
-
-test("a schedule whose onError is no function warns of that, and of the job's error", async () => {
-  const { lib, stage, holdfast, warnings } = openUnused();
-  const fail = () => Promise.reject(new Error('the printer is on fire'));
-  const running = lib.schedule(holdfast, 'report', '@every 10s', fail, { onError: 'log' as never });
-  expect(warnings).toEqual([]);
-  await stage.advance(15_000);
-  await stage.run(running.stop());
-  expect(warnings[0]).toMatch(/^onError: expected a function/);
-  expect(warnings[1]).toContain('the printer is on fire');
+test('a schedule refuses an onError that is no function', () => {
+  const { lib, holdfast } = openUnused();
+  const options = { onError: 'log' as never };
+  expect(() => lib.schedule(holdfast, 'it', '@every 10s', () => {}, options)).toThrow(/^onError: /);
 });

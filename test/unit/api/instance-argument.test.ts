@@ -65,10 +65,8 @@ test('transactions() without options shows its call', () => {
   expect(() => (transactions as Untyped)(holdfast)).toThrow('transactions(holdfast, { tables })');
 });
 
-test('a fake instance is accepted where nothing needs a real one', async () => {
-  const status = { holders: [], waiting: [] };
-  const fake = { election: () => ({ explain: async () => status }) } as never;
+test('a fake instance is accepted where nothing needs a real one', () => {
+  const fake = {} as never;
   expect(onSchedule(fake, work)).toBeTypeOf('function');
   expect(distributeCronJobs(fake, { getCronJobs: () => new Map() })).toEqual([]);
-  expect(await FUNCTIONS.get('explain')?.(fake, 'election', 'it')).toMatchObject({ queue: [] });
 });

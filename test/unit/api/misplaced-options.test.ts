@@ -83,13 +83,29 @@ async function warningsOf(open: Open, lists: readonly unknown[][], lib = unused)
   return warnings;
 }
 
-test.each(ALL)('%s says where an option goes', async (name, [advice, open]) => {
-  // A warning is emitted once for each text, and two calls have the name `release`.
-  const option = name.includes('.') ? 'leaseMs' : 'timeoutMs';
-  const warnings = await warningsOf(open, [[{ [option]: 60_000 }]]);
-  expect(warnings).toEqual([expect.stringContaining(advice)]);
-  expect(warnings[0]).toContain(`${name.split('.').at(-1)}() ignores the option '${option}'`);
-});
+const isCleanup = ([name]: readonly [string, unknown]) =>
+  name in WITHOUT_PARAMETERS && name !== 'downgrade';
+
+test.each(ALL.filter((each) => !isCleanup(each)))(
+  '%s refuses an option, and says where it goes',
+  async (_, [advice, open]) => {
+    await expect(warningsOf(open, [[{ timeoutMs: 60_000 }]])).rejects.toMatchObject({
+      code: 'invalid-argument',
+      message: expect.stringContaining(advice),
+    });
+  },
+);
+
+test.each(ALL.filter(isCleanup))(
+  '%s cleans up, and says where an option goes',
+  async (name, [advice, open]) => {
+    // A warning is emitted once for each text, and two calls have the name `release`.
+    const option = name.includes('.') ? 'leaseMs' : 'timeoutMs';
+    const warnings = await warningsOf(open, [[{ [option]: 60_000 }]]);
+    expect(warnings).toEqual([expect.stringContaining(advice)]);
+    expect(warnings[0]).toContain(`${name.split('.').at(-1)}() ignores the option '${option}'`);
+  },
+);
 
 test.each(ALL)('%s is quiet about what map and forEach pass', async (_, [, open]) => {
   expect(await warningsOf(open, [[0, ['it']], [{}], [{ signal: undefined }]])).toEqual([]);
@@ -127,11 +143,3 @@ guarantee(
   { without: 'results-taken-for-options' },
   async (lib) => (await warningsOf((it) => method(it, 'close'), EVENTS, lib)).length === 0,
 );
-
-test('a misplaced option is not applied', async () => {
-  captureWarnings();
-  const stage = new Stage();
-  const lock = method(stage.process('a').holdfast, 'lock', 'it')({ leaseMs: 600_000 });
-  const held = await stage.run((lock as ReturnType<Holdfast['lock']>).acquire());
-  expect(held.remainingMs()).toBeLessThan(60_000);
-});

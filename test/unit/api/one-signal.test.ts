@@ -1,7 +1,9 @@
 import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
-import { once, partitions, quota, rateLimit } from '../../../lib/api/once.ts';
+import { once } from '../../../lib/api/once.ts';
+import { rateLimit } from '../../../lib/api/rate-limit.ts';
 import { barrier, latch, locks, semaphore } from '../../../lib/api/recipes.ts';
+import { partitions, quota } from '../../../lib/api/sharing.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';

@@ -1,6 +1,6 @@
 /** The shared tests of the calls that run until their signal aborts. */
 import { expect, test, vi } from 'vitest';
-import { partitions } from '../../../lib/api/once.ts';
+import { partitions } from '../../../lib/api/sharing.ts';
 import type { Failure } from '../../../lib/core/table/engine.ts';
 import type { Hold, Holdfast } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';

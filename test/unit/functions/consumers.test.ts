@@ -46,7 +46,6 @@ describe('a function for changes', () => {
     const detail: LockReleasedDetail = { v: 1, namespace: 'photos', name: 'it', token: 7 };
     const heard: Sequenced<LockReleasedDetail>[] = [];
     const reactions: Reactions = { 'lock.released': async () => undefined };
-    expect(await reactions['lock.released']?.(detail, {} as never).then(() => 7)).toBe(7);
     await onChanges(reactions)(event('lock.released', detail));
     const timed = { ...event('lock.released', detail), time: '1970-01-01T00:00:05Z' };
     await onChanges({ 'lock.released': (given) => heard.push(given) })(timed);

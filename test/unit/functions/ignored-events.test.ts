@@ -1,8 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import { onChanges } from '../../../functions/index.ts';
-import { VirtualClock } from '../../../lib/testing/index.ts';
-import { forgetWarnings } from '../../behavior/warnings.ts';
-import type { Library } from '../../mutation/load.ts';
+import * as library from '../../mutation/surface.ts';
+import { forgetWarnings } from '../../support/stage/forget-warnings.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
 
 const detail = { v: 1, namespace: 'default', name: 'it', revision: 1, change: 'changed' };
@@ -10,7 +9,7 @@ const event = { source: 'holdfast', 'detail-type': 'config.changed', detail };
 const record = { eventSource: 'aws:sqs', body: JSON.stringify(event) };
 const react = () => {};
 
-beforeEach(() => forgetWarnings({ VirtualClock } as Library));
+beforeEach(() => forgetWarnings(library));
 
 test.each<[string, unknown, string]>([
   ['a bare function', react, "onChanges({ 'config.changed': react })"],

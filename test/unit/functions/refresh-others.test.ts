@@ -63,11 +63,11 @@ describe('refreshOthers', () => {
     expect(await handle(RELEASED)).toMatchObject({ value: 2 });
   });
 
-  test('must be a boolean, and a misspelling gets a warning', () => {
-    const warnings = captureWarnings();
+  test('must be a boolean, and a misspelling is refused', () => {
     expect(() => onChanges({}, { refreshOthers: 'false' as never })).toThrow('true or false');
-    onChanges({}, { refreshOther: false } as never);
-    expect(warnings).toEqual([expect.stringContaining("did you mean 'refreshOthers'")]);
+    expect(() => onChanges({}, { refreshOther: false } as never)).toThrow(
+      "did you mean 'refreshOthers'",
+    );
   });
 
   test('is not confused by the index that map() passes, in types or at run time', async () => {

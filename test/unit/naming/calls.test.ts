@@ -133,7 +133,6 @@ describe('a name', () => {
     expect([await claim('Zoë'), await claim('zoë')]).toEqual(['Zoë', 'Zoë']);
     await stage.advance(10_000);
     expect(await claim('ZOË')).toBe('ZOË');
-    expect((await stage.run(users.rename('zoë', 'Zoë', me))).name).toBe('Zoë');
   });
 
   test('that is taken is a field of the error', async () => {

@@ -99,7 +99,6 @@ export const DEPLOYS = {
           ({ holdfast }) =>
           async ({ id, isLarge }, options) => {
             const pool = lib.config(holdfast, 'pool', { versions: 10 });
-            trace.note(`${id} compacts`, await pool.compact());
             const change = isLarge ? pool.delete(options) : pool.publish({ id }, options);
             const { version } = await change;
             trace.note(`${id} compares`, await pool.diff(version - 1, version, options));

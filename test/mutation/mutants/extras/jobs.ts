@@ -222,8 +222,8 @@ export const JOBS_MUTANTS = [
     name: 'once-takes-a-generator',
     realBug: 'a key counts as done, although the body of its generator has never run',
     file: 'lib/extras/jobs/once/once.ts',
-    find: 'if (isGenerator(fn)) {',
-    replace: 'if (false) {',
+    find: "checkCallback('fn', fn);\n  checkWait(",
+    replace: 'checkWait(',
   },
   {
     name: 'run-judged-late',

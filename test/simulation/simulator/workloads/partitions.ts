@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
-import type { PartitionWork } from '../../../../lib/api/once.ts';
+import type { PartitionWork } from '../../../../lib/api/sharing.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { checkPermits } from '../../checkers/permits.ts';

@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
-import type { QuotaOptions } from '../../../../lib/api/once.ts';
+import type { QuotaOptions } from '../../../../lib/api/sharing.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { checkBudget, type Use } from '../../checkers/budget.ts';

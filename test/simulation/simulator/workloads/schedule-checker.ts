@@ -1,4 +1,4 @@
-import type { CatchUp, Run } from '../../../../lib/api/once.ts';
+import type { CatchUp, Run } from '../../../../lib/api/schedule.ts';
 import type { Control, Schedule } from '../../../../lib/extras/jobs/schedule/rows.ts';
 import { failed, passed, type Verdict } from '../../checkers/verdict.ts';
 

@@ -1,5 +1,5 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
-import { type Job, scheduleControl } from '../../../../lib/api/once.ts';
+import { type Job, scheduleControl } from '../../../../lib/api/schedule.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { isHoldfastError } from '../../../../lib/core/util/errors.ts';

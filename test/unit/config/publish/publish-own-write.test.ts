@@ -83,7 +83,6 @@ test('a callback of onCommit sees a version that the transaction published after
 
 test.each<[string, (limits: Config<unknown>) => Promise<unknown>]>([
   ['abort', (limits) => limits.rollout.abort()],
-  ['acknowledge', (limits) => limits.acknowledge({ reject: 'no' })],
   ['supersede', (limits) => limits.publish(3, { rollout, supersede: true })],
 ])('a process that only publishes leaves its version after %s', async (_, undo) => {
   const stage = new Stage();

@@ -17,7 +17,6 @@ test('a publisher that names no number of versions keeps as many as the last tha
   const operator = configs.of(b);
   await configs.publishes(configs.of(a, { versions: 1_000 }), 1);
   await configs.publishes(operator, ...many(109));
-  expect(await configs.stage.run(operator.compact())).toBe(0);
   expect(await kept(configs)).toBe(110);
   await configs.publishes(configs.of(a, { versions: 50 }), 1);
   await configs.publishes(operator, ...many(9));

@@ -3,7 +3,6 @@ import { z } from 'zod';
 import { config } from '../../../../lib/config/index.ts';
 import type { Get } from '../../../../lib/core/table/engine.ts';
 import { Holdfast } from '../../../../lib/index.ts';
-import { LocalHints } from '../../../../lib/local/local-hints.ts';
 import { MemoryEngine } from '../../../../lib/testing/emulator/engine.ts';
 import { FaultEngine } from '../../../../lib/testing/fault-engine.ts';
 import { ItemHistory } from '../../../../lib/testing/item-history.ts';
@@ -11,6 +10,7 @@ import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../../lib/testing/virtual-clock.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { Configs, type Limits, Listener } from '../../../support/features/configs.ts';
+import { LocalHints } from '../../../support/features/local-hints.ts';
 import type { Process } from '../../../support/stage/simulated-process.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
 

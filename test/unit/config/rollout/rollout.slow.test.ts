@@ -3,10 +3,10 @@ import { z } from 'zod';
 import { config } from '../../../../lib/config/index.ts';
 import { lengthOf, percentAfter, shareOf } from '../../../../lib/config/rollout/rollout.ts';
 import { Holdfast } from '../../../../lib/index.ts';
-import { LocalHints } from '../../../../lib/local/local-hints.ts';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { Configs } from '../../../support/features/configs.ts';
+import { LocalHints } from '../../../support/features/local-hints.ts';
 import { Call } from '../../../support/stage/call.ts';
 
 const STEPS = [10, 20, 30, 40, 50, 60, 70, 80, 90].map((percent) => ({ percent, forMs: 60_000 }));

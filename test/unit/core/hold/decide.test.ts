@@ -6,6 +6,7 @@ import {
   type Knowledge,
   type SessionSight,
 } from '../../../../lib/core/hold/decide.ts';
+import { NO_HAND_OVER } from '../../../../lib/core/hold/row/presence.ts';
 import type { Holder, Row, Waiter } from '../../../../lib/core/hold/row/rows.ts';
 import { guarantee } from '../../../mutation/control.ts';
 
@@ -36,7 +37,7 @@ function holder(until: number, more: Partial<Holder> = {}): Holder {
 }
 
 function waiter(id: string, units = 1): Waiter {
-  return { id, units, order: 1 };
+  return { id, units, order: 1, presence: { ...NO_HAND_OVER, seenAt: NOW } };
 }
 
 const ALIVE = holder(NOW + 5_000);
@@ -109,12 +110,6 @@ describe('the next step', () => {
     expect(stepOf(2, ticket(99, 0))).toEqual({ kind: 'join', most: 3, called: 10 });
     expect(stepOf(47, ticket(1, 1_001)).kind).toBe('join');
     expect(stepOf(48, ticket(1, 1_001)).kind).toBe('wait');
-  });
-
-  test('joins behind a long queue of the previous release without a ticket', () => {
-    const queue = Array.from({ length: 48 }, (_, index) => waiter(`${index}`));
-    const step = decide(row({ holders: [ALIVE], queue }), contender(), known(), undefined);
-    expect(step).toEqual({ kind: 'join', most: 58 });
   });
 
   test('polls again at the earliest time when the holder can be dead', () => {

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { partitions, quota, schedule } from '../../../../lib/api/once.ts';
+import { schedule } from '../../../../lib/api/schedule.ts';
+import { partitions, quota } from '../../../../lib/api/sharing.ts';
 import { config } from '../../../../lib/config/index.ts';
 import type { Failure } from '../../../../lib/core/table/engine.ts';
 import { aborted } from '../../../../lib/core/util/abort.ts';

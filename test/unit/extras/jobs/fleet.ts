@@ -1,4 +1,4 @@
-import { type Job, type ScheduleOptions, schedule } from '../../../../lib/api/once.ts';
+import { type Job, type ScheduleOptions, schedule } from '../../../../lib/api/schedule.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { ClientClockOptions } from '../../../../lib/testing/client-clock.ts';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';

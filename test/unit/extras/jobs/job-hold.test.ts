@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { once, schedule } from '../../../../lib/api/once.ts';
+import { once } from '../../../../lib/api/once.ts';
+import { schedule } from '../../../../lib/api/schedule.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { Hold } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';

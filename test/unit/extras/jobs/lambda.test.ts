@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
-import { once, onSchedule, partitions, quota, schedule } from '../../../../lib/api/once.ts';
+import { once } from '../../../../lib/api/once.ts';
+import { onSchedule, schedule } from '../../../../lib/api/schedule.ts';
+import { partitions, quota } from '../../../../lib/api/sharing.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { Stage } from '../../../support/stage/stage.ts';

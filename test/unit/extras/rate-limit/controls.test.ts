@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type RateLimit, rateLimit } from '../../../../lib/api/once.ts';
+import { type RateLimit, rateLimit } from '../../../../lib/api/rate-limit.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';
 import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { rateLimit } from '../../../../lib/api/once.ts';
+import { rateLimit } from '../../../../lib/api/rate-limit.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { localHoldfast } from '../../../../lib/local/index.ts';

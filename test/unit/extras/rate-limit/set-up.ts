@@ -1,4 +1,8 @@
-import { type RateLimit, type RateLimitOptions, rateLimit } from '../../../../lib/api/once.ts';
+import {
+  type RateLimit,
+  type RateLimitOptions,
+  rateLimit,
+} from '../../../../lib/api/rate-limit.ts';
 import { VirtualTable } from '../../../../lib/testing/index.ts';
 
 export const MINUTE_MS = 60_000;

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { quota } from '../../../../lib/api/once.ts';
+import { quota } from '../../../../lib/api/sharing.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { Process } from '../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../support/stage/stage.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { QuotaOptions } from '../../../../lib/api/once.ts';
+import type { QuotaOptions } from '../../../../lib/api/sharing.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../mutation/load.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type QuotaOptions, quota } from '../../../../lib/api/once.ts';
+import { type QuotaOptions, quota } from '../../../../lib/api/sharing.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import { guarantee } from '../../../mutation/control.ts';

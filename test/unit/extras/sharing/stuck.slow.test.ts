@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { partitions } from '../../../../lib/api/once.ts';
+import { partitions } from '../../../../lib/api/sharing.ts';
 import { aborted } from '../../../../lib/core/util/abort.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { countOf, proposalOf, rotationOf } from '../../../../lib/extras/sharing/assignment.ts';

@@ -10,11 +10,12 @@ import { headPoller } from '../../../../lib/core/watch/head-poller.ts';
 import { announce, HEAD, headOf } from '../../../../lib/group/rows.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import type { HintMessage } from '../../../../lib/integrations/mqtt/message.ts';
-import { LocalHints, StreamBridge } from '../../../../lib/local/index.ts';
 import { ChangeFeed } from '../../../../lib/local/stream-bridge/change-feed.ts';
+import { StreamBridge } from '../../../../lib/local/stream-bridge/stream-bridge.ts';
 import type { StreamImage } from '../../../../lib/local/stream-bridge/stream-source.ts';
 import { MemoryEngine } from '../../../../lib/testing/emulator/engine.ts';
 import { SeededRandom, VirtualClock } from '../../../../lib/testing/index.ts';
+import { LocalHints } from '../../../support/features/local-hints.ts';
 
 const NAMES = Array.from({ length: 20 }, (_, index) => `group-${index}`);
 const CHANGES = 10_000;

@@ -1,6 +1,7 @@
-import type { BridgeRecord, StreamBridgeOptions } from '../../../../lib/local/index.ts';
-import * as local from '../../../../lib/local/index.ts';
+import type { BridgeRecord } from '../../../../lib/local/index.ts';
 import { ChangeFeed } from '../../../../lib/local/stream-bridge/change-feed.ts';
+import type { StreamBridgeOptions } from '../../../../lib/local/stream-bridge/stream-bridge.ts';
+import * as local from '../../../../lib/local/stream-bridge/stream-bridge.ts';
 import type { ShardRead, StreamSource } from '../../../../lib/local/stream-bridge/stream-source.ts';
 import { SeededRandom, VirtualClock } from '../../../../lib/testing/index.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { FailureRecord } from '../../../../lib/local/index.ts';
+import type { FailureRecord } from '../../../../lib/local/stream-bridge/failure-record.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { items, Scene, withReads } from './scene.ts';
 

@@ -1,6 +1,5 @@
 import { expectTypeOf, test } from 'vitest';
 import type { Claim, Claimed, Claims } from '../../../../lib/api/recipes.ts';
-import type { HoldfastErrorCode } from '../../../../lib/index.ts';
 import type { Transaction } from '../../../../lib/transaction/index.ts';
 
 test('the steps of claims have the types of their calls', () => {
@@ -15,11 +14,4 @@ test('the steps of claims have the types of their calls', () => {
     return tx.claim(jobs, { owner: 'a', leaseMs: 1 });
   };
   expectTypeOf(use).returns.resolves.toEqualTypeOf<Claimed>();
-});
-
-test('claims change no type that a program can have derived', () => {
-  // `Parameters` and `bind` see the last overload.
-  expectTypeOf<Parameters<Transaction['guard']>['length']>().toEqualTypeOf<1>();
-  expectTypeOf<Parameters<Transaction['claim']>['length']>().toEqualTypeOf<3>();
-  expectTypeOf<Extract<HoldfastErrorCode, 'claims-full'>>().toBeNever();
 });

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { schedule } from '../../../../lib/api/once.ts';
 import { semaphore } from '../../../../lib/api/recipes.ts';
+import { schedule } from '../../../../lib/api/schedule.ts';
 import { config } from '../../../../lib/config/index.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { encodeItem } from '../../../../lib/core/table/codec.ts';

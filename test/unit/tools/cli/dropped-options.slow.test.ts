@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { schedule } from '../../../../lib/api/once.ts';
+import { schedule } from '../../../../lib/api/schedule.ts';
 import { config } from '../../../../lib/config/index.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';

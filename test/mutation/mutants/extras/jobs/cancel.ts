@@ -144,13 +144,6 @@ export const JOBS_CANCEL_MUTANTS = [
     replace: '',
   },
   {
-    name: 'key-of-the-recipe-canceled',
-    realBug: 'the evidence of an open refund leaves the list',
-    file: 'lib/extras/jobs/once/cancel.ts',
-    find: 'await this.#refuseKeyOfRecipe();',
-    replace: '',
-  },
-  {
     name: 'pending-cancellation-unlisted',
     realBug: 'an open refund shows as a success',
     file: 'lib/extras/jobs/once/once-control.ts',

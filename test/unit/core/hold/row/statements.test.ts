@@ -1,4 +1,5 @@
 import { expect } from 'vitest';
+import { NO_HAND_OVER } from '../../../../../lib/core/hold/row/presence.ts';
 import type { Entry, UnitRequest } from '../../../../../lib/core/hold/row/rows.ts';
 import { type Control, guarantee } from '../../../../mutation/control.ts';
 import type { Library } from '../../../../mutation/load.ts';
@@ -29,7 +30,13 @@ function statementsOf({ holdStatements: rows }: Library) {
       ),
     release: (id: string) => rows.release(ROW, id, 3_000),
     handOver: (from: string, to: string, token: number) =>
-      rows.handOver(ROW, from, { id: to, units: LIMIT, order: 0 }, entry(LIMIT, token), 3_000),
+      rows.handOver(
+        ROW,
+        from,
+        { id: to, units: LIMIT, order: 0, presence: { ...NO_HAND_OVER, seenAt: 0 } },
+        entry(LIMIT, token),
+        3_000,
+      ),
     bind: (id: string) => rows.bind(ROW, { id, token: 100 }, 'session', 4_000),
     join: (id: string, units: number, now = 5_000) => rows.join(ROW, request(id, units), 32, now),
     leave: (id: string, units: number, isFirst = false) =>

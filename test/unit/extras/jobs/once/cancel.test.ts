@@ -3,7 +3,7 @@ import type { OnceCancelOptions } from '../../../../../lib/api/once.ts';
 import { DAY_MS } from '../../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { loadLibrary } from '../../../../mutation/load.ts';
-import { decline, KEY, MONTH_MS } from './payments.ts';
+import { KEY, MONTH_MS } from './payments.ts';
 import { LAG_MS, Refunds } from './refunds.ts';
 
 const today = await loadLibrary();
@@ -189,23 +189,6 @@ guarantee(
     expect(await stage.status()).toMatchObject({ cancellation: 'pending' });
     await stage.cancel();
     return stage.isRefunded;
-  },
-);
-
-guarantee(
-  'only the key of an interrupted recipe is refused, whatever its answer contains',
-  { without: 'key-of-the-recipe-canceled' },
-  async (library) => {
-    const verdicts = [];
-    for (const answer of ['cancelled', { url: '/cancel/' }, 410]) {
-      const stage = new Refunds(library);
-      await stage.run(stage.call(stage.ada, () => answer));
-      for (const key of [`${KEY}/cancel/${JSON.stringify(answer)}`, `${KEY}/cancel/"other"`]) {
-        await stage.run(library.once(stage.ada.holdfast, key, decline).catch(String));
-        verdicts.push(await stage.cancel({}, stage.ada, key));
-      }
-    }
-    return verdicts.join() === Array(3).fill('invalid-argument,cancelled').join();
   },
 );
 

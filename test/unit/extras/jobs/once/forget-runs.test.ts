@@ -6,7 +6,6 @@ import { guarantee } from '../../../../mutation/control.ts';
 import { loadLibrary } from '../../../../mutation/load.ts';
 import { nameOfCall, type RequestName } from '../../../../support/stage/request-name.ts';
 import type { Process } from '../../../../support/stage/simulated-process.ts';
-import { allowWarning } from '../../../../support/stage/warnings.ts';
 import { decline, HOUR_MS, KEY, Payments, untilAborted, type Work } from './payments.ts';
 
 const UNFINISHED = { unfinished: true };
@@ -140,7 +139,6 @@ guarantee(
   'a misspelled `unfinished` erases no success',
   { without: 'misspelled-forget-erases-a-success' },
   async (library) => {
-    allowWarning(/did you mean 'unfinished'/);
     const stage = new Payments(library);
     await stage.fail('first');
     await stage.pay('second');
@@ -154,43 +152,24 @@ guarantee(
   },
 );
 
-test.each([[true], ['true'], ['unfinished'], ['--unfinished'], ['unfinshed'], [['unfinished']]])(
-  'forget(%o) erases a failure, but throws instead of erasing a success',
-  async (bare) => {
-    allowWarning(/ignores the option '0'/);
+test.each([[true], ['unfinished'], [['unfinished']], [{ force: true }], [{ unfinshed: false }]])(
+  'forget(%o) throws, and erases nothing',
+  async (wrong) => {
     const stage = new Payments(await loadLibrary());
-    const forget = () => stage.run(stage.control.forget(bare as never));
-    await stage.fail('first');
-    expect(await forget()).toBe(true);
-    await stage.pay('second');
-    await expect(forget()).rejects.toMatchObject({ code: 'invalid-argument' });
-    expect(await stage.pay('third')).toBe('second');
+    await stage.pay('first');
+    const forgetting = stage.run(stage.control.forget(wrong as never));
+    await expect(forgetting).rejects.toMatchObject({ code: 'invalid-argument' });
+    expect(await stage.pay('second')).toBe('first');
   },
 );
 
-test.each([undefined, null, false, 0, 1, 'finished', 'unfinished/7'])(
+test.each([undefined, null, 0, 1])(
   'forget(%o), as a callback may be called, erases a success',
   async (argument) => {
     const stage = new Payments(await loadLibrary());
     await stage.pay('first');
     expect(await stage.run(stage.control.forget(argument as never))).toBe(true);
     expect(await stage.pay('second')).toBe('second');
-  },
-);
-
-test.each([
-  ['fail', { unfinshed: true }],
-  ['pay', { unfinshed: false }],
-  ['pay', { unfinshed: true, unfinished: false }],
-  ['pay', { force: true }],
-] as const)(
-  'after a run that would %s, forget(%o) ignores the unknown option',
-  async (ending, options) => {
-    allowWarning(/forget\(\)/);
-    const stage = new Payments(await loadLibrary());
-    await stage[ending]('first');
-    expect(await stage.run(stage.control.forget(options as never))).toBe(true);
-    expect(await stage.state()).toBe('forgotten');
   },
 );
 

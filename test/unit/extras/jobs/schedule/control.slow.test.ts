@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { scheduleControl } from '../../../../../lib/api/once.ts';
+import { scheduleControl } from '../../../../../lib/api/schedule.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import type { Library } from '../../../../mutation/load.ts';
 import { Fleet, HOUR_MS, MINUTE_MS, pass } from '../fleet.ts';

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import type { DeleteScheduleOptions, Job, ScheduleOptions } from '../../../../../lib/api/once.ts';
+import type {
+  DeleteScheduleOptions,
+  Job,
+  ScheduleOptions,
+} from '../../../../../lib/api/schedule.ts';
 import * as today from '../../../../../lib/api/schedule.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../../mutation/control.ts';

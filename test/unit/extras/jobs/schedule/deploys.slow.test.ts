@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Job, schedule } from '../../../../../lib/api/once.ts';
+import { type Job, schedule } from '../../../../../lib/api/schedule.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import type { Library } from '../../../../mutation/load.ts';

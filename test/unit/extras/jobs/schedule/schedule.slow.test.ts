@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { type ScheduleOptions, schedule } from '../../../../../lib/api/once.ts';
+import { type ScheduleOptions, schedule } from '../../../../../lib/api/schedule.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { Stage } from '../../../../support/stage/stage.ts';

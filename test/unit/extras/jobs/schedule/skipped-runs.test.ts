@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { schedule } from '../../../../../lib/api/once.ts';
+import { schedule } from '../../../../../lib/api/schedule.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { Stage } from '../../../../support/stage/stage.ts';
 import { captureWarnings } from '../../../../support/stage/warnings.ts';

@@ -14,12 +14,12 @@ test.each([
   ['bst', 'Asia/Dhaka'],
   ['AST', 'America/Anchorage'],
   ['NST', 'Pacific/Auckland'],
-])('the time zone %s gets a warning that names %s', (timeZone, chosen) => {
-  expect(warningsOf('0 9 * * *', timeZone)).toEqual([expect.stringContaining(chosen)]);
+])('the time zone %s is refused with the name %s', (timeZone, chosen) => {
+  expect(() => warningsOf('0 9 * * *', timeZone)).toThrow(chosen);
 });
 
-test('a misleading abbreviation in CRON_TZ gets the warning too', () => {
-  expect(warningsOf('CRON_TZ=ART 0 9 * * *')).toEqual([expect.stringContaining('Africa/Cairo')]);
+test('a misleading abbreviation in CRON_TZ is refused too', () => {
+  expect(() => warningsOf('CRON_TZ=ART 0 9 * * *')).toThrow('Africa/Cairo');
 });
 
 test.each(['UTC', 'GMT', 'CET', 'EST', 'CST', 'PST', 'IST', 'JST', 'Asia/Dhaka', 'Brazil/East'])(

@@ -21,7 +21,6 @@ guarantee(
       get: (limits) => limits.get(),
       valueFor: (limits) => limits.valueFor('ada'),
       ready: (limits) => limits.ready(),
-      acknowledge: (limits) => limits.acknowledge(),
       long: (limits) => limits.get({ maxAgeMs: 300_000 }),
       endless: (limits) => limits.get({ maxAgeMs: Infinity }),
     };

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { schedule } from '../../../../../../lib/api/once.ts';
+import { schedule } from '../../../../../../lib/api/schedule.ts';
 import { partitions } from '../../../../../../lib/extras/sharing/partitions.ts';
 import { quota } from '../../../../../../lib/extras/sharing/quota.ts';
 import { Holdfast } from '../../../../../../lib/index.ts';

@@ -74,9 +74,7 @@ test('a job without a process is overdue, and an unknown one is not healthy', as
   const row = { revision: 0, upTo: 0, runs: [] };
   await client.write(putRevision(address, row), () => undefined);
   expect(await check(contextOf(holdfast), ['old'])).toMatchObject({ exitCode: 3 });
-  expect((await control(contextOf(holdfast), 'old', 'pause')).text).toMatch(
-    /without effect.*rc\.1/,
-  );
+  expect((await control(contextOf(holdfast), 'old', 'pause')).text).toMatch(/without effect/);
 });
 
 test('a function that is no longer invoked passes the check, which says why', async () => {

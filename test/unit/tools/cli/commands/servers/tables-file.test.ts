@@ -130,15 +130,11 @@ test('the order of attributes is no change of a stored table', async () => {
   expect(warnings).toEqual([]);
 });
 
-test('the option `tables` warns if it is a response of DynamoDB', async () => {
-  const warnings = captureWarnings();
+test('the option `tables` refuses a response of DynamoDB', async () => {
   await create({ TableDescription: SCHEMA, renamed: { ...SCHEMA, TableName: 'orders' } });
-  await create({ Table: { ...SCHEMA, TableName: 'orders' } });
-  await create({ TableNames: ['orders', 'photos'] });
-  expect(warnings).toEqual([
-    expect.stringContaining("named 'Table'"),
-    expect.stringContaining("named 'TableNames'"),
-  ]);
+  const described = create({ Table: { ...SCHEMA, TableName: 'orders' } });
+  await expect(described).rejects.toThrow("named 'Table'");
+  await expect(create({ TableNames: ['orders', 'photos'] })).rejects.toThrow("named 'TableNames'");
 });
 
 /** Makes a key schema of words such as `HASH:user`. */

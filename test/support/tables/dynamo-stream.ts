@@ -1,8 +1,14 @@
 import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import type { Shard as ApiShard, DynamoDBStreamsClient } from '@aws-sdk/client-dynamodb-streams';
-import { HoldfastError } from '../../core/util/errors.ts';
+import * as sdk from '@aws-sdk/client-dynamodb-streams';
+import { HoldfastError } from '../../../lib/core/util/errors.ts';
+import type {
+  Position,
+  Shard,
+  ShardRead,
+  StreamSource,
+} from '../../../lib/local/stream-bridge/stream-source.ts';
 import { bridgeRecordOf } from './record-shape.ts';
-import type { Position, Shard, ShardRead, StreamSource } from './stream-source.ts';
 
 /** The stream of a table on DynamoDB, with its own client. */
 export interface DynamoStream extends StreamSource {
@@ -10,20 +16,11 @@ export interface DynamoStream extends StreamSource {
   close(): void;
 }
 
-/**
- * Opens the stream of a table on DynamoDB, or on an emulator with a Streams API.
- *
- * Don't use this in production. DynamoDB allows two readers per shard, so leave them to Lambda.
- *
- * @throws HoldfastError `peer-missing` when `@aws-sdk/client-dynamodb-streams` is not installed,
- *   `table-missing` when the table does not exist or has no stream
- */
+/** Opens the stream of a table on an emulator with a Streams API. */
 export async function openDynamoStream(
-  // A type of `client-dynamodb`, because those of the optional peer may not be installed.
   clientConfig: DynamoDBClientConfig,
   tableName: string,
 ): Promise<DynamoStream> {
-  const sdk = await loadSdk();
   const client = new sdk.DynamoDBStreamsClient(clientConfig);
   const { Streams = [] } = await client.send(new sdk.ListStreamsCommand({ TableName: tableName }));
   const arn = Streams.at(-1)?.StreamArn;
@@ -33,25 +30,14 @@ export async function openDynamoStream(
   }
   return {
     arn,
-    shards: () => listShards(sdk, client, arn),
-    open: (shardId, position) => openShard(sdk, client, arn, shardId, position),
-    read: (iterator, limit) => readShard(sdk, client, arn, iterator, limit),
+    shards: () => listShards(client, arn),
+    open: (shardId, position) => openShard(client, arn, shardId, position),
+    read: (iterator, limit) => readShard(client, arn, iterator, limit),
     close: () => client.destroy(),
   };
 }
 
-type Sdk = typeof import('@aws-sdk/client-dynamodb-streams');
-
-async function loadSdk(): Promise<Sdk> {
-  try {
-    return await import('@aws-sdk/client-dynamodb-streams');
-  } catch (cause) {
-    const message = 'to read streams, install the package @aws-sdk/client-dynamodb-streams';
-    throw new HoldfastError('peer-missing', message, { cause });
-  }
-}
-
-async function listShards(sdk: Sdk, client: DynamoDBStreamsClient, arn: string): Promise<Shard[]> {
+async function listShards(client: DynamoDBStreamsClient, arn: string): Promise<Shard[]> {
   const shards: ApiShard[] = [];
   let last: string | undefined;
   do {
@@ -76,7 +62,6 @@ const ITERATOR_TYPES = {
 } as const;
 
 async function openShard(
-  sdk: Sdk,
   client: DynamoDBStreamsClient,
   arn: string,
   shardId: string,
@@ -99,7 +84,6 @@ async function openShard(
 }
 
 async function readShard(
-  sdk: Sdk,
   client: DynamoDBStreamsClient,
   arn: string,
   iterator: string,

@@ -1,15 +1,13 @@
-import type { Hint, HintSubscriber, HintTopic, HintTransport } from '../core/runtime/hints.ts';
+import type {
+  Hint,
+  HintSubscriber,
+  HintTopic,
+  HintTransport,
+} from '../../../lib/core/runtime/hints.ts';
 
 /**
- * Hints between the instances of one process, for tests and for programs that run several
- * instances. Always connected. A hint reaches every subscriber, also in the instance that
- * published it, before `publish` returns.
- *
- * @example
- * ```ts
- * const hints = new LocalHints();
- * const holdfast = new Holdfast({ hints });
- * ```
+ * Hints between the instances of one process. Always connected. A hint reaches every subscriber,
+ * also in the instance that published it, before `publish` returns.
  */
 export class LocalHints implements HintTransport {
   readonly #subscribers = new Map<string, Set<HintSubscriber>>();

@@ -1,4 +1,4 @@
-import type { BridgeRecord, StreamImage } from './stream-source.ts';
+import type { BridgeRecord, StreamImage } from '../../../lib/local/stream-bridge/stream-source.ts';
 
 /** The parts of a record from the Streams API that are used here. */
 export interface ApiRecord {
