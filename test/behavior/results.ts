@@ -9,11 +9,6 @@ const DEPTH_MAX = 2;
 /** Other strings may be ids. */
 const isWord = (value: unknown) => typeof value === 'string' && /^[a-z-]+$/i.test(value);
 
-export function describeOutcome(result: unknown): string {
-  const detail = Object(result).outcome ?? result;
-  return isWord(detail) || detail === false ? `returned ${detail}` : 'returned';
-}
-
 export function describeError(error: unknown): string {
   if (error === REASON) return "signal's reason";
   const { code, name } = Object(error);

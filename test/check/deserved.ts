@@ -20,7 +20,7 @@ export const ROWS: readonly Row[] = [
   {
     subject: 'the protocol of holds, locks, elections, or sessions',
     files: anyOf('lib/core/(hold|holdable|work)/', 'lib/(locks|election)/'),
-    parts: ['slow', 'holds', 'programs', 'proof', 'compare'],
+    parts: ['slow', 'holds', 'programs', 'proof'],
   },
   {
     subject: 'how calls end: timeouts, close(), nested calls, the handler wrapper',
@@ -41,13 +41,12 @@ export const ROWS: readonly Row[] = [
     parts: ['slow', 'proof'],
   },
   {
-    subject: 'rows, exports, options, flags, or the record of behavior',
+    subject: 'rows, exports, options, or flags',
     files: anyOf(
       '(lib|functions|infra)/(.*[/-])?(rows?|statements|index|options)\\.ts',
       'lib/api/',
       'lib/core/table/(codec|format-0|key-names|schema)\\.',
       'tools/cli/(program|parsing/guesses|commands/.*/(declare|options))\\.ts',
-      'test/behavior/record\\.txt',
       'test/release/compatibility/',
     ),
     perhaps: PACKAGE,
@@ -99,7 +98,7 @@ export const ROWS: readonly Row[] = [
     subject: 'code that times or repeats requests',
     files: anyOf('lib/core/request/', 'lib/.*(backoff|poll|retry|loop-turns|socket-pool)'),
     perhaps: anyOf('(lib|functions)/'),
-    parts: ['sweep', 'compare', 'bench-limits', 'bench-load'],
+    parts: ['sweep', 'bench-limits', 'bench-load'],
   },
   { subject: 'a benchmark', files: anyOf('bench/'), parts: ['bench', 'bench-limits'] },
   {
@@ -112,11 +111,6 @@ export const ROWS: readonly Row[] = [
     files: anyOf('test/commands/'),
     parts: [],
     slowTests: ['long-runs/commands'],
-  },
-  {
-    subject: 'released behavior, with a declaration',
-    files: anyOf('test/behavior/intended/'),
-    parts: ['compare'],
   },
   {
     subject: 'test/behavior, or the model of the table in lib/testing',

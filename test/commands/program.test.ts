@@ -35,7 +35,7 @@ describe('the long checks', () => {
     for (const name of NAMES) expect(expectKind(`${name} -h`, 'help').text).not.toMatch(aliases);
   });
 
-  it.each(['compare', 'holds', 'programs', 'proof', 'sweep', 'transactions'])(
+  it.each(['holds', 'programs', 'proof', 'sweep', 'transactions'])(
     'accept the flags of .ci/checks/%s',
     (part) => {
       const script = readFileSync(`.ci/checks/${part}`, 'utf8')
@@ -100,16 +100,6 @@ describe('a flag and its alias', () => {
       '--scenarios a --runs 5',
       { scenarios: /a/, titles: /5/ },
     ],
-    ['compare', '--only a --only b,c', '--programs a,b,c', { programs: ['a', 'b', 'c'] }],
-    ['compare', '--seeds 7 --count 9', '--seed 7 --count 9', { seeds: ['7'], count: 9 }],
-    ['record', '--write', '', { from: undefined, to: undefined }],
-    ['record', '--from 1.0.0-rc.2', '1.0.0-rc.2', { from: '1.0.0-rc.2', to: undefined }],
-    [
-      'record',
-      '--from 1.0.0-rc.2 --to 1.0.0-rc.3',
-      '1.0.0-rc.2 1.0.0-rc.3',
-      { from: '1.0.0-rc.2', to: '1.0.0-rc.3' },
-    ],
   ])('mean the same: %s %s', (name, flags, aliases, expected) => {
     expect(settingsOf(`${name} ${flags}`)).toMatchObject(expected);
     expect(settingsOf(`${name} ${aliases}`)).toEqual(settingsOf(`${name} ${flags}`));
@@ -117,11 +107,9 @@ describe('a flag and its alias', () => {
 });
 
 it.each<[string, object]>([
-  ['compare', { from: 'baseline', to: 'today', isWhole: true, seeds: ['1'] }],
-  ['compare --weigh once/1/17', { from: LATEST_RELEASE, isWhole: false, scenarios: ['once/1/17'] }],
-  ['compare --from @1a^ --to @1a', { from: '@1a^', to: '@1a', isWhole: false }],
-  ['compare --seeds 2..4', { seeds: ['2', '3', '4'] }],
-  ['compare --seed any-text', { seeds: ['any-text'] }],
+  ['compare main once/1/17', { commit: 'main', scenarios: ['once/1/17'], seeds: ['1'] }],
+  ['compare HEAD --seeds 2..4', { seeds: ['2', '3', '4'] }],
+  ['compare HEAD --only a --only b,c', { programs: ['a', 'b', 'c'] }],
 ])('the comparison understands: %s', (line, expected) => {
   expect(settingsOf(line)).toMatchObject(expected);
 });
@@ -142,11 +130,6 @@ it.each([
   ['proof:programs --count 1.5', '--count takes a whole number'],
   ['proof:programs --processes 0', '--processes takes a whole number'],
   ['sweep --only (', '--only takes a regular expression'],
-  ['compare --from today', '--from takes baseline'],
-  ['record typo', 'takes one of'],
-  ['record --to 1.0.0-rc.2', '--to needs --from'],
-  ['record 1.0.0-rc.2 --from 1.0.0-rc.3', 'with --from or --to'],
-  ['record --write --from 1.0.0-rc.2', 'takes no release'],
 ])('a wrong command line is refused: %s', (line, complaint) => {
   expect(expectKind(line, 'mistake').message).toContain(complaint);
 });

@@ -1,6 +1,6 @@
 /** The command line of all long checks. Each has the name of its script in `package.json`. */
 import { Command, CommanderError } from '@commander-js/extra-typings';
-import { compare, record, sweep, sweepOfStack } from './behavior.ts';
+import { compare, sweep, sweepOfStack } from './behavior.ts';
 import type { Check } from './check.ts';
 import {
   proof,
@@ -23,7 +23,6 @@ export const CHECKS = {
   sweep,
   'sweep:stack': sweepOfStack,
   compare,
-  record,
 };
 
 export type CheckName = keyof typeof CHECKS;

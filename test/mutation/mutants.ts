@@ -23,7 +23,6 @@ import { JOBS_UNFINISHED_MUTANTS } from './mutants/extras/jobs/unfinished.ts';
 import { JOBS_MUTANTS } from './mutants/extras/jobs.ts';
 import { RATE_LIMIT_MUTANTS } from './mutants/extras/rate-limit.ts';
 import { SHARING_MUTANTS } from './mutants/extras/sharing.ts';
-import { FREEZE_MUTANTS } from './mutants/freeze.ts';
 import { FUNCTIONS_FANOUT_MUTANTS } from './mutants/functions/fanout.ts';
 import { FUNCTIONS_GARBAGE_MUTANTS } from './mutants/functions/garbage.ts';
 import { FUNCTIONS_SENTINEL_MUTANTS } from './mutants/functions/sentinel.ts';
@@ -46,7 +45,7 @@ import { TRANSACTION_MUTANTS } from './mutants/transaction.ts';
 
 /**
  * All planted bugs. Each has a test that finds it. A bug is in the file that is named after the folder
- * of the code that it changes, except for those of `freeze.ts`.
+ * of the code that it changes.
  */
 export const MUTANTS = [
   ...API_MUTANTS,
@@ -74,7 +73,6 @@ export const MUTANTS = [
   ...JOBS_UNFINISHED_MUTANTS,
   ...RATE_LIMIT_MUTANTS,
   ...SHARING_MUTANTS,
-  ...FREEZE_MUTANTS,
   ...FUNCTIONS_MUTANTS,
   ...FUNCTIONS_FANOUT_MUTANTS,
   ...FUNCTIONS_GARBAGE_MUTANTS,

@@ -1,8 +1,15 @@
 /** Runs scenarios on two versions, and finds the first event in which they differ. */
 import type { Library } from '../../mutation/load.ts';
+import * as today from '../../mutation/surface.ts';
+import { libraryOf } from './commit.ts';
 import { observe } from './run.ts';
 import { drawScenario } from './scenario.ts';
-import { type Comparison, libraryOf } from './versions.ts';
+
+/** Scenarios to run on a commit, and on the working tree. */
+export interface Comparison {
+  readonly ids: readonly string[];
+  readonly commit: string;
+}
 
 export interface Difference {
   readonly id: string;
@@ -31,8 +38,8 @@ export async function compareLibraries(
   let events = 0;
   for (const id of ids) {
     const scenario = drawScenario(id);
-    const { events: expected } = await observe(earlier, scenario);
-    const { events: actual } = await observe(later, scenario);
+    const expected = await observe(earlier, scenario);
+    const actual = await observe(later, scenario);
     let same = 0;
     while (same < expected.length && expected[same] === actual[same]) same += 1;
     events += same;
@@ -43,6 +50,6 @@ export async function compareLibraries(
   return { events, differences };
 }
 
-export async function compare({ ids, from, to }: Comparison): Promise<Compared> {
-  return compareLibraries(ids, await libraryOf(from), await libraryOf(to));
+export function compare({ ids, commit }: Comparison): Promise<Compared> {
+  return compareLibraries(ids, libraryOf(commit), today);
 }

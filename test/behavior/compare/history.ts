@@ -83,11 +83,6 @@ export function drawHistory(dice: Dice, load: Load): Period[] {
   return Array.from({ length }, () => drawPeriod(dice, load));
 }
 
-/** True if the table serves nine of ten requests in time, throughout the history. */
-export function isWorking(history: readonly Period[]): boolean {
-  return history.reduce((sum, period) => sum + ('share' in period ? period.share : 1), 0) < 0.1;
-}
-
 function injectEverywhere(
   { networks }: World,
   fault: ScriptedFault,
@@ -135,9 +130,6 @@ export async function playPeriod(
   for (let repeat = 0; repeat < REPEATS; repeat += 1) {
     const end = begin(world, period);
     if (forMs === undefined) return;
-    if (period.kind === 'outage' && period.hits === 'all') {
-      world.outages.push({ fromMs: world.nowMs, toMs: world.nowMs + forMs });
-    }
     await world.sleep(forMs);
     end();
     if (pauseMs === undefined) return;

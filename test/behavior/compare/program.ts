@@ -1,5 +1,4 @@
 import type { WaitOptions } from '../../../lib/core/util/option-checks.ts';
-import type { Release } from '../../support/git/releases.ts';
 import type { Dice } from './dice.ts';
 import type { Period } from './history.ts';
 import type { Load, LoadLimits } from './load.ts';
@@ -50,8 +49,6 @@ export interface Circumstances {
 
 /** An ordinary use of one feature. It counts its own wrong results in the world's tally. */
 export interface Program<Own extends object = Settings> extends LoadLimits {
-  /** The first release that can run the program. A comparison with an older one leaves it out. */
-  readonly since?: Release;
   /** Changes the drawn load and history, to reach a mechanism that chance alone rarely meets. */
   aim?(dice: Dice, drawn: Circumstances): Circumstances;
   draw(dice: Dice, load: Load): Own;

@@ -1,43 +1,17 @@
-/** Runs one scenario on one release, in virtual time. */
+/** Runs one scenario on one version, in virtual time. */
 import type { Library } from '../../mutation/load.ts';
 import { forgetWarnings } from '../../support/stage/forget-warnings.ts';
 import { unhandledDuring } from '../rejections.ts';
 import { withWarnings } from '../warnings.ts';
 import { Dice } from './dice.ts';
-import { isWorking, playPeriod } from './history.ts';
+import { playPeriod } from './history.ts';
 import { drawTimes, type Load } from './load.ts';
-import type { Tally } from './measures.ts';
 import type { Arrival, Deployment } from './program.ts';
 import { PROGRAMS, type Scenario } from './scenario.ts';
 import { type Process, World } from './world.ts';
 
-/** How the first delivery of an arrival has ended. */
-export interface Outcome {
-  readonly hasFailed: boolean;
-  readonly isLarge: boolean;
-  readonly ms: number;
-}
-
-export interface Observation {
-  /** Lacks the times of calls, which depend on the run that this one is compared with. */
-  readonly tally: Tally;
-  /** In the same order for every release. Undefined for a call that hangs. */
-  readonly outcomes: readonly (Outcome | undefined)[];
-  /** Codes of errors and warnings. */
-  readonly codes: readonly string[];
-  /** Every request, response, result, and warning, with its time. */
-  readonly events: readonly string[];
-}
-
-export interface Seeds {
-  /** Decides the times, keys, and processes of the arrivals. */
-  readonly arrivals: string;
-  /** Decides latencies, faults, and the library's jitter. */
-  readonly table: string;
-}
-
 type Invoke = (arrival: Arrival) => Promise<unknown>;
-type Failure = Error & { readonly code?: string; readonly reason?: string };
+type Failure = Error & { readonly code?: string };
 
 const DELIVERIES_MAX = 3;
 const HUNG_AFTER_MS = 600_000;
@@ -77,8 +51,6 @@ function invokerOf(world: World, deployment: Deployment, load: Load, name: strin
 
 class Run {
   readonly world: World;
-  readonly outcomes: (Outcome | undefined)[] = [];
-  readonly codes = new Set<string>();
   readonly #scenario: Scenario;
   readonly #dice: Dice;
   #invokers: readonly Invoke[] = [];
@@ -86,13 +58,13 @@ class Run {
   #open = 0;
   /** The latest time at which a delivery has begun or will begin. */
   #lastDeliveryMs = 0;
-  /** A call that the library refuses would fail alike on both releases, and so compare nothing. */
+  /** A call that the library refuses would fail alike on both versions, and so compare nothing. */
   #misuse: Failure | undefined;
 
-  constructor(lib: Library, scenario: Scenario, seeds: Seeds) {
-    this.world = new World(lib, scenario.load, seeds.table);
+  constructor(lib: Library, scenario: Scenario) {
+    this.world = new World(lib, scenario.load, `${scenario.id}/0/table`);
     this.#scenario = scenario;
-    this.#dice = new Dice(seeds.arrivals);
+    this.#dice = new Dice(`${scenario.id}/0`);
   }
 
   async play(): Promise<void> {
@@ -116,8 +88,6 @@ class Run {
       if (!(await clock.step())) break;
     }
     if (this.#misuse) throw new Error(`The scenario ${id} can't run.`, { cause: this.#misuse });
-    const { readUnits, writeUnits } = capacity.bill();
-    Object.assign(world.tally, { hung: this.#open, units: writeUnits + readUnits / 5 });
     await deployment.finish?.();
   }
 
@@ -148,7 +118,7 @@ class Run {
   async #deliver(arrival: Arrival, afterMs: number): Promise<void> {
     const { world } = this;
     const { againMs } = this.#scenario.load;
-    // Drawn before any call ends, so that the draws don't depend on the release.
+    // Drawn before any call ends, so that the draws don't depend on the version.
     const deliveries = Array.from(
       { length: againMs === undefined ? 1 : DELIVERIES_MAX },
       (_, index) => ({
@@ -156,52 +126,26 @@ class Run {
         invoke: this.#dice.pick(this.#invokers),
       }),
     );
-    const slot = this.outcomes.push(undefined) - 1;
     this.#open += 1;
     for (const { delayMs, invoke } of deliveries) {
       this.#lastDeliveryMs = Math.max(this.#lastDeliveryMs, world.nowMs + delayMs);
       await world.sleep(delayMs);
-      const startMs = world.nowMs;
       const failure = await invoke(arrival).then(
         (value) => void world.trace.note(`${arrival.id} returns`, value),
         (error: Failure) => error,
       );
-      const hasFailed = failure !== undefined;
-      this.outcomes[slot] ??= { hasFailed, isLarge: arrival.isLarge, ms: world.nowMs - startMs };
-      if (!hasFailed) break;
+      if (failure === undefined) break;
       world.trace.note(`${arrival.id} throws`, failure);
-      this.#countFailure(failure, arrival, startMs);
+      if (failure instanceof TypeError || failure.code === 'invalid-argument')
+        this.#misuse = failure;
     }
     this.#open -= 1;
   }
-
-  #countFailure(failure: Failure, { isLarge }: Arrival, startMs: number): void {
-    const { tally, outages, nowMs } = this.world;
-    const { code, reason, message, cause } = failure;
-    if (failure instanceof TypeError || code === 'invalid-argument') this.#misuse = failure;
-    this.codes.add(code ?? reason ?? message);
-    tally.failed += 1;
-    if (isLarge) tally.largeFailed += 1;
-    if (reason === 'timed-out') tally.killed += 1;
-    if (code !== 'acquire-timeout') return;
-    // A call that is refused at once has its answer from what the process knows, also in an outage.
-    const isOutage =
-      nowMs > startMs && outages.some(({ fromMs, toMs }) => fromMs <= startMs && nowMs <= toMs);
-    if (cause === undefined ? isOutage : isWorking(this.#scenario.history)) tally.misblamed += 1;
-  }
 }
 
-/** Returns the seeds for one of a scenario's runs. A `salt` changes only the table's seed. */
-export function seedsOf({ id }: Scenario, run = 0, salt = ''): Seeds {
-  return { arrivals: `${id}/${run}`, table: `${id}/${run}/table${salt}` };
-}
-
-export async function observe(
-  lib: Library,
-  scenario: Scenario,
-  seeds = seedsOf(scenario),
-): Promise<Observation> {
-  const run = new Run(lib, scenario, seeds);
+/** Returns every request, response, result, and warning of a scenario, with its time. */
+export async function observe(lib: Library, scenario: Scenario): Promise<readonly string[]> {
+  const run = new Run(lib, scenario);
   const { trace, tally } = run.world;
   const { result: rejections, codes } = await withWarnings(
     () => unhandledDuring(() => run.play()),
@@ -209,10 +153,5 @@ export async function observe(
   );
   if (codes.length > 0) forgetWarnings(lib);
   trace.note('end', { tally, rejections });
-  return {
-    tally: { ...tally, unhandled: rejections.length, warnings: codes.length },
-    outcomes: run.outcomes,
-    codes: [...run.codes, ...codes, ...rejections.map(String)],
-    events: trace.events,
-  };
+  return trace.events;
 }

@@ -1,6 +1,4 @@
 /** A program, its load, and its table's history, all drawn from the scenario's id. */
-import { isOlder } from '../../support/git/release-order.ts';
-import type { Release } from '../../support/git/releases.ts';
 import { Dice } from './dice.ts';
 import { drawHistory } from './history.ts';
 import { drawLoad } from './load.ts';
@@ -47,14 +45,6 @@ export type ProgramName = keyof typeof PROGRAMS;
 
 export const PROGRAM_NAMES = Object.keys(PROGRAMS) as readonly ProgramName[];
 
-/** Returns the programs that use nothing which one of the releases lacks. */
-export function programsOf(releases: readonly Release[]): ProgramName[] {
-  return PROGRAM_NAMES.filter((name) => {
-    const { since } = PROGRAMS[name];
-    return since === undefined || !releases.some((release) => isOlder(release, since));
-  });
-}
-
 export interface Scenario extends Circumstances {
   /** The program, the seed, and a number: `once/1/17`. A new program changes no other scenario. */
   readonly id: string;
@@ -72,9 +62,6 @@ export function scenarioIds(
     [programs[index % programs.length], seed, Math.floor(index / programs.length)].join('/'),
   );
 }
-
-/** The scenarios that every build compares. */
-export const SAMPLE = scenarioIds(1, 10 * PROGRAM_NAMES.length);
 
 export function programOf(id: string): ProgramName | undefined {
   return PROGRAM_NAMES.find((name) => id.startsWith(`${name}/`));

@@ -15,7 +15,7 @@ import type { Library } from '../../mutation/load.ts';
 import { withSockets } from '../../support/stage/sockets.ts';
 import { Dice } from './dice.ts';
 import type { Load } from './load.ts';
-import { emptyTally } from './measures.ts';
+import { Tally } from './tally.ts';
 import { Trace } from './trace.ts';
 
 export const TABLES = { items: ['id'] };
@@ -39,11 +39,11 @@ export interface Service extends Process {
 }
 
 /**
- * The table, the network, and Lambda of one run. They are today's models for every release, so a
+ * The table, the network, and Lambda of one run. They are today's models for every version, so a
  * change of the test tools can neither hide a difference nor cause one.
  */
 export class World {
-  /** The release that the processes run. */
+  /** The version that the processes run. */
   readonly lib: Library;
   readonly table: VirtualTable;
   readonly usualLatency: Range;
@@ -51,12 +51,10 @@ export class World {
   readonly luck: Dice;
   /** Differs for each run, because a killed subscriber leaves its event in the library's globals. */
   readonly namespace: string;
-  readonly tally = emptyTally();
+  readonly tally = new Tally();
   readonly trace: Trace;
   /** The connections that bad periods affect. */
   readonly networks: FaultEngine[] = [];
-  /** The periods in which no request gets an answer. */
-  readonly outages: Range[] = [];
   readonly #counts = new Map<string, number>();
   readonly #machines: Machines;
 
@@ -136,7 +134,7 @@ export class World {
 
   /** As in Node, the timers that a step has delayed fire before its responses are read. */
   async #keepBlocking(clock: ClientClock, blockMs: number): Promise<void> {
-    // Dice of its own, so that the steps don't depend on what a release has sent.
+    // Dice of its own, so that the steps don't depend on what a version has sent.
     const dice = new Dice(this.luck.uint32());
     while (clock.state !== 'stopped') {
       clock.pause();

@@ -1,13 +1,14 @@
 /** `npm run sweep` runs the whole sweep and all mishaps and changes of `../pauses`, or some. */
 import { readSettings } from '../../commands/program.ts';
 import { loadLibrary } from '../../mutation/load.ts';
+import { buildRelease } from '../../support/git/releases.ts';
+import { loadPackage } from '../load-package.ts';
 import { sweepScenes } from '../pauses/scenes.ts';
-import { loaderOf } from '../recorder.ts';
 import { EXCEPTIONS, excuses, unexcused } from './exceptions.ts';
 import { describeViolation, sweep } from './sweep.ts';
 
 const { calls, release } = readSettings('sweep');
-const lib = await (release === undefined ? loadLibrary() : loaderOf(release)());
+const lib = release === undefined ? await loadLibrary() : loadPackage(buildRelease(release));
 const selection = { calls: calls ?? /./ };
 const { runs: callRuns, violations } = await sweep(lib, selection);
 // The scenes use internal parts, which a release's package doesn't export.

@@ -106,26 +106,21 @@ const PACK = 'program test/release/package/pack-dist.ts';
 const BENCH = 'with-node 24 npm run --silent bench --';
 const IN_FULL = ['lock contention', 'lock burst', 'under-load stock'].map((it) => `${BENCH} ${it}`);
 const SHORT_STEPS = ['npm test', 'npm start', PACK, SLOW, 'compatibility', 'planted'];
-/** The release runs this sample in `compatibility`. */
-const COMPARE = 'with-node 24 npm run --silent compare';
 
 describe('the short build', () => {
   it('runs its steps without the files of the release, and ends with the counts', () => {
     expect(build('.ci/run')).toMatchObject({
       status: 0,
-      calls: expect.arrayContaining([...SHORT_STEPS, COMPARE]),
+      calls: expect.arrayContaining(SHORT_STEPS),
       shortFlags: ['true'],
       lastLine: '3 passed, 0 failed',
     });
   });
 
-  it.each([...SHORT_STEPS, COMPARE])(
-    'fails with the step %s, and still runs the others',
-    (FAIL) => {
-      const calls = expect.arrayContaining(SHORT_STEPS);
-      expect(build('.ci/run', { FAIL })).toMatchObject({ status: 1, calls });
-    },
-  );
+  it.each(SHORT_STEPS)('fails with the step %s, and still runs the others', (FAIL) => {
+    const calls = expect.arrayContaining(SHORT_STEPS);
+    expect(build('.ci/run', { FAIL })).toMatchObject({ status: 1, calls });
+  });
 
   it('stops if the packages are not installed', () => {
     const FAIL = 'npm ci --no-progress';
@@ -235,7 +230,7 @@ describe('the release build', () => {
     ['slow test', 'planted holds', { FAIL: 'npm test', SILENT: SLOW }],
     ['bench-limits', 'bench-limits bench-load', { FAIL: `${BENCH} lock burst` }],
     ['deploy', '', { FAIL: 'install-moto' }],
-    ['compare sweep', '', { KILL_LANE: 'compare' }],
+    ['sweep', '', { KILL_LANE: 'sweep' }],
   ])('prints a command that repeats only %s', (failed, parts, variables) => {
     const commandForFailed = `.ci/release --seed 7 ${failed}`;
     expect(build(`.ci/release --seed 7 ${parts}`, variables)).toMatchObject({
@@ -250,7 +245,7 @@ describe('the release build', () => {
       const { calls } = build('.ci/release');
       return calls
         .slice(calls.findIndex((call) => call.startsWith(BENCH)))
-        .filter((call) => !call.startsWith(BENCH) && !/^(compare|sweep|.* true)$/.test(call));
+        .filter((call) => !call.startsWith(BENCH) && !/^(sweep|.* true)$/.test(call));
     };
     expect(besideBenchmarks()).toEqual([]);
     changeRelease('side_by_side testing preparing', 'side_by_side testing full_size');

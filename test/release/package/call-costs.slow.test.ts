@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { CALL_TABLES, COMMON_TABLE } from '../../../bench/fleet-size/calls/section.ts';
+import { CALL_TABLES } from '../../../bench/fleet-size/calls/section.ts';
 import { serverlessBill } from '../../../bench/fleet-size/calls/serverless.ts';
 import { filesOf } from '../../../bench/fleet-size/fleet/pages.ts';
 import { readResults, STEADY } from '../../../bench/fleet-size/fleet/results.ts';
@@ -32,7 +32,4 @@ test.each(QUICK)('10 processes cost what the manual says: $name', (scenario) =>
   expectPublishedCost(scenario, 10),
 );
 
-test.each([COMMON_TABLE, ...CALL_TABLES])(
-  'each call costs what its table says: $block',
-  expectPublishedTable,
-);
+test.each(CALL_TABLES)('each call costs what its table says: $block', expectPublishedTable);

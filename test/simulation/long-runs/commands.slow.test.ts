@@ -86,8 +86,8 @@ test.each([
   ['proof:programs', ['--only=typo'], "no theme 'typo'"],
   ['proof:programs', ['--minutes=0'], 'Nothing was checked'],
   ['sweep', ['--only=typo'], 'No call or scene matches'],
-  ['compare', ['--only=typo'], "no program 'typo'"],
-  ['compare', ['typo/1/1'], 'is no scenario'],
+  ['compare', ['HEAD', '--only=typo'], "no program 'typo'"],
+  ['compare', ['HEAD', 'typo/1/1'], 'is no scenario'],
   ['docs:programs', ['LICENSE'], 'LICENSE has no programs'],
 ])('npm run %s fails with %j', (script, words, complaint) => {
   const { status, output } = run(script, ...words);

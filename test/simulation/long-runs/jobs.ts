@@ -1,6 +1,4 @@
-import { type Compared, compare } from '../../behavior/compare/compare.ts';
-import type { Comparison } from '../../behavior/compare/versions.ts';
-import { type Weighed, weigh } from '../../behavior/compare/weigh.ts';
+import { type Compared, type Comparison, compare } from '../../behavior/compare/compare.ts';
 import * as library from '../../mutation/surface.ts';
 import {
   type CastSize,
@@ -18,7 +16,7 @@ import { runSeed } from '../simulator/run.ts';
 import { count, emptyTally, type Tally } from '../simulator/tally.ts';
 
 /** A piece of work for one process, as plain data. */
-export type Job = SimulateJob | ExploreJob | ProgramsJob | CompareJob | WeighJob;
+export type Job = SimulateJob | ExploreJob | ProgramsJob | CompareJob;
 
 export interface SimulateJob {
   readonly kind: 'simulate';
@@ -59,15 +57,6 @@ export interface CompareResult extends Compared {
   readonly job: CompareJob;
 }
 
-export interface WeighJob extends Comparison {
-  readonly kind: 'weigh';
-}
-
-export interface WeighResult extends Weighed {
-  readonly kind: 'weigh';
-  readonly job: WeighJob;
-}
-
 export interface SimulateResult {
   readonly kind: 'simulate';
   readonly job: SimulateJob;
@@ -89,8 +78,7 @@ export interface ExploreResult {
   readonly failures: readonly string[];
 }
 
-export type JobResult =
-  SimulateResult | ExploreResult | ProgramsResult | CompareResult | WeighResult;
+export type JobResult = SimulateResult | ExploreResult | ProgramsResult | CompareResult;
 
 /** Result of a kind of job. */
 export type ResultOf<Some extends Job> = Extract<JobResult, { readonly kind: Some['kind'] }>;
@@ -105,8 +93,6 @@ export function runJob(job: Job): Promise<JobResult> {
       return search(library, job).then((found) => ({ kind: 'programs', job, ...found }));
     case 'compare':
       return compare(job).then((compared) => ({ kind: 'compare', job, ...compared }));
-    case 'weigh':
-      return weigh(job).then((weighed) => ({ kind: 'weigh', job, ...weighed }));
   }
 }
 

@@ -42,14 +42,11 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/simulation/explorer/sentinel.slow.test.ts',
 
   // They test our own checks and scripts, and not the product.
-  'test/behavior/compare/programs.slow.test.ts',
-  'test/behavior/compare/reach.slow.test.ts',
-  'test/behavior/intended/declarations.slow.test.ts',
+  'test/behavior/compare/compare.slow.test.ts',
   'test/check/changes.slow.test.ts',
   'test/check/choose.slow.test.ts',
   'test/check/command.slow.test.ts',
   'test/check/deserved.slow.test.ts',
-  'test/release/compatibility/freeze-controls.test.ts',
   'test/release/install/newest-sdk.slow.test.ts',
   'test/release/package/builds.slow.test.ts',
   'test/release/package/scripts.slow.test.ts',
@@ -60,12 +57,6 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/simulation/generated/reach.slow.test.ts',
   'test/simulation/long-runs/proof.slow.test.ts',
   'test/support/system/processes.slow.test.ts',
-
-  // `.ci/run` compares the same sample by `npm run compare`, beside the slow tests.
-  'test/release/compatibility/freeze.test.ts',
-
-  // It runs the sample of the comparison a second time, to measure its coverage.
-  'test/behavior/compare/coverage.slow.test.ts',
 
   // It tries each fault of a crash test on each sample, to show that no fault can go.
   'test/unit/local/crash-test/faults-matrix.slow.test.ts',
@@ -111,7 +102,6 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/simulation/twin-engines/twin-engines.slow.test.ts',
 
   // Compatibility beyond the API, the rows and single calls.
-  'test/release/compatibility/behavior.test.ts',
   'test/release/compatibility/command-line.test.ts',
   'test/release/compatibility/example.test.ts',
   'test/release/compatibility/manual.test.ts',

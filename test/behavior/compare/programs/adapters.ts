@@ -26,7 +26,6 @@ export const ADAPTERS = {
   }),
   asInvocation: program({
     ...FUNCTION,
-    since: '1.0.0-rc.3',
     draw: (dice, load) => ({ keys: dice.logInteger(1, 4), workMs: drawWorkMs(dice, load) }),
     deploy: (world, { workMs }) => ({
       isUnwrapped: true,
@@ -69,7 +68,6 @@ export const ADAPTERS = {
   /** An operator repeats a failed run with another spelling of its time, or sends that one first. */
   respelledEvent: program({
     ...FUNCTION,
-    since: '1.0.0-rc.20',
     callsMax: 2,
     draw: (dice) => ({ endings: dice.chance(0.6) ? ['Z', '.000Z'] : ['.000Z', 'Z', '.000Z'] }),
     deploy: (world, { endings }) => ({

@@ -82,7 +82,6 @@ export const BACKGROUND = {
   }),
   keptSlots: program({
     ...LIMITS,
-    since: '1.0.0-rc.8',
     aim: withLongOutage,
     draw: (dice) => ({ size: dice.integer(1, 4), leaseMs: dice.logInteger(3_000, 10_000) }),
     deploy: (world, { size, leaseMs }, load) =>
@@ -132,7 +131,6 @@ export const BACKGROUND = {
   /** Each arrival gives the schedule a command, and each process stops it after a while. */
   steeredSchedule: program({
     ...LIMITS,
-    since: '1.0.0-rc.4',
     spanMaxMs: 30_000,
     callsMax: 6,
     draw: (dice) => ({ lifeMs: dice.logUniform(2_000, 20_000) }),
@@ -156,7 +154,6 @@ export const BACKGROUND = {
   /** Each process stops the schedule after a while, and each arrival deletes it, first too early. */
   deletedSchedule: program({
     ...LIMITS,
-    since: '1.0.0-rc.16',
     spanMaxMs: 30_000,
     callsMax: 3,
     draw: (dice) => ({ lifeMs: dice.logUniform(2_000, 20_000), abandon: dice.chance(0.5) }),

@@ -78,7 +78,6 @@ function drawBatch(dice: Dice): BatchSettings {
 
 /** A batch under a lock, whose renewals must get past the batch. */
 const lockedBatch = program({
-  since: '1.0.0-rc.8',
   draw: drawBatch,
   deploy: (world, settings) => ({
     start(process) {
@@ -94,7 +93,6 @@ const lockedBatch = program({
 
 /** A job takes a claim, and renews it beside a batch: in a transaction, and outside one. */
 const claimedBatch = program({
-  since: '1.0.0-rc.8',
   draw: (dice) => ({ ...drawBatch(dice), renewsAfterMs: dice.logUniform(100, 2_000) }),
   deploy: (world, settings) => ({
     start(process) {

@@ -7,7 +7,6 @@ import { CROWD, drawWorkMs, program } from '../program.ts';
 import { TABLES, type World } from '../world.ts';
 
 const COMMON = {
-  since: '1.0.0-rc.8',
   isRedelivered: true,
   callsMax: 20,
   crowd: { ...CROWD, callsMax: 50 },

@@ -23,7 +23,6 @@ async function startFleet(world: World, servers: number, hasDead: boolean): Prom
 export const DEPLOYS = {
   /** An operator publishes as each call begins, so that a bad period can hit its first read. */
   converged: program({
-    since: '1.0.0-rc.2',
     spanMaxMs: 120_000,
     gapMinMs: 5_000,
     callsMax: 2,
@@ -58,7 +57,6 @@ export const DEPLOYS = {
   }),
   /** A pipeline pauses its rollout for a check, and then finishes or aborts it. */
   rollout: program({
-    since: '1.0.0-rc.4',
     spanMaxMs: 60_000,
     callsMax: 4,
     draw: (dice) => ({ keys: dice.logInteger(2, 50), stepMs: dice.logInteger(200, 60_000) }),
@@ -87,7 +85,6 @@ export const DEPLOYS = {
   }),
   /** Each change, or each deletion if it is large, turns out to be a mistake. */
   rollback: program({
-    since: '1.0.0-rc.3',
     callsMax: 5,
     draw: (dice) => ({ older: dice.integer(1, 14), largeShare: 0.4, passesTo: dice.chance(0.5) }),
     async deploy(world, { older, passesTo }) {
@@ -109,7 +106,6 @@ export const DEPLOYS = {
   }),
   /** A function preloads a document, and then allows ever older values. */
   longerCache: program({
-    since: '1.0.0-rc.20',
     needsFunction: true,
     callsMax: 6,
     draw: (dice) => ({ pollMs: dice.logInteger(1_000, 30_000) }),
@@ -130,7 +126,6 @@ export const DEPLOYS = {
   }),
   /** Two modules of a process read one document, and the slower schema refuses odd sizes. */
   twoSchemas: program({
-    since: '1.0.0-rc.21',
     spanMaxMs: 12_000,
     gapMinMs: 1_000,
     callsMax: 3,

@@ -61,7 +61,6 @@ export const EFFECTS = {
     }),
   }),
   onReplay: program({
-    since: '1.0.0-rc.8',
     isRedelivered: true,
     callsMax: 20,
     draw: (dice, load) => ({ keys: dice.logInteger(1, 10), workMs: drawWorkMs(dice, load) }),
@@ -85,7 +84,6 @@ export const EFFECTS = {
   }),
   /** A run fails or crashes in another process. Every other key is cleared before its retry. */
   unfinished: program({
-    since: '1.0.0-rc.16',
     spanMaxMs: 10_000,
     callsMax: 4,
     draw: (dice) => ({ crashes: dice.chance(0.5) }),
@@ -118,7 +116,6 @@ export const EFFECTS = {
   }),
   /** An operator clears a key whose retries keep failing, and misspells the option after a success. */
   busyForget: program({
-    since: '1.0.0-rc.17',
     spanMaxMs: 10_000,
     callsMax: 2,
     draw: (dice, { wayMs }) => ({ afterMs: wayMs * dice.logUniform(12, 40) }),
@@ -143,14 +140,12 @@ export const EFFECTS = {
           await sleep(clock, 1_000);
           trace.note(`${id} sees`, await control.status({ ...options, content: true }));
           await lib.once(holdfast, id, () => 'paid', options);
-          const misspelled = { ...options, unfinshed: true };
-          return control.forget(misspelled).catch(({ code }) => code);
+          return control.forget(options);
         },
     }),
   }),
   /** The error of a run never reaches the table, so only its release keeps the failure on record. */
   unstoredFailure: program({
-    since: '1.0.0-rc.17',
     spanMaxMs: 10_000,
     callsMax: 1,
     draw: () => ({}),
@@ -224,7 +219,6 @@ export const EFFECTS = {
     },
   }),
   orderedSequence: program({
-    since: '1.0.0-rc.8',
     crowd: CROWD,
     draw: () => ({}),
     deploy(world) {

@@ -198,7 +198,6 @@ export const HANGS = {
   /** A script awaits its stuck charge, and then closes and exits. */
   exitAfterLateSuccess: program({
     ...LIMITS,
-    since: '1.0.0-rc.20',
     draw: (dice) => ({ chargeMs: dice.logInteger(2_000, 20_000) }),
     needsService: true,
     deploy: (world, { chargeMs }) => ({
@@ -221,7 +220,6 @@ export const HANGS = {
   /** A script loses its lock during a charge, awaits that charge, and then closes and exits. */
   exitAfterLostLock: program({
     ...LIMITS,
-    since: '1.0.0-rc.21',
     draw: (dice) => ({ chargeMs: dice.logInteger(6_000, 20_000) }),
     needsService: true,
     deploy: (world, { chargeMs }) => ({

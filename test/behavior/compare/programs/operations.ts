@@ -5,7 +5,6 @@ import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { WaitOptions } from '../../../../lib/core/util/option-checks.ts';
 import type { AcquireOptions, Holdfast } from '../../../../lib/index.ts';
 import type { Transaction } from '../../../../lib/transaction/index.ts';
-import type { Release } from '../../../support/git/releases.ts';
 import { type Arrival, type Program, program } from '../program.ts';
 import { TABLES, type World } from '../world.ts';
 
@@ -20,12 +19,8 @@ interface Visit extends Arrival {
 }
 
 /** A few arrivals that often overlap, and each make several calls. */
-function visiting(
-  since: Release,
-  visit: (visit: Visit, options: WaitOptions) => Promise<unknown>,
-): Program {
+function visiting(visit: (visit: Visit, options: WaitOptions) => Promise<unknown>): Program {
   return program({
-    since,
     spanMaxMs: 10_000,
     callsMax: 6,
     draw: (dice) => ({ keys: dice.logInteger(1, 2), workMs: dice.logUniform(20, 1_000) }),
@@ -55,7 +50,7 @@ async function holdDuring(hold: SharedHold, { note }: Visit, work: () => Promise
 
 const HOLDERS = {
   /** Every other leader resigns. The others hand over to the last candidate, who may be missing. */
-  transferTo: visiting('1.0.0-rc.2', async (visit, options) => {
+  transferTo: visiting(async (visit, options) => {
     const { holdfast, id, isSecond, note, work } = visit;
     const election = holdfast.election('primary');
     const leadership = await election.campaign(id, options);
@@ -67,7 +62,7 @@ const HOLDERS = {
     });
   }),
   /** Writers go on as readers, and readers try to become writers. */
-  downgrade: visiting('1.0.0-rc.4', async (visit, options) => {
+  downgrade: visiting(async (visit, options) => {
     const { lib, holdfast, key, isSecond, note, work } = visit;
     const { read, write } = lib.readWriteLock(holdfast, key);
     if (isSecond) {
@@ -84,7 +79,7 @@ const HOLDERS = {
     });
   }),
   /** A semaphore grows and shrinks while it is in use. */
-  resize: visiting('1.0.0-rc.4', async (visit, options) => {
+  resize: visiting(async (visit, options) => {
     const { lib, holdfast, key, isSecond, note, work } = visit;
     const uploads = lib.semaphore(holdfast, key, { permits: 2 });
     const tried = await uploads.tryAcquire(options);
@@ -100,7 +95,7 @@ const HOLDERS = {
     });
   }),
   /** The holds of a lock, a semaphore, and an election are ended during their work. */
-  endedHolds: visiting('1.0.0-rc.5', async (visit, options) => {
+  endedHolds: visiting(async (visit, options) => {
     const { lib, holdfast, id, isSecond, note, work } = visit;
     const lease: AcquireOptions = { ...options, leaseMs: 5_000 };
     const ending = { ...options, immediate: isSecond };
@@ -123,7 +118,7 @@ const HOLDERS = {
     return Promise.all(holds.map((hold) => holdDuring(hold, visit, work)));
   }),
   /** Takes a slot and two locks without `using`. */
-  acquireSeveral: visiting('1.0.0-rc.4', async (visit, options) => {
+  acquireSeveral: visiting(async (visit, options) => {
     const { lib, holdfast, key, isSecond, note, work } = visit;
     const slot = await lib.slots(holdfast, 'workers', { size: 4 }).acquire(options);
     return holdDuring(slot, visit, async () => {
@@ -152,7 +147,7 @@ const CHECKED_STOCK = z.object({ id: z.string(), left: z.number().min(0).default
 
 const RECORDS = {
   /** An order uses each step of a transaction, and then reads what has been committed. */
-  outcome: visiting('1.0.0-rc.5', async (visit, options) => {
+  outcome: visiting(async (visit, options) => {
     const { lib, holdfast, id, key, isSecond, note } = visit;
     const shop = lib.transactions(holdfast, { tables: TABLES });
     const carts = lib.names(holdfast, 'carts');
@@ -180,7 +175,7 @@ const RECORDS = {
     return [await shop.outcome(id, options), await shop.read(keys, options)];
   }),
   /** An order uses each step of a typed table. Every other order is then placed again, in vain. */
-  typedTable: visiting('1.0.0-rc.12', async (visit, options) => {
+  typedTable: visiting(async (visit, options) => {
     const { lib, holdfast, id, key, isSecond, note } = visit;
     const stock = lib.typedTable<Stock>('items').keyedBy('id');
     const orders = lib.typedTable<Order>(stock.name).keyedBy('id');
@@ -199,7 +194,7 @@ const RECORDS = {
     return isSecond ? shop.transact(place, options) : undefined;
   }),
   /** Sales count down from a schema's default, until the schema refuses them. */
-  checkedTable: visiting('1.0.0-rc.16', async ({ lib, holdfast, key, isSecond, note }, options) => {
+  checkedTable: visiting(async ({ lib, holdfast, key, isSecond, note }, options) => {
     const stock = lib.typedTable('items', { schema: CHECKED_STOCK }).keyedBy('id');
     const shop = lib.transactions(holdfast, { tables: stock.definition });
     const sell = async (tx: Transaction) => {
@@ -210,7 +205,7 @@ const RECORDS = {
     return shop.transact((tx) => stock.get(tx, { id: key }), options);
   }),
   /** Writes back an item with the default of a union, and tries items that a typed table refuses. */
-  schemaLimits: visiting('1.0.0-rc.17', async ({ lib, holdfast, id, note }, options) => {
+  schemaLimits: visiting(async ({ lib, holdfast, id, note }, options) => {
     const base = z.object({ id: z.string() });
     const pack = z.union([z.object({ size: z.number().default(6) }), z.string()]);
     const packs = lib.typedTable('items', { schema: base.extend({ pack }).strict() }).keyedBy('id');
@@ -233,21 +228,18 @@ const RECORDS = {
     await attempt('overfills', (tx) => tagged.put(tx, { id, tags: { ['X'.repeat(500_000)]: 1 } }));
   }),
   /** An import takes its numbers at once, and keeps a name while it runs. */
-  importing: visiting(
-    '1.0.0-rc.3',
-    async ({ lib, holdfast, id, key, isSecond, note, work }, options) => {
-      const imports = lib.names(holdfast, 'imports');
-      const invoices = lib.sequence(holdfast, 'invoices');
-      if (isSecond) note('advances', await invoices.advanceTo(1_000, options));
-      note('takes', await invoices.take(5, options));
-      if (note('resolves', await imports.resolve(key, options)) !== undefined) return false;
-      await imports.claim(key, { ...options, owner: id });
-      await work();
-      return imports.release(key, { ...options, owner: id });
-    },
-  ),
+  importing: visiting(async ({ lib, holdfast, id, key, isSecond, note, work }, options) => {
+    const imports = lib.names(holdfast, 'imports');
+    const invoices = lib.sequence(holdfast, 'invoices');
+    if (isSecond) note('advances', await invoices.advanceTo(1_000, options));
+    note('takes', await invoices.take(5, options));
+    if (note('resolves', await imports.resolve(key, options)) !== undefined) return false;
+    await imports.claim(key, { ...options, owner: id });
+    await work();
+    return imports.release(key, { ...options, owner: id });
+  }),
   /** A sign-up is repeated after its confirmation, every other time without `shorten: false`. */
-  signUp: visiting('1.0.0-rc.11', async ({ lib, holdfast, id, key, isSecond, note }, options) => {
+  signUp: visiting(async ({ lib, holdfast, id, key, isSecond, note }, options) => {
     const users = lib.names(holdfast, 'users');
     const own = { ...options, owner: id };
     const reservation = { ...own, leaseMs: 60_000, shorten: isSecond ? undefined : false };
@@ -257,7 +249,7 @@ const RECORDS = {
     return users.release(key, own);
   }),
   /** Servers have a name while they hold their lock. An operator ends every other lock. */
-  namesUnderHolds: visiting('1.0.0-rc.11', async (visit, options) => {
+  namesUnderHolds: visiting(async (visit, options) => {
     const { lib, holdfast, id, key, isSecond, note, work } = visit;
     const hosts = lib.names(holdfast, 'hosts');
     const lock = holdfast.lock(id);
@@ -275,29 +267,23 @@ const RECORDS = {
     return hosts.resolve(key, options);
   }),
   /** Work runs again after its record has been forgotten. */
-  forget: visiting(
-    '1.0.0-rc.3',
-    async ({ lib, holdfast, id, key, isSecond, note, work }, options) => {
-      const control = lib.onceControl(holdfast, key);
-      if (isSecond) note('forgets', await control.forget(options));
-      note('gets', await lib.once(holdfast, key, () => work().then(() => id), options));
-      return control.status({ ...options, content: true });
-    },
-  ),
+  forget: visiting(async ({ lib, holdfast, id, key, isSecond, note, work }, options) => {
+    const control = lib.onceControl(holdfast, key);
+    if (isSecond) note('forgets', await control.forget(options));
+    note('gets', await lib.once(holdfast, key, () => work().then(() => id), options));
+    return control.status({ ...options, content: true });
+  }),
   /** A provider asks for a pause, which an operator lifts. */
-  pausedLimit: visiting(
-    '1.0.0-rc.4',
-    async ({ lib, holdfast, key, isSecond, note, work }, options) => {
-      const limit = lib.rateLimit(holdfast, 'api', { limit: 3, perMs: 5_000 });
-      note('takes', await limit.tryTake(key, options));
-      await work();
-      if (isSecond) await limit.reset(key, options);
-      else await limit.pause(key, 2_000, options);
-      return limit.peek(key, options);
-    },
-  ),
+  pausedLimit: visiting(async ({ lib, holdfast, key, isSecond, note, work }, options) => {
+    const limit = lib.rateLimit(holdfast, 'api', { limit: 3, perMs: 5_000 });
+    note('takes', await limit.tryTake(key, options));
+    await work();
+    if (isSecond) await limit.reset(key, options);
+    else await limit.pause(key, 2_000, options);
+    return limit.peek(key, options);
+  }),
   /** Shows the running jobs, and the progress of a meeting that it takes part in. */
-  progress: visiting('1.0.0-rc.8', async ({ lib, holdfast, id, key, note }, options) => {
+  progress: visiting(async ({ lib, holdfast, id, key, note }, options) => {
     const done = lib.latch(holdfast, key, { count: 4 });
     const step = lib.barrier(holdfast, `${key}/step`, { parties: 2 });
     note('lists', await lib.claims(holdfast, 'jobs', { limit: 2 }).explain(options));

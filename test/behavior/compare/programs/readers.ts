@@ -120,7 +120,6 @@ export const READERS = {
   subscriberOfSeveral: combining(),
   refreshOthers: program({
     ...combining({ refreshOthers: false }),
-    since: '1.0.0-rc.8',
     // The option matters only while the other documents are still cached.
     spanMaxMs: 60_000,
   }),

@@ -6,7 +6,6 @@ import { type Program, program } from '../program.ts';
 import type { Process, World } from '../world.ts';
 
 const LIMITS = {
-  since: '1.0.0-rc.19',
   spanMaxMs: 3_000,
   callsMax: 2,
   // Most drawn signals and function timeouts would end an operator before the first repair.

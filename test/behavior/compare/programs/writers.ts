@@ -31,7 +31,6 @@ export const WRITERS = {
   }),
   /** A server joins twice with one id, and leaves before the first membership's next heartbeat. */
   secondJoin: program({
-    since: '1.0.0-rc.21',
     needsService: true,
     spanMaxMs: 10_000,
     callsMax: 2,
@@ -52,7 +51,6 @@ export const WRITERS = {
   }),
   /** Servers send work to each other, and lower their own weight after it. */
   balancer: program({
-    since: '1.0.0-rc.3',
     needsService: true,
     spanMaxMs: 20_000,
     callsMax: 4,
