@@ -6,7 +6,7 @@ import { type Group, group } from '../../lib/group/index.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
 import { Call } from '../support/stage/call.ts';
 import { findRecipe } from './load.ts';
-import { promise, QUIET } from './promise.ts';
+import { promise } from './promise.ts';
 
 for (const path of [
   'lib/group/balancer/balancer.ts',
@@ -99,34 +99,6 @@ promise<Promise<unknown>>(
       await world.sleep(25_000);
       world.check(disk.blocked <= 1, 'several threads blocked');
       world.check((await images.view()).members[0]?.state === state, `not ${state}`);
-    }
-  },
-);
-
-type Handler = (request: object, response: object) => Promise<void>;
-
-promise<(limit: number, handle: Handler) => Handler>(
-  'a server sheds the requests beyond its limit, and a request that throws frees its place',
-  {
-    names: ['shedLoad'],
-    faults: {},
-    controls: [
-      { find: 'unfinished >= limit', replace: 'false', violation: 'too few shed' },
-      { find: '} finally {', replace: 'return; } {', violation: 'too many shed' },
-    ],
-  },
-  async (world, recipe) => {
-    const handle = recipe({ console: QUIET })(5, async () => {
-      await world.sleep(200);
-      throw new Error('not a picture');
-    });
-    for (let burst = 0; burst < 2; burst += 1) {
-      const statuses: number[] = [];
-      const writeHead = (status: number) => ({ end: () => statuses.push(status) });
-      await Promise.all(Array.from({ length: 8 }, () => handle({}, { writeHead, destroy() {} })));
-      const shed = statuses.filter((status) => status === 503).length;
-      world.check(shed >= 3, 'too few shed');
-      world.check(shed <= 3, 'too many shed');
     }
   },
 );

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { config } from '../../lib/config/index.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
-import { transactions } from '../../lib/transaction/index.ts';
 import { captureWarnings } from '../support/stage/warnings.ts';
 import { type Edit, findRecipe } from './load.ts';
 import { promise } from './promise.ts';
@@ -57,24 +56,3 @@ test("the CDK app's checkout doesn't take its fallback for closed sales", async 
   await expect(buyDuringOutage()).rejects.toThrow('could not be read');
   expect(await buyDuringOutage({ find: 'if (stale)', replace: 'if (false)' })).toBe('closed');
 });
-
-promise<Handler>(
-  "the CDK app's subscriber ends with the newest status",
-  {
-    names: ['handler', 'saveStatus'],
-    tables,
-    controls: [{ ...UNGUARDED_READ, violation: 'old status' }],
-  },
-  async (world, recipe) => {
-    const invoke = world.functions(({ holdfast }) => recipe({ holdfast, table: 'data' }));
-    const types = ['joined', 'changed', 'left'];
-    await world.callers(types.length, 20, (sequence) => {
-      const detail = { v: 1, namespace: 'default', name: 'workers', member: 'w1', sequence };
-      const type = `group.member-${types[sequence]}`;
-      return world.deliver(() => invoke({ source: 'holdfast', 'detail-type': type, detail }));
-    });
-    const key = { id: 'status/default/workers/w1' };
-    const [status] = await transactions(world.observer(), { tables }).read([['data', key]]);
-    world.check(status?.online === false, 'old status');
-  },
-);

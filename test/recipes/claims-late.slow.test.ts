@@ -1,5 +1,5 @@
 /** The programs on claims meet duplicates, and callers who return after their lease. */
-import { type Claim, claims } from '../../lib/api/recipes.ts';
+import { claims } from '../../lib/api/recipes.ts';
 import { transactions } from '../../lib/transaction/index.ts';
 import { type Call, recipeOf, serve, tables } from './claims.ts';
 import { promise } from './promise.ts';
@@ -30,46 +30,6 @@ promise<Call<string>>(
     await world.sleep(10 * MINUTE_MS);
     const last = await recipe({ holdfast: world.observer() })('acme', 'a', { jobs: 1 });
     world.check(last === 'a is admitted', 'kept alive');
-  },
-);
-
-promise<Call<unknown>>(
-  'neither a former editor nor a delayed save overwrites newer text',
-  {
-    names: ['savePage'],
-    tables,
-    controls: [
-      {
-        find: '(page), { owner, token }',
-        replace: '(page), { owner }',
-        violation: 'former editor',
-      },
-      { find: 'Number(saved?.number) > number', replace: 'false', violation: 'delayed save' },
-    ],
-  },
-  async (world, recipe) => {
-    const save = serve(world, recipe);
-    const holdfast = world.observer();
-    const call = (name: string, ...given: unknown[]) => recipeOf(name)({ holdfast })(...given);
-    const open = async (owner: string) => {
-      const { claim } = (await call('editPage', 'home', owner)) as { claim: Claim };
-      const text = await call('loadPage', 'home');
-      return { tab: ['home', owner, claim.token], text };
-    };
-    const old = await open('ada');
-    await save(...old.tab, 'second', 2);
-    await save(...old.tab, 'first', 1);
-    await world.sleep(10 * MINUTE_MS);
-    const next = await open('bob');
-    world.check(next.text === 'second', 'delayed save');
-    await save(...next.tab, 'next', 1);
-    await call('closePage', ...next.tab);
-    const fresh = await open('ada');
-    world.check((await call('keepPage', ...old.tab)) === undefined, 'the old tab continues');
-    await save(...old.tab, 'stale', 3);
-    world.check((await read(world, 'pages', 'home'))?.text === 'next', 'former editor');
-    await call('closePage', ...old.tab);
-    world.check((await call('keepPage', ...fresh.tab)) !== undefined, 'the new tab was closed');
   },
 );
 

@@ -1,5 +1,5 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
-import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
+import { DynamoDBDocument, type UpdateCommandInput } from '@aws-sdk/lib-dynamodb';
 import { Entity } from 'electrodb';
 import * as v from 'valibot';
 import { afterAll, beforeEach, expect, test } from 'vitest';
@@ -31,7 +31,15 @@ const stored = async () => (await Account.get({ id }).go({ consistent: true })).
 
 type Recipe = (id: string, amount: number, key?: string) => Promise<unknown>;
 const addInterest = findRecipe<Recipe>(['addInterest'])({ Account, bank });
-const withdraw = findRecipe<Recipe>(['withdraw'])({ Account, bank });
+
+function withdraw(id: string, cents: number, key?: string): Promise<unknown> {
+  const Update = Account.patch({ id })
+    .add({ balance: -cents, version: 1 })
+    .where(({ balance }, { gte }) => gte(balance, cents))
+    .params<UpdateCommandInput>();
+  const refused = (item?: object) => new Error(item ? 'not enough money' : 'no such account');
+  return bank.transact((tx) => tx.add({ Update }, refused), { key });
+}
 
 beforeEach(() => Account.put({ id, balance: 100, version: 1 }).go());
 afterAll(() => {
@@ -125,29 +133,5 @@ promise<Recipe>(
     const { balance, version } = await changeAccount(world, recipe, 1);
     world.check(version >= 6 && balance === 100 * 2 ** version, 'update lost');
     world.check(version <= 6, 'paid twice');
-  },
-);
-
-promise<Recipe>(
-  'withdrawals never overdraw an account',
-  {
-    names: ['withdraw'],
-    tables,
-    controls: [{ find: 'gte(balance, cents)', replace: 'gte(balance, 0)', violation: 'overdrawn' }],
-  },
-  async (world, recipe) => {
-    world.check((await changeAccount(world, recipe, 30)).balance === 10, 'overdrawn');
-  },
-);
-
-promise<Recipe>(
-  'a repeated request withdraws once',
-  {
-    names: ['withdraw'],
-    tables,
-    controls: [{ find: ', { key }', replace: '', violation: 'withdrawn twice' }],
-  },
-  async (world, recipe) => {
-    world.check((await changeAccount(world, recipe, 1)).balance === 94, 'withdrawn twice');
   },
 );

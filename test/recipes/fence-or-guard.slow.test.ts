@@ -4,25 +4,6 @@ import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
 import { afterAll, expect, test } from 'vitest';
 import type { Hold } from '../../lib/index.ts';
 import { startLocalStack } from '../../lib/local/index.ts';
-import { expectUnchanged, section } from './passage.ts';
-
-const RULE = section(
-  'docs/locks.md#Fence or guard after a read',
-  `
-A fence accepts a stale holder's write until a later holder has made a fenced write to that item. So the late write can arrive after
-the next holder's read. A *guard* makes a transaction fail as soon as another caller has acquired the lock.
-
-**After a read, a fence is enough if that late write does no harm, whether it stays or the next holder overwrites it. Otherwise, use
-a guard.**
-
-- A fence is enough for the progress of steps that are safe to repeat, and for a copy that each holder rewrites from current data.
-- Use a guard to change a balance or a list, because the next holder would overwrite a change that it hasn't read. Also use one if
-  the write is right only while another item stays unchanged.
-
-For a single item, you can also read with a fenced update, such as \`SET n = if_not_exists(n, :zero)\`, that has
-\`ReturnValues: 'ALL_NEW'\`. The fence then rejects every earlier
-holder from that read on.`,
-);
 
 const TableName = 'counts';
 const stack = await startLocalStack({ tables: { counts: ['id'] } });
@@ -82,7 +63,6 @@ let items = 0;
 
 /** A stale holder's write arrives at each moment of the next holder's work in turn. */
 async function play({ read, prepare }: Protection, change: (count: number, by: number) => number) {
-  expectUnchanged(RULE);
   const outcomes: string[] = [];
   for (const moment of MOMENTS) {
     items += 1;

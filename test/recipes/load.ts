@@ -34,8 +34,8 @@ const MODULES: Readonly<Record<string, unknown>> = {
   'node:crypto': crypto,
 };
 
-/** The programs of all pages and the retired recipes, and the blocks that are only parts of one. */
-const TEXTS = [...readDocuments(), 'test/recipes/retired.md'].flatMap((path) => {
+/** The programs of all pages and the controls, and the blocks that are only parts of one. */
+const TEXTS = [...readDocuments(), 'test/recipes/wrong-programs.md'].flatMap((path) => {
   const page = readFileSync(path, 'utf8');
   const parts = codeBlocks(page).filter(({ language }) => language === 'typescript');
   return [...programs(page).map(({ text }) => text), ...parts.map(({ code }) => code)];

@@ -128,37 +128,6 @@ promise<(holdfast: Holdfast, address: string) => Promise<void>>(
   },
 );
 
-promise<(holdfast: Holdfast, address: string) => Promise<void>>(
-  'a worker whose step hangs works again, as one member, and keeps its slot while it is healthy',
-  {
-    names: ['runImageWorker'],
-    controls: [
-      { find: LEAVE, replace: '', violation: 'not in its group once' },
-      { find: 'stuckAfterMs: 60_000,', replace: '', violation: 'the work has stopped' },
-      { find: 'slot.reportProgress();', replace: '', violation: 'a healthy worker loses its slot' },
-    ],
-  },
-  async (world, recipe) => {
-    const { holdfast, sleep } = world.process('worker');
-    const listed = async () => (await group(world.observer(), 'image-servers').view()).members;
-    const hangMs = world.random.pick([90_000, 3_600_000]);
-    let steps = 0;
-    const work = async () => {
-      steps += 1;
-      if (steps === 5) await sleep(hangMs);
-    };
-    const run = recipe({ work, console: QUIET }, { 'node:timers/promises': { setTimeout: sleep } });
-    void run(holdfast, 'worker');
-    await world.sleep(200_000);
-    const [before, stepsBefore] = [await listed(), steps];
-    await world.sleep(90_000);
-    const after = await listed();
-    world.check(steps > stepsBefore, 'the work has stopped');
-    world.check(after.length === 1, 'not in its group once');
-    world.check(after[0]?.id === before[0]?.id, 'a healthy worker loses its slot');
-  },
-);
-
 test.each([
   { id: 'the name and the token', hasToken: true, report: 'expired' },
   { id: 'only the name', hasToken: false, report: 'left' },

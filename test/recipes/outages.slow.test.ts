@@ -125,10 +125,8 @@ test("partitions whose work throws the table's error outlast an outage only with
 
 test('each printed lead, keep, and partitions has onError', () => {
   // The programs of the guide to testing end with their test, which must fail at their first error.
-  // Retired recipes are printed nowhere.
-  const exempt = ['docs/testing.md', 'test/recipes/retired.md'];
   const calls = BLOCKS.filter(
-    ({ path, code }) => !exempt.includes(path) && /\.(lead|keep)\(|\bpartitions\(/.test(code),
+    ({ path, code }) => path !== 'docs/testing.md' && /\.(lead|keep)\(|\bpartitions\(/.test(code),
   );
   expect(calls.length).toBeGreaterThan(10);
   expect(calls.filter(({ code }) => !code.includes('onError'))).toEqual([]);

@@ -7,39 +7,9 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { section } from './passage.ts';
 import { Text } from './procedures/text.ts';
 
-const STEPS = section(
-  'docs/install.md#Install for production',
-  `
-**\`npm ci --omit=dev\` still installs \`dynalite\` and the CDK's libraries, about 180 MB.** npm keeps these development dependencies
-because they are also optional peer dependencies of Holdfast. \`sam build\` keeps them too, unless it bundles with esbuild.
-
-A bundle leaves them out. If you deploy \`node_modules\`, as in a container image, leave them out with these steps:
-
-1. List the optional dependencies of your packages, because step 3 omits all of them:
-
-   \`\`\`sh
-   npm query .prod.optional
-   \`\`\`
-
-   If your application needs one of those, such as the native binary of \`sharp\`, stop here, and keep \`npm ci --omit=dev\`.
-
-2. Move each peer dependency that you use in production, such as \`mqtt\` or \`@opentelemetry/api\`, out of \`devDependencies\`:
-
-   \`\`\`sh
-   npm install --save-prod mqtt
-   \`\`\`
-
-3. In your production build, install with both options. In a container image, first copy Holdfast's tarball along with
-   \`package.json\` and the lock file:
-
-   \`\`\`sh
-   npm ci --omit=dev --omit=optional
-   \`\`\`
-`,
-);
+const STEPS = 'docs/install.md#Install for production';
 
 const SDK = '@aws-sdk/client-dynamodb';
 const PEER_TOOLS = ['aws-cdk-lib', 'constructs', 'dynalite'];

@@ -1,5 +1,4 @@
-import { type RunningSchedule, schedule, scheduleControl } from '../../lib/api/schedule.ts';
-import type { Holdfast } from '../../lib/index.ts';
+import { schedule, scheduleControl } from '../../lib/api/schedule.ts';
 import type { Recipe } from './load.ts';
 import { promise } from './promise.ts';
 import type { World } from './world.ts';
@@ -63,27 +62,4 @@ promise<Promise<unknown>>(
     ],
   },
   (world, recipe) => rename(world, recipe, ['both', 'both', 'both', 'renamed', 'both', 'renamed']),
-);
-
-promise<(holdfast: Holdfast, upload: (signal: AbortSignal) => Promise<void>) => RunningSchedule>(
-  'a run that hangs fails without a repetition, and the next one starts',
-  {
-    names: ['scheduleExport'],
-    faults: {},
-    controls: [{ find: 'stuckAfterMs: 600_000,', replace: '', violation: 'wrong runs' }],
-  },
-  async (world, recipe) => {
-    const hourMs = 60 * MINUTE_MS;
-    await world.sleep(2 * hourMs - (world.table.clock.wallMs() % hourMs) - MINUTE_MS);
-    const signals: AbortSignal[] = [];
-    const job = recipe()(world.process('service').holdfast, async (signal) => {
-      signals.push(signal);
-      if (signals.length === 1) await new Promise(() => {});
-    });
-    await world.sleep(12 * MINUTE_MS);
-    world.check(signals[0]?.aborted === true, 'no abort');
-    await world.sleep(50 * MINUTE_MS);
-    const { runs } = await job.status();
-    world.check(`${runs.map(({ outcome }) => outcome)}` === 'failed,succeeded', 'wrong runs');
-  },
 );

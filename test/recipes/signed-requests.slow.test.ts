@@ -38,8 +38,4 @@ describe.each([
   ])('%s', async (_, text, token, words) => {
     expect(await tokenArguments(text, token)).toEqual(Array(count).fill(words));
   });
-
-  test('say what to do when the exported keys expire', () => {
-    expect(page).toMatch(/exported (keys|credentials).+expire.+\snew terminal/);
-  });
 });

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, test } from 'vitest';
 import { captureWarnings } from '../support/stage/warnings.ts';
@@ -52,34 +51,6 @@ describe('the iterations of a Map state', () => {
 function withoutLock(page: string): string {
   return page.replace(/holdfast\.lock\(`scans.*?\.using/g, '((body) => body({}))');
 }
-
-describe('during the switch to the printed state machine, a running Map of rc.8', () => {
-  const UPGRADE = readFileSync('UPGRADING.md', 'utf8').replace(/\s+/g, ' ');
-  const STEPS = /\*\*The state machine\.\*\*.*? - /.exec(UPGRADE)?.[0] ?? '';
-  /** Its iterations share an owner, and a scan that fails ends the execution. */
-  const RC_8 = withoutLock(edited('"$.claim.owner"', '"$$.Execution.Id"')).replace(
-    /.*"Catch".*\n/,
-    '',
-  );
-
-  async function results(steps: string) {
-    const workflow = new Workflow({ page: RC_8, limit: 2, work });
-    const iterations = Array.from({ length: 5 }, () => workflow.execution('map').run());
-    workflow.deploy(PAGE, steps.includes('under new names') ? 'new-' : '');
-    await workflow.table.clock.advance(5_000);
-    const added = ['first', 'second'].map((name) => workflow.execution(name).run());
-    await workflow.table.clock.advance(5_000);
-    // The old claim leaves room for one new execution.
-    expect(await workflow.owners()).toHaveLength(2);
-    return workflow.table.clock.run(Promise.all([...iterations, ...added]), 60 * MINUTE_MS);
-  }
-
-  test('succeeds', async () => expect(await results(STEPS)).toEqual(Array(7).fill('succeeded')));
-
-  test("fails if its functions are replaced, as by rc.9's steps", async () => {
-    expect(await results(STEPS.replace('under new names', ''))).toContain('Error');
-  });
-});
 
 describe('a scan of 45 seconds with a timeout of a minute, which crashes once,', () => {
   async function results(page: string) {

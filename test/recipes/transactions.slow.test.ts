@@ -113,25 +113,6 @@ promise<Seller>(
   async (world, recipe) => void (await sellSeats(world, recipe)),
 );
 
-promise<unknown>(
-  'the orders of seats are numbered without gaps',
-  {
-    names: ['sell', 'numbers'],
-    tables,
-    controls: [
-      { find: 'tx.next(numbers)', replace: 'numbers.next()', violation: 'gap in the numbers' },
-    ],
-  },
-  async (world, recipe) => {
-    const seller = findRecipe<Seller>(SELLER);
-    const orders = await sellSeats(world, seller, (provided) => ({ sell: recipe(provided) }));
-    checkNumbers(
-      world,
-      orders.map(({ orderId }) => orderId),
-    );
-  },
-);
-
 promise<(tenant: string, seats: number) => Promise<void>>(
   'each tenant that was added has a document, and is listed once',
   {

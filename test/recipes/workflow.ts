@@ -44,15 +44,10 @@ export class Workflow {
 
   constructor(options: WorkflowOptions) {
     this.#options = options;
-    this.deploy(options.page ?? PAGE);
+    this.#deploy(options.page ?? PAGE);
   }
 
-  /**
-   * Replaces the functions of the same names. Running executions keep their definition.
-   *
-   * @param prefix for the names of the functions
-   */
-  deploy(page: string, prefix = ''): void {
+  #deploy(page: string): void {
     const { limit = 10, timeoutMs: scanMs = 900_000 } = this.#options;
     const source = [
       { find: 'const holdfast = new Holdfast();', replace: '' },
@@ -68,9 +63,9 @@ export class Workflow {
         return evaluate<Handlers>(code, scope, {})[name] as Handlers[string];
       };
       const timeoutMs = name === 'scan' ? scanMs : 10_000;
-      this.functions.set(prefix + name, this.table.function(prefix + name, init, { timeoutMs }));
+      this.functions.set(name, this.table.function(name, init, { timeoutMs }));
     }
-    this.#definition = page.replace(/(?<="Resource": "\$\{)/g, prefix);
+    this.#definition = page;
   }
 
   execution(name: string): Execution {

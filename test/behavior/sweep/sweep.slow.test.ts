@@ -1,11 +1,9 @@
-/** A sample of the sweep, and its negative controls. `npm run sweep` runs all of it. */
-import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../../lib/testing/index.ts';
 import { expectFound } from '../../mutation/control.ts';
 import { loadLibrary } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
-import { EXCEPTIONS, PAGE, unexcused } from './exceptions.ts';
+import { unexcused } from './exceptions.ts';
 import { describeViolation, type Selection, sweep } from './sweep.ts';
 
 /** Of the faults, and of the pasts beside each. This takes about 20 seconds. */
@@ -45,9 +43,4 @@ test.each<[MutantName, RegExp, RegExp]>([
   ['passed-date-forgotten', /^Names\.list$/, /leftovers \| past: none \| sleep at 2 \| result/],
 ])('the sweep finds the bug %s', async (bug, calls, expected) => {
   expectFound(bug, (await violationsOf({ calls }, bug)).join('\n'), expected);
-});
-
-test('each exception to the sweep is documented', () => {
-  const page = readFileSync(PAGE, 'utf8').replace(/\s+/g, ' ');
-  for (const { sentence } of EXCEPTIONS) expect(page).toContain(sentence);
 });

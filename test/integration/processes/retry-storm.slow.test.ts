@@ -10,7 +10,6 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { type Clock, sleep } from '../../../lib/core/util/clock.ts';
 import { type Balancer, type GroupMember, group } from '../../../lib/group/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
-import { findRecipe } from '../../recipes/load.ts';
 import { copiedRetryLoop } from '../../support/features/copied-retry-loop.ts';
 import { Call } from '../../support/stage/call.ts';
 
@@ -77,13 +76,13 @@ function stalledHandler(clock: Clock): Handler {
 }
 
 /** Returns the names of the last calls' errors. Arrivals don't wait for responses. */
-async function errorsAtEnd(client: Client, wrap = (handle: Handler) => handle): Promise<string[]> {
+async function errorsAtEnd(client: Client): Promise<string[]> {
   const table = new VirtualTable();
   const { clock } = table;
   const network = new Loopback();
   const images = group(table.process('site').holdfast, 'images');
   for (let index = 0; index < SERVERS; index += 1) {
-    await clock.run(images.join({ address: await network.serve(wrap(stalledHandler(clock))) }));
+    await clock.run(images.join({ address: await network.serve(stalledHandler(clock)) }));
   }
   await clock.run(images.follow());
   const servers = images.balancer();
@@ -117,10 +116,5 @@ describe('after a stall, servers on real sockets', () => {
 
   test('stay down if their client retries without a budget', async () => {
     expect(await errorsAtEnd(withoutBudget)).toEqual(Array(LAST_CALLS).fill('AbortError'));
-  });
-
-  test('recover even without a budget if they shed load as the guide advises', async () => {
-    const shedLoad = findRecipe<(limit: number, handle: Handler) => Handler>(['shedLoad'])();
-    expect(await errorsAtEnd(withoutBudget, (handle) => shedLoad(5, handle))).toEqual([]);
   });
 });

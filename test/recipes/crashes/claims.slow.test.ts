@@ -1,20 +1,16 @@
 /** The programs of the guide to claims. */
 import { expect } from 'vitest';
 import { claims } from '../../../lib/api/recipes.ts';
-import { type Place, RETIRED } from '../blocks.ts';
+import type { Place } from '../blocks.ts';
 import { applyEdit } from '../load.ts';
 import { describeProgram } from './program.ts';
 import { readDeclarations } from './source.ts';
 import { startTables } from './tables.ts';
 
-const { stack, scan } = await startTables({ jobs: ['id'], pages: ['id'] });
+const { stack, scan } = await startTables({ jobs: ['id'] });
 const path = 'docs/claims.md';
 const JOBS = readDeclarations({ path, has: 'function startJob' });
 const CRASH_AFTER_ADMISSION = {
-  page: path,
-  sentence:
-    'until the lease expires, `admitJob` returns `was admitted before`, and `startJob` returns ' +
-    '`running`. Configure the queue to keep redelivering the message for longer than the lease',
   faults: ['kill-after'],
 };
 
@@ -59,32 +55,6 @@ describeProgram(stack, 'the admission that starts one of two jobs', {
       violation: '2 starts',
     },
   ],
-});
-
-let editorToken: number | undefined;
-
-describeProgram(stack, "the editor, whose delayed save can't undo a later one", {
-  source: `${readForAws({ path: RETIRED, has: 'const savePage' })}
-    export const handler = holdfast.handler(async ({ text, number }) => {
-      await savePage('home', 'ada', await callService('token'), text, number);
-    });`,
-  // Each run has a new claim, so the events can't carry its token.
-  services: { token: () => editorToken },
-  events: [
-    { text: 'draft', number: 1 },
-    { text: 'final', number: 2 },
-  ],
-  async setup() {
-    const result = await claims(stack.holdfast, 'page/home').tryAcquire({
-      owner: 'ada',
-      leaseMs: 180_000,
-    });
-    editorToken = result.acquired ? result.claim.token : undefined;
-  },
-  async check(results) {
-    expect(results).toEqual([null, null]);
-    expect(await scan('pages')).toMatchObject([{ text: 'final', token: editorToken }]);
-  },
 });
 
 describeProgram(stack, 'the job with a record, which ends as done and frees both claims', {

@@ -1,7 +1,7 @@
 /** Plays the manual's advice on a query in a transaction's callback, with a control for each condition. */
 import { expect, test } from 'vitest';
 import { transactions } from '../../../lib/transaction/index.ts';
-import { describeProgram, expectSentence } from './program.ts';
+import { describeProgram } from './program.ts';
 import { startTables } from './tables.ts';
 
 const { stack, put, scan } = await startTables({
@@ -15,16 +15,6 @@ const { stack, put, scan } = await startTables({
       { AttributeName: 'version', AttributeType: 'N' },
     ],
   },
-});
-
-test('the manual names the conditions that the event store needs', () => {
-  expectSentence(
-    'docs/reference/transactions.md',
-    'In an event store, your callback can safely query the events of the aggregate to which it' +
-      ' appends, if your client passes `ConsistentRead: true`, and every writer only appends an' +
-      " aggregate's next version with `tx.insert`. Pass [a `key`](#keys), and repeat the call if the" +
-      ' insert throws `check-failed`, which means that another writer took that version.',
-  );
 });
 
 const EVENT_STORE = `

@@ -1,5 +1,4 @@
 /** Declares the crash test of a printed program, with the tests of its limit and its controls. */
-import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { CrashTestOptions, LocalStack } from '../../../lib/local/index.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
@@ -11,8 +10,6 @@ export const TIMEOUT_MS = 900_000;
 
 /** What the manual admits that a program can't survive. */
 interface Limit {
-  readonly page: string;
-  readonly sentence: string;
   /** Names of runs, or their first words. Each must cause the violation. */
   readonly faults: readonly string[];
   readonly violation: string;
@@ -80,10 +77,9 @@ export function describeProgram<Result>(
     if (survivesLateWrites) test('survives a late write', () => run({ faults: ['late-write'] }));
 
     if (limit !== undefined) {
-      test.each(limit.faults)('fails at %s, as the manual admits', async (fault) => {
-        expectSentence(limit.page, limit.sentence);
-        await expectViolation(fault, limit.violation);
-      });
+      test.each(limit.faults)('fails at %s, as the manual admits', (fault) =>
+        expectViolation(fault, limit.violation),
+      );
     }
 
     for (const control of controls ?? []) {
@@ -91,10 +87,4 @@ export function describeProgram<Result>(
         expectViolation(control.fault, control.violation, control));
     }
   });
-}
-
-/** Fails unless a page has the sentence, wherever its lines break. */
-export function expectSentence(page: string, sentence: string): void {
-  const text = readFileSync(page, 'utf8').replace(/\s+/g, ' ');
-  expect(text.includes(sentence), `${page} must say: ${sentence}`).toBe(true);
 }

@@ -62,8 +62,6 @@ describeProgram(stack, 'the count without a key, which adds once for each call',
     expect((await scan('stock'))[0]?.likes).toBe(1);
   },
   limit: {
-    page: path,
-    sentence: 'If a client repeats its request, the example changes the count again.',
     faults: ['duplicate', 'kill-after'],
     violation: 'expected 2 to be 1',
   },

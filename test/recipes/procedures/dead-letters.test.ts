@@ -1,36 +1,12 @@
 import { onChanges } from '../../../functions/index.ts';
-import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 type Message = Record<string, unknown>;
 
-const REPLAY = section(
-  "docs/reference/monitoring.md#Replay a subscriber's events",
-  `
-When the alarm \`SubscriberFailed\` fires, read the subscriber's logs to find the cause. Then take these steps for each message in
-the subscriber's dead-letter queue. The replayed events arrive [out of order](events.md#duplicates-and-order).
-
-1. Save the message's body as \`message.json\`.
-2. Extract the event. Lambda wraps an event on which the function has failed, and \`onChanges\` silently ignores a wrapped event:
-
-   \`\`\`sh
-   jq '.requestPayload // .' message.json > event.json
-   \`\`\`
-
-3. Invoke the subscriber with the event:
-
-   \`\`\`sh
-   aws lambda invoke --function-name <subscriber> --payload fileb://event.json response.json
-   \`\`\`
-
-4. When the subscriber's logs show that it has handled the event, delete the message from the queue.
-`,
-);
-
 procedure(
   "a replay of a subscriber's dead letters loses no event",
   {
-    passages: [REPLAY],
+    sections: ["docs/reference/monitoring.md#Replay a subscriber's events"],
     faults: {},
     slowMs: 10_000,
     controls: [

@@ -1,39 +1,12 @@
 import type { HeldResource } from '../../../tools/admin/scan/overview.ts';
-import { message, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
-
-const STEPS = section(
-  'docs/operations.md#Free the lock of a stopped holder',
-  `
-If the holder has stopped, you don't have to wait for its lease to expire:
-
-1. Find the holder's id with \`npx holdfast show lock deploy\`.
-2. Make sure that the holder's process has stopped. Otherwise, it would work beside the next holder.
-3. Free the lock. With the id, a late or repeated command spares a holder in another process:
-
-   \`\`\`sh
-   npx holdfast end lock deploy <id> --immediate
-   \`\`\`
-
-With \`--immediate\`, or \`{ immediate: true }\` in code, \`end\` frees the lock before the holder's signal aborts. If the old holder's
-process is still running, other calls that are waiting in that process can acquire the lock until the process notices the loss.
-`,
-);
-const ADVICE = message(
-  'the output of end for a dead holder',
-  `
-Told <id> to release it. Others can acquire it when the holder has noticed, even if its work goes on, or when its lease is over.
-It is still held. If the holder is dead, it stays so until {*}, for {*} s more.
-If you know that this holder has stopped, \`holdfast end lock deploy <id> --immediate\` frees it now.
-`,
-);
 
 /** The person takes the command from the page, or from the output of an earlier `end`. */
 for (const source of ['page', 'output']) {
   procedure(
     `\`end --immediate\` from the ${source} spares a holder in another process`,
     {
-      passages: [STEPS, ...(source === 'output' ? [ADVICE] : [])],
+      sections: ['docs/operations.md#Free the lock of a stopped holder'],
       faults: {},
       slowMs: 30_000,
       controls: [
@@ -52,7 +25,7 @@ for (const source of ['page', 'output']) {
       const readAdvice = async () => {
         const told = await person.type(`holdfast end lock deploy ${id}`);
         // With a placeholder, one edit fits both sources.
-        return text.read(ADVICE, told.text.replaceAll(id, '<id>'))[0] ?? '';
+        return text.advised(told.text.replaceAll(id, '<id>'));
       };
       const command = source === 'page' ? text.command('--immediate') : await readAdvice();
 

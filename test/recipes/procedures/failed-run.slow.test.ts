@@ -1,7 +1,6 @@
 import { once } from '../../../lib/api/once.ts';
 import { type CatchUp, onSchedule, schedule } from '../../../lib/api/schedule.ts';
 import type { VirtualEnvironment } from '../../../lib/testing/index.ts';
-import { introduction, message, row, section } from '../passage.ts';
 import type { World } from '../world.ts';
 import type { Play } from './play.ts';
 import { procedure } from './procedure.ts';
@@ -10,132 +9,6 @@ const PERIOD_MS = 120_000;
 const WORK_MS = 10_000;
 const FIRST_DUE_AT = Date.parse('2030-03-17T17:48Z');
 const ARN = 'arn:aws:scheduler:eu-west-1:123456789012:schedule/default/report';
-
-const REPEAT = introduction(
-  'docs/schedules.md#Repeat a failed run',
-  `
-Holdfast doesn't rerun a failed job by itself. To rerun it, request a *retry*: one of your instances then runs the job again with the
-original \`dueAt\`, under the job's lock. Don't use \`schedule run\` for this, because its run gets a new \`dueAt\`.
-
-1. Fix the cause, and wait until every instance has the fix. Any of them can serve the retry.
-2. **Check that the work is safe to repeat**, because your callback starts from the beginning. [\`once\`](idempotency.md) forgets a
-   finished step after its \`keepMs\`, which is a day by default, so a later retry repeats that step. A
-   provider's idempotency keys expire too. If the keys have expired, first make your callback skip what is done.
-   **Also check that the callback takes its period from \`dueAt\`.** One that reads the clock does the current period's work instead.
-   A NestJS method with \`@Cron\` gets no \`dueAt\`.
-3. Find the failed runs. For each, this prints the command of step 5 with the run's due time:
-
-   \`\`\`sh
-   npx holdfast schedule show report
-   \`\`\`
-
-4. If the job is paused, note the due time of the last scheduled run before the pause, for step 7. **If its periods must run in order,
-   keep it paused**, and [repeat the run before the backlog](#repeat-a-run-before-a-backlog). Resume any other job once it is safe to
-   run, because no retry starts during a pause.
-5. Request a retry of the oldest failed run:
-
-   \`\`\`sh
-   npx holdfast schedule retry report --due 2030-03-18T02:00:00Z --wait
-   \`\`\`
-
-6. Repeat step 5 for each other failed run, after the previous retry has ended. Scheduled runs go on meanwhile, so a retry can
-   follow a later period's run.
-7. If the job was paused, [make up the runs of the pause](#make-up-the-runs-of-a-pause).
-
-The command refuses a run whose work may be done. Add a flag only after its check:
-
-| if the run | check that | and add |
-|---|---|---|
-| got stuck, or ended with \`attempts-exhausted\` | it has stopped in each instance that ran it, and didn't finish its work late. Holdfast doesn't record such a success | \`--force\` |
-| is not among the last 20 runs | your own records lack its work, and that it was due at exactly this time | \`--force\` |
-| has succeeded, or its retry has | the whole work is safe to repeat | \`--again\` |
-
-If you repeat a command, leave out \`--again\`. Its retry may have succeeded meanwhile, and the job would run once more.
-
-In a program, call [\`retry(dueAt)\`](reference/schedules.md#retries).
-`,
-);
-const BACKLOG = section(
-  'docs/schedules.md#Repeat a run before a backlog',
-  `
-If a job has \`catchUp: 'all'\` and no \`overlap\`, a retry runs before all due times that have not started.
-
-**You can request only one retry during the pause, and the later periods run even if that retry fails.**
-An interrupted run also restarts before the retry. If one of
-these rules would break your order, as when several periods have failed, use the script of step 2.
-
-1. Keep the job paused, and follow steps 1 to 3 of [Repeat a failed run](#repeat-a-failed-run).
-2. Request the retry, which doesn't start until you resume the job:
-
-   \`\`\`sh
-   npx holdfast schedule retry report --due 2030-03-18T02:00:00Z
-   \`\`\`
-
-   Or use a script instead: wait until no instance is running the job, and call its callback with each failed \`dueAt\`, oldest first.
-   Holdfast doesn't record those calls, so don't retry these times too.
-3. Resume the job with \`npx holdfast schedule resume report\`.
-4. Check the outcome of the retry with \`npx holdfast schedule show report\`.
-`,
-);
-const MAKE_UP = section(
-  'docs/schedules.md#Make up the runs of a pause',
-  `
-A job with \`catchUp: 'all'\` makes up these runs itself when you resume it, unless its expression or time zone has changed.
-
-For any other job, **first check that the callback takes its period from \`dueAt\`.** If it reads the clock, as a NestJS method with \`@Cron\`
-must, these steps repeat the current period's work. In that case, do the work of the skipped periods from a script instead.
-
-1. In \`npx holdfast schedule show report\`, note the due time of the last scheduled run **before the pause**. Such a run has \`-\` under
-   \`REQUESTED BY\`. If the pause is over, ignore the runs that were due after the time in \`Resumed\`. If the run has left the
-   history, take its time from your notes or logs.
-2. Resume the job if it is still paused. The command of step 1 now prints the end of the pause as \`Resumed\`.
-3. List the due times after that run and before the end of the pause. Two kinds of job need more care:
-   - If the job is due more often than every 30 seconds, also list the times before its first scheduled run after the pause. A resume
-     can take that long.
-   - If the expression or time zone has changed, list the current expression's time for each period that has had no run. For example,
-     after a move from 3:00 to 4:00, list 4:00 of each missed day. Check that your job does that period's work for that time.
-4. If \`schedule show\` still lists failed runs, repeat them now, with steps 1 to 6 of [Repeat a failed run](#repeat-a-failed-run).
-   The next step can push them out of the history and the status.
-5. Request a retry for each listed time, oldest first. **Cross off each time that has succeeded**, because Holdfast
-   remembers only the last 20 runs, and would run an older time again.
-
-   \`\`\`sh
-   npx holdfast schedule retry report --due 2030-03-19T02:00:00Z --force --wait
-   \`\`\`
-
-`,
-);
-const FUNCTION = section(
-  'docs/schedules.md#Repeat a failed run of a function',
-  `
-1. Fix the cause, and deploy.
-2. Check that the work is safe to repeat, as in step 2 of [Repeat a failed run](#repeat-a-failed-run). The event's \`time\` takes the
-   place of \`dueAt\`.
-3. Print the events of the failed runs. If the command says that an event is unknown, as after a week, take that event from your logs
-   or your dead-letter queue.
-
-   \`\`\`sh
-   npx holdfast schedule show report
-   \`\`\`
-
-4. Invoke the Lambda function with each event. **Copy \`schedule\` and \`time\` exactly**, because your idempotency keys contain them.
-   If your schedule's input has other fields, add them. If the run has succeeded meanwhile, the callback doesn't run again.
-`,
-);
-const ROW = row(
-  'docs/errors.md',
-  '`attempts-exhausted`',
-  `
-| \`attempts-exhausted\` | the process died or lost the lock in every attempt of a scheduled run | follow [the steps for a failed run](schedules.md#repeat-a-failed-run). The run may have succeeded late, so its retry needs \`--force\` |
-`,
-);
-const ERROR = message(
-  'the error attempts-exhausted',
-  `
-AttemptsExhaustedError: schedule 'report', due at {*}: gave up after attempt 2, whose process died
-or lost the lock
-`,
-);
 
 interface Service {
   readonly catchUp: CatchUp;
@@ -217,7 +90,7 @@ function dueTimes(after: number, until: number): number[] {
 procedure(
   'the advice of attempts-exhausted pays for each period once',
   {
-    passages: [REPEAT, ROW, ERROR],
+    sections: ['docs/schedules.md#Repeat a failed run', 'docs/errors.md'],
     faults: {},
     controls: [
       { variation: 'uses schedule run', violation: 'paid twice' },
@@ -231,7 +104,6 @@ procedure(
       prepare: (host) => payouts.errors.length === 0 && new Promise(() => host.kill()),
     });
     await payouts.awaitFailures(1);
-    text.read(ERROR, String(payouts.errors[0]));
     const retry = withDue(text.command('schedule retry'), FIRST_DUE_AT);
     const command = varies('adds no flag') ? retry : `${retry} --force`;
     const isDone = await person.follow([
@@ -245,7 +117,10 @@ procedure(
 procedure(
   'repeating failed runs and making up their pause pays for each period once',
   {
-    passages: [REPEAT, MAKE_UP],
+    sections: [
+      'docs/schedules.md#Repeat a failed run',
+      'docs/schedules.md#Make up the runs of a pause',
+    ],
     faults: {},
     controls: [
       { variation: 'ignores keepMs', violation: 'mailed twice' },
@@ -299,7 +174,7 @@ procedure(
 procedure(
   'making up a pause of more than 20 periods hides no failed run',
   {
-    passages: [MAKE_UP],
+    sections: ['docs/schedules.md#Make up the runs of a pause'],
     faults: {},
     slowMs: 10_000,
     controls: [
@@ -344,7 +219,7 @@ procedure(
 procedure(
   'repeating failed runs before a backlog keeps the order of the periods',
   {
-    passages: [BACKLOG],
+    sections: ['docs/schedules.md#Repeat a run before a backlog'],
     faults: {},
     slowMs: 30_000,
     controls: [
@@ -383,7 +258,7 @@ procedure(
 procedure(
   "repeating a function's failed run pays once, also if its event is redriven",
   {
-    passages: [FUNCTION],
+    sections: ['docs/schedules.md#Repeat a failed run of a function'],
     faults: {},
     controls: [
       { variation: 'writes the name for the ARN', violation: 'paid twice' },

@@ -1,5 +1,4 @@
 import { encodeItem } from '../../../lib/core/table/codec.ts';
-import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 interface Update {
@@ -26,23 +25,10 @@ const withToken = (token: number): Update => ({
   ExpressionAttributeValues: { ...PLAIN.ExpressionAttributeValues, ':token': token },
 });
 
-const STEPS = section(
-  'docs/migrate.md#Switch the fencing token',
-  `
-\`hold.fence(input)\` stores \`hold.token\` in an attribute of its own. **Don't store \`hold.token\` in the old token's attribute.**
-It exceeds every old token, so DynamoDB would refuse the writes of the old version.
-
-1. Release a version that [holds both locks](#switch-locks-in-a-running-system), and passes each write through \`hold.fence\`.
-   Keep the old token and its condition in those writes.
-2. Wait until that version runs everywhere, and all locks that earlier versions acquired have ended.
-3. Release a version that holds only the Holdfast lock, and uses only \`hold.fence\`. From then on, roll back only to step 1.
-`,
-);
-
 procedure(
   "a switch of the fencing token refuses the writes of stale holders, and no other's",
   {
-    passages: [STEPS],
+    // Plays docs/migrate.md, "Switch the fencing token".
     tables: { albums: ['id'] },
     faults: {},
     slowMs: 5_000,

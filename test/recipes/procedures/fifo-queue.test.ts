@@ -1,7 +1,6 @@
 import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import { type Transactions, transactions } from '../../../lib/transaction/index.ts';
 import { findRecipe } from '../load.ts';
-import { section } from '../passage.ts';
 import { QUIET } from '../promise.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
@@ -28,30 +27,10 @@ const NUMBERED = findRecipe<MoveInOrder>(['moveInOrder'], {
         tx.update('customers', { id: customer }, { set: { address, number } });`,
 });
 
-const FIFO = section(
-  'docs/recipes/fifo-order.md#Commit one message of each group at a time',
-  `
-An input that fails doesn't stop the later ones. If a message that sets an address to A fails, and the next one sets it to B,
-the redelivery of the first overwrites B. Reporting the second message as failed doesn't help, because its redelivery is a replay.
-
-If the order matters, give each call only the first waiting message of each message group, and stop a group at its first failure.
-Messages of different groups still share a commit:
-
-[program 4931a327]
-
-Each message of one group then needs a commit of its own, so this doesn't speed up a hot key.
-
-> [!WARNING]
-> If the queue has a dead-letter queue, a message that you redrive from there arrives after the customer's later moves, and would
-> overwrite a newer address. To prevent that, have the sender number each customer's moves, and store the number with the address.
-> In the callback, read the customer with \`tx.get\`, and return without a write if the stored number is larger than the message's.
-`,
-);
-
 procedure(
   "a redrive of a FIFO queue's dead letters keeps the last address",
   {
-    passages: [FIFO],
+    // Plays docs/recipes/fifo-order.md, "Commit one message of each group at a time".
     tables,
     faults: {},
     slowMs: 10_000,
@@ -95,7 +74,7 @@ procedure(
 procedure(
   'replacing the handler of a FIFO queue applies no redelivered message again',
   {
-    passages: [FIFO],
+    sections: ['docs/recipes/fifo-order.md#Commit one message of each group at a time'],
     tables,
     faults: {},
     slowMs: 5_000,

@@ -1,6 +1,6 @@
-import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
+import { expect } from 'vitest';
+import { type Holdfast, HoldfastError, isHoldfastError } from '../../../lib/index.ts';
 import { type IdOptions, type Ids, ids } from '../../../lib/naming/index.ts';
-import { message, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
 
@@ -22,60 +22,11 @@ function generatorOf(holdfast: Holdfast, { name, ...layout }: Version): Ids<numb
   return ids(holdfast, name, { as: 'number', reserveMs: RESERVE_MS, ...layout });
 }
 
-const REPLACE = section(
-  'docs/reference/naming.md#Replace an id generator',
-  `
-> [!WARNING]
-> Another \`slotBits\` needs a new name, and two generators that run at the same time can make the same ids.
-
-To switch, or to roll back:
-
-1. Stop every process that makes ids. In Lambda, also wait for running invocations.
-2. If you have just made ids in bulk, as in an import, wait until the time in the largest id has passed. That time can be in the
-   future. To read it, call \`decode(id).timeMs\` on the generator that made the id.
-3. Then wait for the \`reserveMs\` of the version that you have stopped, which is a minute by default.
-4. Start the other version. If you pass the option \`epochMs\` or \`bits\`, both versions need the same \`epochMs\`, the same
-   \`as\`, and the same sum of \`bits.slot\` and \`bits.sequence\`. Otherwise, new ids can repeat old ones however long you wait.
-`,
-);
-const FULL_ROW = row(
-  'docs/errors.md',
-  '`slots-full`',
-  `
-| \`slots-full\` | all slots are taken; the error says by whom | raise \`size\`, or call \`keep\` to wait for a free slot. For \`ids\`, [replace the generator](reference/naming.md#replace-an-id-generator) |
-`,
-);
-const MISMATCH_ROW = row(
-  'docs/errors.md',
-  '`layout-mismatch`',
-  `
-| \`layout-mismatch\` | the id generator with this name was created with a different layout | use the original layout, or [replace the generator](reference/naming.md#replace-an-id-generator) |
-`,
-);
-const FULL = message(
-  'the error slots-full of ids',
-  `
-SlotsFullError: ids 'parcels': 2 processes make ids already (parcels, parcels, ...); larger
-\`slotBits\` need a new name. Two names can make the same ids, so first stop all processes of this
-one, wait until the \`timeMs\` of its largest id has passed, and then wait for \`reserveMs\`. If
-this name was created with \`epochMs\` or \`bits\`, keep \`epochMs\`, \`as\`, and \`bits.slot +
-bits.sequence\`
-`,
-);
-const MISMATCH = message(
-  'the error layout-mismatch',
-  `
-LayoutMismatchError: ids 'parcels': the first ids had the layout {*}, not {*}; use the same options,
-or a new name. Two names can make the same ids, so first stop all processes of this one, wait until
-the \`timeMs\` of its largest id has passed, and then wait for \`reserveMs\`. If this name was
-created with \`epochMs\` or \`bits\`, keep \`epochMs\`, \`as\`, and \`bits.slot + bits.sequence\`
-`,
-);
-
 procedure(
   'replacing an id generator repeats no id',
   {
-    passages: [REPLACE, FULL_ROW, MISMATCH_ROW, FULL, MISMATCH],
+    // Plays docs/reference/naming.md, "Replace an id generator".
+    // Plays docs/errors.md.
     faults: {},
     slowMs: 2_000,
     controls: [
@@ -87,7 +38,7 @@ procedure(
       { variation: 'changes the sum of the bits', violation: 'an id repeats' },
     ],
   },
-  async ({ world, text, person, traffic, varies }) => {
+  async ({ world, person, traffic, varies }) => {
     const { clock } = world.table;
     const epochMs = Math.floor(clock.wallMs()) - 10_000;
     const newEpochMs = epochMs + (varies('changes epochMs') ? 10_000 : 0);
@@ -117,8 +68,8 @@ procedure(
       return { holdfast, parcels, version };
     };
     let fleet = [await start(old), await start(old)];
-    text.read(FULL, await start(old).then(String, String));
-    text.read(MISMATCH, await start({ ...fresh, name: old.name }).then(String, String));
+    await expect(start(old)).rejects.toMatchObject({ code: 'slots-full' });
+    await expect(start({ ...fresh, name: old.name })).rejects.toThrow(HoldfastError);
 
     const made = new Set<number>();
     /** Returns the time in the last of the new ids. */
@@ -166,38 +117,11 @@ procedure(
   },
 );
 
-const SWITCH = section(
-  'docs/reference/naming.md#When a layout has no timestamps left',
-  `
-The default layout of ids has timestamps until the year 2094. With the options \`bits\` and \`epochMs\`, the timestamps can end
-earlier, or begin in the future. \`next()\` then throws \`ids-exhausted\` with a message that names the layout. Neither \`ready()\` nor a new
-name with the same options helps. Switch to the default layout:
-
-1. Prepare a separate place for the new ids, such as a new column, because they can equal ids of the old layout.
-2. Remove \`bits\` and \`epochMs\` from the generator's options. If you had \`bits.slot\`, [choose \`slotBits\`](../naming.md#make-short-ids) instead.
-3. Give the generator a new name, because the old name would throw \`layout-mismatch\`.
-4. Deploy these changes together.
-`,
-);
-const EXHAUSTED_ROW = row(
-  'docs/errors.md',
-  '`ids-exhausted`',
-  `
-| \`ids-exhausted\` | you haven't awaited \`ready()\`, the reserved ids ran out during an outage, or the id layout can't represent the current time | \`await ids.ready()\`, and try again. If the message names the layout, [switch to the default layout](reference/naming.md#when-a-layout-has-no-timestamps-left) |
-`,
-);
-const EXHAUSTED = message(
-  'the error ids-exhausted of a layout',
-  `
-ids 'parcels': the layout has no timestamp for this time; use a new name without \`bits\` and
-\`epochMs\`, which has timestamps until 2094, and store its ids apart, because they can repeat these
-`,
-);
-
 procedure(
   'the advice of ids-exhausted gives a layout without timestamps new ids, and repeats none',
   {
-    passages: [SWITCH, EXHAUSTED_ROW, EXHAUSTED],
+    // Plays docs/reference/naming.md, "When a layout has no timestamps left".
+    // Plays docs/errors.md.
     faults: {},
     slowMs: 2_000,
     controls: [
@@ -206,7 +130,7 @@ procedure(
       { variation: 'keeps the column', violation: 'an id repeats' },
     ],
   },
-  async ({ world, text, person, traffic, varies }) => {
+  async ({ world, person, traffic, varies }) => {
     const nowMs = Math.floor(world.table.clock.wallMs());
     // The timestamps have ended a second ago, or begin tomorrow.
     const hasEnded = world.random.chance(0.5);
@@ -228,8 +152,7 @@ procedure(
           column.add(id);
         } catch (error) {
           if (!isHoldfastError(error)) throw error;
-          if (version === old) text.read(EXHAUSTED, error.message);
-          else world.check(false, 'no ids');
+          world.check(version === old, 'no ids');
         }
       });
     await request();

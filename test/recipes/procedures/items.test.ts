@@ -2,7 +2,6 @@ import * as zod from 'zod';
 import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
 import { type Transaction, transactions } from '../../../lib/transaction/index.ts';
-import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 const tables = { products: ['sku'] } as const;
@@ -19,36 +18,10 @@ interface ForBothShapes {
 /** Sets a price, and returns the one before, if it has read that. */
 type Version = (tx: Transaction, sku: string, cents: number) => Promise<number | undefined>;
 
-const STEPS = section(
-  'docs/recipes/migrate-items.md#Steps',
-  `
-A new attribute needs only a default. For any other change, read the item with \`tx.get\`, and write it through the typed
-table. In these steps, \`cents\` replaces \`price\`:
-
-1. Deploy a version that works with both shapes, as \`getCents\` and \`setCents\` below do. It uses \`cents\` if an item has that
-   attribute, and otherwise \`price\`.
-2. Wait until that version runs everywhere. From then on, never roll back to an earlier version, whose changes to \`price\` would
-   be lost.
-3. Deploy a version with the new schema, which calls \`getProduct\` (below) to read an item, and before each \`update\`. The first
-   such transaction that commits migrates the item.
-4. When that version runs everywhere, migrate the remaining items: scan the table with \`ConsistentRead: true\`, and call
-   \`getProduct\` in a transaction for each key.
-
-This is the code for step 1:
-
-[program 6fcbfb5a]
-
-This is the code for step 3. An item that has both attributes keeps its \`cents\`. The schema refuses an item that still has a
-\`price\`, so an \`update\` that forgets \`getProduct\` can't leave an outdated \`price\` in the item:
-
-[program cc1328f6]
-`,
-);
-
 procedure(
   'a migration of items keeps each change of a price',
   {
-    passages: [STEPS],
+    sections: ['docs/recipes/migrate-items.md#Steps'],
     tables,
     faults: { duplicated: 0.1, 'answer-lost': 0.05 },
     slowMs: 10_000,

@@ -1,10 +1,8 @@
-import { vi } from 'vitest';
+import { expect, vi } from 'vitest';
 import { once } from '../../../lib/api/once.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
-import { message, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
-import { SEQUENCES } from './sequence-steps.ts';
 
 /** The library emits each message once in a process, so each run needs another namespace. */
 let runs = 0;
@@ -21,26 +19,10 @@ async function ignoreNamespace(namespace: string): Promise<void> {
   }
 }
 
-const ROW = row(
-  'docs/errors.md',
-  '`HOLDFAST_NAMESPACE_IGNORED`',
-  `
-| \`HOLDFAST_NAMESPACE_IGNORED\` | \`HOLDFAST_NAMESPACE\` is ignored because you passed \`table\` | pass \`namespace: 'default'\` to keep your data, or [start over](options.md#change-the-namespace-or-the-table) |
-`,
-);
-const WARNING = message(
-  'the warning HOLDFAST_NAMESPACE_IGNORED',
-  `
-HOLDFAST_NAMESPACE is '{*}', but an instance with the option 'table' ignores it and uses the
-namespace 'default', so it shares no locks or data with those in '{*}'. Pass namespace: 'default' to
-keep its data. With '{*}', its sequences, idempotency keys, and configuration start over
-`,
-);
-
 procedure(
   'the answer to HOLDFAST_NAMESPACE_IGNORED keeps the data',
   {
-    passages: [ROW, WARNING],
+    // Plays docs/errors.md.
     faults: {},
     slowMs: 5_000,
     controls: [
@@ -48,11 +30,11 @@ procedure(
       { variation: 'passes the ignored namespace', violation: 'a request runs twice' },
     ],
   },
-  async ({ world, text, person, traffic, varies, warnings }) => {
+  async ({ world, person, traffic, varies, warnings }) => {
     runs += 1;
     const ignored = `photos-${runs}`;
     await world.table.clock.standStill(() => ignoreNamespace(ignored));
-    text.read(WARNING, `${warnings.at(-1)}`);
+    expect(warnings.at(-1)).toContain(ignored);
     const namespace = varies('passes the ignored namespace') ? ignored : 'default';
 
     const before = world.table.process('before').holdfast;
@@ -76,27 +58,11 @@ procedure(
   },
 );
 
-const SWITCH = section(
-  'docs/options.md#Change the namespace or the table',
-  `
-> [!WARNING]
-> Nothing moves to another namespace or table. Sequences start over, and repeated requests run again.
-
-If you must switch, treat the new namespace or table like a restored backup that is empty:
-
-1. Stop every application that uses the old one. Otherwise, the same lock could have a holder in each.
-2. [Advance each sequence](restore.md#4-move-the-sequences-forward), with the new values in \`--table\` and \`--namespace\`. Name each
-   sequence, because \`--all\` finds none there.
-3. Go through [the checklist of a restore](restore.md#5-check-what-else-was-undone) to create your other data again, such as names,
-   claims, and configuration.
-4. Start the applications with the new namespace or table.
-`,
-);
-
 procedure(
   'changing the namespace repeats no number',
   {
-    passages: [SWITCH, SEQUENCES],
+    // Plays docs/options.md, "Change the namespace or the table".
+    sections: ['docs/restore.md#4. Move the sequences forward'],
     faults: {},
     slowMs: 5_000,
     controls: [

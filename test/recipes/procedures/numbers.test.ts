@@ -2,35 +2,13 @@ import { barrier } from '../../../lib/api/recipes.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
 import { type SequenceOptions, sequence } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
-import { row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
-
-const SEQUENCES = section(
-  'docs/naming.md#Number tickets or orders',
-  `
-[program 93245c08]
-
-A *sequence* generates unique numbers. Each process reserves a block of numbers with one write, and then returns them from
-memory. So **the numbers have gaps**, and are in increasing order only within one process.
-
-If later orders must have larger numbers, use \`sequence(holdfast, 'orders', { ordered: true })\` in every process. Each
-call then costs one write, and returns a larger number than all previously completed calls. Concurrent calls get their
-numbers in any order, and there can still be gaps.
-
-You can create a sequence for each tenant. To start at a number other than 1, pass an option such as \`{ start: 5_000 }\`.
-Never delete a sequence's item from the table, because the sequence would start over.
-
-To skip ahead to higher numbers, call \`advanceTo(number)\`. Other processes can still issue the skipped numbers from the blocks that
-they have already reserved. So if you need many numbers, for example to import old tickets, get them from \`take(count)\`, and don't
-use the skipped ones.
-`,
-);
 
 procedure(
   'an import, advanceTo, start, and ordered repeat no number',
   {
-    passages: [SEQUENCES],
+    // Plays docs/naming.md, "Number tickets or orders".
     faults: { duplicated: 0.2, 'answer-lost': 0.05 },
     slowMs: 10_000,
     controls: [{ variation: 'uses the skipped numbers', violation: 'a number repeats' }],
@@ -68,18 +46,10 @@ procedure(
   },
 );
 
-const EXHAUSTED = row(
-  'docs/errors.md',
-  '`sequence-exhausted`',
-  `
-| \`sequence-exhausted\` | the sequence has reached 2^53 | use a new name, and prefix its numbers, because they start over |
-`,
-);
-
 procedure(
   'the advice of sequence-exhausted repeats no id',
   {
-    passages: [EXHAUSTED],
+    // Plays docs/errors.md.
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'omits the prefix', violation: 'an id repeats' }],
@@ -117,20 +87,10 @@ procedure(
 
 const tables = { stock: ['sku'] };
 
-const CORRECTION = section(
-  'docs/reference/transactions.md#Correct a count under a lock',
-  `
-[A lock excludes only code that takes the same lock](../transactions.md#under-a-lock). To preserve changes by other code,
-write only the difference, with [\`add\`](../transactions.md#count-without-reading). For example, if the table showed 15
-boxes when you counted 12, use \`{ add: { left: -3 } }\`. Pass an idempotency \`key\`, so that the correction is applied only
-once.
-`,
-);
-
 procedure(
   'correcting a count keeps the sales, and applies once',
   {
-    passages: [CORRECTION],
+    // Plays docs/reference/transactions.md, "Correct a count under a lock".
     tables,
     faults: {},
     slowMs: 10_000,
@@ -170,22 +130,10 @@ procedure(
   },
 );
 
-const NEW_BARRIER = section(
-  'docs/semaphores.md#Replace a party that never restarts',
-  `
-A barrier's later rounds would wait forever for a party that has crashed and never restarts. In each party that goes on:
-
-1. Create a barrier with a new name, and with the number of parties that go on: \`barrier(holdfast, newName, { parties })\`.
-2. Count the new barrier's rounds from 0, whichever round the job has reached: \`arrive({ id, round: 0 })\`.
-
-A barrier needs at least two parties. If only one party is left, it goes on without a barrier.
-`,
-);
-
 procedure(
   'parties that move to a new barrier one by one still wait for each other',
   {
-    passages: [NEW_BARRIER],
+    // Plays docs/semaphores.md, "Replace a party that never restarts".
     faults: {},
     slowMs: 20_000,
     controls: [{ variation: 'goes on counting the rounds', violation: 'the job fails' }],

@@ -1,33 +1,8 @@
 import { type Group, type GroupView, group, type Membership } from '../../../lib/group/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
 import type { VirtualProcess } from '../../../lib/testing/index.ts';
-import { section } from '../passage.ts';
 import { QUIET } from '../promise.ts';
 import { procedure } from './procedure.ts';
-
-const STEPS = section(
-  'docs/reference/groups.md#Take a server out of rotation',
-  `
-To take servers out for maintenance, keep a list of their addresses in a [configuration document](../configuration.md). Each
-server must join with the following function. It sets the server's weight to 0 while the server is on the list, also after a
-restart:
-
-[program 64ee7957]
-
-1. Run \`npx holdfast group image-servers\`. Go on only if another server is \`active\` and has a weight above 0. If every server
-   has the weight 0, the balancer throws \`no-member\`.
-2. Run \`npx holdfast config edit out-of-rotation\`, and add the server's address with a reason, such as
-   \`"10.0.0.7:8080": "new disk"\`. Keep the other entries.
-3. Repeat \`npx holdfast group image-servers\` until it shows the weight 0 for that server.
-4. Wait until clients have seen the change, and their requests have ended. That takes 8 seconds [with the defaults](#draining),
-   plus the duration of your longest request.
-5. Do the maintenance.
-6. Run \`npx holdfast config edit out-of-rotation\` again, and remove the address.
-
-A server that starts during an outage of the table uses the fallback, which is an empty list. It can then get requests until it
-has read the document.
-`,
-);
 
 const REQUEST_MS = 2_000;
 
@@ -38,7 +13,7 @@ interface Program {
 procedure(
   'a server gets no request during its maintenance, also after a restart',
   {
-    passages: [STEPS],
+    sections: ['docs/reference/groups.md#Take a server out of rotation'],
     faults: { duplicated: 0.3 },
     slowMs: 10_000,
     controls: [

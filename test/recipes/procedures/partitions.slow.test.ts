@@ -1,26 +1,13 @@
 import { type PartitionWork, partitions } from '../../../lib/api/sharing.ts';
 import type { Holdfast } from '../../../lib/index.ts';
-import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
-const STEPS = section(
-  'docs/share-work.md#Change the number of partitions',
-  `
-If you assign work by \`id % count\`, instances with different counts give an id two owners. So don't change \`count\` in a rolling
-deployment. Follow these steps, also for a rollback:
-
-1. Stop all instances, and wait until they have ended.
-2. Start the instances with the other \`count\`.
-
-Holdfast emits a warning if counts differ for eight minutes.
-`,
-);
 const MAILBOXES = Array.from({ length: 12 }, (_, id) => id);
 
 procedure(
   'a change of the number of partitions gives no mailbox two readers',
   {
-    passages: [STEPS],
+    // Plays docs/share-work.md, "Change the number of partitions".
     faults: {},
     slowMs: 10_000,
     controls: [

@@ -1,45 +1,12 @@
 import { schedule } from '../../../lib/api/schedule.ts';
-import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 const DUE_AT = Date.parse('2030-03-18T03:00:00Z');
 
-const RENAME = section(
-  'docs/schedules.md#Rename a job',
-  `
-A new name is a new job, so changing the name can repeat or skip a run. Instead, deploy both names, and split
-their work at a time of your choice:
-
-[program 58c4ccce]
-
-1. Choose a switch time, \`switchAt\`, by which your deployment will have finished.
-2. Deploy the version with both names.
-3. If \`report\` is paused, pause the new name too, before the switch time. From now on, **always pause and resume both names.**
-
-   \`\`\`sh
-   npx holdfast schedule pause sales-report
-   \`\`\`
-
-4. Wait until the switch time has passed and the old job has finished its last run.
-5. Remove \`report\` from your code, and deploy.
-6. Delete the old job:
-
-   \`\`\`sh
-   npx holdfast schedule delete report
-   \`\`\`
-
-**If you roll back before the switch time, choose a new time** for your next attempt.
-
-> [!WARNING]
-> After the switch time, never return to the original code, which would repeat the new job's work. Returning to the
-> version with both names is safe.
-`,
-);
-
 procedure(
   'a paused job stays paused when it is renamed',
   {
-    passages: [RENAME],
+    sections: ['docs/schedules.md#Rename a job'],
     faults: {},
     slowMs: 20_000,
     controls: [{ variation: 'pauses only the old name', violation: 'the paused job runs' }],

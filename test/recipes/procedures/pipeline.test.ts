@@ -1,58 +1,14 @@
 import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
 import { allowWarning } from '../../support/stage/warnings.ts';
-import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
-
-const PIPELINE = section(
-  'docs/command-line.md#Publish from a pipeline',
-  `
-1. In your servers and Lambda functions, pass \`report: true\` to \`config()\`. They need write access to the table for their reports.
-   In servers, also [call \`close()\` on SIGTERM](shutdown.md). In scripts and cron jobs, omit \`report\`.
-2. [Name your schemas](#check-changes-against-your-schema), and check the file for each pull request. The check needs read access to
-   the table, prints the old and the new values, and fails during a rollout:
-
-   \`\`\`sh
-   npx --no -- holdfast config set limits limits.json --dry-run
-   \`\`\`
-
-3. Deploy the code that accepts the new values, and wait until the old servers have stopped.
-4. Set \`RUNNING\` to the number of your server processes, as your orchestrator counts them. If only Lambda functions read the document,
-   set it to 1, and keep calling a function during the next step.
-5. Publish the file, and let every exit code but 0 fail the job.
-
-   \`\`\`sh
-   npx --no -- holdfast config set limits limits.json --at-least "$RUNNING"
-   \`\`\`
-
-   The command waits for up to a minute. A function sees the version only when its cache expires, so the wait must outlast that
-   cache by ten seconds. For a cache of five minutes, add \`--timeout 310s\`. With a shorter wait, the command can exit with 0
-   while a function still serves the old version.
-
-6. If the job fails, the version may be live. Read the output. Then either [roll back](#roll-back-a-configuration), or remove the cause
-   and repeat from step 4.
-
-**The file replaces every change that was made by hand, including a kill switch.** The command names the changed keys, but doesn't
-stop. Keep kill switches in a document that no pipeline publishes.
-
-Exit code 0 means that enough processes have accepted the version, and that [no other has rejected it in
-time](reference/configuration.md#wait-for-a-number-of-readers). It doesn't show that they still work, so keep your health checks.
-Even after a wait that outlasts every function's cache, exit code 0 can mislead:
-
-- **A server that polls less often than every 15 seconds can reject the version after exit code 0**, if others have filled the count.
-  A server with [hints](events.md#hints) polls every 30 seconds by default, so one lost hint is enough. Run \`config status\` again
-  after your servers' longest polling interval.
-- **A busy Lambda function counts too, and so does each start of a server that keeps crashing.** They can fill the count in place of a
-  server that is stuck.
-`,
-);
 
 const COUNT = '--at-least "$RUNNING"';
 
 procedure(
   'a pipeline passes beside a crashed server, and fails beside a stuck or a rejecting one',
   {
-    passages: [PIPELINE],
+    sections: ['docs/command-line.md#Publish from a pipeline'],
     faults: {},
     slowMs: 10_000,
     controls: [

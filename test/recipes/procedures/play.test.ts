@@ -1,14 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { writePage } from '../page.ts';
-import { message, PassageChanged, section } from '../passage.ts';
 import { expectHarm, expectNoHarm, type Scenario, type Terms } from './play.ts';
 
 const STEPS = '1. Wait.\n2. Run:\n\n   ```sh\n   npx holdfast end lock a <id> # asks\n   ```';
-const ADVICE = message('the advice', 'Run `holdfast ls`.');
 const HASTE = { variation: 'skips the wait', violation: 'harm' };
 
-function termsOf(page: string = STEPS): Terms<string> {
-  return { passages: [section(writePage(page), STEPS)], controls: [HASTE] };
+function termsOf(): Terms<string> {
+  return { sections: [writePage(STEPS)], controls: [HASTE] };
 }
 
 const follow: Scenario<string> = async ({ world, text, varies }) => {
@@ -23,31 +21,9 @@ describe('the test of a procedure', () => {
     await expect(expectNoHarm(termsOf(), harm)).rejects.toThrow('harm');
   });
 
-  test('reports a changed page instead of a harm', async () => {
-    const terms = termsOf(STEPS.replace('Wait', 'Pause'));
-    await expect(expectNoHarm(terms, harm)).rejects.toThrow(PassageChanged);
-    await expect(expectHarm(terms, follow, HASTE)).rejects.toThrow(PassageChanged);
-  });
-
-  test('reports a changed message instead of a harm, even if the scenario catches errors', async () => {
-    const played = expectNoHarm({ ...termsOf(), passages: [ADVICE] }, async (play) => {
-      try {
-        play.text.read(ADVICE, 'Never run `holdfast ls`.');
-      } catch {
-        await harm(play);
-      }
-    });
-    await expect(played).rejects.toThrow(PassageChanged);
-  });
-
-  test('fails without a pin', async () => {
-    // @ts-expect-error The compiler refuses it too.
-    await expect(expectNoHarm({ ...termsOf(), passages: [] }, follow)).rejects.toThrow('must pin');
-  });
-
-  test('fails if it never compares a pinned message', async () => {
-    const played = expectNoHarm({ ...termsOf(), passages: [ADVICE] }, async () => {});
-    await expect(played).rejects.toThrow('never reads');
+  test('fails if its section is gone', async () => {
+    const terms = { ...termsOf(), sections: [`${writePage(STEPS)}#Free a lock`] };
+    await expect(expectNoHarm(terms, follow)).rejects.toThrow('has 0 sections');
   });
 
   test('fails if a variation has no control', async () => {

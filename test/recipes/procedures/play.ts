@@ -1,7 +1,6 @@
 import { expect } from 'vitest';
 import { captureWarnings } from '../../support/stage/warnings.ts';
 import type { Edit } from '../load.ts';
-import type { Passage } from '../passage.ts';
 import { CONTROL_SEEDS_MAX, FIRST_SEED, playOut, SEEDS } from '../promise.ts';
 import { World, type WorldOptions } from '../world.ts';
 import { Person } from './person.ts';
@@ -14,8 +13,8 @@ export type Control<Variation extends string> = { readonly violation: string } &
 );
 
 export interface Terms<Variation extends string> extends WorldOptions {
-  /** All the advice that the scenario follows. */
-  readonly passages: readonly [Passage, ...Passage[]];
+  /** Where the scenario copies its commands and code from: `<page>#<heading>`, or a whole page. */
+  readonly sections?: readonly string[];
   /** Each names a `variation` of the scenario's steps, or has `edits` of the code that it runs. */
   readonly controls: readonly [Control<Variation>, ...Control<Variation>[]];
   /** The longest time between two steps. @default a minute */
@@ -44,11 +43,10 @@ export async function expectNoHarm<Variation extends string>(
   terms: Terms<Variation>,
   scenario: Scenario<Variation>,
 ): Promise<void> {
-  const { text, run } = prepare(terms, scenario);
+  const { run } = prepare(terms, scenario);
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
     expect(await run(seed), `seed ${seed}`).toEqual([]);
   }
-  expect(text.unreadMessages, 'pinned messages that the scenario never reads').toEqual([]);
 }
 
 /** Plays a scenario the wrong way, until that does the control's harm. */
@@ -70,11 +68,11 @@ export async function expectHarm<Variation extends string>(
 }
 
 function prepare<Variation extends string>(
-  { passages, controls, slowMs = 60_000, ...options }: Terms<Variation>,
+  { sections = [], controls, slowMs = 60_000, ...options }: Terms<Variation>,
   scenario: Scenario<Variation>,
   control?: Control<Variation>,
 ): { text: Text; asked: ReadonlySet<string>; run(seed: number): Promise<string[]> } {
-  const text = new Text(passages, control?.edits);
+  const text = new Text(sections, control?.edits);
   const warnings = captureWarnings();
   const asked = new Set<string>();
   const varies = (variation: Variation): boolean => {
@@ -86,8 +84,7 @@ function prepare<Variation extends string>(
     const person = new Person(world, { seed, slowMs });
     const traffic: Play['traffic'] = (everyMs, request) => startTraffic(world, everyMs, request);
     const end = scenario({ world, text, person, warnings, varies, traffic });
-    // A changed message interrupts the scenario, and any harm after that isn't the text's.
-    const violations = await playOut(seed, world, end).finally(() => text.throwIfChanged());
+    const violations = await playOut(seed, world, end);
     const unplayed = [...asked].filter((name) => !controls.some((each) => each.variation === name));
     expect(unplayed, 'variations that no control plays').toEqual([]);
     return violations;

@@ -4,8 +4,8 @@ import { expectHarm, expectNoHarm, type Scenario, type Terms } from './play.ts';
 
 /**
  * Tests that a procedure does no harm beside live traffic, and that each wrong way to follow it
- * does. The scenario executes the commands and the code of its passages, and spells out the steps
- * that are prose. It must take no step that the passages lack.
+ * does. The scenario executes the commands and the code of its sections, and spells out the steps
+ * that are prose. It must take no step that the manual lacks.
  */
 export function procedure<Variation extends string = never>(
   title: string,

@@ -1,53 +1,16 @@
 import { rateLimit } from '../../../lib/api/rate-limit.ts';
 import { quota } from '../../../lib/api/sharing.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
-import { row, section } from '../passage.ts';
+import { readSection } from '../section.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
 
 /** So long that no unit returns during a play. */
 const DAY_MS = 86_400_000;
 
-const RESET = row(
-  'docs/operations.md',
-  'is rate limited',
-  `
-| a user is rate limited | \`show rate-limit logins user/7\` shows why, and \`reset rate-limit logins user/7\` restores the user's allowance |
-`,
-);
-const OPTIONS = section(
-  'docs/reference/rate-limits.md#Options',
-  `
-| option | meaning | allowed values |
-|---|---|---|
-| \`limit\` | the units that are added to a bucket in each period | up to a billion |
-| \`perMs\` | the length of the period | one second to 366 days |
-| \`burst\` | the size of the bucket, which is \`limit\` by default | at most one year's worth of refilled units |
-
-One call can take at most \`burst\` units. A key can be up to 800 bytes long.
-
-Changing the options can reset your buckets. This depends on the *refill time*, \`burst × perMs / limit\`, which is how
-long an empty bucket takes to fill. If the refill time changes, each key gets a new, full bucket, while old
-processes use the old one. Otherwise, each key
-keeps its bucket. For example, if you don't set \`burst\` and change only \`limit\`, a half-full bucket stays half full.
-`,
-);
-const NEW_QUOTA = section(
-  'docs/share-work.md#Change the limit of a quota',
-  `
-Processes with the old limit and processes with the new limit count their usage separately, so together they can use the sum of both
-limits. If that sum is too high, follow these steps, also for a rollback:
-
-1. Stop all processes that have the old limit.
-2. Wait for \`perMs\`.
-3. Start the processes with the new limit.
-`,
-);
-
 procedure(
   'each reset of a rate limit gives one key one bucket',
   {
-    passages: [RESET],
     faults: { duplicated: 0.2, 'answer-lost': 0.05 },
     slowMs: 20_000,
     controls: [{ variation: 'omits the key', violation: 'the user stays blocked' }],
@@ -65,7 +28,7 @@ procedure(
     await world.sleep(20_000);
     const before = countOf('user/7');
     // The table's commands lack the program's name, by which `text.command` finds a command.
-    const [, printed = ''] = /`(reset [^`]*)`/.exec(RESET.read()) ?? [];
+    const [, printed = ''] = /`(reset [^`]*user\/7)`/.exec(readSection('docs/operations.md')) ?? [];
     const command = varies('omits the key') ? printed.replace(' user/7', '') : printed;
     let resets = 0;
     await person.follow([
@@ -84,7 +47,7 @@ procedure(
 procedure(
   'a new limit with the same refill time gives no key a second bucket',
   {
-    passages: [OPTIONS],
+    // Plays docs/reference/rate-limits.md, "Options".
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'changes perMs', violation: 'a second bucket' }],
@@ -109,7 +72,7 @@ procedure(
 procedure(
   'a new quota keeps the calls below the higher limit',
   {
-    passages: [NEW_QUOTA],
+    // Plays docs/share-work.md, "Change the limit of a quota".
     faults: {},
     slowMs: 5_000,
     controls: [

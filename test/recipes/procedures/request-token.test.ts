@@ -1,7 +1,6 @@
 import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import type { Statement } from '../../../lib/core/table/engine.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
-import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
 const tables = { accounts: ['id'], requests: ['id'] } as const;
@@ -10,28 +9,10 @@ const RETRY_MS = 20_000;
 /** Rejects if the sender must try again. */
 type Version = (id: string) => Promise<unknown>;
 
-const STEPS = section(
-  'docs/migrate.md#Keep the requests that your code has handled',
-  `
-\`key\` and \`ClientRequestToken\` don't know each other's requests, so a retry across the deployment is applied twice. Release
-three versions instead. The first two record each request in an item of your own, which both of them check.
-
-1. Release a version whose \`TransactWriteItems\` call also puts an item with the request's id, on the condition
-   \`attribute_not_exists\`. Treat a failure of that condition, or \`IdempotentParameterMismatchException\`, as a duplicate.
-2. When that version runs everywhere, wait for the longest time in which a client or a queue can retry a request.
-3. Release a version that calls \`transact\` with a \`key\`. In the callback, return if \`tx.get\` finds the request's item. Otherwise,
-   write that item with your other changes.
-4. Wait again, as in step 2.
-5. Release a version that relies only on \`key\`, and no longer reads or writes the request's item.
-
-Roll back one version at a time. Before each rollback, and before you release again, wait as in step 2.
-`,
-);
-
 procedure(
   'a move from `ClientRequestToken` to `key` applies each request once',
   {
-    passages: [STEPS],
+    // Plays docs/migrate.md, "Keep the requests that your code has handled".
     tables,
     faults: {},
     slowMs: 10_000,

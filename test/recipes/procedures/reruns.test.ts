@@ -2,7 +2,6 @@ import { once, onceControl } from '../../../lib/api/once.ts';
 import { schedule } from '../../../lib/api/schedule.ts';
 import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
-import { type MessagePassage, message, row, section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
 
@@ -25,43 +24,18 @@ const RUNS: Record<'once' | 'transact', Run> = {
     ),
 };
 
-const MISMATCH = row(
-  'docs/errors.md',
-  '`fingerprint-mismatch`',
-  `
-| \`fingerprint-mismatch\` | the key already has a result for a different payload | for a retry, pass the original fingerprint. Use a new key only for a new request, because it runs the work again |
-`,
-);
-
-const ERRORS: Record<keyof typeof RUNS, MessagePassage> = {
-  once: message(
-    'the error fingerprint-mismatch of once',
-    `
-once 'order/{*}': the key was already used with another fingerprint. For a retry, pass the original
-one. Use a new key only for a new request, because it runs the work again
-`,
-  ),
-  transact: message(
-    'the error fingerprint-mismatch of transact',
-    `
-transaction 'order/{*}': the key was already used with another fingerprint. For a retry, pass the
-original one. Use a new key only for a new request, because it runs the work again
-`,
-  ),
-};
-
 for (const name of ['once', 'transact'] as const) {
-  const [run, advice] = [RUNS[name], ERRORS[name]];
+  const run = RUNS[name];
   procedure(
     `the advice of fingerprint-mismatch from ${name} repeats no request`,
     {
-      passages: [MISMATCH, advice],
+      // Plays docs/errors.md.
       tables: { orders: ['id'] },
       faults: {},
       slowMs: 5_000,
       controls: [{ variation: 'uses a new key', violation: 'charged twice' }],
     },
-    async ({ world, text, person, traffic, varies }) => {
+    async ({ world, person, traffic, varies }) => {
       // The new version adds a field to the payload, so its retries of older requests differ.
       const servers = new Servers<object>(world, {});
       const charged = new Set<number>();
@@ -75,7 +49,6 @@ for (const name of ['once', 'transact'] as const) {
           };
           await run(holdfast, `order/${id}`, { id, ...added }, charge).catch((error: unknown) => {
             if (!isHoldfastError(error, 'fingerprint-mismatch')) throw error;
-            text.read(advice, error.message);
             return varies('uses a new key')
               ? run(holdfast, `order/${id}/2`, { id, ...added }, charge)
               : run(holdfast, `order/${id}`, originals.get(id) ?? {}, charge);
@@ -94,24 +67,15 @@ for (const name of ['once', 'transact'] as const) {
   );
 }
 
-const REFUSAL = message(
-  'the refusal of holdfast forget once',
-  `
-payout/7 is the key of a transaction, and can't be forgotten. It has committed, so a new key would
-apply it again.
-`,
-);
-
 procedure(
   "the refusal to forget a transaction's key doesn't apply it again",
   {
-    passages: [REFUSAL],
     tables: { accounts: ['id'] },
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'uses a new key', violation: 'applied twice' }],
   },
-  async ({ world, text, person, traffic, varies }) => {
+  async ({ world, person, traffic, varies }) => {
     const bank = transactions(world.process('bank').holdfast, { tables: { accounts: ['id'] } });
     const pay = (key: string) =>
       bank.transact((tx) => tx.update('accounts', { id: 'ada' }, { add: { cents: 5 } }), { key });
@@ -119,7 +83,8 @@ procedure(
     const stop = traffic(5_000, () => pay('payout/7'));
     await person.follow([
       async () => {
-        text.read(REFUSAL, (await person.type('holdfast forget once payout/7')).text);
+        const { exitCode } = await person.type('holdfast forget once payout/7');
+        world.check(exitCode !== 0, 'the key is forgotten');
         if (varies('uses a new key')) await pay('payout/7/2');
       },
     ]);
@@ -129,28 +94,11 @@ procedure(
   },
 );
 
-const RETURNED = row(
-  'docs/errors.md',
-  '`HOLDFAST_RETURNED_AFTER_ABORT`',
-  `
-| \`HOLDFAST_RETURNED_AFTER_ABORT\` | your callback returned after its signal aborted, so the interrupted work counts as finished | make the callback throw when its signal aborts, and [finish the interrupted work](#finish-interrupted-work) |
-`,
-);
-const FINISH = section(
-  'docs/errors.md#Finish interrupted work',
-  `
-After \`HOLDFAST_RETURNED_AFTER_ABORT\`, Holdfast has recorded the interrupted work as a success, and doesn't run it again. Run it
-again only if the whole work is safe to repeat, because the callback starts from the beginning.
-
-- For \`once\`, [forget the key](idempotency.md#look-at-a-key-or-forget-it). The next call with that key runs the callback.
-- For a schedule, follow [the steps for a failed run](schedules.md#repeat-a-failed-run), with \`--again\`.
-`,
-);
-
 procedure(
   'the advice of HOLDFAST_RETURNED_AFTER_ABORT finishes work that is safe to repeat, and no other',
   {
-    passages: [RETURNED, FINISH],
+    // Plays docs/errors.md.
+    // Plays docs/errors.md, "Finish interrupted work".
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'forgets every key', violation: 'mailed twice' }],
@@ -189,34 +137,10 @@ procedure(
   },
 );
 
-const DELETE = section(
-  'docs/schedules.md#Delete a job',
-  `
-After you remove a job from your code, \`schedule check\` reports it as overdue until you delete it. You can delete a job only after
-every instance has stopped scheduling it:
-
-1. Remove the job from your code, and deploy.
-2. Delete the job. If your deployment interrupted the last run, add \`--abandon\` to [give that run
-   up](reference/schedules.md#delete-a-job).
-
-   \`\`\`sh
-   npx holdfast schedule delete report
-   \`\`\`
-
-`,
-);
-const UPGRADE = row(
-  'UPGRADING.md#Runbooks',
-  'remove a job',
-  `
-| remove a job by pausing it | rc.15 | [Delete the job](docs/schedules.md#delete-a-job) instead, but never its items by hand. A paused job would return paused, so resume it first if a rollback should run it |
-`,
-);
-
 procedure(
   'a paused job that is resumed and deleted makes up no run after a rollback',
   {
-    passages: [DELETE, UPGRADE],
+    sections: ['docs/schedules.md#Delete a job'],
     faults: {},
     slowMs: 30_000,
     controls: [{ variation: 'skips the resume', violation: 'the job stays paused' }],

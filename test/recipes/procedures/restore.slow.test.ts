@@ -2,57 +2,10 @@ import { once, onceControl } from '../../../lib/api/once.ts';
 import { schedule, scheduleControl } from '../../../lib/api/schedule.ts';
 import { sequence } from '../../../lib/naming/index.ts';
 import { pasteBlock } from '../blocks.ts';
-import { section } from '../passage.ts';
 import type { World } from '../world.ts';
 import { PaymentService } from './payment-service.ts';
 import { procedure } from './procedure.ts';
-import { SEQUENCES } from './sequence-steps.ts';
 import { listKeys } from './unfinished-keys.ts';
-
-const STOPPING = section(
-  'docs/restore.md#1. Stop your applications',
-  `
-Stop every application that uses the old table. If both tables were in use, the same lock could have a holder in each.
-`,
-);
-const SCHEDULES = section(
-  'docs/restore.md#Check the schedules',
-  `
-The restored table has no record of job runs after the restore point, so Holdfast treats those runs as missed. Before you start
-your applications, follow these steps in each namespace, with \`HOLDFAST_TABLE\` set to the restored table:
-
-1. Check each job's \`catchUp\` option, which decides whether the job repeats those runs.
-2. Repeat each pause and each resume from after the restore point, as with \`npx holdfast schedule pause purge\`.
-3. If the command finds no such schedule, the job was first started after the restore point. Pause it with the following script,
-   which first registers the job. Pass the same name, cron expression, and options as your application, including \`dialect\` and \`timeZone\`.
-
-[program 985bdda5]
-
-Use the script only for a job that the restored table lacks. For another job, its empty callback could take the place of a missed run.
-
-If a run failed before the restore point and you retried it afterward, it shows as failed again, and
-\`npx holdfast schedule show purge\` offers its retry.
-**Before you [repeat a failed run](schedules.md#repeat-a-failed-run), check in your own data whether its work has been done since.**
-`,
-);
-const KEYS = section(
-  'docs/restore.md#Check the idempotency keys',
-  `
-The restored table lacks the keys of \`once\` and \`transact\` from after the restore point, so a repeated request runs again.
-**Don't redrive requests from that period.** Before you start your applications, follow these steps in each namespace, with
-\`HOLDFAST_TABLE\` set to the restored table:
-
-1. For each key that you forgot after the restore point, check in your own data whether its work has run again since.
-2. If the work hasn't run again, forget the key again with \`npx holdfast forget once <key>\`, because the restore has brought its record back.
-3. Repeat each [cancellation](payments.md#cancel-a-payment-in-doubt) that you made or finished after the restore point. If the call
-   finds no record, check the key and the namespace, and [pass \`{ force: true }\`](payments.md#cancel-a-key-without-a-record).
-4. List the keys that show as \`died\` or \`failed\`, with \`npx holdfast ls once --unfinished\`.
-5. Look up each listed key in your own data, because its work may have succeeded after the restore point. **If it has succeeded,
-   don't cancel the key**, because only your \`isCompleted\` would prevent a refund. The key stays listed until its record expires, or a retry succeeds.
-
-When your applications run again, [settle](payments.md#settle-the-payments-that-are-in-doubt) the other listed keys.
-`,
-);
 
 const OFFERED_RETRY = /holdfast schedule retry .*--due (\S+).*/g;
 
@@ -68,7 +21,8 @@ function backUp({ table: { engine } }: World): () => void {
 procedure(
   'no invoice number repeats after a restore',
   {
-    passages: [STOPPING, SEQUENCES],
+    // Plays docs/restore.md, "1. Stop your applications".
+    sections: ['docs/restore.md#4. Move the sequences forward'],
     faults: {},
     controls: [
       { edits: [{ find: ' --namespace <namespace>', replace: '' }], violation: 'a number repeats' },
@@ -101,7 +55,7 @@ procedure(
 procedure(
   'a job that is newer than the backup stays paused',
   {
-    passages: [SCHEDULES],
+    sections: ['docs/restore.md#Check the schedules'],
     faults: {},
     controls: [
       { variation: 'skips the script', violation: 'the paused job runs' },
@@ -143,7 +97,7 @@ procedure(
 procedure(
   'a run that was retried after the backup is not repeated, and another failed run is',
   {
-    passages: [SCHEDULES],
+    sections: ['docs/restore.md#Check the schedules'],
     faults: {},
     controls: [
       { variation: 'takes every offered retry', violation: 'a period is paid twice' },
@@ -193,7 +147,7 @@ procedure(
 procedure(
   'a key that was forgotten after the backup runs its work once more',
   {
-    passages: [KEYS],
+    sections: ['docs/restore.md#Check the idempotency keys'],
     faults: {},
     controls: [
       { variation: 'forgets no key', violation: 'the work never runs again' },
@@ -228,7 +182,7 @@ procedure(
 procedure(
   'after a restore, a completed payment stays paid, and a cancelled one stays cancelled',
   {
-    passages: [KEYS],
+    sections: ['docs/restore.md#Check the idempotency keys'],
     faults: {},
     controls: [
       { variation: 'never forces', violation: 'a cancelled order counts as paid' },

@@ -1,30 +1,12 @@
+import { expect } from 'vitest';
 import { once } from '../../../lib/api/once.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
-import { message, row } from '../passage.ts';
 import { procedure } from './procedure.ts';
-
-const ROW = row(
-  'docs/errors.md',
-  '`result-not-stored`',
-  `
-| \`result-not-stored\` | the callback of \`once\` succeeded and won't run again until the key expires, but its result can't be converted to JSON, or exceeds 300 KB | keep the key, and treat this error as success. For later keys, return JSON or pass \`ignoreResult\` |
-`,
-);
-const ERROR = message(
-  'the error result-not-stored',
-  `
-ResultNotStoredError: once 'charge/-1': the function succeeded, but its result can't be stored
-(Converting circular structure to JSON --> starting at object with constructor 'Object' | property
-'request' -> object with constructor 'Object' --- property 'response' closes the circle). The work
-is done, so keep the key, and treat this error as success. For later keys, return JSON or pass
-ignoreResult
-`,
-);
 
 procedure(
   'the answer to `result-not-stored` charges each card once',
   {
-    passages: [ROW, ERROR],
+    // Plays docs/errors.md.
     faults: {},
     slowMs: 10_000,
     controls: [
@@ -32,7 +14,7 @@ procedure(
       { variation: 'treats the error as a failure', violation: 'a sender retries forever' },
     ],
   },
-  async ({ world, text, person, traffic, varies }) => {
+  async ({ world, person, traffic, varies }) => {
     const { holdfast } = world.process('shop');
     const charged = new Set<number>();
     /** Like an SDK's response, the result has a cycle. */
@@ -44,7 +26,7 @@ procedure(
     };
     const broken = (order: number): Promise<unknown> =>
       once(holdfast, `charge/${order}`, () => charge(order));
-    text.read(ERROR, await broken(-1).then(String, String));
+    await expect(broken(-1)).rejects.toMatchObject({ code: 'result-not-stored' });
     const prefix = varies('uses a new key') ? 'charge-2' : 'charge';
     const repaired = (order: number) =>
       once(holdfast, `${prefix}/${order}`, () => charge(order).id).catch((error: unknown) => {

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
-import { message, section } from '../passage.ts';
 import type { World } from '../world.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
@@ -32,20 +31,10 @@ function colleagues(world: World) {
   };
 }
 
-const RETIRE = section(
-  'docs/flags.md#Retire a flag',
-  `
-1. Deploy a version of your code that no longer reads the flag.
-2. Keep the flag in the document for as long as you might roll back to code that reads it. Without the flag, that code would use
-   its default, which could turn a feature back on.
-3. Remove the flag from the document, with \`npx holdfast config update flags --unset <flag>\`.
-`,
-);
-
 procedure(
   'retiring a flag switches nothing on',
   {
-    passages: [RETIRE],
+    sections: ['docs/flags.md#Retire a flag'],
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'removes the flag at once', violation: 'the feature is on again' }],
@@ -73,26 +62,10 @@ procedure(
   },
 );
 
-const REPAIR = section(
-  'docs/reference/configuration.md#Repair a rejected version',
-  `
-If you know which setting is invalid, correct it with [\`config update\`](../command-line.md#change-a-configuration). Otherwise:
-
-1. Run \`npx holdfast config edit limits\`, with the name of your document. The editor shows the newest version, even if your
-   schema rejects it.
-2. Correct the invalid value, save the file, and close the editor.
-3. If the command fails because somebody else has published a version meanwhile, start again at step 1.
-
-Don't repair the document by publishing the \`value\` from \`get()\`, with \`newestVersion\` as \`expectedVersion\`. That value is from the
-last valid version, so you would discard every change after that version, including the correct ones. Don't call \`update()\` in code either,
-which would pass the rejected value to your callback.
-`,
-);
-
 procedure(
   'repairing a rejected version keeps the changes since',
   {
-    passages: [REPAIR],
+    sections: ['docs/reference/configuration.md#Repair a rejected version'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -124,45 +97,10 @@ procedure(
   },
 );
 
-const ROLL_BACK = section(
-  'docs/command-line.md#Roll back a configuration',
-  `
-A rollback undoes all changes after the version that you restore, including your colleagues' changes. To undo only one change,
-[set the old value](#change-a-configuration) instead.
-
-1. Find the last good version, which is 7 in this example:
-
-   \`\`\`sh
-   npx holdfast config history limits
-   \`\`\`
-
-2. Start the rollback. The command shows what would change, and asks for confirmation:
-
-   \`\`\`sh
-   npx holdfast config rollback limits --to 7
-   \`\`\`
-
-3. Read the changes, and confirm only if you want all of them.
-
-During a [staged rollout](rollouts.md#roll-out-a-change-in-stages), the rollback is refused, and prints the command that aborts
-that rollout. Run that command, which returns readers to the version from before the rollout.
-
-**Always pass \`--to\`.** Without it, the command republishes the version that applied before the newest one, skipping aborted
-rollouts. A second rollback, by a colleague or a retried script, can therefore bring the bad version back.
-`,
-);
-
-const DELETED = message(
-  'the output of config delete',
-  `
-Deleted as version 2. To undo it, roll back to version 1.
-`,
-);
-
 procedure(
   'undoing the deletion of a document erases no change unseen',
   {
-    passages: [DELETED, ROLL_BACK],
+    sections: ['docs/command-line.md#Roll back a configuration'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -171,8 +109,7 @@ procedure(
   },
   async ({ world, text, person, traffic, varies }) => {
     await flagsOf(world.observer()).publish({ uploads: 10 });
-    const { text: advice } = await person.type('holdfast config delete flags');
-    text.read(DELETED, advice);
+    await person.type('holdfast config delete flags');
     const { addFlag, checkFlags } = colleagues(world);
     const stop = traffic(20_000, addFlag);
     let isUndone = false;
@@ -192,18 +129,10 @@ procedure(
   },
 );
 
-const STAGED = message(
-  'the refusal of a rollback during a rollout',
-  `
-holdfast: config 'limits': the rollout of version 8 is running; to take that version back, run
-\`holdfast config rollout limits abort --version 8\`
-`,
-);
-
 procedure(
   'the advice of a rollback during a rollout takes the bad version back, and spares its fix',
   {
-    passages: [ROLL_BACK, STAGED],
+    sections: ['docs/command-line.md#Roll back a configuration'],
     faults: {},
     slowMs: 10_000,
     controls: [
@@ -217,7 +146,7 @@ procedure(
     for (let version = 1; version <= 7; version += 1) await limits.publish('good');
     await limits.publish('bad', { rollout });
     const refusal = await person.type(text.command('config rollback'));
-    const [advised = ''] = text.read(STAGED, refusal.text);
+    const advised = text.advised(refusal.text);
     await person.follow([() => person.type(advised)]);
     world.check((await limits.get({ maxAgeMs: 0 })).newestVersion === 7, 'the bad version stays');
     await limits.publish('fixed', { rollout });
@@ -226,30 +155,10 @@ procedure(
   },
 );
 
-const SUBSCRIBER = section(
-  'docs/rollouts.md#Roll out to a subscriber',
-  `
-If a Lambda function [subscribes to \`config.changed\`](events.md#react-to-other-changes), follow two rules:
-
-1. **Call \`finish()\` after the last step.** Holdfast sends no event when a rollout moves to its next step, so without
-   \`finish()\` the subscriber may never apply the new version.
-2. **In the subscriber, read with \`valueFor\` and a constant string**, as in \`limits.valueFor('proxy')\`. With \`get()\`, each
-   Lambda execution environment can get a different version, so the subscriber would alternate between the versions.
-
-The subscriber's invocations can overlap, so hold a lock during these steps:
-
-1. Call \`get({ maxAgeMs: 0 })\` to refresh the cache that \`valueFor\` uses.
-2. If the result has \`stale: true\`, throw an error, so that Lambda retries the event.
-3. Call \`valueFor\`, and apply the value.
-
-<a id="abort-when-an-alarm-goes-off"></a>
-`,
-);
-
 procedure(
   'a subscriber ends a rollout with the version that stands',
   {
-    passages: [SUBSCRIBER],
+    // Plays docs/rollouts.md, "Roll out to a subscriber".
     faults: {},
     slowMs: 10_000,
     controls: [
@@ -294,36 +203,10 @@ procedure(
   },
 );
 
-const NOT_ABORTED = section(
-  "docs/reference/monitoring.md#Abort a rollout that an alarm couldn't abort",
-  `
-When the alarm \`RolloutNotAborted\` fires:
-
-1. Find the version that was rolling out when your own alarm fired. Use the name of your document in place of \`limits\`:
-
-   \`\`\`sh
-   npx holdfast config history limits
-   \`\`\`
-
-2. Abort the rollout of that version, which is 8 in this example:
-
-   \`\`\`sh
-   npx holdfast config rollout limits abort --version 8
-   \`\`\`
-
-   If a newer version has been published, the command refuses. **Don't repeat it without \`--version\`**, which could abort the
-   rollout of a fix. Check that the newer version corrects the fault.
-
-3. To find the cause, read the logs of the Lambda function that attempted the abort.
-4. Delete the message about this rollout from the SQS queue that the alarm monitors. Don't purge the queue, because that could
-   hide another failed abort.
-`,
-);
-
 procedure(
   'answering RolloutNotAborted hides no other failed abort',
   {
-    passages: [NOT_ABORTED],
+    sections: ["docs/reference/monitoring.md#Abort a rollout that an alarm couldn't abort"],
     faults: {},
     controls: [{ variation: 'purges the queue', violation: 'a bad rollout goes on unnoticed' }],
   },
@@ -353,7 +236,7 @@ procedure(
 procedure(
   'answering RolloutNotAborted late spares the rollout of the fix',
   {
-    passages: [NOT_ABORTED],
+    sections: ["docs/reference/monitoring.md#Abort a rollout that an alarm couldn't abort"],
     faults: {},
     controls: [{ edits: [{ find: ' --version 8', replace: '' }], violation: 'the fix is aborted' }],
   },

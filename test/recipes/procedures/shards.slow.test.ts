@@ -1,31 +1,13 @@
 import { semaphore } from '../../../lib/api/recipes.ts';
-import { section } from '../passage.ts';
 import { procedure } from './procedure.ts';
 
-const STEPS = section(
-  'docs/reference/holds.md#Change the numbers, or move to shards',
-  `
-To change \`permits\` or \`shards\` of a sharded semaphore, or to shard an existing semaphore, use a new name. While the old
-and the new version of your application both run, the effective limit is the sum of both semaphores' permits. If that
-sum is too high, stop the running version before you start the other one, also in a rollback.
-
-If the old semaphore has no shards, you can block the old processes instead of stopping them:
-
-1. In a script that keeps running, acquire all permits of the old semaphore: \`const hold = await old.acquire({ permits })\`.
-2. Deploy the version with the new name.
-3. Wait until the last old process has ended. In Lambda, that is one function timeout after the deployment.
-4. Release the permits: \`await hold.release()\`.
-
-To roll back, stop the new version and wait for its last process to end, before you deploy the old version and release the permits.
-`,
-);
 const PERMITS = 2;
 const TIMEOUT_MS = 10_000;
 
 procedure(
   "a move to shards keeps a partner's limit",
   {
-    passages: [STEPS],
+    // Plays docs/reference/holds.md, "Change the numbers, or move to shards".
     faults: {},
     slowMs: 5_000,
     controls: [

@@ -15,7 +15,6 @@ import { claims } from '../../../lib/api/recipes.ts';
 import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import { type Holdfast, isHoldfastError } from '../../../lib/index.ts';
 import { names } from '../../../lib/naming/index.ts';
-import { introduction, section } from '../passage.ts';
 import type { World } from '../world.ts';
 import type { Play } from './play.ts';
 import { procedure } from './procedure.ts';
@@ -68,22 +67,10 @@ class MemoryPersistence extends BasePersistenceLayer {
   }
 }
 
-const POWERTOOLS = section(
-  'docs/migrate.md#Keep the keys that Powertools has stored',
-  `
-Holdfast doesn't read Powertools' table. If you switch in a single deployment, \`once\` doesn't recognize requests that
-Powertools has already handled, and runs their duplicates again. To avoid that:
-
-1. Release a version that keeps Powertools' wrapper, and calls \`once\` inside it. Put \`holdfast.handler\` around both.
-2. When that version is deployed everywhere, wait until Powertools' older records have expired (\`expiresAfterSeconds\`).
-3. Release a version without Powertools. From then on, roll back only to step 1.
-`,
-);
-
 procedure(
   'the move from Powertools handles no request twice',
   {
-    passages: [POWERTOOLS],
+    sections: ['docs/migrate.md#Keep the keys that Powertools has stored'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -151,22 +138,10 @@ function runExclusiveJobs({ world, traffic }: Play, servers: Servers<Version>) {
   );
 }
 
-const TWO_RELEASES = introduction(
-  'docs/migrate.md#Switch locks in a running system',
-  `
-Holding a lock in your old library doesn't stop another process from acquiring the Holdfast lock. If you switch in a
-single deployment, an old and a new process can be in the critical section at the same time. Switch in two releases:
-
-1. Release a version that acquires **both** locks, the old lock first.
-2. Wait until that version runs everywhere, and all locks that earlier versions acquired have ended.
-3. Release a version that acquires only the Holdfast lock. From then on, roll back only to step 1.
-`,
-);
-
 procedure(
   'a switch of locks in two releases leaves one holder',
   {
-    passages: [TWO_RELEASES],
+    sections: ['docs/migrate.md#Switch locks in a running system'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -184,23 +159,10 @@ procedure(
   },
 );
 
-const DOWNTIME = section(
-  'docs/migrate.md#Switch locks with downtime',
-  `
-If a short downtime is acceptable, you don't need a version that acquires both locks:
-
-1. Stop all processes that use the old library's lock.
-2. Wait until their locks have ended.
-3. Start the version that acquires only the Holdfast lock.
-
-Roll back in the same way: stop all processes, wait until their locks have ended, and then start the old version.
-`,
-);
-
 procedure(
   'a switch of locks with downtime leaves one holder',
   {
-    passages: [DOWNTIME],
+    sections: ['docs/migrate.md#Switch locks with downtime'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -250,24 +212,10 @@ async function deposit(world: World, attribute: string): Promise<boolean> {
   return kind === 'applied';
 }
 
-const RENAME = section(
-  'docs/reference/transactions.md#Rename your own version attribute',
-  `
-Transactions overwrite the attribute \`_v\`. If your own code uses that name, rename the attribute before the first transaction:
-
-1. Stop all code that writes to the items. Otherwise, the old and the new code would check different attributes, and overwrite
-   each other's changes.
-2. Scan the table with \`ConsistentRead: true\`. In each item that has \`_v\`, move the value to an attribute with another name, such as \`version\`.
-3. Start the version of your code that uses the new name.
-
-To roll back before the first transaction, take the same steps with the two names exchanged.
-`,
-);
-
 procedure(
   "renaming the application's own _v loses no write",
   {
-    passages: [RENAME],
+    // Plays docs/reference/transactions.md, "Rename your own version attribute".
     tables: { accounts: ['id'] },
     faults: {},
     slowMs: 10_000,

@@ -1,31 +1,25 @@
 import { codeBlocks } from '../../release/package/markdown.ts';
 import { pasteBlock } from '../blocks.ts';
 import type { Edit, Recipe } from '../load.ts';
-import { expectMessage, expectUnchanged, type MessagePassage, type Passage } from '../passage.ts';
+import { readSection } from '../section.ts';
 
 /**
- * What a person copies from the pinned passages: commands and code. It gives no access to prose,
+ * What a person copies from the manual: commands and code. It gives no access to prose,
  * because a scenario that searched for a phrase would pass with "never" in front of that phrase.
  */
 export class Text {
   readonly #markdown: string;
   readonly #edits: readonly Edit[];
   readonly #unusedEdits: Set<Edit>;
-  readonly #unread: Set<Passage>;
-  #change: unknown;
 
   /**
+   * @param sections each is `<page>#<heading>`, or a whole page
    * @param edits a control's changes of commands and code, which ignore where lines break
-   * @throws if a page isn't as pinned
    */
-  constructor(passages: readonly Passage[], edits: readonly Edit[] = []) {
-    if (passages.length === 0) throw new Error('a procedure must pin the passages that it plays');
-    const pages = passages.filter((passage) => passage.kind === 'page');
-    expectUnchanged(...pages);
-    this.#markdown = pages.map((passage) => passage.read()).join('\n');
+  constructor(sections: readonly string[], edits: readonly Edit[] = []) {
+    this.#markdown = sections.map(readSection).join('\n');
     this.#edits = edits;
     this.#unusedEdits = new Set(edits);
-    this.#unread = new Set(passages.filter((passage) => passage.kind === 'message'));
   }
 
   /** The edits that have changed no command and no code that the scenario took. */
@@ -33,26 +27,11 @@ export class Text {
     return [...this.#unusedEdits];
   }
 
-  /** The names of the pinned messages that the scenario has never read. */
-  get unreadMessages(): readonly string[] {
-    return Array.from(this.#unread, ({ name }) => name);
-  }
-
-  /** Compares what an error or a command has said with its pin, and returns the commands in it. */
-  read(passage: MessagePassage, current: string): string[] {
-    this.#unread.delete(passage);
-    try {
-      expectMessage(passage, current);
-    } catch (error) {
-      this.#change ??= error;
-      throw error;
-    }
-    return commandsIn(current).map((command) => this.#edit(command));
-  }
-
-  /** Throws the failure of `read` again, because a scenario may have caught it. */
-  throwIfChanged(): void {
-    if (this.#change !== undefined) throw this.#change;
+  /** Returns the first command that an error or a command's output advises. */
+  advised(message: string): string {
+    const [command] = commandsIn(message);
+    if (command === undefined) throw new Error(`this message advises no command: ${message}`);
+    return this.#edit(command);
   }
 
   /**

@@ -4,7 +4,7 @@ import * as scanning from '../../../tools/admin/scan/scan-table.ts';
 import type { Play } from './play.ts';
 
 /**
- * Types the passage's `ls once --unfinished`, and returns the keys that it lists. A virtual table
+ * Types the section's `ls once --unfinished`, and returns the keys that it lists. A virtual table
  * has no scan, so the command gets all rows as one page. It then reads each key's status itself.
  */
 export async function listKeys({

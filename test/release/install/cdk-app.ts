@@ -1,8 +1,7 @@
 /**
  * Follows docs/cdk-app.md as printed, in a real project from `cdk init`. The local stack stands in
- * for the deployment. The checkout must work before the project has Vitest, or the subscriber of
- * test/recipes/retired.md. Each control then makes one mistake, which the page's commands must
- * report.
+ * for the deployment. The checkout must work before the project has Vitest. Each control then
+ * makes one mistake, which the page's commands must report.
  */
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,13 +14,9 @@ import { codeBlocks } from '../package/markdown.ts';
 import { TARBALL, withCandidate } from './candidate.ts';
 import { copyRepository, OFFLINE } from './readme.ts';
 
-const STACK = 'lib/shop-stack.ts';
 const page = readFileSync('docs/cdk-app.md', 'utf8');
 const [checkoutPart = '', , vitestPart = ''] = page.split(
   /^## (?:Add a subscriber|Test with Vitest instead)$/m,
-);
-const [, subscriberPart = ''] = readFileSync('test/recipes/retired.md', 'utf8').split(
-  /^## (?:The CDK app's subscriber|Other recipes)$/m,
 );
 assert.doesNotMatch(checkoutPart, /subscriber|sentinel|fanOut|vitest/i);
 
@@ -55,7 +50,7 @@ const root = mkdtempSync(join(tmpdir(), 'holdfast-cdk-app-'));
 const project = join(root, 'shop');
 const steps = [
   ...[createProject, install, testCheckout, synthesizeCheckout, openSales],
-  ...[testSubscriber, synthesizeSubscriber, testWithVitest, runControls],
+  ...[testWithVitest, runControls],
 ];
 try {
   for (const step of steps) {
@@ -131,32 +126,6 @@ async function openSales(): Promise<void> {
   }
 }
 
-async function testSubscriber(): Promise<void> {
-  const [construct, statements, ...others] = saveFiles(subscriberPart);
-  assert(construct && statements && others.length === 0, 'The stack must get two changes.');
-  const stack = read(STACK)
-    .replace(/const coordination = .*\n/, construct)
-    .replace(/ {2}}\n}\n$/, (end) => statements + end);
-  write(STACK, stack);
-  await runJest(4);
-}
-
-async function synthesizeSubscriber(): Promise<void> {
-  const tables = listTables(readTemplate());
-  const template = await synthesize();
-  assert.equal(tables.length, 2);
-  assert.deepEqual(listTables(template), tables);
-  template.resourcePropertiesCountIs('AWS::Lambda::Function', CONNECTED, 2);
-  const handledTypes = read('functions/changes.ts').match(/(?<=')[\w.-]+(?=':)/g);
-  template.hasResourceProperties('AWS::Events::Rule', {
-    EventPattern: {
-      'detail-type': handledTypes,
-      detail: { name: ['sales', 'workers'], namespace: ['default'] },
-    },
-    Targets: [{ Arn: { 'Fn::GetAtt': [Match.stringLikeRegexp('^Changes'), 'Arn'] } }],
-  });
-}
-
 async function testWithVitest(): Promise<void> {
   assert.deepEqual(saveFiles(vitestPart), []);
   const output = await shell(commands.vitest);
@@ -172,9 +141,8 @@ async function runControls(): Promise<void> {
   rmSync(join(project, 'test/renamed.test.ts'));
 
   write('functions/checkout.ts', read('functions/checkout.ts').replace(/tx\.put.*/, ''));
-  write('functions/changes.ts', read('functions/changes.ts').replace(/tx\.update.*/, ''));
-  await assert.rejects(shell(commands.test), /Tests: +3 failed, 1 passed/);
-  for (const part of [checkoutPart, subscriberPart]) saveFiles(part);
+  await assert.rejects(shell(commands.test), /Tests: +1 failed, 1 passed/);
+  saveFiles(checkoutPart);
 
   await shell('npm pkg set type=module');
   await assert.rejects(shell(commands.synthesize), /TS2835/);
@@ -202,13 +170,6 @@ async function runJest(count: number): Promise<void> {
 async function synthesize(): Promise<Template> {
   await shell(commands.synthesize);
   return readTemplate();
-}
-
-/** Returns, for each table, the values whose change makes CloudFormation replace it. */
-function listTables(template: Template): unknown[] {
-  return ['AWS::DynamoDB::Table', 'AWS::DynamoDB::GlobalTable']
-    .flatMap((type) => Object.entries(template.findResources(type)))
-    .map(([id, { Properties }]) => [id, Properties.TableName, Properties.KeySchema]);
 }
 
 function findCommands(text: string): string {
