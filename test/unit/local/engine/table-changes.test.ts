@@ -9,8 +9,9 @@ import {
 } from '@aws-sdk/lib-dynamodb';
 import { describe, expect, test } from 'vitest';
 import { Holdfast } from '../../../../lib/index.ts';
-import type { BridgeRecord, StreamSource } from '../../../../lib/local/index.ts';
+import type { BridgeRecord } from '../../../../lib/local/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
+import type { StreamSource } from '../../../../lib/local/stream-bridge/stream-source.ts';
 
 const TableName = 'coordination';
 
