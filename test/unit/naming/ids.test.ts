@@ -283,6 +283,39 @@ guarantee(
   },
 );
 
+guarantee(
+  'ids: next() goes on if the machine is suspended during a renewal',
+  { without: { 'ids-follow-an-outdated-renewal': 'neverThrows' } },
+  async (library) => {
+    const made: bigint[] = [];
+    const errorsMs: number[] = [];
+    // The response arrives after the suspension, or is lost, so that the write is sent again.
+    for (const fault of [{ kind: 'delay-answer', byMs: 50 }, { kind: 'drop' }] as const) {
+      const stage = new Stage(library);
+      const a = stage.process('a');
+      const orders = library.ids(a.holdfast, 'orders');
+      await stage.run(orders.ready());
+      a.network.onNextWrite(fault);
+      await stage.advance(20_025);
+      a.clock.suspend();
+      await stage.advance(600_000);
+      a.clock.resume();
+      for (let ms = 0; ms < 2_000; ms += 2) {
+        await stage.advance(2);
+        await Promise.resolve()
+          .then(() => made.push(orders.next()))
+          .catch((error) => expect(error).toMatchObject({ code: 'ids-exhausted' }));
+      }
+      await stage.advance(25_000);
+      errorsMs.push(orders.decode(orders.next()).timeMs - stage.clock.wallMs());
+    }
+    return {
+      neverThrows: made.length === 2_000,
+      catchesUp: errorsMs.every((errorMs) => Math.abs(errorMs) < 2_000),
+    };
+  },
+);
+
 test('ids: ready() asks a table that sends no date only twice', async () => {
   const stage = new Stage();
   stage.dated = false;
