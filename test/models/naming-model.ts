@@ -50,14 +50,16 @@ export class NamingModel {
   claim(
     spelling: string,
     claim: Claim,
-    { shorten = true }: Pick<ClaimOptions, 'shorten'>,
+    { shorten }: Pick<ClaimOptions, 'shorten'>,
   ): string | undefined {
     const kept = this.#kept(spelling);
     if (kept !== undefined && kept.owner !== claim.owner) return 'name-taken';
     const name = kept?.name ?? spelling.trim();
     const addsEnd =
       (claim.isLeased && !kept?.isLeased) || (claim.under && claim.under !== kept?.under);
-    const terms = kept !== undefined && addsEnd && !shorten ? kept : claim;
+    const isPermanent = !kept?.isLeased && !kept?.under;
+    const keepsEnd = shorten === undefined ? isPermanent : !shorten;
+    const terms = kept !== undefined && addsEnd && keepsEnd ? kept : claim;
     this.#claims.set(FORMS[spelling] as string, { ...terms, name });
     return name;
   }

@@ -69,7 +69,7 @@ function command<Given extends object>(
 const describeEntry = (entry?: NamedEntry) => entry && `${entry.name} of ${entry.owner}`;
 const spelling = fc.constantFrom(...Object.keys(FORMS));
 const owner = fc.constantFrom('ann', 'b'.repeat(256));
-const shorten = fc.constantFrom(undefined, true, false, false);
+const shorten = fc.constantFrom(undefined, undefined, true, false);
 const slotNumber = fc.nat(SLOTS - 1);
 
 const claim = command(
@@ -77,11 +77,12 @@ const claim = command(
   { spelling, owner, isLeased: fc.boolean(), slot: slotNumber, shorten, isStep: fc.boolean() },
   async (model, fleet, { place, spelling, owner, isLeased, slot, shorten, isStep }) => {
     const under = model.slots[slot]?.process === place ? model.slots[slot] : undefined;
+    const held = under && fleet.held.get(slot);
     const terms = {
       owner,
       shorten,
       leaseMs: isLeased ? LEASE_MS : undefined,
-      under: under && fleet.held.get(slot),
+      ...(held && { under: held }),
     };
     const { names, transactions } = fleet.at(place);
     const claiming = isStep

@@ -145,8 +145,8 @@ for (const lookUp of ['resolve', 'list'] as const) {
         const found =
           lookUp === 'list' ? directory.list().then(([first]) => first) : directory.resolve('db');
         await stage.advance(20);
-        const under = change === 'moved' ? next : undefined;
-        await stage.run(hosts(a).claim('db', { owner: 'a', under }));
+        const terms = change === 'moved' ? { under: next } : {};
+        await stage.run(hosts(a).claim('db', { owner: 'a', ...terms }));
         await stage.run(reading.release());
         return (await stage.run(found))?.owner === 'a';
       },

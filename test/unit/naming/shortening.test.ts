@@ -4,7 +4,6 @@ import type { Transaction } from '../../../lib/transaction/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { endingOf, interrupted, TransactionStage } from '../../support/features/transactions.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
 
 type Terms = Omit<ClaimOptions, 'owner'>;
 
@@ -12,13 +11,11 @@ const owner = 'ada';
 const SHORT = { leaseMs: 10_000 };
 const LONG = { leaseMs: 60_000 };
 const RESERVE = { ...SHORT, shorten: false };
-let scopes = 0;
 
 function setUp(library?: Library) {
   const stage = new TransactionStage(library);
   const holdfast = stage.holdfast();
-  // A warning appears once for each scope.
-  const users = stage.library.names(holdfast, `users ${scopes++}`);
+  const users = stage.library.names(holdfast, 'users');
   const shop = stage.client(undefined, holdfast);
   const step = (tx: Transaction, terms: Terms) => tx.claim(users, 'Lark', { owner, ...terms });
   return {
@@ -26,7 +23,6 @@ function setUp(library?: Library) {
     users,
     shop,
     step,
-    warnings: captureWarnings(),
     claim: (terms: Terms) => stage.run(users.claim('Lark', { owner, ...terms })),
     'tx.claim': async (terms: Terms) =>
       (await stage.run(shop.transact((tx) => step(tx, terms)))).value,
@@ -40,16 +36,16 @@ function setUp(library?: Library) {
 
 describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
   guarantee(
-    'with shorten: false keeps a confirmed name',
-    { without: { 'name-shortened-anyway': 'keepsName' } },
+    'keeps a confirmed name and its data',
+    { without: { 'name-shortened-anyway': 'keepsName', 'claim-erases-the-data': 'keepsData' } },
     async (library) => {
-      const { [call]: claim, isKeptAfter, warnings } = setUp(library);
-      for (const terms of [RESERVE, { shorten: false }]) await claim(terms);
-      const { expiresAt } = await claim(RESERVE);
+      const { [call]: claim, isKeptAfter } = setUp(library);
+      for (const terms of [{ ...SHORT, meta: 'profile' }, {}]) await claim(terms);
+      const { expiresAt, meta } = await claim(SHORT);
       return {
         keepsName: await isKeptAfter(30_000),
         hasNoExpiry: expiresAt === undefined,
-        warnsOfNothing: warnings.length === 0,
+        keepsData: meta === 'profile',
       };
     },
   );
@@ -57,19 +53,19 @@ describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
   test.each([
     [LONG, SHORT],
     [SHORT, LONG],
-  ])('with shorten: false keeps the longer of %o and %o, and the new meta', async (first, next) => {
+  ])('keeps the longer of %o and %o, and the new meta', async (first, next) => {
     const { [call]: claim, isKeptAfter, stage, users } = setUp();
     await claim({ ...first, meta: 1 });
-    const entry = await claim({ ...next, meta: 2, shorten: false });
+    const entry = await claim({ ...next, meta: 2 });
     expect(await stage.run(users.resolve('Lark'))).toEqual({ ...entry, meta: 2 });
     expect([await isKeptAfter(30_000), await isKeptAfter(40_000)]).toEqual([true, false]);
   });
 
-  test('with shorten: false keeps the holdMs of a release', async () => {
+  test('keeps the holdMs of a release', async () => {
     const { [call]: claim, isKeptAfter, stage, users } = setUp();
     await claim({});
     await stage.run(users.release('Lark', { owner, holdMs: 60_000 }));
-    expect(await claim(RESERVE)).toMatchObject({ name: 'Lark', owner });
+    expect(await claim(SHORT)).toMatchObject({ name: 'Lark', owner });
     expect([await isKeptAfter(30_000), await isKeptAfter(40_000)]).toEqual([true, false]);
   });
 
@@ -135,29 +131,73 @@ describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
   });
 
   guarantee(
-    'warns once that a lease makes a permanent name temporary',
-    { without: { 'name-shortened-silently': 'warnsOnce' } },
+    'never moves a lease earlier, also under a hold',
+    { without: { 'lease-of-a-name-moved-earlier': 'keepsLease' } },
     async (library) => {
-      const { [call]: claim, isKeptAfter, warnings } = setUp(library);
-      for (const terms of [{}, SHORT, {}, SHORT]) await claim(terms);
-      expect(await isKeptAfter(30_000)).toBe(false);
+      const { [call]: claim, lock } = setUp(library);
+      const { expiresAt } = await claim(LONG);
+      const alone = await claim(SHORT);
+      const under = await lock('it');
+      const tied = await claim({ ...SHORT, under });
       return {
-        warnsOnce: warnings.length === 1,
-        namesTheOption: `${warnings}`.includes('shorten: false'),
+        keepsLease: alone.expiresAt === expiresAt,
+        keepsLeaseUnderHold: tied.expiresAt === expiresAt,
+        takesHold: tied.hold?.token === under.token,
       };
     },
   );
 
-  test('warns that a hold makes a permanent name temporary', async () => {
-    const { [call]: claim, lock, warnings } = setUp();
-    for (const terms of [{}, { under: await lock('it') }]) await claim(terms);
-    expect(warnings).toHaveLength(1);
+  test('keeps a permanent name out of a hold', async () => {
+    const { [call]: claim, isKeptAfter, lock, stage } = setUp();
+    const under = await lock('it');
+    for (const terms of [{}, { under }]) await claim(terms);
+    await stage.run(under.release());
+    expect(await isKeptAfter(30_000)).toBe(true);
   });
 
-  test('does not warn of renewals, confirmations, or shorten: true', async () => {
-    const { [call]: claim, isKeptAfter, warnings } = setUp();
-    for (const terms of [LONG, SHORT, {}, {}, { ...SHORT, shorten: true }]) await claim(terms);
-    expect([await isKeptAfter(30_000), warnings]).toEqual([false, []]);
+  test('replaces a lease by a hold, and a hold by another', async () => {
+    const { [call]: claim, isKeptAfter, lock, stage } = setUp();
+    const [first, second] = [await lock('first'), await lock('second')];
+    for (const terms of [SHORT, { under: first }, { under: second }]) await claim(terms);
+    await stage.run(first.release());
+    expect(await isKeptAfter(30_000)).toBe(true);
+    await stage.run(second.release());
+    expect(await isKeptAfter(0)).toBe(false);
+  });
+
+  test.each([{}, LONG])('with shorten: true replaces the end of %o', async (first) => {
+    const { [call]: claim, isKeptAfter } = setUp();
+    for (const terms of [first, { ...SHORT, shorten: true }]) await claim(terms);
+    expect(await isKeptAfter(30_000)).toBe(false);
+  });
+
+  guarantee(
+    'drops the data that it names as undefined, and that of a claim that has ended',
+    { without: { 'data-of-an-ended-name-returns': 'dropsExpired' } },
+    async (library) => {
+      const { [call]: claim, lock, stage } = setUp(library);
+      await claim({ ...SHORT, meta: 1 });
+      await stage.advance(30_000);
+      const expired = await claim(SHORT);
+      const under = await lock('it');
+      await claim({ under, meta: 2 });
+      await stage.run(under.release());
+      const released = await claim({});
+      await claim({ meta: 3 });
+      const cleared = await claim({ meta: undefined });
+      return {
+        dropsExpired: expired.meta === undefined,
+        dropsReleased: released.meta === undefined,
+        dropsCleared: cleared.meta === undefined,
+      };
+    },
+  );
+
+  guarantee('refuses a missing hold', { without: 'name-under-a-missing-hold' }, async (library) => {
+    const { [call]: claim } = setUp(library);
+    const endings = [];
+    for (const under of [undefined, null]) endings.push(await endingOf(claim({ under } as never)));
+    return endings.every((ending) => ending === 'invalid-argument');
   });
 });
 
@@ -166,42 +206,17 @@ test('a reservation keeps a confirmation that comes between its read and its wri
   const confirm = (name: string) => users.claim(name, { owner });
   const reserving = interrupted(
     () => confirm('Lark'),
-    (tx, pause) => step(tx, RESERVE).then(pause),
+    (tx, pause) => step(tx, SHORT).then(pause),
   );
   expect(await stage.run(shop.transact(reserving))).toMatchObject({ attempts: 2 });
-  await stage.run(Promise.all([confirm('Owl'), users.claim('Owl', { owner, ...RESERVE })]));
+  await stage.run(Promise.all([confirm('Owl'), users.claim('Owl', { owner, ...SHORT })]));
   await stage.advance(30_000);
   expect(await stage.run(users.list())).toHaveLength(2);
 });
 
-test.each([
-  { stored: {}, steps: [SHORT, LONG], warns: 1 },
-  { stored: {}, steps: [SHORT, {}], warns: 0 },
-  { stored: {}, steps: [SHORT, 'release'], warns: 0 },
-  { stored: {}, steps: ['release', SHORT], warns: 0 },
-  { stored: {}, steps: [SHORT, 'throw'], warns: 0 },
-  { stored: {}, steps: [{ ...LONG, shorten: true }, SHORT], warns: 0 },
-  { stored: SHORT, steps: [{}, SHORT], warns: 0 },
-] as const)('a transaction warns only of what it commits: %j', async ({ stored, steps, warns }) => {
-  const { stage, users, shop, step, claim, warnings } = setUp();
-  await claim(stored);
-  const committing = shop.transact(async (tx) => {
-    for (const each of steps) {
-      if (each === 'throw') throw new Error('no');
-      if (each === 'release') await tx.releaseName(users, 'Lark', { owner, holdMs: 60_000 });
-      else await step(tx, each);
-    }
-  });
-  await stage.run(committing.catch(({ message }) => expect(message).toBe('no')));
-  expect(warnings).toHaveLength(warns);
-});
-
-test.each([
-  { terms: RESERVE, isKept: true, warns: 0 },
-  { terms: SHORT, isKept: false, warns: 1 },
-])('an input of a group commit sees an earlier confirmation: %j', async (given) => {
-  const { stage, shop, step, isKeptAfter, warnings } = setUp();
-  const inputs = [given.terms, {}, given.terms];
+test('an input of a group commit sees an earlier confirmation', async () => {
+  const { stage, shop, step, isKeptAfter } = setUp();
+  const inputs = [SHORT, {}, SHORT];
   await stage.run(shop.transactAllSettled(inputs, step, { key: (_, index) => `${index}` }));
-  expect([await isKeptAfter(30_000), warnings.length]).toEqual([given.isKept, given.warns]);
+  expect(await isKeptAfter(30_000)).toBe(true);
 });
