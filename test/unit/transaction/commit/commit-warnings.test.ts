@@ -45,7 +45,8 @@ describe('a function that catches hold-ended', () => {
 
   /** Makes a function that catches the error of each step. */
   function bodyOf(steps: string, { live, ended, users }: Awaited<ReturnType<typeof setUp>>): Body {
-    const claim = (tx: Transaction, under?: Hold) => tx.claim(users, 'Ada', { owner: 'a', under });
+    const claim = (tx: Transaction, under?: Hold) =>
+      tx.claim(users, 'Ada', { owner: 'a', ...(under && { under }) });
     const all: Record<string, Body> = {
       write,
       read: (tx) => tx.get('items', A),
