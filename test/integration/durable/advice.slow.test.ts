@@ -3,6 +3,7 @@ import type { DurableContext } from '@aws/durable-execution-sdk-js';
 import { expect, test } from 'vitest';
 import type { Holdfast } from '../../../lib/index.ts';
 import { loadLibrary } from '../../mutation/load.ts';
+import { HOUR } from './blocks.ts';
 import { clock, type Execution, execute, useRunner } from './rig.ts';
 
 useRunner();
@@ -46,7 +47,7 @@ test('with once() inside a step, two deliveries charge once', async () => {
 
 test('with usingDurably() instead of once(), two deliveries charge twice', async () => {
   const ending = await deliverTwice((holdfast, context, pay) =>
-    usingDurably(context, holdfast.lock('charge/7'), (_, child) => child.step('charge', pay)),
+    usingDurably(context, holdfast.lock('charge/7'), (_, child) => child.step('charge', pay), HOUR),
   );
   expect(ending).toEqual({ charges: 2, receipts: [1, 2] });
 });
@@ -95,19 +96,22 @@ test.each<
 >([
   [
     'a lock, also in place of a leadership or a read-write lock,',
-    (holdfast, context) => usingDurably(context, holdfast.lock('a'), wait),
+    (holdfast, context) => usingDurably(context, holdfast.lock('a'), wait, HOUR),
     (holdfast) => [holdfast.lock('a')],
   ],
   [
     'a permit, also in place of a slot,',
-    (holdfast, context) => usingDurably(context, permit(holdfast), wait),
+    (holdfast, context) => usingDurably(context, permit(holdfast), wait, HOUR),
     (holdfast) => [permit(holdfast)],
   ],
   [
     'each of several nested locks',
     (holdfast, context) =>
-      usingDurably(context, holdfast.lock('a'), (_, child) =>
-        usingDurably(child, holdfast.lock('b'), wait),
+      usingDurably(
+        context,
+        holdfast.lock('a'),
+        (_, child) => usingDurably(child, holdfast.lock('b'), wait, HOUR),
+        HOUR,
       ),
     (holdfast) => [holdfast.lock('a'), holdfast.lock('b')],
   ],

@@ -4,6 +4,8 @@ import type { DurableHold, DurableOptions } from '../../../lib/integrations/dura
 import type { Library } from '../../mutation/load.ts';
 import { clock, type Execution, execute } from './rig.ts';
 
+export const HOUR = { leaseMs: 3_600_000 };
+
 /** Creates a table, on which executions contend for the lock `it`. */
 export function open(library: Library) {
   const engine = new library.MemoryEngine({ clock });
@@ -14,9 +16,11 @@ export function open(library: Library) {
     run: (work: Execution['work'], more: Partial<Execution> = {}) =>
       execute({ library, engine, work, ...more }),
     /** Runs one block on the lock, and returns its result or the fields of its error. */
-    block: (body: Body, options: DurableOptions = {}, more: Partial<Execution> = {}) => {
+    block: (body: Body, options: Partial<DurableOptions> = {}, more: Partial<Execution> = {}) => {
       const work: Execution['work'] = (holdfast, context) =>
-        library.usingDurably(context, holdfast.lock('it'), body, options).catch(describeError);
+        library
+          .usingDurably(context, holdfast.lock('it'), body, { ...HOUR, ...options })
+          .catch(describeError);
       return execute({ library, engine, work, ...more });
     },
   };

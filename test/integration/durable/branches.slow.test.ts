@@ -4,7 +4,7 @@ import type { Holdfast } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
-import { type Body, open } from './blocks.ts';
+import { type Body, HOUR, open } from './blocks.ts';
 import { type Execution, skip, useRunner } from './rig.ts';
 
 useRunner();
@@ -29,7 +29,7 @@ type Use = (context: DurableContext, branch: Branch, name?: string) => Promise<u
 
 function bindUse(library: Library, holdfast: Holdfast): Use {
   return (context, branch, name = 'it') =>
-    library.usingDurably(context, holdfast.lock(name), (_, context) => branch(context));
+    library.usingDurably(context, holdfast.lock(name), (_, context) => branch(context), HOUR);
 }
 
 /** A step that takes longer than a release would, and reports whether the lock was held to its end. */
@@ -88,7 +88,7 @@ describe('a block whose function leaves a step running', async () => {
     };
     const { result } = await run(async (holdfast, context) => {
       const body = (_: unknown, child: DurableContext) => Promise.all([branch(child), fail(child)]);
-      await library.usingDurably(context, holdfast.lock('it'), body).catch(() => undefined);
+      await library.usingDurably(context, holdfast.lock('it'), body, HOUR).catch(() => undefined);
       await context.wait({ minutes: 1 });
       return 'done';
     });
@@ -219,8 +219,11 @@ describe('a function that a block invokes', async () => {
 
   test('is replayed after the lease if its block has finished', async () => {
     const work: Execution['work'] = async (holdfast, context) => {
-      const value = await library.usingDurably(context, holdfast.lock('it'), (_, context) =>
-        context.invoke('worker', {}),
+      const value = await library.usingDurably(
+        context,
+        holdfast.lock('it'),
+        (_, context) => context.invoke('worker', {}),
+        HOUR,
       );
       await context.wait({ hours: 2 });
       return value;
@@ -234,11 +237,15 @@ describe('a function that a block invokes', async () => {
     const { run, lock } = open(library);
     const work: Execution['work'] = (holdfast, context) =>
       new Promise((_, reject) => {
-        void library.usingDurably(context, holdfast.lock('it'), (_, context) =>
-          Promise.all([
-            context.invoke('worker', {}),
-            context.step(async () => reject(new Error('no'))),
-          ]),
+        void library.usingDurably(
+          context,
+          holdfast.lock('it'),
+          (_, context) =>
+            Promise.all([
+              context.invoke('worker', {}),
+              context.step(async () => reject(new Error('no'))),
+            ]),
+          HOUR,
         );
       });
     const { error } = await run(work, { worker: () => new Promise(() => {}) });
@@ -336,11 +343,15 @@ describe('an execution that ends before its block', async () => {
     const { work, wasHeld } = createSlowStep(lock);
     const { error } = await run((holdfast, context) => {
       return new Promise((_, reject) => {
-        void library.usingDurably(context, holdfast.lock('it'), (_, context) =>
-          context.step(() => {
-            reject(new Error('another branch has failed'));
-            return work();
-          }),
+        void library.usingDurably(
+          context,
+          holdfast.lock('it'),
+          (_, context) =>
+            context.step(() => {
+              reject(new Error('another branch has failed'));
+              return work();
+            }),
+          HOUR,
         );
       });
     });
@@ -352,8 +363,11 @@ describe('an execution that ends before its block', async () => {
     const { run, lock } = open(library);
     const { result } = await run(async (holdfast, context) => {
       const batch = await context.map(['it', 'other'], (child, name) =>
-        library.usingDurably(child, holdfast.lock(name), (_, context) =>
-          name === 'it' ? context.wait({ hours: 1 }) : fail(context),
+        library.usingDurably(
+          child,
+          holdfast.lock(name),
+          (_, context) => (name === 'it' ? context.wait({ hours: 1 }) : fail(context)),
+          HOUR,
         ),
       );
       return batch.status;
@@ -376,8 +390,11 @@ describe('an execution that ends before its block', async () => {
 test('a finished block is replayed as it ended if the SDK keeps its children', async () => {
   const library = await loadLibrary();
   const work: Execution['work'] = async (holdfast, context) => {
-    const value = await library.usingDurably(context, holdfast.lock('it'), (_, context) =>
-      context.wait({ minutes: 1 }).then(() => 'done'),
+    const value = await library.usingDurably(
+      context,
+      holdfast.lock('it'),
+      (_, context) => context.wait({ minutes: 1 }).then(() => 'done'),
+      HOUR,
     );
     await context.wait({ hours: 2 });
     return value;

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import type { SharedDurableHold } from '../../../lib/integrations/durable/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { HOUR } from './blocks.ts';
 import { clock, type Execution, execute, useRunner } from './rig.ts';
 
 useRunner();
@@ -22,6 +23,7 @@ function open(library: Library) {
   const work: Execution['work'] = (holdfast, context) =>
     library
       .usingDurably(context, library.semaphore(holdfast, 'scans', LAYOUT), body, {
+        ...HOUR,
         permits: 2,
         timeoutMs: 0,
       })

@@ -6,7 +6,7 @@ import type { DurableHold } from '../../../lib/integrations/durable/index.ts';
 import { intercept } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
-import { type Body, open } from './blocks.ts';
+import { type Body, HOUR, open } from './blocks.ts';
 import { type Execution, useRunner } from './rig.ts';
 
 const DAY = { leaseMs: 86_400_000 };
@@ -146,7 +146,7 @@ describe('a block', async () => {
       `${((error as Error).cause as Error).cause}`,
     ];
     const { result } = await run(async (holdfast, context) => [
-      await usingDurably(context, holdfast.lock('it'), fail).catch(summarize),
+      await usingDurably(context, holdfast.lock('it'), fail, HOUR).catch(summarize),
       await context.runInChildContext((child) => fail(0, child)).catch(summarize),
     ]);
     const expected = ['ChildContextError: overdrawn', 'RangeError: overdrawn'];
@@ -170,10 +170,15 @@ describe('a block', async () => {
   test.each([10, 300_000])('is not entered again after it has returned %i bytes', async (bytes) => {
     let steps = 0;
     const { result } = await open(library).run(async (holdfast, context) => {
-      const text = await usingDurably(context, holdfast.lock('it'), async (_, context) => {
-        await context.step(async () => steps++);
-        return 'x'.repeat(bytes);
-      });
+      const text = await usingDurably(
+        context,
+        holdfast.lock('it'),
+        async (_, context) => {
+          await context.step(async () => steps++);
+          return 'x'.repeat(bytes);
+        },
+        HOUR,
+      );
       await context.wait({ hours: 2 });
       return text.length;
     });
@@ -207,7 +212,7 @@ describe('a block', async () => {
         await context.wait({ minutes: 1 });
         return [units, await context.step(async () => (await scans.explain()).free)];
       };
-      return usingDurably(context, scans, body, { permits: 2 });
+      return usingDurably(context, scans, body, { ...HOUR, permits: 2 });
     });
     expect(result).toEqual([2, 1]);
   });
@@ -272,20 +277,35 @@ describe('a block', async () => {
       const lock = holdfast.lock('it');
       const body = () => 'entered';
       const calls = [
-        () => usingDurably(context.lambdaContext as never, lock, body),
-        () => usingDurably(context, 'it' as never, body),
-        () => usingDurably(context, library.readWriteLock(holdfast, 'it').write as never, body),
+        () => usingDurably(context.lambdaContext as never, lock, body, HOUR),
+        () => usingDurably(context, 'it' as never, body, HOUR),
+        () =>
+          usingDurably(context, library.readWriteLock(holdfast, 'it').write as never, body, HOUR),
+        () => usingDurably(context, lock, body, undefined as never),
+        () => usingDurably(context, lock, body, {} as never),
         () => usingDurably(context, lock, body, { leaseMs: 2 * DAY.leaseMs }),
-        () => usingDurably(context, lock, body, { timeoutMs: -1 }),
+        () => usingDurably(context, lock, body, { ...HOUR, timeoutMs: -1 }),
         () => usingDurably(context, lock, body, { permits: 2 } as never),
         () =>
-          usingDurably(context, lock, (_, child) =>
-            usingDurably(child, lock, body).catch(({ code }) => code),
+          usingDurably(
+            context,
+            lock,
+            (_, child) => usingDurably(child, lock, body, HOUR).catch(({ code }) => code),
+            HOUR,
           ),
       ];
       return Promise.all(calls.map((call) => call().catch(({ argument }) => argument)));
     });
-    const wrong = ['context', 'lock', 'lock', 'leaseMs', 'timeoutMs', 'options'];
+    const wrong = [
+      'context',
+      'lock',
+      'lock',
+      'leaseMs',
+      'leaseMs',
+      'leaseMs',
+      'timeoutMs',
+      'options',
+    ];
     expect(result).toEqual([...wrong, 'already-held']);
   });
 });

@@ -2,6 +2,7 @@ import type { DurableContext } from '@aws/durable-execution-sdk-js';
 import { describe, expect, test } from 'vitest';
 import type { Holdfast } from '../../../lib/index.ts';
 import { loadLibrary } from '../../mutation/load.ts';
+import { HOUR } from './blocks.ts';
 import { clock, type Execution, execute, useRunner } from './rig.ts';
 
 useRunner();
@@ -90,10 +91,15 @@ describe('a plain lock around a wait', () => {
 test('usingDurably works without the wrapper', async () => {
   const { result } = await run(
     (holdfast, context) =>
-      library.usingDurably(context, holdfast.lock('it'), async (_, context) => {
-        await context.wait({ minutes: 1 });
-        return 'done';
-      }),
+      library.usingDurably(
+        context,
+        holdfast.lock('it'),
+        async (_, context) => {
+          await context.wait({ minutes: 1 });
+          return 'done';
+        },
+        HOUR,
+      ),
     'none',
   );
   expect(result).toBe('done');

@@ -16,6 +16,8 @@ test('a party that restarts after its round has opened does not count for the ne
   expect(await stage.run(barrier.waiting())).toBe(0);
   const early = stage.run(barrier.arrive({ id: 'a', round: 2 }));
   await expect(early).rejects.toMatchObject({ code: 'invalid-argument', argument: 'round' });
+  const lost = stage.run(barrier.arrive({ id: 'a', round: undefined as never }));
+  await expect(lost).rejects.toMatchObject({ code: 'invalid-argument', argument: 'round' });
   const next = [barrier.arrive({ id: 'a', round: 1 }), stage.barrier(b, 2).arrive({ id: 'b' })];
   expect(await stage.run(Promise.all(next))).toEqual([1, 1]);
 });

@@ -76,11 +76,12 @@ describe('a latch', () => {
     expect(again).toEqual({ counted: false, remaining: 1 });
   });
 
-  test('counts every call without an id', async () => {
+  test('refuses a count without an id, which a retried part would repeat', async () => {
     const stage = new Stage();
     const [a] = await stage.processes('a');
-    await stage.run(latchOf(a).countDown());
-    expect(await stage.run(latchOf(a).countDown())).toEqual({ counted: true, remaining: 0 });
+    const refusal = { code: 'invalid-argument', message: expect.stringContaining('finished part') };
+    await expect(latchOf(a).countDown(undefined as never)).rejects.toMatchObject(refusal);
+    expect(await stage.run(latchOf(a).remaining())).toBe(2);
   });
 
   test('has an error for each kind of misuse, which changes nothing', async () => {

@@ -94,7 +94,9 @@ test('an adopted slot has the number of the exported one', async () => {
   const table = new VirtualTable();
   const shards = slots(table.process('first').holdfast, 'shards', { size: 4 });
   await table.clock.run(shards.acquire());
-  const exported = await table.clock.run(shards.acquire().then((slot) => recipes.exportHold(slot)));
+  const exported = await table.clock.run(
+    shards.acquire().then((slot) => recipes.exportHold(slot, { leaseMs: 60_000 })),
+  );
   const slot = await table.clock.run(recipes.adopt(table.process('next').holdfast, exported));
   expect(slot.number).toBe(1);
   expect(await table.clock.run(shards.holders())).toMatchObject([
@@ -221,7 +223,7 @@ test('a borrower whose own export fails leaves the first export reserved', async
   const process = step();
   const hold = await adopt(REPEATABLE, process);
   cutOffAfterNextWrite(clock, process, 9_000);
-  const exporting = clock.run(recipes.exportHold(hold));
+  const exporting = clock.run(recipes.exportHold(hold, { leaseMs: 60_000 }));
   await expect(exporting).rejects.toMatchObject({ code: 'store-unavailable' });
   await clock.advance(10_000);
   expect((await adopt()).units).toBe(2);
@@ -263,7 +265,7 @@ guarantee(
     const steps = Array.from({ length: 16 }, (_, number) => stage.process(`step ${number}`));
     const work = steps.map(async ({ holdfast }) => {
       const permit = await library.semaphore(holdfast, 'it', { permits: 16 }).acquire();
-      const exported = await library.exportHold(permit);
+      const exported = await library.exportHold(permit, { leaseMs: 60_000 });
       await (await library.adopt(holdfast, exported, REPEATABLE)).release();
       await library.adopt(holdfast, exported);
     });

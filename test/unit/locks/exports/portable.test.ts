@@ -10,7 +10,7 @@ type Portable = Pick<typeof recipes, 'adopt' | 'exportHold'>;
 async function send(
   stage: HoldStage,
   hold: Hold,
-  leaseMs?: number,
+  leaseMs = 60_000,
   library: Portable = recipes,
 ): Promise<recipes.ExportedHold> {
   return JSON.parse(JSON.stringify(await stage.run(library.exportHold(hold, { leaseMs }))));
@@ -39,7 +39,9 @@ describe('a portable hold', () => {
   test('can be exported by the body that runs under it', async () => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
-    const work = a.holdfast.lock('it').using((hold) => recipes.exportHold(hold));
+    const work = a.holdfast
+      .lock('it')
+      .using((hold) => recipes.exportHold(hold, { leaseMs: 60_000 }));
     const adopted = await stage.run(recipes.adopt(b.holdfast, await stage.run(work)));
     expect(adopted.remainingMs()).toBeGreaterThan(0);
   });
@@ -79,10 +81,19 @@ describe('a portable hold', () => {
     await expect(recipes.exportHold(hold, { leaseMs: 10 })).rejects.toMatchObject({
       argument: 'leaseMs',
     });
+    for (const options of [undefined, {}, { leaseMs: undefined }]) {
+      const refusal = { argument: 'leaseMs', message: expect.stringContaining('longest time') };
+      await expect(recipes.exportHold(hold, options as never)).rejects.toMatchObject(refusal);
+    }
+    expect(hold.signal.aborted).toBe(false);
     await stage.run(hold.release());
-    await expect(recipes.exportHold(hold)).rejects.toMatchObject({ code: 'hold-ended' });
+    await expect(recipes.exportHold(hold, { leaseMs: 60_000 })).rejects.toMatchObject({
+      code: 'hold-ended',
+    });
     const term = await stage.run(a.queue({ kind: 'election' }).acquire());
-    await expect(recipes.exportHold(term)).rejects.toMatchObject({ argument: 'hold' });
+    await expect(recipes.exportHold(term, { leaseMs: 60_000 })).rejects.toMatchObject({
+      argument: 'hold',
+    });
     const wrong = recipes.adopt(a.holdfast, { lock: 'it' } as recipes.ExportedHold);
     await expect(wrong).rejects.toMatchObject({ argument: 'exported' });
   });
