@@ -33,7 +33,7 @@ const slots = ({ lib, holdfast }: Context) => lib.slots(holdfast, 'it', { size: 
 const slotEach = ({ lib, holdfast, callers }: Context) =>
   lib.slots(holdfast, 'it', { size: callers });
 const exported = async (context: Context, number: number) =>
-  context.lib.exportHold(await hold(context, number));
+  context.lib.exportHold(await hold(context, number), { leaseMs: 60_000 });
 const LOCK = held(hold);
 const PERMIT = held((context) => permit(context).acquire());
 
@@ -93,7 +93,11 @@ const LOCKS: Subjects = {
   }),
   'Slots.holders': on(slots, (it, options) => it.holders(options), TIMED),
   endings: direct(({ lib, holdfast }, options) => lib.endings(holdfast, 'it', options), TIMED),
-  exportHold: onEach(hold, (it, { lib }, options) => lib.exportHold(it, options), TIMED),
+  exportHold: onEach(
+    hold,
+    (it, { lib }, options) => lib.exportHold(it, { leaseMs: 60_000, ...options }),
+    TIMED,
+  ),
   adopt: onEach(
     exported,
     (it, { lib, holdfast }, options) => lib.adopt(holdfast, it, options),
@@ -154,11 +158,11 @@ async function inside(context: Context) {
 }
 
 const MEETINGS: Subjects = {
-  'Latch.countDown': on(latch, (it, options) => it.countDown(undefined, options), TIMED),
+  'Latch.countDown': on(latch, (it, options, n) => it.countDown(`${n}`, options), TIMED),
   'Latch.remaining': on(latch, (it, options) => it.remaining(options), TIMED),
   'Latch.wait': on(latch, (it, options) => it.wait(options), {
     ...PATIENT,
-    supply: (c) => latch(c).countDown(),
+    supply: (c) => latch(c).countDown('part'),
   }),
   'Barrier.waiting': on(barrier, (it, options) => it.waiting(options), TIMED),
   'Barrier.arrive': on(barrier, (it, options, n) => it.arrive({ ...options, id: `${n}` }), {

@@ -12,7 +12,7 @@ export function durably(
   { lib, stage }: Cast,
   resource: Lock | Semaphore,
   body: (hold: DurableHold) => unknown,
-  options: DurableOptions,
+  options: Partial<DurableOptions>,
 ): Promise<unknown> {
   // A block waits for turns of the real event loop, and virtual time must not run away meanwhile.
   let isWaiting = true;
@@ -28,7 +28,9 @@ export function durably(
     tick();
   };
   tick();
-  return lib.usingDurably(context, resource as Lock, run, options).finally(() => {
-    isWaiting = false;
-  });
+  return lib
+    .usingDurably(context, resource as Lock, run, { leaseMs: 3_600_000, ...options })
+    .finally(() => {
+      isWaiting = false;
+    });
 }

@@ -19,7 +19,7 @@ export const permits = (holdfast: Holdfast) => recipes.semaphore(holdfast, 'it',
 export const limiter = (holdfast: Holdfast) =>
   rateLimit(holdfast, 'it', { limit: 1, perMs: 60_000 });
 const exported = async (holdfast: Holdfast) =>
-  recipes.exportHold(await permits(holdfast).acquire());
+  recipes.exportHold(await permits(holdfast).acquire(), { leaseMs: 60_000 });
 
 /** Calls of every feature, which all succeed on an empty table. */
 export const CALLS: Readonly<Record<string, Use>> = {
@@ -33,7 +33,7 @@ export const CALLS: Readonly<Record<string, Use>> = {
   resize: (holdfast) => permits(holdfast).resize(2),
   adopt: async (holdfast) => recipes.adopt(holdfast, await exported(holdfast)),
   releaseExport: async (holdfast) => recipes.releaseExport(holdfast, await exported(holdfast)),
-  countDown: (holdfast) => recipes.latch(holdfast, 'it', { count: 9 }).countDown(),
+  countDown: (holdfast) => recipes.latch(holdfast, 'it', { count: 9 }).countDown('part'),
   slots: (holdfast) => slots(holdfast, 'it', { size: 4 }).acquire(),
   ids: (holdfast) => ids(holdfast, 'it').ready(),
   sequence: (holdfast) => sequence(holdfast, 'it').next(),

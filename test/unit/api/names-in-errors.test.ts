@@ -24,13 +24,13 @@ const REFUSALS: Readonly<Record<string, Failing>> = {
   'a nested lock': (it, name) => it.lock(name).using(() => it.lock(name).acquire()),
   'a released hold': async (it, name) => (await it.lock(name).using((hold) => hold)).guard(),
   'an adopted export': async (it, name, other) => {
-    const exported = await lib.exportHold(await it.lock(name).acquire());
+    const exported = await lib.exportHold(await it.lock(name).acquire(), { leaseMs: 60_000 });
     await lib.adopt(other, exported);
     await lib.releaseExport(it, exported);
     await lib.adopt(it, exported);
   },
   'a released export': async (it, name) => {
-    const exported = await lib.exportHold(await it.lock(name).acquire());
+    const exported = await lib.exportHold(await it.lock(name).acquire(), { leaseMs: 60_000 });
     await lib.releaseExport(it, exported);
     await lib.adopt(it, exported);
   },

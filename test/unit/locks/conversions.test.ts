@@ -168,7 +168,7 @@ describe('while the instance closes', () => {
     const a = stage.process('a');
     const hold = await stage.run(a.holdfast.lock('it').acquire());
     a.next('exported', { kind: 'lose-answer' });
-    const work = [a.holdfast.close(), recipes.exportHold(hold)];
+    const work = [a.holdfast.close(), recipes.exportHold(hold, { leaseMs: 60_000 })];
     expect(await stage.run(Promise.race(work))).toMatchObject({ lock: 'it' });
   });
 
@@ -176,7 +176,7 @@ describe('while the instance closes', () => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const hold = await stage.run(a.holdfast.lock('it').acquire());
-    const exported = await stage.run(recipes.exportHold(hold));
+    const exported = await stage.run(recipes.exportHold(hold, { leaseMs: 60_000 }));
     const adoption = recipes.adopt(b.holdfast, exported).catch(({ code }) => code);
     await stage.run(b.holdfast.close());
     b.die();
@@ -216,7 +216,7 @@ describe('after a failed conversion', () => {
     const stage = new HoldStage();
     const [a, b] = [stage.process('a'), stage.process('b')];
     const hold = await stage.run(a.holdfast.lock('it').acquire());
-    const exported = await stage.run(recipes.exportHold(hold));
+    const exported = await stage.run(recipes.exportHold(hold, { leaseMs: 60_000 }));
     b.isCutOff = (name) => name !== 'read';
     await expect(stage.run(recipes.adopt(b.holdfast, exported))).rejects.toMatchObject(UNAVAILABLE);
     await stage.clock.advance(60_000);

@@ -28,7 +28,7 @@ export async function client({ namespace, prefix = '' }: ClientEvent, context: o
     await locks(holdfast, [`${prefix}left`, `${prefix}right`]).using(nothing);
     await semaphore(holdfast, `${prefix}pool`, { permits: 2 }).using(nothing);
     await readWriteLock(holdfast, `${prefix}file`).write.using(nothing);
-    await latch(holdfast, `${prefix}ready`, { count: 1 }).countDown();
+    await latch(holdfast, `${prefix}ready`, { count: 1 }).countDown('part');
     await (await slots(holdfast, `${prefix}shards`, { size: 2 }).acquire()).release();
     const jobs = claims(holdfast, `${prefix}jobs`);
     // The second, shorter take replaces the row, which needs another permission than the first.

@@ -47,7 +47,9 @@ describe('a wrapped handler', () => {
     const table = new VirtualTable();
     const lock = table.process('observer').holdfast.lock('it');
     const first = table.function('first', ({ holdfast }) =>
-      holdfast.handler(async () => exportHold(await holdfast.lock('it').acquire())),
+      holdfast.handler(async () =>
+        exportHold(await holdfast.lock('it').acquire(), { leaseMs: 60_000 }),
+      ),
     );
     const exported = await table.clock.run(first.invoke({}));
     expect((await table.clock.run(lock.explain())).free).toBe(0);

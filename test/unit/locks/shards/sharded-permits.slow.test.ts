@@ -286,9 +286,11 @@ test('an export keeps its shard, for an adoption and for a release', async () =>
   const it = open('a');
   const { holdfast } = stage.process('b');
   const exportTwo = async () =>
-    JSON.parse(JSON.stringify(await exportHold(await it.acquire({ permits: 2 }))));
+    JSON.parse(
+      JSON.stringify(await exportHold(await it.acquire({ permits: 2 }), { leaseMs: 60_000 })),
+    );
   const adopted = await stage.run(adopt(holdfast, await stage.run(exportTwo())));
-  const again = await stage.run(exportHold(adopted));
+  const again = await stage.run(exportHold(adopted, { leaseMs: 60_000 }));
   const other = await stage.run(exportTwo());
   expect((await stage.run(it.explain())).free).toBe(2);
   for (const exported of [again, other]) await stage.run(releaseExport(holdfast, exported));
