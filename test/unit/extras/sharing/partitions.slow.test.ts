@@ -2,7 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { type PartitionWork, partitions } from '../../../../lib/api/sharing.ts';
 import { aborted } from '../../../../lib/core/util/abort.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
-import { ownersOf, rotationOf } from '../../../../lib/extras/sharing/assignment.ts';
+import {
+  countOf,
+  ownersOf,
+  proposalOf,
+  rotationOf,
+} from '../../../../lib/extras/sharing/assignment.ts';
 import type { ClientClockOptions } from '../../../../lib/testing/client-clock.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
@@ -185,13 +190,11 @@ describe('partitions', () => {
     expect(moved).toBeLessThan((2 * 500) / (size + 1));
   });
 
-  test('are not rotated beside a member of the previous release', () => {
-    const members = [
-      { id: 'b', value: 2 },
-      { id: 'a', value: 4 },
-    ];
-    expect(rotationOf(members)).toBe(4);
-    expect(rotationOf([...members, { id: 'c' }])).toBe(0);
+  test('are rotated as the first member proposes, whatever the counts', () => {
+    const first = { id: 'a', value: proposalOf(10_000, 7) };
+    const members = [{ id: 'b', value: proposalOf(3, 2) }, first, { id: 'c' }];
+    expect(rotationOf(members)).toBe(7);
+    expect(members.map(countOf)).toEqual([3, 10_000, undefined]);
   });
 
   test('refuse a wrong count', async () => {

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { quota } from '../../../../lib/api/sharing.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
+import { guarantee } from '../../../mutation/control.ts';
 import type { Process } from '../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 
@@ -58,4 +59,49 @@ test('close() waits for a running call, and then frees its place', async () => {
   await stage.run(a.holdfast.close());
   expect(ended).toHaveBeenCalled();
   expect(await stage.run(open(b, 1).use(1, () => 'b', NOW))).toBe('b');
+});
+
+guarantee(
+  'a quota that is opened for each call uses one share',
+  { without: { 'share-for-each-call': 'sendsFewRequests' } },
+  async (library) => {
+    const stage = new Stage(library);
+    const a = stage.process('a');
+    let served = 0;
+    for (let call = 0; call < 30; call += 1) {
+      const api = library.quota(a.holdfast, 'it', { limit: 1_000, perMs: 60_000 });
+      api.use(1, () => (served += 1)).catch(() => undefined);
+      await stage.advance(100);
+    }
+    return { servesAll: served === 30, sendsFewRequests: a.sent.length < 30 };
+  },
+);
+
+guarantee(
+  'the objects for one quota take turns',
+  { without: 'quota-objects-share-a-lane' },
+  async (library) => {
+    const stage = new Stage(library);
+    const { holdfast } = stage.process('a');
+    const openOwn = () => library.quota(holdfast, 'it', { limit: 2, perMs: 1_000 });
+    const [batch, chat] = [openOwn(), openOwn()];
+    let order = '';
+    const calls = [...'bbbbbcc'].map((kind) =>
+      (kind === 'b' ? batch : chat).use(1, () => (order += kind)),
+    );
+    await stage.run(Promise.all(calls));
+    return order === 'bcbcbbb';
+  },
+);
+
+test('an object that was idle for long shares the share of a newer one', async () => {
+  const stage = new Stage();
+  const a = stage.process('a');
+  const old = open(a);
+  await stage.run(old.use(1, () => {}));
+  await stage.advance(120_000);
+  await stage.run(open(a).use(3, () => {}));
+  a.sent.length = 0;
+  await stage.run(old.use(1, () => {}));
+  expect(a.sent).toEqual([]);
 });
