@@ -6,6 +6,7 @@ import type { Workload, WorkloadFactory } from './workload.ts';
 import { CancelWorkload } from './workloads/cancel/workload.ts';
 import { longHolds, quickTurns, variedCalls } from './workloads/careless-callers/styles.ts';
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
+import { ChangingCountWorkload } from './workloads/changing-count.ts';
 import { CheckedGroupWorkload } from './workloads/checked-group/workload.ts';
 import { ClaimsWorkload } from './workloads/claims/workload.ts';
 import { ConfigWorkload } from './workloads/config.ts';
@@ -31,6 +32,7 @@ import { RetriedScheduleWorkload } from './workloads/retried-schedule.ts';
 import { RolloutWorkload } from './workloads/rollout.ts';
 import { ScheduleWorkload } from './workloads/schedule.ts';
 import { ShardsWorkload } from './workloads/shards.ts';
+import { SignUpsWorkload } from './workloads/sign-ups.ts';
 import { StuckWorkload } from './workloads/stuck/workload.ts';
 
 /** Workloads whose calls queue for sockets. */
@@ -62,13 +64,16 @@ export const WORKLOADS = {
   lambda: (random) => new LambdaWorkload(random),
   naming: (random) => new NamingWorkload(random),
   'kept-names': (random) => new KeptNamesWorkload(random),
+  'sign-ups': (random) => new SignUpsWorkload(random),
   group: (random) => new GroupWorkload(random),
   'large-group': (random) => new GroupWorkload(random, { isLarge: true }),
   'frugal-group': (random) => new GroupWorkload(random, { isFrugal: true }),
   'checked-group': (random) => new CheckedGroupWorkload(random),
   config: (random) => new ConfigWorkload(random),
   partitions: (random) => new PartitionsWorkload(random),
+  'changing-count': (random) => new ChangingCountWorkload(random),
   quota: (random) => new QuotaWorkload(random),
+  'changing-limit': (random) => new QuotaWorkload(random, { changesLimit: true }),
   'rate-limit': (random) => new RateLimitWorkload(random),
   rollout: (random) => new RolloutWorkload(random),
   holdings: (random) => new HoldingsWorkload(random),

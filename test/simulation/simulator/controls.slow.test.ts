@@ -86,7 +86,7 @@ describe('simulation of deliberate errors', { timeout: 240_000 }, () => {
     [
       'quotas that a fleet exceeds',
       'exceeded',
-      { operations: 1_000, workload: (random) => new QuotaWorkload(random, 0.5) },
+      { operations: 1_000, workload: (random) => new QuotaWorkload(random, { checkedShare: 0.5 }) },
     ],
     [
       'a rate limit that each process counts by itself',

@@ -49,6 +49,8 @@ const FOOTPRINT = { workload: WORKLOADS.footprint };
 const DELETING = { workload: WORKLOADS['deleted-schedule'] };
 const RERUNNING = { workload: WORKLOADS['retried-schedule'] };
 const CHECKED = { workload: WORKLOADS['checked-group'] };
+const SIGN_UPS = { workload: WORKLOADS['sign-ups'] };
+const RECOUNTING = { workload: WORKLOADS['changing-count'] };
 const RESIZING = { workload: WORKLOADS.resizing };
 const UNSWEPT: Search = { workload: (random) => new GroupWorkload(random, { isUnswept: true }) };
 const LATE_JOINS = only(
@@ -112,6 +114,12 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
     { ...CHECKED, fleet: '1.0.0-rc.17' },
   ],
   ['old-number-on-another-slot', 'exclusion', 'two-holders', { workload: WORKLOADS['kept-names'] }],
+  ['name-shortened-anyway', 'sign-ups', 'shortened', SIGN_UPS],
+  ['lease-of-a-name-moved-earlier', 'sign-ups', 'shortened', SIGN_UPS],
+  ['claim-erases-the-data', 'sign-ups', 'data-lost', SIGN_UPS],
+  ['counts-never-compared', 'owners', 'two-holders', RECOUNTING],
+  ['work-of-another-count-ignored', 'owners', 'two-holders', RECOUNTING],
+  ['other-limits-ignored', 'budget', 'exceeded', { workload: WORKLOADS['changing-limit'] }],
   ['resized-count-refused', 'declarations', 'size-refused', RESIZING],
   [
     'stale-poll-believed',

@@ -27,16 +27,21 @@ export class QuotaWorkload implements Workload {
   readonly #thinkMsMax: number;
   readonly #endings = new Endings();
   readonly #checkedShare: number;
+  readonly #changesLimit: boolean;
   readonly #uses: Use[] = [];
   /** Calls of each client since the faults ended. */
   readonly #served = new Map<string, number>();
   #endingMs: number | undefined;
   #progress: Verdict | undefined;
 
-  /** @param checkedShare part of the limit that the check allows; below 1, it must fail */
-  constructor(random: SeededRandom, checkedShare = 1) {
+  /**
+   * @param options `checkedShare` is the part of the limit that the check allows; below 1, it must
+   *   fail. With `changesLimit`, each process may lower its limits at its start
+   */
+  constructor(random: SeededRandom, { checkedShare = 1, changesLimit = false } = {}) {
     this.#checkedShare = checkedShare;
-    const isCrowd = random.chance(0.04);
+    this.#changesLimit = changesLimit;
+    const isCrowd = !changesLimit && random.chance(0.04);
     const count = isCrowd ? random.integer(65, 80) : random.integer(2, 10);
     this.clientNames = Array.from({ length: count }, (_, index) => `client-${index + 1}`);
     const limit = isCrowd ? 100_000 : random.pick([1, 3, 20, 1_000, 100_000]);
@@ -80,10 +85,21 @@ export class QuotaWorkload implements Workload {
     return { ...this.#endings.counts, uses: this.#uses.length };
   }
 
+  #drawOptions({ random }: SimulatedClient, world: World): QuotaOptions {
+    // The last release doesn't look for other limits, so a mixed fleet keeps its limit.
+    const isMixed = world.clients.some(({ release }) => release !== 'current');
+    if (!this.#changesLimit || isMixed) return this.#options;
+    const { limit, perMs, concurrency } = this.#options;
+    const part = random.pick([0.3, 0.8, 1]);
+    const lowered = concurrency && Math.ceil(part * concurrency);
+    return { limit: Math.ceil(part * limit), perMs, concurrency: lowered };
+  }
+
   async #spend(client: SimulatedClient, world: World, holdfast: Holdfast, signal: AbortSignal) {
     const { name, clock, random } = client;
-    const budget = quota(holdfast, 'api', this.#options);
-    const largest = this.#sizes.get(name) ?? 1;
+    const options = this.#drawOptions(client, world);
+    const budget = quota(holdfast, 'api', options);
+    const largest = Math.min(options.limit, this.#sizes.get(name) ?? 1);
     const hasJumps = (['wall-step', 'suspend'] as const).some((fault) =>
       world.faultProfile.nemeses.has(fault),
     );
