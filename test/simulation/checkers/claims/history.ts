@@ -17,10 +17,13 @@ export interface RowVersion {
   readonly claims: readonly StoredClaim[];
 }
 
+/** A request without a token may have it as `undefined`, which the library itself refuses. */
+type Reference = Pick<ClaimReference, 'owner'> & { readonly token?: number | undefined };
+
 export type Request =
-  | ({ readonly kind: 'take'; readonly leaseMs: number; readonly limit: number } & ClaimReference)
-  | ({ readonly kind: 'extend'; readonly leaseMs: number } & ClaimReference)
-  | ({ readonly kind: 'release' | 'guard' } & ClaimReference);
+  | ({ readonly kind: 'take'; readonly leaseMs: number; readonly limit: number } & Reference)
+  | ({ readonly kind: 'extend'; readonly leaseMs: number } & Reference)
+  | ({ readonly kind: 'release' | 'guard' } & Reference);
 
 export type Answer =
   /** Of a take or an extension. */

@@ -18,6 +18,8 @@ interface Given {
 const A = { owner: 'a' };
 const REQUEST = { ...A, leaseMs: 1_000 };
 const CLAIM = { ...A, token: 1, until: 1 };
+const UNSET = { ...A, token: undefined };
+const LEAVE_OUT = /^token: .*leave the option out/;
 const OWNER = /^owner: expected a string of 1 to 256 bytes/;
 const STEPS = /pass claims\(\) to tx\.guard or tx\.releaseClaim/;
 const INSTANCE = /claims of the Holdfast instance that was passed to transactions\(\)/;
@@ -43,6 +45,13 @@ const MISUSES: Readonly<Record<string, readonly [(given: Given) => unknown, RegE
   'no lease': [(it) => it.jobs.extend(A), /^leaseMs: /],
   'a lease of 31 days': [(it) => it.jobs.extend({ ...A, leaseMs: 31 * DAY }), /^leaseMs: /],
   'a token as text': [(it) => it.jobs.release({ ...A, token: '1' }), /^token: /],
+  'an undefined token in a release': [(it) => it.jobs.release(UNSET), LEAVE_OUT],
+  'an undefined token in an extension': [
+    (it) => it.jobs.extend({ ...REQUEST, ...UNSET }),
+    LEAVE_OUT,
+  ],
+  'an undefined token in a guard': [(it) => it.tx.guard(it.jobs, UNSET), LEAVE_OUT],
+  'an undefined token in a step': [(it) => it.tx.releaseClaim(it.jobs, UNSET), LEAVE_OUT],
   'a token in a take': [(it) => it.jobs.tryAcquire({ ...REQUEST, token: 1 }), /call extend\(\)/],
   'an id for an owner': [
     (it) => it.jobs.tryAcquire({ id: 'a', leaseMs: 1 }),

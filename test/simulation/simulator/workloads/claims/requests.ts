@@ -1,5 +1,5 @@
 /** Sends the requests of the claims workload, as plain calls or as steps of a transaction. */
-import type { Claims } from '../../../../../lib/api/recipes.ts';
+import type { ClaimReference, Claims } from '../../../../../lib/api/recipes.ts';
 import { isHoldfastError } from '../../../../../lib/core/util/errors.ts';
 import type { Transaction } from '../../../../../lib/transaction/index.ts';
 import type { Answer, Call, Request } from '../../../checkers/claims/history.ts';
@@ -10,7 +10,7 @@ export async function send(
   signal?: AbortSignal,
 ): Promise<Answer> {
   if (request.kind === 'explain') return { kind: 'holders', ...(await claims.explain({ signal })) };
-  const { owner, token } = request;
+  const { owner } = request;
   if (request.kind === 'take') {
     const result = await claims.tryAcquire({ owner, leaseMs: request.leaseMs, signal });
     return result.acquired
@@ -18,22 +18,26 @@ export async function send(
       : { kind: 'holders', holders: result.holders };
   }
   if (request.kind === 'extend') {
-    const claim = await claims.extend({ owner, token, leaseMs: request.leaseMs, signal });
+    const claim = await claims.extend({
+      ...referenceOf(request),
+      leaseMs: request.leaseMs,
+      signal,
+    });
     return claim ? { kind: 'claimed', claim, isNew: false } : { kind: 'none' };
   }
-  return { kind: (await claims.release({ owner, token, signal })) ? 'found' : 'none' };
+  return { kind: (await claims.release({ ...referenceOf(request), signal })) ? 'found' : 'none' };
 }
 
 /** A guard counts as passed, because its transaction commits only then. */
 export async function addStep(tx: Transaction, claims: Claims, request: Request): Promise<Answer> {
-  const { owner, token } = request;
+  const { owner } = request;
   if (request.kind === 'take') {
     return { kind: 'claimed', ...(await tx.claim(claims, { owner, leaseMs: request.leaseMs })) };
   }
   if (request.kind === 'release') {
-    return { kind: (await tx.releaseClaim(claims, { owner, token })) ? 'found' : 'none' };
+    return { kind: (await tx.releaseClaim(claims, referenceOf(request))) ? 'found' : 'none' };
   }
-  tx.guard(claims, { owner, token });
+  tx.guard(claims, referenceOf(request));
   return { kind: 'found' };
 }
 
@@ -42,4 +46,8 @@ export function refusalOf(error: unknown): Answer {
   if (isHoldfastError(error, 'claims-full')) return { kind: 'holders', holders: error.holders };
   if (isHoldfastError(error, 'fence-lost')) return { kind: 'none' };
   throw error;
+}
+
+function referenceOf({ owner, token }: Request): ClaimReference {
+  return token === undefined ? { owner } : { owner, token };
 }
