@@ -202,6 +202,7 @@ test.each([
 ])('an input of a group commit sees an earlier confirmation: %j', async (given) => {
   const { stage, shop, step, isKeptAfter, warnings } = setUp();
   const inputs = [given.terms, {}, given.terms];
-  await stage.run(shop.transactAllSettled(inputs, step, { key: (_, index) => `${index}` }));
+  const claim = (tx: Transaction, [, terms]: [number, Terms]) => step(tx, terms);
+  await stage.run(shop.transactAllSettled(inputs.entries(), claim, { key: ([at]) => `${at}` }));
   expect([await isKeptAfter(30_000), warnings.length]).toEqual([given.isKept, given.warns]);
 });

@@ -56,12 +56,12 @@ type Commit = (
 export const RUSHES = {
   /** Each transaction reads the item, and writes it. */
   plain: (place: RushPlace): Promise<Rush> =>
-    rush(place, 1, (shop, [key]) =>
+    rush(place, 1, (shop, [key = '']) =>
       Promise.allSettled([shop.transact((tx) => sell(tx, place), { key, timeoutMs: TIMEOUT_MS })]),
     ),
   /** Without a read nothing gets outdated, so only reservations limit the rate. */
   blind: (place: RushPlace): Promise<Rush> =>
-    rush(place, 1, (shop, [key]) =>
+    rush(place, 1, (shop, [key = '']) =>
       Promise.allSettled([
         shop.transact(async (tx) => count(tx, place), { key, timeoutMs: TIMEOUT_MS }),
       ]),
