@@ -54,17 +54,18 @@ async function sellAll(library: Library, world: World, way: 'group' | 'loop', ti
     tx.update('stock', key, { set: { sold: sold + 1 } });
     return sold + 1;
   };
-  const key = (_: Sale, index: number) => `sale/${index}`;
+  const key = ([index]: [number, Sale]) => `sale/${index}`;
   const ways = {
     async group() {
-      const results = await shop.transactAllSettled(sales, sell, { key, timeoutMs });
+      const body = (tx: Transaction, [, sale]: [number, Sale]) => sell(tx, sale);
+      const results = await shop.transactAllSettled(sales.entries(), body, { key, timeoutMs });
       return results.map((each) => (each.status === 'fulfilled' ? each.value.value : each.reason));
     },
     async loop() {
       const numbers: number[] = [];
       for (const [index, sale] of sales.entries()) {
         const { value } = await shop.transact((tx) => sell(tx, sale), {
-          key: key(sale, index),
+          key: key([index, sale]),
           timeoutMs,
         });
         numbers.push(value);

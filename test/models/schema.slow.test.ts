@@ -80,9 +80,11 @@ function property(library: Library, name: string) {
     const shop = stage.client();
     const model = new Map<string, Item>();
     for (const [call, { isGroup, inputs }] of all.entries()) {
-      const key = (_: unknown, index: number) => `${call}/${index}`;
+      const key = ([index]: [number, unknown]) => `${call}/${index}`;
       const results = isGroup
-        ? await stage.run(shop.transactAllSettled(inputs, body, { key }))
+        ? await stage.run(
+            shop.transactAllSettled(inputs.entries(), (tx, [, steps]) => body(tx, steps), { key }),
+          )
         : [];
       for (const steps of isGroup ? [] : inputs) {
         const ending = Promise.allSettled([shop.transact((tx) => body(tx, steps))]);

@@ -120,7 +120,9 @@ class Fleet {
         return new Promise(() => resolve('dies'));
       };
       const { key } = call;
-      void endingOf(shop.transact(body, { key }).then(({ value }) => value)).then(resolve);
+      void endingOf(
+        shop.transact(body, key === undefined ? {} : { key }).then(({ value }) => value),
+      ).then(resolve);
     });
     const observer = this.#open(2).holdfast;
     const rows = [observer.lock(name), this.#library.semaphore(observer, name, { permits: 2 })];
@@ -154,7 +156,8 @@ class Fleet {
     const results =
       way === 'group' ? await shop.transactAllSettled(inputs, body, { key, fingerprint }) : [];
     for (const input of way === 'loop' ? inputs : []) {
-      const options = { key: key(input), fingerprint: fingerprint(input) };
+      const payload = fingerprint(input);
+      const options = { key: key(input), ...(payload !== undefined && { fingerprint: payload }) };
       results.push(
         ...(await Promise.allSettled([shop.transact((tx) => body(tx, input), options)])),
       );

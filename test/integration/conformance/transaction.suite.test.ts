@@ -173,7 +173,7 @@ describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('transactions: $n
     const put = async (own: string, table: string, key?: string) => {
       await using holdfast = new Holdfast({ table: own, clientConfig: running().client });
       const shop = transactions(holdfast, { tables: { [table]: ['id'] } });
-      await shop.transact((tx) => tx.put(table, { id: 'a' }), { key });
+      await shop.transact((tx) => tx.put(table, { id: 'a' }), key ? { key } : {});
     };
     await expect(put(TABLE, 'nowhere')).rejects.toThrow(
       /your table 'nowhere' does not exist at \S+:\d+(?!.*table create)/,

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import type { Attributes } from '../../../lib/core/table/attribute.ts';
 import type { Failure, Statement } from '../../../lib/core/table/engine.ts';
 import { type EngineCall, type Interceptor, SeededRandom } from '../../../lib/testing/index.ts';
@@ -82,16 +83,22 @@ export async function endingOf(work: Promise<unknown>): Promise<unknown> {
   }
 }
 
+/** Makes work stand for another process, so that its transactions never count as nested. */
+export function elsewhere<Result>(work: () => Result): () => Result {
+  return AsyncResource.bind(work);
+}
+
 /** Runs a transaction, and something else in the middle of its first attempt. */
 export function interrupted<Value>(
   between: () => Promise<unknown> | unknown,
   body: (tx: Transaction, pause: () => Promise<void>) => Promise<Value>,
 ) {
+  const outside = elsewhere(between);
   let isFirst = true;
   const pause = async () => {
     if (!isFirst) return;
     isFirst = false;
-    await between();
+    await outside();
   };
   return (tx: Transaction) => body(tx, pause);
 }

@@ -4,8 +4,12 @@ import { locks } from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
 import { names, sequence } from '../../../lib/naming/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { endingOf, lost, TransactionStage } from '../../support/features/transactions.ts';
-import { allowWarning } from '../../support/stage/warnings.ts';
+import {
+  elsewhere,
+  endingOf,
+  lost,
+  TransactionStage,
+} from '../../support/features/transactions.ts';
 
 const place = { id: 'order', value: 1 };
 
@@ -144,7 +148,6 @@ describe('numbers of a sequence in transactions', () => {
     'are never given out twice',
     { without: 'sequence-number-taken-meanwhile' },
     async (library) => {
-      allowWarning('HOLDFAST_NESTED_TRANSACTION');
       const stage = new TransactionStage(library);
       const take = async (meanwhile = async () => {}) => {
         const holdfast = stage.holdfast();
@@ -159,7 +162,7 @@ describe('numbers of a sequence in transactions', () => {
       const takeTwo = async () => {
         while (numbers.length < 3) numbers.push(await take());
       };
-      numbers.push(await stage.clock.run(take(takeTwo)));
+      numbers.push(await stage.clock.run(take(elsewhere(takeTwo))));
       return new Set(numbers).size === 4;
     },
   );
@@ -180,7 +183,6 @@ describe('a name that a transaction claims', () => {
     'has one owner, and is written together with everything else',
     { without: { 'names-written-unseen': 'hasOneOwner' } },
     async (library) => {
-      allowWarning('HOLDFAST_NESTED_TRANSACTION');
       const stage = new TransactionStage(library);
       const signUp = async (id: string, meanwhile = async () => {}) => {
         const holdfast = stage.holdfast();
@@ -196,7 +198,7 @@ describe('a name that a transaction claims', () => {
       const faster = async () => {
         if (stage.storedValue('b') === undefined) await signUp('b');
       };
-      const ending = await stage.clock.run(signUp('a', faster));
+      const ending = await stage.clock.run(signUp('a', elsewhere(faster)));
       return {
         hasOneOwner: ending === 'name-taken',
         loserWritesNothing: stage.storedValue('a') === undefined,

@@ -331,14 +331,4 @@ describe('a warning', () => {
     await stage.advance(200);
     expect(warnings).toEqual([expect.stringContaining('a commit lacks a call')]);
   });
-
-  test('tells of a transaction inside another, unless its key makes it repeatable', async () => {
-    const { shop, run, warnings } = await openAnew();
-    const write = (tx: Transaction) => tx.put('items', { id: 'c' });
-    await run(() => shop.transact(write, { key: 'bonus' }));
-    await run((tx) => tx.onCommit(() => shop.transact(write)));
-    expect(warnings).toEqual([]);
-    await run(() => shop.transact(write));
-    expect(warnings).toEqual([expect.stringContaining('pass `tx` on')]);
-  });
 });

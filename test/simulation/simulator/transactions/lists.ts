@@ -50,7 +50,11 @@ export class Lists {
     try {
       const timeoutMs = random.chance(0.1) ? random.integer(1, 100) : undefined;
       const signal = isImpatient ? giveUpAfter(clock, random.between(0, 600)) : undefined;
-      const { value, isReplay } = await shop.transact(body, { key, timeoutMs, signal });
+      const { value, isReplay } = await shop.transact(body, {
+        ...(key && { key }),
+        timeoutMs,
+        signal,
+      });
       this.#history.commit(call, value);
       return !isReplay && value.operations.some(({ kind }) => kind === 'append') ? 1 : 0;
     } catch (error) {

@@ -6,6 +6,7 @@ import { logUniform } from '../faults.ts';
 import type { CheckResult } from '../workload.ts';
 import { Accounts } from './accounts.ts';
 import { Albums } from './albums.ts';
+import { Carts } from './carts.ts';
 import type { Delays } from './faults.ts';
 import { Lists, type ListsOptions } from './lists.ts';
 import { Orders } from './orders.ts';
@@ -43,12 +44,14 @@ export class Scenario {
   readonly #albums = new Albums();
   readonly #sales = new Sales();
   readonly #stock = new Stock();
+  readonly #carts: Carts;
   readonly #steps = new Map<object, number>();
   #restsUntilMs = 0;
 
   constructor(options: ScenarioOptions) {
     this.#options = options;
     this.#lists = new Lists(options);
+    this.#carts = new Carts(options.engine);
   }
 
   open(client: Client): Promise<void> {
@@ -66,6 +69,7 @@ export class Scenario {
       this.#albums,
       this.#sales,
       this.#stock,
+      this.#carts,
     ];
     const work = client.random.pick(works);
     this.#steps.set(work, (this.#steps.get(work) ?? 0) + 1);
@@ -95,6 +99,7 @@ export class Scenario {
       albums: this.#albums,
       sales: this.#sales,
       stock: this.#stock,
+      carts: this.#carts,
     };
     const results: CheckResult[] = [];
     for (const [name, work] of Object.entries(works)) {

@@ -71,7 +71,8 @@ describe('tx.claim', () => {
   test('is new once, also after a lost response, and its result can be replayed', async () => {
     const stage = new ClaimStage();
     const { jobs, network, transact } = stage.start();
-    const take = (key?: string) => transact((tx) => tx.claim(jobs, { ...A, leaseMs }), { key });
+    const take = (key?: string) =>
+      transact((tx) => tx.claim(jobs, { ...A, leaseMs }), key ? { key } : {});
     network.onNextTransaction({ kind: 'lose-answer' });
     const { value } = await take('key');
     expect(value.isNew).toBe(true);
@@ -221,8 +222,12 @@ describe('a group commit', () => {
       tx.guard(jobs, { owner });
       return tx.releaseClaim(jobs, { owner });
     };
-    const key = (_: string, index: number) => `${index}`;
-    const results = await stage.run(shop.transactAllSettled(['a', 'a', 'b'], finish, { key }));
+    const inputs = ['a', 'a', 'b'].map((owner, index) => ({ owner, key: `finish/${index}` }));
+    const results = await stage.run(
+      shop.transactAllSettled(inputs, (tx, { owner }) => finish(tx, owner), {
+        key: ({ key }) => key,
+      }),
+    );
     const released = { value: { value: true } };
     expect(results).toMatchObject([released, { reason: LOST }, released]);
   });

@@ -1,9 +1,10 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Interceptor } from '../../../../lib/testing/index.ts';
-import type { Transaction } from '../../../../lib/transaction/index.ts';
+import type { Transaction, Transactions } from '../../../../lib/transaction/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import {
   busy,
+  elsewhere,
   endingOf,
   interrupted,
   keyOf,
@@ -12,8 +13,6 @@ import {
   TransactionStage,
   unsupported,
 } from '../../../support/features/transactions.ts';
-import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
-import { key } from '../shop.ts';
 
 /** Delays the first commits of a client, which sees conflicts instead. */
 function delayed(commits: number): { network: Interceptor; arrive: () => Promise<unknown> } {
@@ -35,20 +34,16 @@ async function given(stage: TransactionStage, ...ids: readonly string[]): Promis
 }
 
 async function add(tx: Transaction, id: string, by: number, pause?: () => Promise<void>) {
-  const item = await tx.get('items', { id });
+  // In a copy, only the version shows that `bonus` was added.
+  const item = { ...(await tx.get('items', { id })) };
   await pause?.();
-  tx.update(
-    'items',
-    { id },
-    { set: { value: Number(item?.value) + Number(item?.bonus ?? 0) + by } },
-  );
+  tx.update('items', { id }, { set: { value: Number(item.value) + Number(item.bonus ?? 0) + by } });
 }
 
 guarantee(
   'an item that was deleted and created again does not count as unchanged',
   { without: 'transaction-counts-versions' },
   async (library) => {
-    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage(library);
     await given(stage, 'a');
     const recreate = async () => {
@@ -189,7 +184,6 @@ guarantee(
   'results and errors are based on a consistent snapshot of the items',
   { without: { 'transaction-reads-not-validated': 'resultIsConsistent' } },
   async (library) => {
-    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage(library);
     await given(stage, 'a', 'b');
     const transfer = () =>
@@ -217,15 +211,15 @@ guarantee(
   'results are based on the latest transaction, even for a single item',
   { without: 'transaction-single-read-believed' },
   async (library) => {
-    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage(library);
     await given(stage, 'a');
     let isApplying = true;
+    const addTen = elsewhere(() => stage.client().transact((tx) => add(tx, 'a', 10)));
     const client = stage.client(async ({ operation }, serve) => {
       const shown = await serve();
       if (operation !== 'get' || !isApplying) return shown;
       isApplying = false;
-      await stage.client().transact((tx) => add(tx, 'a', 10));
+      await addTen();
       return shown;
     });
     const read = (tx: Transaction) => tx.get('items', { id: 'a' });
@@ -318,14 +312,63 @@ guarantee(
   },
 );
 
-test("without Holdfast's own table, only a one-item update works, with a warning", async () => {
-  const warnings = captureWarnings();
-  const stage = new TransactionStage();
-  const { engine, clock, library } = stage;
-  const shop = stage.client(undefined, new library.Holdfast({ engine, clock, table: 'missing' }));
-  stage.write(keyOf('a'));
-  await shop.transact(async (tx) => tx.put('items', { ...(await tx.get('items', key)), value: 1 }));
-  expect(await endingOf(shop.transact((tx) => tx.put('items', key)))).toBe('table-missing');
-  expect(stage.storedValue('a')).toBe('1');
-  expect(warnings).toEqual([expect.stringContaining("table 'missing'")]);
+const DENIED = {
+  kind: 'failed',
+  failure: { reason: 'access-denied', retryable: false, message: 'not authorized' },
+} as const;
+
+/** Lets a role use its own items. On Holdfast's table, it may at most read. */
+function roleThatMay(access: 'read' | 'nothing'): Interceptor {
+  return async (call, serve) => {
+    const isDenied =
+      statementsOf(call).some(({ table }) => table !== 'items') ||
+      (access === 'nothing' && 'table' in call.request && call.request.table !== 'items');
+    return isDenied ? DENIED : serve();
+  };
+}
+
+guarantee(
+  "without access to Holdfast's table, even a single item is not written",
+  { without: { 'denied-marker-is-skipped': 'writesNothing' } },
+  async (library) => {
+    const stage = new TransactionStage(library);
+    await given(stage, 'a');
+    const debit = stage.client(roleThatMay('nothing')).transact((tx) => add(tx, 'a', -10));
+    const ending = await stage.run(endingOf(debit));
+    return {
+      isDenied: ending === 'access-denied',
+      writesNothing: stage.storedValue('a') === '100',
+    };
+  },
+);
+
+describe.each<[string, (shop: Transactions) => Promise<unknown>]>([
+  ['no key', (shop) => shop.transact((tx) => add(tx, 'a', -10))],
+  ['a key', (shop) => shop.transact((tx) => add(tx, 'a', -10), { key: 'debit/1' })],
+  [
+    'a group commit',
+    async (shop) => {
+      const debit = (tx: Transaction) => add(tx, 'a', -10);
+      const results = await shop.transactAllSettled([1, 2], debit, { key: String });
+      for (const result of results) if (result.status === 'rejected') throw result.reason;
+    },
+  ],
+])('with %s', (_, debit) => {
+  const ITEM = { ...keyOf('a'), value: { N: '100' } };
+
+  test.each(['read', 'nothing'] as const)('a role that may %s is told so', async (access) => {
+    const stage = new TransactionStage();
+    stage.write({ ...ITEM, _v: { S: 'written earlier' } });
+    const ending = await stage.run(endingOf(debit(stage.client(roleThatMay(access)))));
+    expect([ending, stage.storedValue('a')]).toEqual(['access-denied', '100']);
+  });
+
+  test("a missing table of Holdfast's is reported, and the item gets no version", async () => {
+    const stage = new TransactionStage();
+    const { engine, clock, library } = stage;
+    const shop = stage.client(undefined, new library.Holdfast({ engine, clock, table: 'missing' }));
+    stage.write(ITEM);
+    expect(await stage.run(endingOf(debit(shop)))).toBe('table-missing');
+    expect(stage.tables.peek({ table: 'items', key: keyOf('a') })).toEqual(ITEM);
+  });
 });

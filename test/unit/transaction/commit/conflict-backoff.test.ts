@@ -11,7 +11,6 @@ import { guarantee } from '../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../mutation/load.ts';
 import { endingOf } from '../../../support/features/transactions.ts';
 import { Stage } from '../../../support/stage/stage.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 const tables = { stock: ['id'] };
 const THROTTLED = BY_NAME.throttled;
@@ -101,7 +100,6 @@ const debit = (tx: Transaction) => tx.update('accounts', { id: 'a' }, { add: { c
 
 /** Returns the message of a transaction whose item changes while its function awaits a helper. */
 async function conflictWith(prepareHelper: (shop: Transactions) => () => Promise<unknown>) {
-  captureWarnings();
   const stage = new Stage(undefined, BANK_TABLES);
   const shop = transactions(stage.process('a').holdfast, { tables: BANK_TABLES });
   const helper = prepareHelper(shop);
@@ -113,7 +111,7 @@ async function conflictWith(prepareHelper: (shop: Transactions) => () => Promise
 }
 
 test.each<[string, Parameters<typeof conflictWith>[0]]>([
-  ['transact', (shop) => () => shop.transact(debit)],
+  ['transact', (shop) => () => shop.transact(debit, { key: 'fee/1' })],
   ['transactAllSettled', (shop) => () => shop.transactAllSettled(['a'], debit, { key: String })],
 ])('a conflict with a nested %s advises `tx`, and no more attempts', async (_, helper) => {
   const message = await conflictWith(helper);

@@ -41,14 +41,17 @@ async function addTen(stage: TransactionStage, name: string, hold?: Hold, attrib
   return kind;
 }
 
-/** Reads the item, lets `between` happen, and puts the item back with changes. */
+/**
+ * Reads the item, lets `between` happen, and puts the item back with changes. `by` gets a copy, so
+ * the commit doesn't know what it has looked for.
+ */
 async function change(
   stage: TransactionStage,
   between: () => unknown,
   by: (item: PlainItem) => PlainItem,
 ) {
   const body = interrupted(between, async (tx, pause) => {
-    const item = (await tx.get('items', key)) ?? {};
+    const item = { ...(await tx.get('items', key)) };
     await pause();
     tx.put('items', { ...item, ...by(item) });
   });
@@ -105,6 +108,35 @@ test('the values that were read never make a transaction too large', async () =>
   expect(stage.storedValue('h')).toBe('1');
 });
 
+guarantee(
+  'a commit above 4 MB still compares its small values, and as many large ones as fit',
+  { without: { 'large-commit-compares-nothing': 'countsBoth' } },
+  async (library) => {
+    allowWarning('HOLDFAST_VALUES_NOT_COMPARED');
+    const stage = new TransactionStage(library);
+    const ids = [...'abcdefgh'];
+    for (const id of ids)
+      stage.write(encodeItem({ id, text: 'x'.repeat(300_000), value: 0, _v: 'written earlier' }));
+    let comparedTexts = 0;
+    const shop = stage.client((call, serve) => {
+      const compared = statementsOf(call).flatMap(({ values = {} }) => Object.values(values));
+      comparedTexts = compared.filter((each) => 'S' in each && each.S.startsWith('xxx')).length;
+      return serve();
+    });
+    const rewrite = interrupted(
+      () => addTen(stage, 'value'),
+      async (tx, pause) => {
+        const items = await tx.getAll(ids.map((id) => ['items', { id }]));
+        await pause();
+        for (const item of items)
+          tx.put('items', { ...item, ...increment(item ?? {}), text: 'y'.repeat(300_000) });
+      },
+    );
+    await stage.run(shop.transact(rewrite));
+    return { countsBoth: stage.storedValue('a') === '11', dropsOnlyThree: comparedTexts === 5 };
+  },
+);
+
 test('an emulator that cannot compare lists still commits', async () => {
   const stage = await given(new TransactionStage(), { list: [1] });
   const network: Interceptor = async (call, serve) => {
@@ -140,46 +172,14 @@ guarantee(
   },
 );
 
-test.each([
-  { writer: 'has declared the table', isDeclared: true, attempts: 2 },
-  { writer: 'has not declared the table', isDeclared: false, attempts: 1 },
-])(
-  '"delete unless paid" spares a paid item: $isDeclared if the fencing process $writer',
-  async ({ isDeclared, attempts }) => {
-    const stage = await given(new TransactionStage());
-    const [, hold] = await twoHolders(stage);
-    // The first fenced write stores the token, so the second one only adds an attribute.
-    await addTen(stage, 'value', hold);
-    await stage.client().transact((tx) => tx.update('items', key, { set: { value: 1 } }));
-    const pay = () => {
-      // The processes of a stage share their declarations. A real worker starts without any.
-      versionRemovers.delete('items');
-      if (isDeclared) stage.client();
-      return addTen(stage, 'paid', hold);
-    };
-    const deleteUnlessPaid = interrupted(
-      async () => expect(await pay()).toBe('applied'),
-      async (tx, pause) => {
-        const item = await tx.get('items', key);
-        await pause();
-        if (item?.paid === undefined) tx.delete('items', key);
-      },
-    );
-    const committed = await stage.clock.run(stage.client().transact(deleteUnlessPaid));
-    expect(committed.attempts).toBe(attempts);
-    expect(storedIn(stage)?.paid).toEqual(isDeclared ? { N: '10' } : undefined);
-  },
-);
-
-test.each([
-  { outcome: 'spares a paid item that began with `paid`', created: { paid: 0 }, isKept: true },
-  { outcome: 'deletes a paid item that began without it', created: {}, isKept: false },
-])('without a declaration, "delete unless paid" $outcome', async ({ created, isKept }) => {
-  const stage = await given(new TransactionStage(), created);
+test('"delete unless paid" notices the fenced write of a process without transactions', async () => {
+  const stage = await given(new TransactionStage());
   const [, hold] = await twoHolders(stage);
+  // The first fenced write stores the token, so the second one only adds an attribute.
   await addTen(stage, 'value', hold);
   await stage.client().transact((tx) => tx.update('items', key, { set: { value: 1 } }));
   const pay = async () => {
+    // The processes of a stage share their declarations. A real worker starts without any.
     versionRemovers.delete('items');
     expect(await addTen(stage, 'paid', hold)).toBe('applied');
   };
@@ -189,7 +189,7 @@ test.each([
     if (!item?.paid) tx.delete('items', key);
   });
   await stage.clock.run(stage.client().transact(deleteUnlessPaid));
-  expect(storedIn(stage) !== undefined).toBe(isKept);
+  expect(storedIn(stage)?.paid).toEqual({ N: '10' });
 });
 
 describe.each<[string, (tx: Transaction, stale: Hold) => unknown]>([

@@ -7,7 +7,6 @@ import { MemoryEngine } from '../../../../lib/testing/index.ts';
 import { type Transaction, transactions } from '../../../../lib/transaction/index.ts';
 import { endingOf, interrupted, TransactionStage } from '../../../support/features/transactions.ts';
 import { Stage } from '../../../support/stage/stage.ts';
-import { allowWarning } from '../../../support/stage/warnings.ts';
 import { key } from '../shop.ts';
 
 afterEach(() => vi.restoreAllMocks());
@@ -61,31 +60,6 @@ test("forEach's index is no callback of tx.add", async () => {
   await expect(call).rejects.toMatchObject({ code: 'check-failed' });
 });
 
-test.each([
-  ['address.city', 'read', 1],
-  ['lines[0]', 'read', 1],
-  ['example.com', 'unread', 1],
-  ['example.com', 'read', 0],
-])('the name %s in an item that is %s causes %i warnings', async (name, state, warnings) => {
-  const emitted = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  // A process warns once for each table.
-  const table = `${state}-${name.slice(0, 5)}`;
-  const tables = { [table]: ['id'] };
-  const shop = transactions(
-    new Stage(undefined, tables).process('a', { latency: 'none' }).holdfast,
-    { tables },
-  );
-  const key = { id: 'a' };
-  await shop.transact((tx) => tx.put(table, { ...key, address: {}, lines: [] }));
-  const body = async (tx: Transaction) => {
-    tx.update(table, key, { set: { [name]: 1 } });
-    if (state === 'read') await tx.get(table, key);
-  };
-  await shop.transact(body).then(() => shop.transact(body));
-  expect(emitted).toHaveBeenCalledTimes(warnings);
-  expect((await shop.read([[table, key]]))[0]?.[name]).toBe(1);
-});
-
 describe('an added element of TransactItems', () => {
   const set = (from: unknown, to: number) => ({
     Update: {
@@ -99,7 +73,6 @@ describe('an added element of TransactItems', () => {
   });
 
   test('fails the transaction if its condition is false, unless a read was outdated', async () => {
-    allowWarning('HOLDFAST_NESTED_TRANSACTION');
     const stage = new TransactionStage();
     const shop = stage.client();
     await shop.transact((tx) => tx.put('items', { ...key, value: 1 }));

@@ -115,27 +115,26 @@ test.each<[string, (tx: Transaction) => unknown]>([
   expect(stage.storedValue('stock')).toBe('2');
 });
 
-test('key, fingerprint and the function get the index, as in map', async () => {
+test('key, fingerprint and the function get no index', async () => {
   const { shop } = setUp();
-  const results = await shop.transactAllSettled(['a', 'a'], (_tx, _, index) => index, {
-    key: (_, index) => `line/${index}`,
-    fingerprint: (_, index) => index,
+  await shop.transactAllSettled(['tea'], (...given) => given.length, {
+    key: (...given) => given.join('/'),
+    fingerprint: (...given) => given,
   });
-  expect(endingsOf(results)).toEqual([0, 1]);
-  const repeated = await shop.transact(count, { key: 'line/1', fingerprint: 1 });
-  expect(repeated).toMatchObject({ value: 1, isReplay: true });
-  const other = shop.transact(count, { key: 'line/1', fingerprint: 0 });
-  await expect(other).rejects.toMatchObject({ code: 'fingerprint-mismatch' });
+  const repeated = await shop.transact(count, { key: 'tea', fingerprint: ['tea'] });
+  expect(repeated).toMatchObject({ value: 2, isReplay: true });
 });
 
-test('a parameter with a default value keeps it, instead of the index', async () => {
-  const { shop } = setUp();
-  await shop.transactAllSettled(['tea'], (_tx, _, quantity = 5) => quantity, {
-    key: (sku, version = 2) => `${sku}/${version}`,
-    fingerprint: (_, price = 9) => price,
+test.each([
+  ['body', (_tx: Transaction, _sku: string, discount?: number) => discount, {}],
+  ['key', count, { key: (_: string, index?: number) => `line/${index}` }],
+  ['fingerprint', count, { fingerprint: (_: string, index?: number) => index }],
+])('a %s that declares a parameter for an index is refused', async (argument, body, options) => {
+  const call = setUp().shop.transactAllSettled<string, unknown>(['tea'], body, {
+    key: String,
+    ...options,
   });
-  const repeated = await shop.transact(count, { key: 'tea/2', fingerprint: 9 });
-  expect(repeated).toMatchObject({ value: 5, isReplay: true });
+  await expect(call).rejects.toMatchObject({ code: 'invalid-argument', argument });
 });
 
 test('an input without a key fails alone', async () => {

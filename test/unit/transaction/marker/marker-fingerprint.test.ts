@@ -10,7 +10,10 @@ guarantee(
     const call = (fingerprint: unknown) => end(shop.transact(increment, { key: 'k', fingerprint }));
     const together = await Promise.all([call({ a: 1, b: 2 }), call({ a: 2 })]);
     const replay = { value: 2, isReplay: true };
-    expect([await call({ b: 2, a: 1 }), await call(undefined)]).toMatchObject([replay, replay]);
+    expect([
+      await call({ b: 2, a: 1 }),
+      await end(shop.transact(increment, { key: 'k' })),
+    ]).toMatchObject([replay, replay]);
     expect(stage.storedValue('a')).toBe('2');
     return [together[1], await call({ a: 2 })].every((code) => code === 'fingerprint-mismatch');
   },

@@ -27,7 +27,7 @@ describe.each<[string, (bank: Transactions, keepMs?: number) => Promise<unknown>
   });
 
   test.each([
-    [undefined, 1],
+    [undefined, 30],
     [0, 1],
     [7 * DAY_MS - 0.5, 7],
   ])('of %s keeps a key for %i days, and operators see that', async (keepMs, days) => {
@@ -63,6 +63,15 @@ describe.each<[string, (bank: Transactions, keepMs?: number) => Promise<unknown>
     const call = pay(new TransactionStage().client(), keepMs as number);
     await expect(call).rejects.toMatchObject({ argument: 'keepMs' });
   });
+});
+
+test('a commit without a key is remembered for a day', async () => {
+  const stage = new TransactionStage();
+  const { id } = await stage.client().transact(credit);
+  const status = await inspectTransactionKey(runtimeOf(stage.holdfast()), id);
+  expect(Number(status?.until) - Number(status?.since)).toBe(DAY_MS);
+  await stage.advance(4 * DAY_MS);
+  expect(await stage.client().outcome(id)).toBeUndefined();
 });
 
 test('keepMs needs a key', async () => {

@@ -1,0 +1,118 @@
+/**
+ * Writes that are mistakes only because of what the stored item contains. If the item was read, the
+ * read shows that. Otherwise a condition does, so that a count still needs no read.
+ */
+import type { Attribute, Attributes } from '../../core/table/attribute.ts';
+import type { ItemAddress } from '../../core/table/engine.ts';
+import { VERSION } from '../../core/table/schema.ts';
+import type { HoldfastError } from '../../core/util/errors.ts';
+import { escapeName } from '../../core/util/escape.ts';
+import { conflictOfSteps } from '../errors.ts';
+import type { ItemRow, Update } from '../rows.ts';
+import { getsVersion } from '../versions.ts';
+
+/** A name that looks like `address.city` or `lines[0]`. */
+const PATH = /^([^.[]+)(?:\.|\[\d+\])/;
+/** The types of so many attributes fit into a condition, beside its other clauses. */
+const PARENTS_MAX = 25;
+
+/** A clause of a condition, with its placeholders. */
+export interface Clause {
+  readonly text: string;
+  readonly names: Readonly<Record<string, string>>;
+  readonly values: Attributes;
+}
+
+const NO_OWN_VERSION: Clause = {
+  text: '(attribute_not_exists(#holdfastV) OR attribute_type(#holdfastV, :holdfastS))',
+  names: { '#holdfastV': VERSION },
+  values: { ':holdfastS': { S: 'S' } },
+};
+const CONTAINER_TYPES: Attributes = { ':holdfastM': { S: 'M' }, ':holdfastL': { S: 'L' } };
+
+/** Returns the error for the write of a row, if it doesn't fit this stored item. */
+export function findMisfit(
+  row: ItemRow,
+  stored: Attributes | undefined,
+): HoldfastError | undefined {
+  const { address, change } = row;
+  const version = stored?.[VERSION];
+  if (version !== undefined && !('S' in version) && replacesVersion(row)) {
+    const why =
+      `the write would erase your own attribute ${VERSION}, where transactions keep their ` +
+      'version. Rename it in all items first. If it only marks writes, store a random string';
+    return conflictOfSteps(address, why);
+  }
+  return change?.kind === 'update' ? findPath(address, change, stored) : undefined;
+}
+
+/** Returns the error for a name that looks like a path into a map or a list of the updated item. */
+export function findPath(
+  address: ItemAddress,
+  update: Update,
+  before: Attributes | undefined,
+): HoldfastError | undefined {
+  for (const parent of parentsOf(update)) {
+    const source = Object.hasOwn(update.attributes, parent) ? update.attributes : before;
+    if (!isContainer(source?.[parent])) continue;
+    // Without the whole name, which may be an email address.
+    const why =
+      `tx.update() would write a top-level attribute whose name only looks like a path into ` +
+      `'${escapeName(parent)}'. To change a nested field, get() the item and set the whole map ` +
+      'or list, or pass an Update to tx.add()';
+    return conflictOfSteps(address, why);
+  }
+  return undefined;
+}
+
+/** Returns the clauses that are false where {@link findMisfit} has an error for an unread item. */
+export function clausesAgainstMisfits(row: ItemRow): Clause[] {
+  const clauses = uncheckedParentsOf(row)
+    .slice(0, PARENTS_MAX)
+    .map((parent, index): Clause => {
+      const alias = `#holdfastP${index}`;
+      const text = Object.keys(CONTAINER_TYPES).map(
+        (type) => `NOT attribute_type(${alias}, ${type})`,
+      );
+      return { text: text.join(' AND '), names: { [alias]: parent }, values: CONTAINER_TYPES };
+    });
+  return replacesVersion(row) ? [NO_OWN_VERSION, ...clauses] : clauses;
+}
+
+/** True if the row has more dotted names than its condition can check, so that it takes a read. */
+export function exceedsClauses(row: ItemRow): boolean {
+  return row.seen === undefined && uncheckedParentsOf(row).length > PARENTS_MAX;
+}
+
+/** Leaves out those that the update replaces, because their stored values make no difference. */
+function uncheckedParentsOf({ change }: ItemRow): string[] {
+  if (change?.kind !== 'update') return [];
+  return [...parentsOf(change)].filter((parent) => !Object.hasOwn(change.attributes, parent));
+}
+
+/** Returns `address` for `address.city`. A removal passes, so that a stray name can be cleaned up. */
+function parentsOf({ attributes, increments }: Update): Set<string> {
+  const parents = new Set<string>();
+  const written = Object.keys(attributes).filter((name) => attributes[name] !== undefined);
+  for (const name of [...written, ...increments.keys()]) {
+    const parent = PATH.exec(name)?.[1];
+    if (parent !== undefined) parents.add(parent);
+  }
+  return parents;
+}
+
+function isContainer(attribute: Attribute | undefined): boolean {
+  return typeof attribute === 'object' && ('M' in attribute || 'L' in attribute);
+}
+
+/** False if the version stays, or if the function itself has said what becomes of it. */
+function replacesVersion({ change, added }: ItemRow): boolean {
+  if (change?.kind === 'update') {
+    return !Object.hasOwn(change.attributes, VERSION) || change.attributes[VERSION] !== undefined;
+  }
+  if (change !== undefined) return change.kind === 'put';
+  if (added === undefined) return false;
+  const { statement } = added;
+  // `tx.get` hides the version, so a put of what was read drops it.
+  return statement.kind === 'put' ? !(VERSION in statement.item) : getsVersion(statement);
+}
