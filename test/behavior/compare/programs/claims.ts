@@ -50,7 +50,7 @@ export const CLAIMS = {
             return holders;
           }
           if (result.isNew) checkNew(world, key, result.claim.token);
-          const own = { ...options, owner, token: passesToken ? result.claim.token : undefined };
+          const own = { ...options, owner, ...(passesToken && { token: result.claim.token }) };
           await sleep(clock, workMs);
           if (world.luck.chance(0.5)) {
             const extended = await jobs.extend({ ...own, leaseMs });
@@ -86,7 +86,7 @@ export const CLAIMS = {
           trace.note(`${owner} claims`, begun);
           const { claim, isNew } = begun.value;
           if (isNew) checkNew(world, key, claim.token);
-          const own = { owner, token: passesToken ? claim.token : undefined };
+          const own = { owner, ...(passesToken && { token: claim.token }) };
           await sleep(clock, workMs);
           await shop.transact((tx) => {
             tx.guard(jobs, own);

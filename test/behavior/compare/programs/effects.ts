@@ -34,7 +34,7 @@ function transacting({ isKeyed }: { isKeyed: boolean }): Program {
         start({ holdfast }) {
           const shop = world.lib.transactions(holdfast, { tables: TABLES });
           return async ({ id, key }, options) => {
-            const keyed = { ...options, key: isKeyed ? id : undefined };
+            const keyed = { ...options, ...(isKeyed && { key: id }) };
             assign(id, (await shop.transact((tx) => drawNumber(tx, key), keyed)).value);
           };
         },

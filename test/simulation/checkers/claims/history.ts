@@ -83,7 +83,7 @@ export const NO_ROW = { revision: 0, count: 0, claims: [] } as const;
 
 export function claimIn<Found extends Claim>(
   claims: readonly Found[],
-  { owner, token }: ClaimReference,
+  { owner, token }: Reference,
 ): Found | undefined {
   return claims.find((claim) => claim.owner === owner && claim.token === (token ?? claim.token));
 }
@@ -95,6 +95,6 @@ export function versionAt({ versions }: ClaimHistory, position: number): RowVers
   return version;
 }
 
-export function describeClaim({ owner, token }: ClaimReference): string {
+export function describeClaim({ owner, token }: Reference): string {
   return token === undefined ? `the claim of ${owner}` : `claim ${token} of ${owner}`;
 }

@@ -4,9 +4,8 @@ import { DynamoDBDocument, NumberValue } from '@aws-sdk/lib-dynamodb';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Holdfast } from '../../../../lib/index.ts';
 import { MemoryEngine } from '../../../../lib/testing/index.ts';
-import { type Transaction, transactions } from '../../../../lib/transaction/index.ts';
+import { transactions } from '../../../../lib/transaction/index.ts';
 import { endingOf, interrupted, TransactionStage } from '../../../support/features/transactions.ts';
-import { Stage } from '../../../support/stage/stage.ts';
 import { key } from '../shop.ts';
 
 afterEach(() => vi.restoreAllMocks());
