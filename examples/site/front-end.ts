@@ -60,7 +60,7 @@ async function respond(request: IncomingMessage): Promise<Reply> {
   if (!ALBUMS.some((album) => album === path)) return { status: 404, body: '' };
   const picture = await buffer(request);
   if (picture.length > 1_000 * limits.current.photoKb) return { status: 413, body: '' };
-  // The key makes retries safe for a day: the photo is stored once, however often it is sent.
+  // The key makes retries safe: the photo is stored once, however often it is sent.
   const key = `${request.headers['idempotency-key'] ?? randomUUID()}`;
   return { status: 201, body: `${await takePhoto(path, key, picture)}` };
 }

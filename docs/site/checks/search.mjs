@@ -15,7 +15,7 @@ const DEFINITIONS = {
   semaphore: 'api/holdfast/recipes/function-semaphore.html#semaphore',
   rateLimit: 'api/holdfast/rate-limit.html#ratelimit',
   requestTimeoutMs: 'options.html#row-requesttimeoutms',
-  HOLDFAST_UNGUARDED_COMMIT: 'errors.html#row-holdfast_unguarded_commit',
+  HOLDFAST_ON_COMMIT_FAILED: 'errors.html#row-holdfast_on_commit_failed',
   'IAM policy': 'provisioning.html#iam-policy',
   GDPR: 'operations.html#keep-personal-data-out-of-the-table',
   'debug logging': 'operations.html#debug-logging',

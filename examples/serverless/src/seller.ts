@@ -7,8 +7,6 @@ import { holdfast, TableName } from './shop.ts';
 const Message = v.pipe(v.string(), v.parseJson(), Booking);
 const Show = v.optional(v.object({ left: v.number() }));
 const shop = transactions(holdfast, { tables: { [TableName]: ['id'] } });
-/** Outlasts 4 days in the queue, 14 in the dead-letter queue, and 4 more after a redrive. */
-const KEEP_MS = 30 * 86_400_000;
 
 /** Decides a batch of bookings in one commit. SQS gives a show to one invocation at a time. */
 export const handler = holdfast.handler(
@@ -17,10 +15,7 @@ export const handler = holdfast.handler(
     const bookings = messages.map(({ booking }) => booking);
     // If this throws, SQS delivers the whole batch again, and committed bookings are replays.
     // The key isn't the message's id, because a request that is repeated later is a new message.
-    const results = await shop.transactAllSettled(bookings, sell, {
-      key: ({ id }) => id,
-      keepMs: KEEP_MS,
-    });
+    const results = await shop.transactAllSettled(bookings, sell, { key: ({ id }) => id });
     // Lambda's rule for FIFO queues is to also report the messages after a failed one. Those are
     // already decided, and return as replays. So a failed booking gets only the seats that they leave.
     const stopped = new Set<string>();

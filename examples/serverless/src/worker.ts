@@ -19,10 +19,6 @@ export const handler = holdfast.handler(async ({ Records }: SQSEvent) => {
   return { batchItemFailures };
 });
 
-/**
- * No transaction reads an invoice. If you add one, declare the table with `transactions()` in this
- * function too, or that transaction can miss these fenced writes.
- */
 async function bill(hold: Hold, id: string, order: Order): Promise<void> {
   const update = (UpdateExpression: string, entries: object) => {
     const input = { TableName, Key: { id }, ExpressionAttributeValues: { ':entries': entries } };
