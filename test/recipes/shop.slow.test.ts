@@ -102,5 +102,6 @@ test('a request that is repeated after two weeks gets its first order', async ()
     return JSON.parse((await order(2)).body).number;
   };
   expect(await laterNumber()).toBe(1);
-  expect(await laterNumber({ find: 'keepMs: 30 * 86_400_000,', replace: '' })).toBe(2);
+  const find = 'fingerprint: body.output';
+  expect(await laterNumber({ find, replace: `${find}, keepMs: 86_400_000` })).toBe(2);
 });

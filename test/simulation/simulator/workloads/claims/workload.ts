@@ -177,9 +177,9 @@ export class ClaimsWorkload implements Workload {
     this.#transactions += 1;
     const group = this.#transactions;
     const results = await transactions(holdfast, { tables: this.tables }).transactAllSettled(
-      plans,
-      (tx, plan) => this.#takeSteps(log, actor, tx, plan, calledMs),
-      { key: (_, index) => `${group}/${index}` },
+      plans.entries(),
+      (tx, [, plan]) => this.#takeSteps(log, actor, tx, plan, calledMs),
+      { key: ([index]) => `${group}/${index}` },
     );
     for (const result of results) if (result.status === 'rejected') refusalOf(result.reason);
   }
