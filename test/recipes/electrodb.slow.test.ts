@@ -38,7 +38,7 @@ function withdraw(id: string, cents: number, key?: string): Promise<unknown> {
     .where(({ balance }, { gte }) => gte(balance, cents))
     .params<UpdateCommandInput>();
   const refused = (item?: object) => new Error(item ? 'not enough money' : 'no such account');
-  return bank.transact((tx) => tx.add({ Update }, refused), { key });
+  return bank.transact((tx) => tx.add({ Update }, refused), key ? { key } : {});
 }
 
 beforeEach(() => Account.put({ id, balance: 100, version: 1 }).go());
