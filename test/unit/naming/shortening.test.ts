@@ -216,7 +216,9 @@ test('a reservation keeps a confirmation that comes between its read and its wri
 
 test('an input of a group commit sees an earlier confirmation', async () => {
   const { stage, shop, step, isKeptAfter } = setUp();
-  const inputs = [SHORT, {}, SHORT];
-  await stage.run(shop.transactAllSettled(inputs, step, { key: (_, index) => `${index}` }));
+  const inputs = [SHORT, {}, SHORT].entries();
+  await stage.run(
+    shop.transactAllSettled(inputs, (tx, [, terms]) => step(tx, terms), { key: ([at]) => `${at}` }),
+  );
   expect(await isKeptAfter(30_000)).toBe(true);
 });

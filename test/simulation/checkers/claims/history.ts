@@ -17,10 +17,13 @@ export interface RowVersion {
   readonly claims: readonly StoredClaim[];
 }
 
+/** A request without a token may have it as `undefined`, which the library itself refuses. */
+type Reference = Pick<ClaimReference, 'owner'> & { readonly token?: number | undefined };
+
 export type Request =
-  | ({ readonly kind: 'take'; readonly leaseMs: number; readonly limit: number } & ClaimReference)
-  | ({ readonly kind: 'extend'; readonly leaseMs: number } & ClaimReference)
-  | ({ readonly kind: 'release' | 'guard' } & ClaimReference);
+  | ({ readonly kind: 'take'; readonly leaseMs: number; readonly limit: number } & Reference)
+  | ({ readonly kind: 'extend'; readonly leaseMs: number } & Reference)
+  | ({ readonly kind: 'release' | 'guard' } & Reference);
 
 export type Answer =
   /** Of a take or an extension. */
@@ -80,7 +83,7 @@ export const NO_ROW = { revision: 0, count: 0, claims: [] } as const;
 
 export function claimIn<Found extends Claim>(
   claims: readonly Found[],
-  { owner, token }: ClaimReference,
+  { owner, token }: Reference,
 ): Found | undefined {
   return claims.find((claim) => claim.owner === owner && claim.token === (token ?? claim.token));
 }
@@ -92,6 +95,6 @@ export function versionAt({ versions }: ClaimHistory, position: number): RowVers
   return version;
 }
 
-export function describeClaim({ owner, token }: ClaimReference): string {
+export function describeClaim({ owner, token }: Reference): string {
   return token === undefined ? `the claim of ${owner}` : `claim ${token} of ${owner}`;
 }
