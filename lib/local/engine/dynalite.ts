@@ -1,5 +1,7 @@
 import { InvalidRequest } from '../../core/table/invalid-request.ts';
 import { HoldfastError } from '../../core/util/errors.ts';
+import { openInDirectory } from './directory.ts';
+import { refuseWritesAfterFailure } from './failed-writes.ts';
 import { completeCopy } from './json.ts';
 import { correctKeyOrder } from './key-order.ts';
 import { requireWithRealTimers } from './real-timer-modules.ts';
@@ -112,7 +114,8 @@ const LEGACY_PARAMETERS = [
 /**
  * Opens the store in `directory`, or an empty one in memory.
  *
- * @throws HoldfastError `peer-missing` when dynalite 4 is not installed
+ * @throws HoldfastError `peer-missing` when dynalite 4 is not installed; InvalidArgumentError
+ *   for a directory with other files
  */
 export async function openDynalite(directory: string | undefined): Promise<Dynalite> {
   // Its private modules differ between major versions.
@@ -127,8 +130,13 @@ export async function openDynalite(directory: string | undefined): Promise<Dynal
   for (const name of OPERATIONS) operations.set(name, await loadOperation(name));
   // By default, dynalite takes half a second to create, change or delete a table.
   const delays = { createTableMs: 0, deleteTableMs: 0, updateTableMs: 0 };
-  const store: DynaliteStore = databases.create({ ...delays, path: directory });
-  await store.db.open();
+  const open = async () => {
+    const created: DynaliteStore = databases.create({ ...delays, path: directory });
+    await created.db.open();
+    return created;
+  };
+  const store = await (directory === undefined ? open() : openInDirectory(directory, open));
+  if (directory !== undefined) refuseWritesAfterFailure(store.db);
 
   const find = (name: string): Operation => {
     const operation = operations.get(name);

@@ -1,8 +1,9 @@
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { DynamoDB, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocumentClient, ScanCommand, TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Holdfast } from '../../../lib/index.ts';
@@ -11,6 +12,7 @@ import { bundle } from '../../../scripts/bundle.mjs';
 import { expectFound } from '../../mutation/control.ts';
 import { bundlePlanted } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
+import { runOrThrow, startProcess } from '../../support/system/processes.ts';
 import { freePort, type ServerProcess, startServer } from '../../support/system/servers.ts';
 
 const TableName = 'coordination';
@@ -32,11 +34,16 @@ const clientConfigOf = (port: number) => ({
   credentials: { accessKeyId: 'local', secretAccessKey: 'local' },
 });
 
-/** Returns a function that starts the table in its own process. `stop()` kills it with SIGKILL. */
-async function prepareTable(port: number, bug?: MutantName): Promise<() => Promise<ServerProcess>> {
+/** Node's arguments for a process that serves the table. */
+async function listArguments(port: number, bug?: MutantName): Promise<string[]> {
   const library = await bundlePlanted('test/mutation/surface.ts', 'planted', bug);
   const program = await bundle('test/integration/processes/local-table-program.ts');
-  const options = [program, library, directory, `${port}`];
+  return [program, library, directory, `${port}`];
+}
+
+/** Returns a function that starts the table in its own process. `stop()` kills it with SIGKILL. */
+async function prepareTable(port: number, bug?: MutantName): Promise<() => Promise<ServerProcess>> {
+  const options = await listArguments(port, bug);
   return () => startServer(process.execPath, () => options, port);
 }
 
@@ -92,6 +99,53 @@ async function killWhileWriting(bug?: MutantName): Promise<readonly Finding[]> {
   client.destroy();
   return findings;
 }
+
+/** Writes before, while and after the disk is full. Returns the confirmed items that a restart loses. */
+async function fillDiskWhileWriting(bug?: MutantName) {
+  const port = await freePort();
+  const child = startProcess(process.execPath, await listArguments(port, bug));
+  const dynamo = new DynamoDB({ ...clientConfigOf(port), maxAttempts: 1 });
+  await expect.poll(() => dynamo.listTables(), { timeout: 30_000 }).toBeDefined();
+  await new Holdfast({ table: TableName, clientConfig: clientConfigOf(port) }).createTable();
+  const confirmed: string[] = [];
+  const errors: string[] = [];
+  // A limit on the size of its files is a full disk for this one process.
+  for (const limit of ['unlimited', '20000', 'unlimited']) {
+    await runOrThrow('prlimit', ['--pid', `${child.pid}`, `--fsize=${limit}:`]);
+    for (let count = 0; count < 10; count += 1) {
+      const id = `${confirmed.length + errors.length}`;
+      const Item = { pk: { S: id }, sk: { S: 'x'.repeat(500) } };
+      await dynamo.putItem({ TableName, Item }).then(
+        () => confirmed.push(id),
+        (error) => errors.push(`${error}`),
+      );
+    }
+  }
+  child.kill('SIGKILL');
+  await once(child, 'exit');
+  await using _restarted = await startLocalTable({ directory, port });
+  const { Items = [] } = await dynamo.scan({ TableName });
+  await dynamo.putItem({ TableName, Item: { pk: { S: 'later' }, sk: { S: 'x' } } });
+  dynamo.destroy();
+  return { errors, lost: confirmed.filter((id) => !Items.some(({ pk }) => pk?.S === id)) };
+}
+
+describe('a local table on a full disk', { timeout: TIME_LIMIT_MS }, () => {
+  beforeEach((context) => {
+    if (process.platform !== 'linux') context.skip('needs prlimit');
+  });
+
+  test('confirms no write that it will lose', async () => {
+    const { errors, lost } = await fillDiskWhileWriting();
+    expect(errors.at(-1)).toContain('start the local table again');
+    expect(lost).toEqual([]);
+  });
+
+  test('loses writes if it goes on after a failed one', async () => {
+    const bug = 'local-writes-after-failure';
+    expectFound(bug, `${(await fillDiskWhileWriting(bug)).lost.length} lost`, /^[1-9]\d* lost/);
+  });
+});
 
 describe('a local table with a directory', () => {
   test('keeps all confirmed writes when killed', { timeout: TIME_LIMIT_MS }, async () => {

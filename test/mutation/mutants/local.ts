@@ -19,6 +19,27 @@ export const LOCAL_MUTANTS = [
       'await new Promise((goOn) => setTimeout(goOn, 1)); }',
   },
   {
+    name: 'local-writes-after-failure',
+    realBug: 'writes that are confirmed after a full disk are lost at the next start',
+    file: 'lib/local/engine/failed-writes.ts',
+    find: 'if (refusal !== undefined) throw refusal;',
+    replace: '',
+  },
+  {
+    name: 'local-store-among-other-files',
+    realBug: "the store opens in a folder of the user's, and replaces files there",
+    file: 'lib/local/engine/directory.ts',
+    find: '!hasStore && other !== undefined',
+    replace: 'false && other !== undefined',
+  },
+  {
+    name: 'local-store-replays-logs',
+    realBug: "the store takes a user's log beside it for its journal, and deletes it",
+    file: 'lib/local/engine/directory.ts',
+    find: 'isText(path) &&',
+    replace: 'false &&',
+  },
+  {
     name: 'local-sequence-not-stored',
     realBug: "an item's sequence numbers fall after a restart with an earlier time",
     file: 'lib/local/engine/sequence-numbers.ts',

@@ -29,4 +29,11 @@ export const LOCAL_STREAM_BRIDGE_MUTANTS = [
     find: 'systemRandom.id()',
     replace: 'shard.records.length',
   },
+  {
+    name: 'local-feed-of-any-size',
+    realBug: 'the change feed keeps large records until the process runs out of memory',
+    file: 'lib/local/stream-bridge/change-feed.ts',
+    find: ' || shard.bytes > BYTES_MAX',
+    replace: '',
+  },
 ] as const satisfies readonly Mutant[];

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { ChangeFeed } from '../../../../lib/local/stream-bridge/change-feed.ts';
 import type { StreamImage } from '../../../../lib/local/stream-bridge/stream-source.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
 
 type Value = StreamImage[string];
 
@@ -35,3 +36,19 @@ test.each<[Value, Value]>([
 ])('a change from %j to %j makes a record', (before, after) => {
   expect(eventsOf(before, after)).toEqual(['MODIFY']);
 });
+
+guarantee(
+  'a feed of large items keeps only its newest 64 MB',
+  { without: 'local-feed-of-any-size' },
+  async (library) => {
+    const feed = new library.ChangeFeed('table', new VirtualClock());
+    const text = { S: 'x'.repeat(400_000) };
+    for (let n = 1; n <= 200; n += 1) {
+      feed.append({ keys: { pk: { N: `${n}` } }, before: undefined, after: { text } });
+    }
+    const read = await feed.read(await feed.open('shard-0', { kind: 'trim-horizon' }), 1_000);
+    const records = read.kind === 'records' ? read.records : [];
+    expect(records.at(-1)?.dynamodb.Keys).toEqual({ pk: { N: '200' } });
+    return records.length === Math.floor((64 * 2 ** 20) / 400_000);
+  },
+);
