@@ -1,14 +1,16 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { connectAsync } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
+import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { startProcess } from '../../support/system/processes.ts';
+import { makeProject } from '../../support/system/project-folder.ts';
 
 const credentials = { accessKeyId: 'local', secretAccessKey: 'local' };
 
@@ -101,3 +103,49 @@ test('dev passes on the events from while its handler loads, and prints each out
   ]);
   expect(output.printed).not.toContain('the handler has');
 });
+
+test("dev keeps the .gitignore of its folder, and refuses a folder with the user's files", async () => {
+  const folder = makeProject({ 'kept/.gitignore': '!README\n', 'logs/20261231.log': 'orders' });
+  await startDev([], ['--data', join(folder, 'kept')]);
+  expect(readFileSync(join(folder, 'kept/.gitignore'), 'utf8')).toBe('!README\n');
+  const output = await spawnDev([], ['--data', join(folder, 'logs')]);
+  await expect.poll(() => output.errors, { timeout: 60_000 }).toContain('new or empty folder');
+  expect(readFileSync(join(folder, 'logs/20261231.log'), 'utf8')).toBe('orders');
+});
+
+const TYPED_HANDLER = `import { readFileSync } from 'node:fs';
+import { Level } from 'shared';
+const mail: string = readFileSync(__dirname + '/mail.txt', 'utf8');
+
+export async function handler(): Promise<void> {
+  void Promise.reject(new Error([mail, Level.Low, import.meta.resolve('node:fs')].join()));
+}`;
+
+test.each(['commonjs', 'module'])(
+  'dev loads TypeScript in a %s project, and outlives its crashes',
+  async (type) => {
+    const files = {
+      'package.json': { type },
+      'src/mail.txt': 'hello',
+      'src/handler.ts': TYPED_HANDLER,
+      'shared/package.json': { main: 'index.ts' },
+      'shared/index.ts': "export enum Level { Low = 'low' }",
+    };
+    const folder = makeProject(files, ['esbuild']);
+    symlinkSync(join(folder, 'shared'), join(folder, 'node_modules/shared'), 'junction');
+    const handler = join(folder, 'src/handler.ts');
+    const output = await spawnDev([], ['--handler', handler]);
+    await expect.poll(() => output.printed, { timeout: 60_000 }).toContain('mqtt://');
+    const [endpoint = ''] = /http:[\d/.:]+/.exec(output.printed) ?? [];
+    const clientConfig = { endpoint, region: 'local', credentials };
+    await using holdfast = new Holdfast({ table: 'coordination', clientConfig });
+    const countCrashes = () => output.errors.split('Error: hello,low,node:fs').length - 1;
+    for (const count of [1, 2]) {
+      await config(holdfast, 'flags').publish(count);
+      await expect.poll(countCrashes, { timeout: 60_000 }).toBe(count);
+    }
+    expect(output.errors).toContain('the handler has crashed with an unhandled rejection');
+    expect(output.errors).toContain(`${handler}:6:`);
+    expect(output.errors).not.toContain('data:text');
+  },
+);

@@ -120,6 +120,21 @@ describe('a wrong value is refused by a module', () => {
       },
       TYPED,
     ],
+    [
+      'that resolves a file, and a package that only an import finds',
+      {
+        ...withModule(
+          's.ts',
+          `${ZOD} import { readFileSync } from 'node:fs';
+          for (const name of ['./package.json', 'new']) readFileSync(new URL(import.meta.resolve(name)));
+          export default ${LIMITS}`,
+          ESM,
+        ),
+        'node_modules/new/package.json': { exports: { import: './index.mjs' } },
+        'node_modules/new/index.mjs': '',
+      },
+      TYPED,
+    ],
   ])('%s', async (_, files, packages) => {
     expect(await update(makeProject(files, packages), 'uploads=0')).toMatchObject(REFUSED);
   });

@@ -3,7 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { Plugin } from 'esbuild';
-import { type Esbuild, isTypeScript } from '../typescript.ts';
+import { RESOLVER_SOURCE } from './resolver-source.ts';
+import { type Esbuild, isTypeScript } from './typescript.ts';
 
 type Format = 'esm' | 'cjs';
 
@@ -11,7 +12,7 @@ const JAVASCRIPT = /\.[cm]?js$/;
 const INSTALLED_CODE = /[\\/]node_modules[\\/].*\.([cm]?js|node)$/;
 const USES_LOCATION = /__dirname|__filename|import\.meta/;
 
-/** Bundles a TypeScript module in memory, because a new file would restart a development server. */
+/** Bundles a TypeScript module in memory. A new file beside it would restart a development server. */
 export async function bundleModule(
   esbuild: Esbuild,
   file: string,
@@ -27,13 +28,28 @@ export async function bundleModule(
     target: `node${process.versions.node}`,
     // Turns off the condition `module`, whose files only a bundler can load.
     conditions: [],
-    // CommonJS runs as a compiled function, which has no `import()`.
+    // CommonJS gets installed packages by their paths, which `import()` doesn't take on Windows.
     supported: { 'dynamic-import': format === 'esm' },
     plugins: [sourcesFirst(), externalPackages(format), ownLocations()],
     banner: { js: format === 'esm' ? `const require = ${require};` : '' },
+    footer: { js: RESOLVER_SOURCE },
+    // Nothing is written. The map's paths begin at this file's folder.
+    outfile: `${file}.js`,
+    sourcemap: 'external',
+    sourcesContent: false,
     logLevel: 'silent',
   });
-  return outputFiles[0]?.text ?? '';
+  const textOf = (ending: string) => outputFiles.find(({ path }) => path.endsWith(ending))?.text;
+  return `${textOf('.js')}${formatSourceMap(textOf('.js.map') ?? '', file)}`;
+}
+
+/** Makes the paths absolute, because a bundle in memory has no place that they could start from. */
+function formatSourceMap(json: string, file: string): string {
+  const map: { readonly sources: readonly string[] } = JSON.parse(json);
+  const sources = map.sources.map((source) => new URL(source, pathToFileURL(file)));
+  const encoded = Buffer.from(JSON.stringify({ ...map, sources })).toString('base64');
+  // In two parts, or tools would take this line for the map of this file.
+  return `//# ${'sourceMappingURL'}=data:application/json;base64,${encoded}`;
 }
 
 /** As for `tsc`, `./limits.js` means `limits.ts`, even beside the output of an earlier build. */
@@ -90,8 +106,9 @@ function ownLocations(): Plugin {
         const source = await readFile(path, 'utf8');
         if (!USES_LOCATION.test(source)) return undefined;
         const location = { dirname: dirname(path), filename: path, url: pathToFileURL(path) };
+        const resolve = '(specifier) => __holdfastResolve(specifier, __holdfastLocation)';
         // Without a line break, so that errors name the right line.
-        const declaration = `const __holdfastLocation = ${JSON.stringify(location)};`;
+        const declaration = `const __holdfastLocation = { ...${JSON.stringify(location)}, resolve: ${resolve} };`;
         return { contents: declaration + source.replace(/^#!.*/, ''), loader: 'default' };
       });
     },

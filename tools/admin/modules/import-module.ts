@@ -1,19 +1,25 @@
-import { existsSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname } from 'node:path';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire, Module } from 'node:module';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { compileFunction } from 'node:vm';
-import { type Esbuild, findEsbuild, isTypeScript, needsEsbuild } from '../typescript.ts';
+import { systemRandom } from '../../../lib/core/util/random.ts';
 import { bundleModule } from './bundle-module.ts';
 import { readManifests } from './manifests.ts';
+import { type Esbuild, findEsbuild, isTypeScript, needsEsbuild } from './typescript.ts';
+
+/** The exports of a module. Those of CommonJS are its `default`. */
+type Exports = Readonly<Record<string, unknown>>;
 
 /** Imports JavaScript as Node does, and TypeScript with the project's esbuild, if it has one. */
-export async function importModule(file: string): Promise<{ readonly default?: unknown }> {
+export async function importModule(file: string): Promise<Exports> {
   if (!existsSync(file)) throw new Error('there is no such file');
   const url = pathToFileURL(file).href;
   if (!isTypeScript(file)) return import(url);
   const esbuild = findEsbuild(file);
   if (esbuild === undefined) return import(url).catch(adviseEsbuild);
+  // Errors must name the lines of the source, because nobody can open the bundle.
+  process.setSourceMapsEnabled(true);
   // An ES module couldn't import names from a package such as lodash, as CommonJS projects do.
   if (isCommonJs(file)) {
     // A top-level `await` needs an ES module, whose build also reports every other error.
@@ -28,13 +34,17 @@ export async function importModule(file: string): Promise<{ readonly default?: u
   return importBundle(esbuild, file);
 }
 
-async function importBundle(
-  esbuild: Esbuild,
-  file: string,
-): Promise<{ readonly default?: unknown }> {
+async function importBundle(esbuild: Esbuild, file: string): Promise<Exports> {
   const code = await bundleModule(esbuild, file, 'esm');
-  const bundleUrl = `data:text/javascript,${encodeURIComponent(code)}`;
-  return import(bundleUrl);
+  // Node ignores the source map of a `data:` URL, which only serves where nothing can be written.
+  const bundle = join(tmpdir(), `holdfast-${systemRandom.id()}.mjs`);
+  try {
+    writeFileSync(bundle, code, { flag: 'wx', mode: 0o600 });
+  } catch {
+    const dataUrl = `data:text/javascript,${encodeURIComponent(code)}`;
+    return import(dataUrl);
+  }
+  return import(pathToFileURL(bundle).href).finally(() => rmSync(bundle, { force: true }));
 }
 
 function isCommonJs(file: string): boolean {
@@ -43,10 +53,13 @@ function isCommonJs(file: string): boolean {
   return nearest?.fields?.type !== 'module';
 }
 
+/** Runs the code as Node's own loader does, because `node:vm` would ignore its source map. */
 function runCommonJs(code: string, file: string): unknown {
-  const loaded = { exports: {} };
-  const run = compileFunction(code, ['module', 'exports', 'require'], { filename: file });
-  run(loaded, loaded.exports, createRequire(file));
+  const loaded = Object.assign(new Module(file), {
+    filename: file,
+    paths: createRequire(file).resolve.paths('package'),
+  });
+  (loaded as unknown as { _compile(code: string, file: string): void })._compile(code, file);
   return loaded.exports;
 }
 
