@@ -9,7 +9,7 @@ import { DynamoDBDocumentClient, UpdateCommand } from '@aws-sdk/lib-dynamodb';
 import { isHoldfastError } from 'holdfast';
 import type { Transaction } from 'holdfast/transaction';
 import { COPIES, loadPicture, storePicture } from './pictures.ts';
-import { ALBUMS, log, openSite, serverName } from './site.ts';
+import { ALBUMS, log, openSite } from './site.ts';
 
 /** Quota that a full album gets from the reserve. */
 const PORTION_BYTES = 20_000;
@@ -143,9 +143,9 @@ async function tellMembers(): Promise<void> {
     const addresses = active.map(({ address }) => address);
     log('active', `knows ${active.length} active image servers`, { addresses });
     if (event.type !== 'expired') continue;
-    const { address } = event.member;
+    const { address, meta } = event.member;
     // After an outage, a server's old id can expire although the server has joined with a new id.
     if (event.view.members.some((member) => member.address === address)) continue;
-    log('members', `sends nothing to the dead ${serverName(event.member)} any more`, { address });
+    log('members', `sends nothing to the dead ${meta.process} any more`, { address });
   }
 }

@@ -10,7 +10,7 @@ import type { Slot } from 'holdfast/naming';
 import { schedule } from 'holdfast/schedule';
 import { Disk } from './disk.ts';
 import { loadPicture, requestThumbnail } from './pictures.ts';
-import { ALBUMS, log, logAs, openSite } from './site.ts';
+import { ALBUMS, log, openSite } from './site.ts';
 
 /** The shortest lease, so that a short outage is enough to cost a server its name. */
 const NAME_LEASE_MS = 3_000;
@@ -84,10 +84,10 @@ async function serveAs(slot: Slot, joined: () => void): Promise<void> {
   const id = `${name}/${slot.token}`;
   // A full disk doesn't stop the heartbeat, so only this check makes front ends avoid the server.
   const check = () => disk.tryWrite('probe', Buffer.alloc(1));
-  await using _member = await imageServers.join({ id, address, check, signal: slot.signal });
-  const text = name === lastName ? 'has its name back' : 'takes this name';
+  const meta = { process: process.env.LABEL ?? id };
+  await using _member = await imageServers.join({ id, address, meta, check, signal: slot.signal });
+  const text = name === lastName ? `has the name ${name} back` : `takes the name ${name}`;
   lastName = name;
-  logAs(name);
   log('named', `${text}, and joins the group`, { id, address });
   joined();
   await slot.whenEnded();

@@ -55,15 +55,8 @@ export type Topic =
   | 'page-refused'
   | 'failed';
 
-let who = process.env.LABEL;
-
-/** Makes the log call this process by a name, instead of its label. */
-export function logAs(name: string): void {
-  who = name;
-}
-
 /** Logs a line of JSON, with `text` for people and `facts` for programs. */
 export function log(topic: Topic, text: string, facts: Readonly<Record<string, unknown>> = {}) {
-  const entry = { at: Date.now(), who, label: process.env.LABEL, topic, text, ...facts };
+  const entry = { at: Date.now(), label: process.env.LABEL, topic, text, ...facts };
   console.log(JSON.stringify(entry));
 }

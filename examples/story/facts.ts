@@ -71,7 +71,9 @@ function naming(photos: readonly Item[], { uploads, names }: Evidence): Fact {
 }
 
 function configuration({ log, uploads, raised }: Evidence): Fact {
-  const followers = new Set(log.filter(({ topic }) => topic === 'limits').map(({ who }) => who));
+  const followers = new Set(
+    log.filter(({ topic }) => topic === 'limits').map(({ label }) => label),
+  );
   const largestKb = (some: readonly Upload[]) =>
     Math.max(...some.map(({ bytes }) => bytes)) / 1_000;
   const beforeKb = largestKb(uploads.filter(({ at }) => at < raised.at));

@@ -39,9 +39,9 @@ export class Timeline {
   }
 
   /** Prints an entry of the site's log, if it is of interest. */
-  show({ who, text, topic }: Entry): void {
+  show({ label, text, topic }: Entry): void {
     const mark = TOLD[topic];
-    if (mark !== undefined) this.tell(who, text, mark);
+    if (mark !== undefined) this.tell(label, text, mark);
   }
 
   /** Prints a line for each problem. Returns true if all of them were solved. */
