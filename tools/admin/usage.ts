@@ -17,10 +17,11 @@ export interface Usage {
 
 /** Part of the response to `GetMetricData`. Times are epoch seconds. */
 interface Metrics {
-  readonly MetricDataResults: readonly {
+  readonly MetricDataResults?: readonly {
     readonly Id: string;
-    readonly Timestamps: readonly number[];
-    readonly Values: readonly number[];
+    readonly StatusCode?: string;
+    readonly Timestamps?: readonly number[];
+    readonly Values?: readonly number[];
   }[];
   readonly NextToken?: string | undefined;
 }
@@ -66,7 +67,9 @@ export async function usageOf(holdfast: Holdfast, minutes: number): Promise<read
         (error) => ({ failure: failureOfRead({ error, table, sent: true }) }),
       ),
     );
-    for (const { Id, Timestamps, Values } of metrics.MetricDataResults) {
+    for (const { Id, StatusCode, Timestamps = [], Values = [] } of metrics.MetricDataResults ??
+      []) {
+      checkStatus(StatusCode, table);
       const known = units[Id as keyof typeof units];
       for (const [index, time] of Timestamps.entries()) {
         known.set(time * 1_000, Values[index] ?? 0);
@@ -79,6 +82,16 @@ export async function usageOf(holdfast: Holdfast, minutes: number): Promise<read
     const at = startMs + minute * MINUTE_MS;
     return { at, readUnits: units.read.get(at) ?? 0, writeUnits: units.write.get(at) ?? 0 };
   });
+}
+
+/** CloudWatch reports the failure of one metric in a successful response, without its figures. */
+function checkStatus(status: string | undefined, table: string): void {
+  if (status !== 'Forbidden' && status !== 'InternalError') return;
+  const code = status === 'Forbidden' ? 'access-denied' : 'store-unavailable';
+  throw new HoldfastError(
+    code,
+    `usage of table '${table}': CloudWatch has left out figures: ${status}`,
+  );
 }
 
 /**

@@ -2,6 +2,8 @@ import { type MemberStatus, statusOf } from '../admin/member-status.ts';
 import {
   CLAIMS,
   type HeldResource,
+  type HolderView,
+  type MemberView,
   type Overview,
   type SessionView,
 } from '../admin/scan/overview.ts';
@@ -16,14 +18,24 @@ export interface Change {
     | 'taken'
     | 'passed'
     | 'released'
-    | 'unclaimed'
+    /** A holder or a member is still listed, but its lease is over. */
+    | 'lapsed'
+    | 'expired'
+    | 'revoked'
+    /** A holder is gone, and the scans don't show why. */
+    | 'gone'
     | 'awaited'
     | 'appeared'
     | 'ended'
     | 'joined'
     | 'left'
+    /** A member is gone, and may have died. */
+    | 'absent'
     | MemberStatus
     | 'published'
+    | 'deleted'
+    /** A version is new, and its rollout is aborted already. */
+    | 'aborted'
     | 'rollout'
     | 'run';
   /** Previous process, member, version or state. For a `run`, the process that ran it. */
@@ -31,37 +43,78 @@ export interface Change {
   readonly to?: string | undefined;
 }
 
-/** Finds the changes between two scans, but not what appeared and disappeared in between. */
-export function changesBetween(before: Overview, after: Overview): readonly Change[] {
+/** The table tells its time in whole seconds. */
+const TIME_ERROR_MS = 1_000;
+
+interface Scans {
+  readonly before: Overview;
+  readonly after: Overview;
+  /** The later scan had read all its rows by this time. */
+  readonly readBy: number;
+}
+
+/**
+ * Finds the changes between two scans, but not what appeared and disappeared in between.
+ *
+ * @param tookMs duration of the later scan
+ */
+export function changesBetween(before: Overview, after: Overview, tookMs = 0): readonly Change[] {
+  const scans = { before, after, readBy: after.at + tookMs + TIME_ERROR_MS };
   return [
-    ...heldChanges(before.held, after.held),
+    ...heldChanges(scans),
     ...documentChanges(before, after),
     ...runChanges(before, after),
-    ...memberChanges(before, after),
+    ...memberChanges(scans),
     ...sessionChanges(before, after),
   ];
 }
 
-function heldChanges(before: readonly HeldResource[], after: readonly HeldResource[]): Change[] {
-  return pairs(before, after, keyOf).flatMap(([old, now]) => {
+/** Says why a holder is gone. Only one that left within its lease, unforced, has released. */
+function explainLoss(kind: string, holder: HolderView, scans: Scans): Change['event'] {
+  // A claim may have expired, and any process may have released it.
+  if (kind === CLAIMS) return 'gone';
+  const { label, token, endsAt, isEnding } = holder;
+  const ending = scans.after.endings.find(
+    (each) => each.token === token && each.label === label && each.kind === kind,
+  );
+  if (isEnding || ending?.cause === 'ended-by-force') return 'revoked';
+  if (ending !== undefined || endsAt < scans.before.at) return 'expired';
+  return endsAt > scans.readBy ? 'released' : 'gone';
+}
+
+function heldChanges(scans: Scans): Change[] {
+  const { before, after } = scans;
+  return pairs(before.held, after.held, keyOf).flatMap(([old, now]) => {
     const { kind, name, part } = (now ?? old) as HeldResource;
     // `runChanges` reports schedules, with the outcome of each run.
     if (kind === 'schedule') return [];
     const resource = { kind, name, part };
     const [lost, won] = differenceOf(old?.holders, now?.holders, ({ id }) => id);
+    const losses = lost.map(
+      (holder): Change => ({
+        ...resource,
+        event: explainLoss(kind, holder, scans),
+        from: holder.label,
+      }),
+    );
     const [from, to] = [lost[0]?.label, won[0]?.label];
-    const hasPassed = lost.length === 1 && won.length === 1 && from !== to;
-    // A claim that is gone may have expired, and any process may have released it.
-    const gone = kind === CLAIMS ? 'unclaimed' : 'released';
+    const isForced = losses.some(({ event }) => event === 'expired' || event === 'revoked');
+    const hasPassed = lost.length === 1 && won.length === 1 && from !== to && !isForced;
     const moves: Change[] = hasPassed
       ? [{ ...resource, event: 'passed', from, to }]
       : [
-          ...lost.map(({ label }): Change => ({ ...resource, event: gone, from: label })),
+          ...losses,
           ...won.map(({ label }): Change => ({ ...resource, event: 'taken', to: label })),
         ];
+    const [, lapsed] = differenceOf(
+      old?.holders.filter(({ endsAt }) => endsAt < before.at),
+      now?.holders.filter(({ endsAt }) => endsAt < after.at),
+      ({ id }) => id,
+    );
     const [, joined] = differenceOf(old?.waiting, now?.waiting, (label) => label);
     return [
       ...moves,
+      ...lapsed.map(({ label }): Change => ({ ...resource, event: 'lapsed', from: label })),
       ...joined.map((label): Change => ({ ...resource, event: 'awaited', to: label })),
     ];
   });
@@ -74,7 +127,10 @@ function documentChanges(before: Overview, after: Overview): Change[] {
       const document = { kind: 'config', name: now.name };
       if (old?.version !== now.version) {
         const from = old && `${old.version}`;
-        return [{ ...document, event: 'published', from, to: `${now.version}` }];
+        const outcome = now.rolloutState?.state === 'aborted' ? 'aborted' : 'published';
+        return [
+          { ...document, event: now.isDeleted ? 'deleted' : outcome, from, to: `${now.version}` },
+        ];
       }
       const [from, to] = [old.rolloutState?.state, now.rolloutState?.state];
       return from === undefined || from === to ? [] : [{ ...document, event: 'rollout', from, to }];
@@ -102,16 +158,20 @@ function runChanges(before: Overview, after: Overview): Change[] {
   });
 }
 
-function memberChanges(before: Overview, after: Overview): Change[] {
+function memberChanges({ before, after, readBy }: Scans): Change[] {
   return pairs(before.groups, after.groups, ({ name }) => name).flatMap(([old, now]) => {
     const group = { kind: 'group', name: now?.name ?? old?.name ?? '' };
-    const [left, joined] = differenceOf(old?.members, now?.members, ({ id }) => id);
+    const [missing, joined] = differenceOf(old?.members, now?.members, ({ id }) => id);
+    const [, lapsed] = differenceOf(old?.dead, now?.dead, ({ incarnation }) => incarnation);
+    const [gone] = differenceOf(missing, lapsed, ({ id }) => id);
+    const explain = ({ endsAt }: MemberView) => (endsAt > readBy ? 'left' : 'absent');
     const statuses = new Map(old?.members.map((member) => [member.id, statusOf(member)]));
     const changed = (now?.members ?? []).filter(
       (member) => statuses.has(member.id) && statuses.get(member.id) !== statusOf(member),
     );
     return [
-      ...left.map(({ id }): Change => ({ ...group, event: 'left', from: id })),
+      ...gone.map((member): Change => ({ ...group, event: explain(member), from: member.id })),
+      ...lapsed.map(({ id }): Change => ({ ...group, event: 'lapsed', from: id })),
       ...joined.map(({ id }): Change => ({ ...group, event: 'joined', to: id })),
       ...changed.map((member): Change => ({ ...group, event: statusOf(member), to: member.id })),
     ];

@@ -8,6 +8,7 @@ import { findNamespaces, type Whereabouts } from '../admin/scan/namespaces.ts';
 import type { Overview, ScanProgress } from '../admin/scan/overview.ts';
 import { listUnfinished, type UnfinishedKeys } from '../admin/unfinished.ts';
 import { type Change, changesBetween } from './changes.ts';
+import { watchScan } from './watched-scan.ts';
 
 /** One scan of the whole table, and the changes since the first one. */
 export interface Snapshot {
@@ -36,6 +37,8 @@ const HOUR_MS = 3_600_000;
 const INTERVAL_MS_MIN = 2_000;
 /** Maximum fraction of the time spent reading the table. */
 const BUSY_PART = 0.1;
+/** A slow scan delays the next by no more, because the cause may be a stall that is over. */
+const SLOW_INTERVAL_MS_MAX = 8_000;
 /** After a long scan, pages only ask whether another page has requested a new one. */
 const LONG_POLL_MS = 60_000;
 const CHANGES_MAX = 500;
@@ -45,7 +48,8 @@ const NAMESPACES_AGE_MS_MAX = 60_000;
 /** Time from one scan to the next, based on the cost and duration of the last one. */
 export function intervalFor(cost: number, tookMs: number): number {
   const affordableMs = (HOUR_MS * cost) / DOLLARS_PER_HOUR;
-  return Math.max(INTERVAL_MS_MIN, tookMs / BUSY_PART, affordableMs);
+  const restfulMs = Math.min(tookMs / BUSY_PART, SLOW_INTERVAL_MS_MAX);
+  return Math.max(INTERVAL_MS_MIN, restfulMs, affordableMs);
 }
 
 /**
@@ -124,10 +128,12 @@ export class Scanner {
 
   /** Lists the keys that have died or failed, and says how often a page can afford that. */
   async unfinished(): Promise<UnfinishedKeys & { readonly intervalMs: number }> {
-    const { clock } = runtimeOf(this.#holdfast).client;
+    const runtime = runtimeOf(this.#holdfast);
+    const { clock } = runtime.client;
     const atMs = clock.monotonicMs();
+    const list = () => watchScan(runtime, (options) => listUnfinished(this.#holdfast, options));
     // The reads of many keys can cost more than the scan.
-    const { result, cost } = await priceReads(() => listUnfinished(this.#holdfast));
+    const { result, cost } = await priceReads(list);
     return { ...result, intervalMs: intervalFor(cost, clock.monotonicMs() - atMs) };
   }
 
@@ -150,25 +156,27 @@ export class Scanner {
   }
 
   async #scan(): Promise<Scan> {
-    const { clock } = runtimeOf(this.#holdfast).client;
+    const runtime = runtimeOf(this.#holdfast);
+    const { clock } = runtime.client;
     const atMs = clock.monotonicMs();
     this.#long = undefined;
     const onProgress = (progress: ScanProgress) => {
       this.progress = progress;
       if (progress.isLong) this.#long = this.#next;
     };
-    const scan = () => inspect(this.#holdfast, { onProgress });
+    const scan = () =>
+      watchScan(runtime, (options) => inspect(this.#holdfast, options), onProgress);
     const { result: overview, cost } = await priceReads(scan, 'scan').finally(() => {
       this.progress = undefined;
     });
-    if (this.#last !== undefined) this.#compare(this.#last.overview, overview);
     const tookMs = clock.monotonicMs() - atMs;
+    if (this.#last !== undefined) this.#compare(this.#last.overview, overview, tookMs);
     this.#last = { overview, cost, atMs, intervalMs: intervalFor(cost, tookMs) };
     return this.#last;
   }
 
-  #compare(before: Overview, after: Overview): void {
-    const changes = changesBetween(before, after);
+  #compare(before: Overview, after: Overview, tookMs: number): void {
+    const changes = changesBetween(before, after, tookMs);
     if (changes.length === 0) return;
     const changeSets = [{ after: before.at, at: after.at, changes }, ...this.#changeSets];
     let count = 0;

@@ -454,7 +454,7 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     await dialog.getByText(/run its work again, .* only when no retry can arrive/).waitFor();
     await see(page, 'Forget that');
     await dialog.getByRole('button', { name: 'Forget' }).click();
-    expect((await request).postDataJSON()).toMatchObject({ unfinished: true });
+    expect((await request).postDataJSON()).toMatchObject({ state: 'died' });
     await see(page, /^forgotten$/);
   });
 

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { once as runOnce } from '../../../lib/api/once.ts';
+import { onceControl, once as runOnce } from '../../../lib/api/once.ts';
 import { schedule } from '../../../lib/api/schedule.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
@@ -105,7 +105,11 @@ describe('the console server', { timeout: TIME_LIMIT_MS }, () => {
   });
 
   it('refuses changes unless started with write access', async () => {
-    const steer = { method: 'POST', path: '/steer', body: '{"name":"none","order":"abort"}' };
+    const steer = {
+      method: 'POST',
+      path: '/steer',
+      body: '{"name":"none","order":"abort","expectedVersion":0}',
+    };
     const refused = await send({ ...steer, console: 'reader' });
     expect(refused).toMatchObject({ status: 403, body: expect.stringContaining('--write') });
     // The writer accepts the request, which then fails because there is no rollout.
@@ -127,11 +131,16 @@ describe('the console server', { timeout: TIME_LIMIT_MS }, () => {
     expect(await send(change)).toMatchObject({ status: 200 });
   });
 
-  it('forgets nothing while the key is running again', async () => {
-    const forget = () => send({ method: 'POST', path: '/forget', body: '{"key":"retried"}' });
+  it('forgets a key only in the state that the operator has seen', async () => {
+    const see = async () => JSON.stringify(await onceControl(operator, 'retried').status());
+    const forget = (body: string) => send({ method: 'POST', path: '/forget', body });
     await runOnce(operator, 'retried', () => Promise.reject(new Error('no'))).catch(String);
-    expect((await runOnce(operator, 'retried', forget)).body).toContain('"answer":false');
-    expect((await forget()).body).toContain('"answer":true');
+    const failed = await see();
+    expect((await runOnce(operator, 'retried', () => forget(failed))).body).toContain(
+      'view-outdated',
+    );
+    expect((await forget(failed)).body).toContain('view-outdated');
+    expect((await forget(await see())).body).toContain('"answer":true');
   });
 
   it('refuses a document that is too large, or that it would have to alter', async () => {
@@ -166,22 +175,6 @@ describe('the console server', { timeout: TIME_LIMIT_MS }, () => {
       code: 'rollout-active',
       message: expect.stringMatching(/is running; finish or abort it first$/),
     });
-  });
-
-  it('keeps the names of released routes and fields', async () => {
-    const look = JSON.parse((await send({ path: '/look' })).body);
-    expect(look).toMatchObject({ answer: { overview: {}, news: expect.any(Array) } });
-    const routes = {
-      GET: ['about', 'progress', 'thing', 'endings', 'schedule', 'document', 'history', 'usage'],
-      POST: ['end', 'control', 'publish', 'rollback', 'steer'],
-    };
-    for (const [method, names] of Object.entries(routes)) {
-      for (const name of [...names, 'unknown']) {
-        // The input is malformed, so nothing runs.
-        const { status } = await send({ method, path: `/${name}?input={` });
-        expect(status === 404, name).toBe(name === 'unknown');
-      }
-    }
   });
 
   it('survives malformed addresses', async () => {

@@ -8,7 +8,14 @@ import { statusOf } from '../../../lib/core/holdable/holdable.ts';
 import { type Attributes, stringOf } from '../../../lib/core/table/attribute.ts';
 import { decodeItem } from '../../../lib/core/table/codec.ts';
 import { holdSortKey, MEMBER } from '../../../lib/core/table/schema.ts';
-import type { DocumentView, HeldResource, SequenceView, SessionView } from './overview.ts';
+import { type MemberRow, membersOf } from '../../../lib/group/rows.ts';
+import type {
+  DocumentView,
+  GroupView,
+  HeldResource,
+  SequenceView,
+  SessionView,
+} from './overview.ts';
 import { withoutShard } from './shards.ts';
 
 /** A row with the parts of its key, `<namespace>#<kind>#<name>`. */
@@ -83,6 +90,17 @@ export function sessionOf({ name, sortKey, item }: Place): Omit<SessionView, 'ho
     label: `${decodeItem(item).label}`,
     endsAt,
     group: isMember ? name : undefined,
+  };
+}
+
+/** @param at time by which members count as dead */
+export function groupView(name: string, rows: readonly MemberRow[], at: number): GroupView {
+  const ends = new Map(rows.map((row) => [row.member, endOf(row)]));
+  const all = membersOf(rows).map((member) => ({ ...member, endsAt: ends.get(member) ?? 0 }));
+  return {
+    name,
+    members: all.filter(({ endsAt }) => endsAt >= at),
+    dead: all.filter(({ endsAt }) => endsAt < at),
   };
 }
 

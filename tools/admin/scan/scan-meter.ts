@@ -7,7 +7,7 @@ import type { ScannedPage } from './scan-pages.ts';
 const MEGABYTE = 2 ** 20;
 /** A consistent read costs one unit for 4 KB. */
 const DOLLARS_PER_MEGABYTE = priceOfUnits({ writes: 0, reads: MEGABYTE / 4_096 });
-/** A scan is long from this size, or after this time. */
+/** A scan is long from this size, or after this time without its longest wait. */
 const LONG = { megabytes: 100, ms: 10_000 };
 
 /** Counts the pages of a scan, and estimates the rest from the size of the table. */
@@ -18,6 +18,9 @@ export class ScanMeter implements Disposable {
   #megabytes = 0;
   #rows = 0;
   #tableMegabytes = 0;
+  #lastPageMs = 0;
+  /** A short outage makes one page late, and says nothing about the next scan. */
+  #longestWaitMs = 0;
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -32,13 +35,15 @@ export class ScanMeter implements Disposable {
     const megabytes = this.#megabytes;
     const total = Math.max(megabytes, this.#tableMegabytes);
     const tookMs = this.#runtime.client.clock.monotonicMs() - this.#beganMs;
+    this.#longestWaitMs = Math.max(this.#longestWaitMs, tookMs - this.#lastPageMs);
+    this.#lastPageMs = tookMs;
     const expected = { megabytes: total, leftMs: (tookMs * (total - megabytes)) / megabytes };
     return {
       megabytes,
       rows: this.#rows,
       dollars: total * DOLLARS_PER_MEGABYTE,
       expected: total > megabytes ? expected : undefined,
-      isLong: total >= LONG.megabytes || tookMs >= LONG.ms,
+      isLong: total >= LONG.megabytes || tookMs - this.#longestWaitMs >= LONG.ms,
     };
   }
 

@@ -4,7 +4,14 @@ import { type Scan, scanPage } from '../../../lib/core/table/dynamo/scan.ts';
 import { InvalidArgumentError } from '../../../lib/core/util/errors.ts';
 import { type PageSource, type ScannedPage, scanPages } from './scan-pages.ts';
 
-interface ScanOptions extends Pick<Scan, 'filter' | 'projection'> {
+/** Lets a caller follow a scan, and end it. */
+export interface ScanControl {
+  readonly signal?: AbortSignal | undefined;
+  /** Called whenever a part of a page arrives. */
+  readonly onActivity?: (() => void) | undefined;
+}
+
+interface ScanOptions extends Pick<Scan, 'filter' | 'projection'>, ScanControl {
   /** Reads several segments at once: for callers that go on to the end. @default false */
   readonly isParallel?: boolean;
   /** Longest time without a usable response. @default 5000 */
@@ -14,20 +21,25 @@ interface ScanOptions extends Pick<Scan, 'filter' | 'projection'> {
 /** Reads the whole table consistently, in pages of up to one megabyte. */
 export function scanTable(
   runtime: Runtime,
-  { filter, projection, isParallel = false, ...policy }: ScanOptions = {},
+  { filter, projection, isParallel = false, onActivity, ...policy }: ScanOptions = {},
 ): AsyncGenerator<ScannedPage> {
   const { connection } = runtime;
   const { table, clock } = runtime.client;
   if (connection === undefined) throw new InvalidArgumentError('table', 'a DynamoDB table', table);
   const scan = { table, consistent: true, filter, ...(projection && { projection }) };
   const retrying = runtime.retrying(`table '${table}'`, policy);
+  const withCaller = (own: AbortSignal) =>
+    policy.signal === undefined ? own : AbortSignal.any([own, policy.signal]);
   const sender = new PatientSender(clock, (signal) =>
-    scanPage(connection, { ...scan, limit: 1 }, signal),
+    scanPage(connection, { ...scan, limit: 1 }, withCaller(signal)),
   );
   const source: PageSource = {
     read: (position) =>
       sender.send((signal, onProgress) =>
-        scanPage(connection, { ...scan, ...position }, signal, onProgress),
+        scanPage(connection, { ...scan, ...position }, withCaller(signal), () => {
+          onProgress();
+          onActivity?.();
+        }),
       ),
     retries: () => retrying.loop(),
     clock,

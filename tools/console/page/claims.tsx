@@ -1,12 +1,13 @@
 import { CLAIM_RISK, describeClaimRelease } from '../../admin/format/holds.ts';
 import { CLAIMS, type HolderView } from '../../admin/scan/overview.ts';
 import type { ChangeSet } from '../scanner.ts';
+import { Action } from './action.tsx';
 import { RecentChanges } from './changes.tsx';
 import { mutate } from './client.ts';
 import { count } from './held.tsx';
 import { useLive } from './live.ts';
 import { useOperator } from './operator.ts';
-import { Action, ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
+import { ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
 import { Whereabouts } from './whereabouts.tsx';
 
 /** Short, because each poll reads one row. */

@@ -1,4 +1,5 @@
-import type { Mutations, Queries } from '../api.ts';
+import type { Queries } from '../api.ts';
+import type { Mutations } from '../mutations.ts';
 import { setTableTime } from './time.ts';
 
 /** The server refused a request or did not respond. */
@@ -14,8 +15,22 @@ export class ApiError extends Error {
 
 const STORED = 'holdfast-token';
 
+/**
+ * Calls `start` now, and again whenever any tab opens the address of a restarted console. If only
+ * the token in the address differs, the browser doesn't load the page again.
+ */
+export function followToken(start: (token: string | null) => void): void {
+  const follow = () => {
+    keepToken();
+    start(localStorage.getItem(STORED));
+  };
+  addEventListener('hashchange', follow);
+  addEventListener('storage', follow);
+  follow();
+}
+
 /** Moves the token out of the address, to keep it out of screenshots and the browser history. */
-export function keepToken(): void {
+function keepToken(): void {
   const token = new URLSearchParams(location.hash.slice(1)).get('token');
   if (token === null) return;
   // Not in session storage, which a link opened in a new tab can't read, and not in a cookie, which
@@ -46,8 +61,9 @@ export function mutate<Name extends keyof Mutations>(
 async function send<Result>(path: string, options: RequestInit): Promise<Result> {
   const headers = { authorization: `Bearer ${localStorage.getItem(STORED)}` };
   const response = await fetch(path, { ...options, headers }).catch(() => undefined);
-  if (response === undefined) throw new ApiError('gone', 'The console isn’t responding.');
-  const { at, answer, message, code = `${response.status}` } = await response.json();
+  const body = await response?.json().catch(() => undefined);
+  if (!response || body === undefined) throw new ApiError('gone', 'The console isn’t responding.');
+  const { at, answer, message, code = `${response.status}` } = body;
   if (!response.ok) throw new ApiError(code, message);
   setTableTime(at);
   return answer;

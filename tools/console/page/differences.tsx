@@ -16,7 +16,7 @@ export function Differences({
   return (
     <table class="differences">
       <caption class="hidden">Differences</caption>
-      <thead class="hidden">
+      <thead>
         <tr>
           <th>Where</th>
           <th>Before</th>
@@ -30,17 +30,21 @@ export function Differences({
               <Name text={difference.path.join('.') || 'whole document'} />
             </th>
             <td>
-              {'before' in difference && (
+              {'before' in difference ? (
                 <del>
                   <Json value={difference.before} />
                 </del>
+              ) : (
+                <span class="soft">not set</span>
               )}
             </td>
             <td>
-              {'after' in difference && (
+              {'after' in difference ? (
                 <ins>
                   <Json value={difference.after} />
                 </ins>
+              ) : (
+                <span class="badge bad">removed</span>
               )}
               <NewKind difference={difference} />
             </td>

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks';
 import type { HistoryEntry } from '../../../lib/config/index.ts';
 import { standing } from '../../../lib/config/rollout/rollout.ts';
 import type { Head, ReaderReport } from '../../../lib/config/rows.ts';
@@ -14,6 +15,8 @@ import { History } from './versions.tsx';
 
 /** Short, because each poll takes only two small reads. */
 const POLL_MS = 3_000;
+/** Versions that are listed at first, and added by a click. Each can take up to 300 KB. */
+const VERSIONS_STEP = 20;
 
 /** A document with its rollout, the processes that run it, and its history. */
 export function DocumentDetails({ name }: { readonly name: string }) {
@@ -48,11 +51,14 @@ interface PublishedProps {
 
 function Published({ name, head, readers, refresh }: PublishedProps) {
   const inEffect = standing(head).version;
+  const [wanted, setWanted] = useState(VERSIONS_STEP);
+  // Many aborted rollouts can put the version in effect far down the list.
   const reach = inEffect === 0 ? 0 : head.version - inEffect + 1;
   // Versions never change, so the history is only read again when the head has.
   const seen = `${head.id} ${head.revision}`;
-  const live = useLive('history', { name, head: seen, reach }, () => Number.POSITIVE_INFINITY);
-  const { data: history = [], failure } = live;
+  const limit = Math.max(wanted, reach);
+  const live = useLive('history', { name, head: seen, limit }, () => Number.POSITIVE_INFINITY);
+  const { data: { versions: history = [], isCut = false } = {}, failure } = live;
   const applied = history.find(({ version }) => version === inEffect);
   // Shows the previous version until the history includes the one just published. Otherwise, an
   // open editor would disappear with everything the user typed.
@@ -67,7 +73,13 @@ function Published({ name, head, readers, refresh }: PublishedProps) {
       <RolloutPanel name={name} head={head} refresh={refresh} />
       <Readers readers={readers} />
       <Text name={name} current={current} refresh={refresh} />
-      <History name={name} history={history} current={current} refresh={refresh} />
+      <History
+        name={name}
+        history={history}
+        current={current}
+        refresh={refresh}
+        showMore={isCut ? () => setWanted(limit + VERSIONS_STEP) : undefined}
+      />
     </>
   );
 }

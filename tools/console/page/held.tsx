@@ -1,7 +1,7 @@
 import type { Resource } from '../../../lib/core/request/client.ts';
 import { UNLISTED_CALLERS } from '../../admin/format/holds.ts';
 import { formatCommand } from '../../admin/format/shell-command.ts';
-import { printable } from '../../admin/format/text.ts';
+import { duration, printable } from '../../admin/format/text.ts';
 import {
   CLAIMS,
   type HeldResource,
@@ -75,9 +75,12 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
   const awaited = held.filter(isBlocking).sort(byUrgency);
   const [first] = awaited;
   const waiting = awaited.reduce((sum, resource) => sum + waiterCount(resource), 0);
-  const holds = held.filter(({ kind }) => kind !== CLAIMS);
+  const holdersOf = held.filter(({ kind }) => kind !== CLAIMS).map(({ holders }) => holders);
+  const holds = holdersOf.filter((holders) => holders.some((holder) => !isDead(holder, at)));
+  const living = holdersOf.flat().filter((holder) => !isDead(holder, at));
+  const deadCount = holdersOf.flat().length - living.length;
   const claims = held.flatMap(({ kind, holders }) => (kind === CLAIMS ? holders : []));
-  const processes = new Set(holds.flatMap(({ holders }) => holders.map(({ label }) => label))).size;
+  const processes = new Set(living.map(({ label }) => label)).size;
   if (first === undefined) {
     // Only elections can have waiters here.
     const candidates = held.reduce((sum, resource) => sum + waiterCount(resource), 0);
@@ -95,6 +98,7 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
             {UNLISTED_CALLERS}
           </p>
         )}
+        {deadCount > 0 && <p>{count(deadCount, 'holder is', 'holders are')} dead.</p>}
         {claims.length > 0 && <p>{count(claims.length, 'claim is', 'claims are')} in force.</p>}
       </header>
     );
@@ -158,15 +162,21 @@ function HeldRow({ resource, at }: { readonly resource: HeldResource; readonly a
               </small>
             )}
             <small class="narrow">
-              for <Since at={holder.since} />
+              for <HeldFor holder={holder} at={at} />
             </small>
           </>
         )}
       </td>
-      <td class="wide">{holder !== undefined && <Since at={holder.since} />}</td>
+      <td class="wide">{holder !== undefined && <HeldFor holder={holder} at={at} />}</td>
       <td>{waiterCount(resource) > 0 && <Waiting resource={resource} />}</td>
     </tr>
   );
+}
+
+/** Duration of a hold, which stops growing when its lease is over. */
+export function HeldFor({ holder, at }: { readonly holder: HolderView; readonly at: number }) {
+  const { since, endsAt } = holder;
+  return isDead(holder, at) ? <span>{duration(endsAt - since)}</span> : <Since at={since} />;
 }
 
 function Waiting({ resource }: { readonly resource: HeldResource }) {

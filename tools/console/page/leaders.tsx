@@ -1,6 +1,6 @@
 import type { Overview } from '../../admin/scan/overview.ts';
-import { isDead, linkOf } from './held.tsx';
-import { Name, Since, Table } from './parts.tsx';
+import { HeldFor, isDead, linkOf } from './held.tsx';
+import { Name, Table } from './parts.tsx';
 import { EmptyList } from './whereabouts.tsx';
 
 export function LeadersView({ overview: { held, at } }: { readonly overview: Overview }) {
@@ -49,7 +49,7 @@ export function LeadersView({ overview: { held, at } }: { readonly overview: Ove
                   {leader?.value !== undefined && <Value value={leader.value} />}
                 </td>
                 <td class="wide">{leader?.token}</td>
-                <td>{leader !== undefined && <Since at={leader.since} />}</td>
+                <td>{leader !== undefined && <HeldFor holder={leader} at={at} />}</td>
                 <td class="wide">{election.waiting.length}</td>
               </tr>
             );

@@ -1,11 +1,14 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks';
 import type { Queries } from '../api.ts';
 import { type ApiError, query } from './client.ts';
-import { startTimer } from './time.ts';
+import { useDelay } from './outdated.tsx';
+import { startTimer, tableTime } from './time.ts';
 
 /** The last response, and the error if a later request failed. */
 export interface Live<Result> {
   readonly data: Result | undefined;
+  /** Time of the last response, on the table's clock. */
+  readonly at: number;
   readonly failure: ApiError | undefined;
   /** True if the last response was ordered by `refresh(true)`, and not by a poll. */
   readonly isFresh: boolean;
@@ -15,7 +18,7 @@ export interface Live<Result> {
   readonly refresh: (isFresh?: boolean) => Promise<void>;
 }
 
-const AFTER_FAILURE_MS = 5_000;
+const AFTER_FAILURE_MS = 3_000;
 
 type Result<Name extends keyof Queries> = Awaited<ReturnType<Queries[Name]>>;
 
@@ -29,7 +32,9 @@ export function useLive<Name extends keyof Queries>(
   input: Parameters<Queries[Name]>[0],
   pauseMs: (data: Result<Name>) => number,
 ): Live<Result<Name>> {
-  const [state, setState] = useState<Pick<Live<Result<Name>>, 'data' | 'failure' | 'isFresh'>>();
+  const [state, setState] =
+    useState<Pick<Live<Result<Name>>, 'data' | 'at' | 'failure' | 'isFresh'>>();
+  const [askedAt, setAskedAt] = useState<number>();
   const [isLoading, setLoading] = useState(true);
   const cancel = useRef(() => {});
   const key = JSON.stringify(input ?? {});
@@ -43,14 +48,19 @@ export function useLive<Name extends keyof Queries>(
       };
       let nextInMs = AFTER_FAILURE_MS;
       setLoading(true);
+      setAskedAt((first) => first ?? tableTime());
       try {
         const data = await query(name, { ...JSON.parse(key), isFresh });
         if (!isCurrent) return;
-        setState({ data, failure: undefined, isFresh });
+        setState({ data, at: tableTime(), failure: undefined, isFresh });
+        setAskedAt(undefined);
         nextInMs = pauseMs(data);
       } catch (error) {
         if (!isCurrent) return;
-        setState((last) => ({ data: last?.data, failure: error as ApiError, isFresh: false }));
+        const failure = error as ApiError;
+        setState((last) => ({ data: last?.data, at: last?.at ?? 0, failure, isFresh: false }));
+        // That a job has been deleted is current news.
+        if (failure.code === 'schedule-missing') setAskedAt(undefined);
       }
       setLoading(false);
       cancel.current = startTimer(nextInMs, () => {
@@ -72,5 +82,15 @@ export function useLive<Name extends keyof Queries>(
     };
   }, [refresh]);
 
-  return { data: undefined, failure: undefined, isFresh: false, ...state, isLoading, refresh };
+  useDelay(state?.data === undefined ? undefined : state.at, askedAt);
+
+  return {
+    data: undefined,
+    at: 0,
+    failure: undefined,
+    isFresh: false,
+    ...state,
+    isLoading,
+    refresh,
+  };
 }

@@ -1,11 +1,12 @@
 import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../../admin/format/rate-limits.ts';
 import type { BucketView } from '../../admin/rate-limits.ts';
 import type { RowCount } from '../../admin/scan/overview.ts';
+import { Action } from './action.tsx';
 import { mutate } from './client.ts';
 import { useLive } from './live.ts';
 import { Lookup, RowCounts } from './lookup.tsx';
 import { useOperator } from './operator.ts';
-import { Action, ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
+import { ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
 import { EmptyList, Whereabouts } from './whereabouts.tsx';
 
 /** Short, because each poll takes only a query and a read. */

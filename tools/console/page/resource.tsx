@@ -1,4 +1,3 @@
-import { useState } from 'preact/hooks';
 import {
   describeEndRisk,
   describeRemainingLease,
@@ -9,6 +8,7 @@ import {
 import { jsonLines, kindOf, printable } from '../../admin/format/text.ts';
 import type { HeldResource, HolderView } from '../../admin/scan/overview.ts';
 import type { ChangeSet } from '../scanner.ts';
+import { Action, type Fields } from './action.tsx';
 import { RecentChanges } from './changes.tsx';
 import { mutate } from './client.ts';
 import { ResourceEndings } from './endings.tsx';
@@ -17,9 +17,9 @@ import { Value } from './leaders.tsx';
 import { useLive } from './live.ts';
 import { OnceLookup, OnceOutcome } from './once.tsx';
 import { useOperator } from './operator.ts';
-import { Action, ByCommand, Empty, Failure, Moment, Name, Since } from './parts.tsx';
+import { ByCommand, Empty, Failure, Moment, Name, Since } from './parts.tsx';
 import { linkTo } from './route.ts';
-import { tableTime, useTime } from './time.ts';
+import { tableTime } from './time.ts';
 
 /** Short, because each poll reads only a few rows. */
 const POLL_MS = 2_000;
@@ -34,7 +34,7 @@ interface ResourceProps {
 /** A lock or anything else that can be held, with its holders and waiters. */
 export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
   const address = { kind, name, ...(part !== undefined && { part }) };
-  const { data: resource, failure, refresh } = useLive('thing', address, () => POLL_MS);
+  const { data: resource, at, failure, refresh } = useLive('thing', address, () => POLL_MS);
   const { holders = [], waiting = [], free = 0 } = resource ?? {};
   const isOnce = kind === 'once';
   return (
@@ -44,7 +44,7 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
         <h1>
           <Name text={name} />
         </h1>
-        {resource !== undefined && !isOnce && <Sentence resource={resource} />}
+        {resource !== undefined && !isOnce && <Sentence resource={resource} at={at} />}
       </header>
       {isOnce ? <OnceOutcome name={name} /> : <Failure failure={failure} />}
       <div class="sides">
@@ -57,6 +57,7 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
                   key={`${holder.id} ${holder.token}`}
                   resource={address}
                   holder={holder}
+                  hasDied={isDead(holder, at)}
                   refresh={refresh}
                 />
               ))}
@@ -94,7 +95,13 @@ function WaitQueue({ resource: { waiting, moreWaiting } }: { readonly resource: 
   );
 }
 
-function Sentence({ resource }: { readonly resource: HeldResource | null }) {
+function Sentence({
+  resource,
+  at,
+}: {
+  readonly resource: HeldResource | null;
+  readonly at: number;
+}) {
   const holder = resource?.holders[0];
   if (resource === null || holder === undefined) return <p>No process holds it.</p>;
   return (
@@ -103,7 +110,10 @@ function Sentence({ resource }: { readonly resource: HeldResource | null }) {
         `It has ${resource.holders.length} holders`
       ) : (
         <>
-          <Name text={holder.label} /> has held it for <Since at={holder.since} />
+          <Name text={holder.label} />{' '}
+          {isDead(holder, at)
+            ? 'died holding it'
+            : ['has held it for ', <Since key="since" at={holder.since} />]}
         </>
       )}
       {waiterCount(resource) === 0 ? ', and no other process is waiting.' : '.'} {UNLISTED_CALLERS}
@@ -117,9 +127,14 @@ interface HolderProps {
   readonly refresh: () => Promise<void>;
 }
 
-function Holder({ resource, holder, refresh }: HolderProps) {
+/** @param hasDied as of the last read: in an outage, the page can't tell who has renewed since */
+function Holder({
+  resource,
+  holder,
+  hasDied,
+  refresh,
+}: HolderProps & { readonly hasDied: boolean }) {
   const { label, since, endsAt, token, session, value, units, id } = holder;
-  const hasDied = useTime((now) => isDead(holder, now));
   const { canWrite } = useOperator();
   return (
     <li class={hasDied ? 'dead' : ''}>
@@ -183,9 +198,9 @@ function Holder({ resource, holder, refresh }: HolderProps) {
 
 function EndHold({ resource, holder: { id, label, endsAt }, refresh }: HolderProps) {
   const { rescan, notify } = useOperator();
-  const [immediate, choose] = useState(false);
   const risk = describeEndRisk(resource.kind);
-  const end = async () => {
+  const end = async (fields: Fields) => {
+    const immediate = fields.immediate !== undefined;
     const outcome = await mutate('end', { ...resource, id, immediate });
     const told = `Told ${printable(label)} to release it. ${END_OUTCOMES[outcome]}`;
     const advice = 'To free it now, release it again, and end it immediately.';
@@ -207,11 +222,7 @@ function EndHold({ resource, holder: { id, label, endsAt }, refresh }: HolderPro
         renews ends at once. {END_OVERLAP}
       </p>
       <label class="choice">
-        <input
-          type="checkbox"
-          checked={immediate}
-          onChange={({ currentTarget }) => choose(currentTarget.checked)}
-        />
+        <input type="checkbox" name="immediate" />
         End it immediately, before the process has noticed.
       </label>
     </Action>

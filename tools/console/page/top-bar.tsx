@@ -4,12 +4,15 @@ import type { Queries } from '../api.ts';
 import type { Snapshot } from '../scanner.ts';
 import { type Live, useLive } from './live.ts';
 import { LockLookup } from './lookup.tsx';
+import { Outdated } from './outdated.tsx';
 import { linkTo } from './route.ts';
 import { startTimer, useTime } from './time.ts';
 
 /** Shorter scans show no progress, so that the page does not flicker. */
 const LONG_SCAN_MS = 700;
 const PROGRESS_POLL_MS = 500;
+/** A large table is scanned less often, so the age of its lists is highlighted from here on. */
+const OLD_MS = 12_000;
 
 interface TopBarProps {
   readonly about: Awaited<ReturnType<Queries['about']>> | undefined;
@@ -39,6 +42,7 @@ export function TopBar({ about, live }: TopBarProps) {
         </p>
       )}
       <Freshness live={live} />
+      <Outdated />
       {isScanLong && <Progress />}
     </header>
   );
@@ -60,12 +64,13 @@ function Progress() {
 /** Shows the age and cost of the last scan. A click takes a new one. */
 function Freshness({ live: { data, refresh } }: { readonly live: Live<Snapshot> }) {
   const age = useTime((now) => duration(now - (data?.overview.at ?? now)));
+  const isOld = useTime((now) => now - (data?.overview.at ?? now) > OLD_MS);
   if (data === undefined) return null;
   const { cost, isLong } = data;
   return (
     <button
       type="button"
-      class="freshness"
+      class={isOld ? 'freshness waits' : 'freshness'}
       title={`Each refresh reads the whole table and costs ${dollars(cost)}. Click to refresh.`}
       onClick={() => refresh(true)}
     >

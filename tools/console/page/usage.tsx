@@ -15,7 +15,9 @@ const HEIGHT = 120;
 
 /** Capacity that the table used in each minute, and its cost. */
 export function UsageView({ snapshot }: { readonly snapshot: Snapshot | undefined }) {
-  const { data: usage = [], failure } = useLive('usage', { minutes: MINUTES }, () => POLL_MS);
+  const { data, failure } = useLive('usage', { minutes: MINUTES }, () => POLL_MS);
+  // Not "$0 per month": the figures may be late, or in another account.
+  const usage = data?.some((minute) => minute.dollars > 0) ? data : [];
   const perMonth = meanOf(usage, (minute) => minute.dollars) * MONTH_MINUTES;
   return (
     <>
@@ -25,6 +27,12 @@ export function UsageView({ snapshot }: { readonly snapshot: Snapshot | undefine
           <p>
             At the rate of {describePeriod(usage)}: {dollars(perMonth)} per month (on-demand,
             us-east-1 prices).
+          </p>
+        )}
+        {data !== undefined && usage.length === 0 && (
+          <p>
+            CloudWatch has no figures of this table for the last hour. They arrive a few minutes
+            after its use, and only in the table’s own account.
           </p>
         )}
         {snapshot !== undefined && (

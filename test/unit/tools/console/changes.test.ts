@@ -2,7 +2,9 @@ import { expect, it } from 'vitest';
 import type { Overview } from '../../../../tools/admin/scan/overview.ts';
 import { changesBetween } from '../../../../tools/console/changes.ts';
 
-const nothing = { held: [], sessions: [], groups: [], documents: [], schedules: [], sequences: [] };
+const nothing = { held: [], sessions: [], groups: [], documents: [], schedules: [], endings: [] };
+
+const LATER = 15_000;
 
 /** Compares two overviews. Lists that are not given are empty. */
 function changes(before: object, after: object) {
@@ -11,7 +13,7 @@ function changes(before: object, after: object) {
 }
 
 function held(holders: readonly string[], waiting: readonly string[] = [], kind = 'lock') {
-  const ids = holders.map((id) => ({ id, label: id.replace(/\/.*/, '') }));
+  const ids = holders.map((id) => ({ id, label: id.replace(/\/.*/, ''), endsAt: LATER }));
   return { held: [{ kind, name: 'deploy', holders: ids, waiting }] };
 }
 
@@ -38,7 +40,7 @@ it('reports no handover from a process to itself, or from several to one', () =>
 
 it('does not say who has released a claim, or that anybody has', () => {
   expect(changes(held(['job-1'], [], 'claims'), {})).toMatchObject([
-    { kind: 'claims', event: 'unclaimed', from: 'job-1' },
+    { kind: 'claims', event: 'gone', from: 'job-1' },
   ]);
 });
 
@@ -74,7 +76,12 @@ it('reports the start and the end of a run, but not its hold', () => {
 
 it('reports members and living sessions', () => {
   const group = (...states: readonly string[]) => ({
-    groups: [{ name: 'resizers', members: states.map((state, id) => ({ id: `${id}`, state })) }],
+    groups: [
+      {
+        name: 'resizers',
+        members: states.map((state, id) => ({ id: `${id}`, state, endsAt: LATER })),
+      },
+    ],
   });
   const events = (before: object, after: object) =>
     changes(before, after).map(({ event, from, to }) => [event, from ?? to]);
@@ -97,4 +104,43 @@ it('tells a member that falls sick or recovers from one that shuts down', () => 
   expect(changes(sick, sick)).toEqual([]);
   expect(changes(sick, group('active'))).toMatchObject([{ event: 'active' }]);
   expect(changes(sick, group('draining'))).toMatchObject([{ event: 'draining' }]);
+});
+
+const holder = { id: 'a/1', label: 'a', token: 7, endsAt: LATER };
+const heldBy = (...holders: readonly object[]) => ({ held: [{ ...lock, holders, waiting: [] }] });
+const ending = (cause: string, token = 7) => ({ endings: [{ ...lock, label: 'a', token, cause }] });
+
+it.each([
+  ['an operator has ended it', holder, ending('ended-by-force'), 'revoked'],
+  ['it was told to end', { ...holder, isEnding: true }, {}, 'revoked'],
+  ['it was taken over', holder, { at: 60_000, ...ending('taken-over') }, 'expired'],
+  ['it was dead already', { ...holder, endsAt: 50 }, {}, 'expired'],
+  ['its lease may have run out between the scans', holder, { at: 60_000 }, 'gone'],
+  ['only an earlier hold was taken over', holder, ending('taken-over', 3), 'released'],
+])('says why a holder is gone if %s', (_, old, after, event) => {
+  expect(changes(heldBy(old), after)).toMatchObject([{ event, from: 'a' }]);
+});
+
+it('reports a dead holder once, and its successor apart from it', () => {
+  const dead = { ...heldBy(holder), at: 20_000 };
+  expect(changes(heldBy(holder), dead)).toMatchObject([{ event: 'lapsed', from: 'a' }]);
+  expect(changes(dead, dead)).toEqual([]);
+  const next = { ...heldBy({ id: 'b/1', label: 'b', endsAt: 40_000 }), at: 22_000 };
+  expect(changes(dead, next)).toMatchObject([{ event: 'expired' }, { event: 'taken', to: 'b' }]);
+});
+
+it('never says that a dead member has left', () => {
+  const member = { id: 'a', incarnation: '1', state: 'active', endsAt: LATER };
+  const living = { groups: [{ name: 'resizers', members: [member], dead: [] }] };
+  const dead = { at: 20_000, groups: [{ name: 'resizers', members: [], dead: [member] }] };
+  expect(changes(living, dead)).toMatchObject([{ event: 'lapsed', from: 'a' }]);
+  expect(changes(dead, { at: 22_000 })).toEqual([]);
+  expect(changes(living, { at: 22_000 })).toMatchObject([{ event: 'absent', from: 'a' }]);
+});
+
+it('reports neither an aborted rollout nor a deletion as a publication', () => {
+  const next = (fields: object) => ({ documents: [{ name: 'limits', version: 2, ...fields }] });
+  const aborted = next({ rolloutState: { state: 'aborted' } });
+  expect(changes({}, aborted)).toMatchObject([{ event: 'aborted', to: '2' }]);
+  expect(changes({}, next({ isDeleted: true }))).toMatchObject([{ event: 'deleted' }]);
 });

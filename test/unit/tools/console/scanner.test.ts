@@ -69,7 +69,7 @@ it('spends at most ten cents an hour on a large table', () => {
   const cost = (30e6 / 4_096) * 0.125e-6;
   const intervalMs = intervalFor(cost, 1_500);
   expect((cost * 3_600_000) / intervalMs).toBeCloseTo(0.1);
-  expect(intervalFor(cost / 100, 1_500)).toBe(15_000);
+  expect(intervalFor(cost / 100, 500)).toBe(5_000);
 });
 
 it.each([
@@ -98,4 +98,23 @@ it('repeats a long scan that has failed only when asked', async () => {
   await expect(scanner.latest(false)).rejects.toMatchObject({ code: 'access-denied' });
   await expect(scanner.latest(false)).rejects.toMatchObject({ code: 'access-denied' });
   expect((await scanner.latest(true)).overview.sessions).toHaveLength(12);
+});
+
+it.each([
+  ['a small table', 0],
+  ['a table of several pages', 3],
+])('scans %s again soon after a stall', async (_, stalledPage) => {
+  await using table = await startLargeTable({
+    megabytes: 12,
+    beforePage: async (number) => {
+      if (number !== stalledPage) return undefined;
+      table.advance(30_000);
+      return number === 0 ? { status: 200, body: { Items: [] } } : undefined;
+    },
+  });
+  const scanner = new Scanner(table.holdfast);
+  expect(await scanner.latest(false)).toMatchObject({ isLong: false, nextInMs: 0 });
+  const pages = table.countPages();
+  await scanner.latest(false);
+  expect(table.countPages()).toBeGreaterThan(pages);
 });
