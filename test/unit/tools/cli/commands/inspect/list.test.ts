@@ -1,6 +1,10 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { once } from '../../../../../../lib/api/once.ts';
 import { config } from '../../../../../../lib/config/index.ts';
+import { runtimeOf } from '../../../../../../lib/core/runtime/runtime.ts';
+import { MEMBER } from '../../../../../../lib/core/table/schema.ts';
+import { group } from '../../../../../../lib/group/index.ts';
+import { enter } from '../../../../../../lib/group/rows.ts';
 import type { Holdfast } from '../../../../../../lib/index.ts';
 import { localHoldfast } from '../../../../../../lib/local/index.ts';
 import { end, show } from '../../../../../../tools/cli/commands/holds/held.ts';
@@ -40,6 +44,18 @@ test('ls once counts the keys that it does not list', async () => {
       hint,
     ]);
   });
+});
+
+test('ls group counts dead members apart from the living', async () => {
+  await group(holdfast, 'resizers').join({ id: 'living' });
+  const [living = expect.unreachable()] = (await group(holdfast, 'resizers').view()).members;
+  const { client } = runtimeOf(holdfast);
+  const row = client.addressOf({ kind: 'group', name: 'resizers', part: `${MEMBER}killed#1` });
+  const lastBeat = { n: 1, until: client.time.latest() - 60_000, label: 'web-2', isKnown: false };
+  await client.write(enter(row, lastBeat, living), () => undefined);
+  const { data, text } = await list(contextOf(holdfast), 'group');
+  expect(data).toMatchObject([{ members: [{ id: 'living' }], dead: [{ id: 'killed' }] }]);
+  expect(text).toMatch(/^MEMBERS +DEAD +NAME\n1 +1 +resizers$/);
 });
 
 test('kinds can be named in the plural, and an unknown kind is an error', async () => {
