@@ -87,7 +87,7 @@ test('end asks, and releases one owner or all', async () => {
     data: ['job-2'],
   });
   expect(await owners()).toEqual(['job-1', 'job-3']);
-  expect((await end(contextOf(holdfast), ending(undefined), { yes: true })).data).toEqual([
+  expect((await end(contextOf(holdfast), ending(undefined), { yes: true, all: true })).data).toEqual([
     'job-1',
     'job-3',
   ]);

@@ -50,12 +50,22 @@ test('ls lists holds, and show and end accept the names from that list', async (
   await expect(end(contextOf(holdfast), all)).rejects.toThrow('--yes');
   const other = await end(contextOf(holdfast), { ...all, id: 'other/1' }, { yes: true });
   expect(other).toMatchObject({ exitCode: 1, text: 'other/1 does not hold lock "album\\n7".' });
-  expect(await end(contextOf(holdfast), all, { yes: true })).toMatchObject({
+  expect(await end(contextOf(holdfast), all, { yes: true, all: true })).toMatchObject({
     data: [expect.stringMatching(/\//)],
   });
   expect(await hold.release()).toEqual({ outcome: 'lost' });
   expect(await show(contextOf(holdfast), 'lock', 'album\n7')).toMatchObject({ exitCode: 1 });
   await slot.release();
+});
+
+test.each(['lock', 'claims'])('end %s --yes needs either an id or --all', async (kind) => {
+  await using hold = await holdfast.lock('deploy').acquire();
+  const target = { kind, name: 'deploy', id: undefined };
+  await expect(end(contextOf(holdfast), target, { yes: true })).rejects.toThrow(/show .*--all/);
+  const both = end(contextOf(holdfast), { ...target, id: 'a' }, { yes: true, all: true });
+  await expect(both).rejects.toThrow('either');
+  expect(hold.signal.aborted).toBe(false);
+  expect(await holdfast.lock('deploy').isHeld()).toBe(true);
 });
 
 test('end says if the lock is free yet, and history says who lost it', async () => {
@@ -126,7 +136,7 @@ test('end works without reading the session, and does not call the holder expire
   const { stage, hold, holdfast, network } = await begin(60_000);
   network.onEvery(THROTTLED, isCheck);
   const { text } = await stage.run(
-    end(contextOf(holdfast), { ...LOCK, id: undefined }, { yes: true }),
+    end(contextOf(holdfast), { ...LOCK, id: undefined }, { yes: true, all: true }),
   );
   expect(text).toContain('It is still held. If the holder is dead, it stays so until its lease is');
   await stage.until(() => hold.signal.aborted);
