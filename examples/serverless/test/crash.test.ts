@@ -16,7 +16,7 @@ import { expect, onTestFinished, test } from 'vitest';
 test('the last seats are sold once and queued, whatever fails', { timeout: 600_000 }, async () => {
   const file = await bundle('src/orders.ts');
   const queue = await startQueue();
-  const stack = await startLocalStack({ tables: { data: ['id'] }, readLagMs: 60_000 });
+  const stack = await startLocalStack({ tables: { data: ['id'] } });
   onTestFinished(() => stack.stop());
   const documents = DynamoDBDocument.from(new DynamoDBClient(stack.clientConfig));
 

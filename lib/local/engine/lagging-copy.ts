@@ -13,6 +13,8 @@ export interface ReadLag {
    * holder's writes, which would hide the very bug that the lag is for.
    */
   readonly exceptTable: string;
+  /** True if only the requests of a crash test's handler lag. @default false */
+  readonly isOnlyForHandler?: boolean;
 }
 
 interface PendingWrite {
@@ -51,6 +53,10 @@ export class LaggingCopy {
       if (lagging.#isCopied(key)) await lagging.#copy.store.db.batch([{ type: 'put', key, value }]);
     }
     return lagging;
+  }
+
+  get isOnlyForHandler(): boolean {
+    return this.#lag.isOnlyForHandler ?? false;
   }
 
   /** Returns the copy's store if `request` is an eventually consistent read of a table that lags. */

@@ -148,10 +148,11 @@ const cancellation = {
   },
 };
 
-describeProgram(stack, 'the cancellation that refunds a payment in a later invocation', {
-  ...cancellation,
-  workOfRetry: `Holdfast writes [once ${KEY}]`,
-});
+describeProgram(
+  stack,
+  'the cancellation that refunds a payment in a later invocation',
+  cancellation,
+);
 
 // Retries get no faults, so only without the wait do faults strike around the refund.
 describeProgram(stack, 'the cancellation for a provider that lists each charge at once', {

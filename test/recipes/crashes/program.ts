@@ -35,8 +35,6 @@ interface Program<Result> extends Omit<CrashTestOptions<Result>, keyof Selection
   readonly services?: Services;
   readonly env?: (standInUrl: string) => Record<string, string>;
   readonly survivesLateWrites?: boolean;
-  /** A write that only a retry sends, of which the crash test must warn. Another test covers it. */
-  readonly workOfRetry?: string;
   readonly limit?: Limit;
   readonly controls?: readonly Control[];
 }
@@ -46,7 +44,7 @@ export function describeProgram<Result>(
   title: string,
   program: Program<Result>,
 ): void {
-  const { source, folder, services, env, survivesLateWrites, workOfRetry, ...rest } = program;
+  const { source, folder, services, env, survivesLateWrites, ...rest } = program;
   const { limit, controls, ...options } = rest;
 
   async function run(selection: Selection, edit?: Edit): Promise<void> {
@@ -69,9 +67,7 @@ export function describeProgram<Result>(
       const { retryDelaysMs, faults } = limit ?? {};
       await run(retryDelaysMs ? { retryDelaysMs } : { skip: faults });
       // On Node 20, the SDK's first client warns of that version.
-      expect(warnings.filter((text) => !text.startsWith('NodeVersionSupport'))).toEqual(
-        workOfRetry ? [expect.stringContaining(`gets no faults: ${workOfRetry}`)] : [],
-      );
+      expect(warnings.filter((text) => !text.startsWith('NodeVersionSupport'))).toEqual([]);
     });
 
     if (survivesLateWrites) test('survives a late write', () => run({ faults: ['late-write'] }));

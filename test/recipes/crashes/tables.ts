@@ -20,7 +20,7 @@ interface Tables {
 
 /** Starts a local stack for the tests of a file. A read that isn't consistent lags. */
 export async function startTables(tables: LocalStackOptions['tables'] = {}): Promise<Tables> {
-  const stack = await startLocalStack({ tables, readLagMs: 60_000 });
+  const stack = await startLocalStack({ tables });
   const documents = DynamoDBDocument.from(new DynamoDBClient(stack.clientConfig));
   // This also ends a crash test that has timed out.
   afterEach(() => stack.reset());

@@ -13,7 +13,9 @@ export function isSetInNpmrc(environment: NodeJS.ProcessEnv, flag: string, value
   const setting = new RegExp(`^[ \\t]*${name}[ \\t]*(?:=(.*))?$`, 'gim');
   const text = [join(root, '.npmrc'), ofUser, ofMachine].map(readIfAny).join('\n');
   // A variable in the setting can stand for any value.
-  return [...text.matchAll(setting)].some(([, given = 'true']) => /\$\{/.test(given) || plain(given) === value);
+  return [...text.matchAll(setting)].some(
+    ([, given = 'true']) => /\$\{/.test(given) || plain(given) === value,
+  );
 }
 
 /** Removes the comment after a value, and its quotes. */

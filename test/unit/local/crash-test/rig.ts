@@ -39,8 +39,8 @@ export function saveHandler(body: string): string {
 export const QUICK: CrashTestOptions = { events: [{}], faults: ['kill-after'], check() {} };
 
 /** Starts a stack with the table `data`, for the rest of the test. */
-export async function startRig() {
-  const stack = await startLocalStack({ tables: { data: ['id'] }, readLagMs: 60_000 });
+export async function startRig(options: { readonly readLagMs?: number } = {}) {
+  const stack = await startLocalStack({ tables: { data: ['id'] }, ...options });
   onTestFinished(() => stack.stop());
   const table = DynamoDBDocument.from(new DynamoDB(stack.clientConfig));
   const TableName = 'data';
@@ -49,6 +49,7 @@ export async function startRig() {
     crash: (body: string, options: Partial<CrashTestOptions> = {}) =>
       stack.crashTest(saveHandler(body), { ...QUICK, ...options }),
     put: (id: string) => table.put({ TableName, Item: { id } }),
+    peek: async (id: string) => (await table.get({ TableName, Key: { id } })).Item,
     get: async (id: string) =>
       (await table.get({ TableName, Key: { id }, ConsistentRead: true })).Item,
   };

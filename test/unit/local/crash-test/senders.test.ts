@@ -2,19 +2,37 @@ import { describe, expect, it } from 'vitest';
 import {
   fifoGroupsOf,
   findConcurrent,
-  isAsynchronous,
+  ignoresStatus,
+  retryDelaysOf,
 } from '../../../../lib/local/crash-test/senders.ts';
 
+const ASYNCHRONOUS = [1, 2];
+const STREAM = [0, 1, 5, 30];
+const USUAL = [1, 5, 30];
+
 it.each([
-  [{ Records: [{ EventSource: 'aws:sns' }] }, true],
-  [{ Records: [{ eventSource: 'aws:s3' }] }, true],
-  [{ 'detail-type': 'Order placed' }, true],
-  [{ Records: [{ eventSource: 'aws:sqs' }] }, false],
-  [{ Records: [{ eventSource: 'aws:dynamodb' }] }, false],
-  [null, false],
-])('only Lambda retries the event %j: %s', (event, expected) => {
-  expect(isAsynchronous(event)).toBe(expected);
-});
+  [{ Records: [{ EventSource: 'aws:sns' }] }, ASYNCHRONOUS, true],
+  [{ Records: [{ eventSource: 'aws:s3' }] }, ASYNCHRONOUS, true],
+  [{ Records: [{ eventSource: 'aws:ses' }] }, ASYNCHRONOUS, true],
+  [{ 'detail-type': 'Order placed' }, ASYNCHRONOUS, true],
+  [{ awslogs: { data: '' } }, ASYNCHRONOUS, true],
+  [{ alarmArn: 'arn:aws:cloudwatch:eu-west-1:1:alarm:errors' }, ASYNCHRONOUS, true],
+  [{ schedule: 'arn:aws:scheduler:eu-west-1:1:schedule/default/report' }, ASYNCHRONOUS, true],
+  [{ Records: [{ eventSource: 'aws:dynamodb' }] }, STREAM, true],
+  [{ Records: [{ eventSource: 'aws:kinesis' }] }, STREAM, true],
+  [{ eventSource: 'aws:kafka', records: {} }, STREAM, true],
+  [{ eventSource: 'SelfManagedKafka', records: {} }, STREAM, true],
+  [{ Records: [{ eventSource: 'aws:sqs' }] }, USUAL, true],
+  [{ eventSource: 'aws:rmq' }, USUAL, true],
+  [{ schedule: 'weekly' }, USUAL, false],
+  [null, USUAL, false],
+])(
+  'the sender of %j retries after %j minutes, and ignores a status: %s',
+  (event, minutes, ignores) => {
+    expect(retryDelaysOf(event).map((ms) => ms / 60_000)).toEqual(minutes);
+    expect(ignoresStatus(event)).toBe(ignores);
+  },
+);
 
 describe('a queue', () => {
   /** Each message is its queue and its group, of which a dash leaves one out. */

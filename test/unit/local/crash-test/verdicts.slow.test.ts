@@ -95,21 +95,6 @@ describe('a loop of default reads', () => {
   });
 });
 
-it('a payment that waits for its order gets a warning, whose advice finds its bug', async () => {
-  const { crash, get, put } = await startRig();
-  const warnings = captureWarnings();
-  const handler = `${LAGGING_GET}
-    if (event === 'order') return put('order');
-    if (!(await peek('order'))) throw new Error('no order');
-    if (await put('seen', IF_NEW).catch(() => false)) await put('credit');`;
-  const options = { events: ['order', 'pay'], check: async () => Boolean(await get('credit')) };
-  await crash(handler, options);
-  expect(warnings).toEqual([expect.stringMatching(/events\[1\] .* only in a retry.*id=seen/)]);
-  const advised = crash(handler, { ...options, setup: () => put('order') });
-  expect(await reportOf(advised)).toContain('killed just after: PutItem data id=seen');
-  expect(warnings).toHaveLength(1);
-});
-
 it('an overlap that never takes place gets a warning, and one that does finds the bug', async () => {
   const { crash, get } = await startRig();
   const warnings = captureWarnings();
@@ -139,20 +124,16 @@ describe('a claim that blocks the retries of its event', () => {
     return { runs, checks, done: await get('done') };
   }
 
-  it('gets a warning if Lambda would drop the event, whose advice shows the loss', async () => {
-    const rig = await startRig();
-    const warnings = captureWarnings();
-    expect(await testClaim(rig, 5, BRIDGE)).toMatchObject({ runs: 2, done: { id: 'done' } });
-    expect(warnings).toEqual([expect.stringMatching(/'kill-after .* Lambda never makes/)]);
-    const advised = testClaim(rig, 5, BRIDGE, [60_000, 120_000]);
-    expect(await reportOf(advised)).toContain('fails in every retry');
+  it('fails the test if Lambda would drop the event', async () => {
+    const test = testClaim(await startRig(), 5, BRIDGE);
+    expect(await reportOf(test)).toMatch(/both retries that Lambda makes.*'kill-after /s);
   });
 
   it.each([
     ["Lambda's second retry", 2, BRIDGE, undefined],
     ['a queue', 5, { Records: [{ eventSource: 'aws:sqs' }] }, undefined],
     ['a sender with delays of its own', 5, BRIDGE, [60_000, 300_000]],
-  ])('gets none if %s outlasts it', async (_, minutes, event, delays) => {
+  ])('passes if %s outlasts it', async (_, minutes, event, delays) => {
     const rig = await startRig();
     const warnings = captureWarnings();
     expect(await testClaim(rig, minutes, event, delays)).toMatchObject({ runs: 2, checks: 2 });

@@ -10,7 +10,9 @@ async function update(...options: string[]) {
   const limits = config(holdfast, 'limits');
   await limits.publish({ payouts: true });
   const words = ['config', 'update', 'limits', 'payouts=false', ...options];
-  const { exitCode, stderr } = await runWords(words, { open: async () => new Holdfast({ engine }) });
+  const { exitCode, stderr } = await runWords(words, {
+    open: async () => new Holdfast({ engine }),
+  });
   return { exitCode, stderr, notes: (await limits.history()).map(({ note }) => note) };
 }
 

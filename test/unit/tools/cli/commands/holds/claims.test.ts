@@ -87,10 +87,9 @@ test('end asks, and releases one owner or all', async () => {
     data: ['job-2'],
   });
   expect(await owners()).toEqual(['job-1', 'job-3']);
-  expect((await end(contextOf(holdfast), ending(undefined), { yes: true, all: true })).data).toEqual([
-    'job-1',
-    'job-3',
-  ]);
+  expect(
+    (await end(contextOf(holdfast), ending(undefined), { yes: true, all: true })).data,
+  ).toEqual(['job-1', 'job-3']);
   expect((await list(contextOf(holdfast), undefined)).text).toMatch(/^Nothing is held/);
   expect((await list(contextOf(holdfast), 'claims')).text).toMatch(/^No claim is held/);
 });

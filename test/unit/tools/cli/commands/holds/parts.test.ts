@@ -13,7 +13,11 @@ const untilAborted = ({ signal }: { readonly signal: AbortSignal }) =>
   new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve()));
 
 const endWhole = (holdfast: Holdfast, kind: string, id?: string) =>
-  end(contextOf(holdfast), { kind, name: 'x', id, immediate: true }, { yes: true, all: id === undefined });
+  end(
+    contextOf(holdfast),
+    { kind, name: 'x', id, immediate: true },
+    { yes: true, all: id === undefined },
+  );
 
 test('show lists the slots that are held, and end only says how to choose one', async () => {
   await using holdfast = await localHoldfast();
