@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import type { LocalStack } from '../../lib/local/index.ts';
+import type { LocalStack, LocalStackOptions } from '../../lib/local/index.ts';
 import { collectGarbage } from '../../test/support/garbage.ts';
 import { buildRelease, LATEST_RELEASE } from '../../test/support/git/releases.ts';
 import { buildThisRelease } from '../common/functions.ts';
@@ -57,15 +57,16 @@ export const cost: Section = {
   },
 };
 
-async function prepareBuild(folder: string): Promise<LocalStack> {
+async function prepareBuild(folder: string, options?: LocalStackOptions): Promise<LocalStack> {
   const local = await import(pathToFileURL(join(folder, 'dist/lib/local/index.mjs')).href);
-  return prepare(local.startLocalStack);
+  return prepare(local.startLocalStack, options);
 }
 
 export const release: Section = {
   name: 'release',
   async run(scale) {
-    await using released = await prepareBuild(buildRelease(LATEST_RELEASE));
+    // The release's reads lag only with this option.
+    await using released = await prepareBuild(buildRelease(LATEST_RELEASE), { readLagMs: 60_000 });
     await using today = await prepareBuild(await buildThisRelease());
     const rounds = scale === 'full' ? 4 : 1;
     const figures: Figure[] = [];

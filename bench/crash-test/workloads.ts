@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { build } from 'esbuild';
-import { type LocalStack, startLocalStack } from '../../lib/local/index.ts';
+import { type LocalStack, type LocalStackOptions, startLocalStack } from '../../lib/local/index.ts';
 
 export interface Workload {
   readonly handler: keyof typeof import('./handlers.ts');
@@ -24,7 +24,10 @@ const BUNDLE = resolve('.build/bench/crash-test/handlers.cjs');
  *
  * @param start of another build than today's sources
  */
-export async function prepare(start = startLocalStack): Promise<LocalStack> {
+export async function prepare(
+  start = startLocalStack,
+  options: LocalStackOptions = {},
+): Promise<LocalStack> {
   await build({
     entryPoints: ['bench/crash-test/handlers.ts'],
     outfile: BUNDLE,
@@ -33,7 +36,7 @@ export async function prepare(start = startLocalStack): Promise<LocalStack> {
     platform: 'node',
     mainFields: ['module', 'main'],
   });
-  return start({ tables: { data: ['id'] }, readLagMs: 60_000 });
+  return start({ tables: { data: ['id'] }, ...options });
 }
 
 /** Runs a crash test with the default faults, and returns the number of its runs. */

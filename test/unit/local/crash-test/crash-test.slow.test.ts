@@ -101,3 +101,47 @@ describe('a call to another AWS service', () => {
     expect(report).toContain(`lacks a stand-in for ${service}.`);
   });
 });
+
+describe('a crash test that its runner has given up', () => {
+  const countResources = () =>
+    process.getActiveResourcesInfo().filter((kind) => /TCPServerWrap|MessagePort/.test(kind))
+      .length;
+
+  it('ends at a reset, and leaves no thread, port, or write', async () => {
+    const { crash, stack, get } = await startRig();
+    const before = countResources();
+    const ended = crash(`for (;;) await put('a');`).catch((error) => error);
+    await vi.waitUntil(() => get('a'), 20_000);
+    expect(countResources()).toBeGreaterThan(before);
+    await expect(crash('')).rejects.toThrow('another crashTest is still running');
+    await stack.reset();
+    expect(await ended).toMatchObject({ code: 'closed' });
+    expect(await get('a')).toBeUndefined();
+    expect(countResources()).toBeLessThanOrEqual(before);
+    expect(await crash(`await put('b');`, { setup: () => stack.reset() })).toEqual({ runs: 2 });
+  });
+
+  it('ends at a stop before its first thread has started', async () => {
+    const { crash, stack } = await startRig();
+    const ended = crash('').catch((error) => error);
+    const stopped = stack.stop();
+    await expect(crash('')).rejects.toMatchObject({ code: 'closed' });
+    await stopped;
+    expect(await ended).toMatchObject({ code: 'closed' });
+  });
+
+  it("leaves none of its setup's items to the next test, and can't reset that test", async () => {
+    const { crash, stack, put, get } = await startRig();
+    const [begun, lateReset] = [createDeferred<void>(), createDeferred<unknown>()];
+    async function setup() {
+      begun.resolve();
+      for (const id of 'abcdefgh') await put(id);
+      lateReset.resolve(await stack.reset().catch((error) => error));
+    }
+    const ended = crash('', { setup }).catch((error) => error);
+    await begun.promise;
+    await stack.reset();
+    expect(await lateReset.promise).toBe(await ended);
+    expect(await get('h')).toBeUndefined();
+  });
+});

@@ -46,7 +46,7 @@ describe('work that only a retry does', () => {
   });
 
   it('passes if it can be repeated', async () => {
-    expect(await testPayment(`await put('other'); await put('credit');`)).toEqual({ runs: 3 });
+    expect(await testPayment(`await put('other'); await put('credit');`)).toEqual({ runs: 4 });
   });
 
   it('gets no fault in the last attempt', async () => {

@@ -72,14 +72,14 @@ test('end says if the lock is free yet, and history says who lost it', async () 
   await using hold = await holdfast.lock('stuck').acquire({ leaseMs: 600_000 });
   expect((await history(holdfast, 'lock', 'stuck', 20)).data).toEqual([]);
   const target = { kind: 'lock', name: 'stuck', id: undefined };
-  const told = await end(contextOf(holdfast), target, { yes: true });
+  const told = await end(contextOf(holdfast), target, { yes: true, all: true });
   expect(told.text).toMatch(/still held.* dead.* for (9|10) min more.\n.*stuck \S+ --immediate/);
   expect(told).toEqual({ text: told.text, data: [expect.any(String)] });
   expect((await list(contextOf(holdfast), 'locks')).text).toMatch(/\(ending\) .* stuck/);
   const { text: freed } = await end(
     contextOf(holdfast),
     { ...target, immediate: true },
-    { yes: true },
+    { yes: true, all: true },
   );
   expect(freed).toContain('acquire it now');
   expect(freed).not.toContain('--immediate');
