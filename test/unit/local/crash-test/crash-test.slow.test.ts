@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { createDeferred } from '../../../../lib/core/util/deferred.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
 import { reportOf, startRig } from './rig.ts';
 
 describe('an event that fails in every retry', () => {
@@ -95,19 +94,11 @@ describe('a call to another AWS service', () => {
   it.each([
     ['sns', publish],
     ['an AWS service over HTTP/2', overHttp2],
-  ])('gets one warning if the handler swallows its refusal: %s', async (service, call) => {
+  ])('fails the test, although the handler swallows its refusal: %s', async (service, call) => {
     const { crash } = await startRig();
-    const warnings = captureWarnings();
-    await crash(`await put('a'); await new Promise((done) => ${call});`);
-    expect(warnings).toEqual([expect.stringContaining(`lacks a stand-in for ${service}.`)]);
-  });
-
-  it('stands in the report instead if the run fails', async () => {
-    const { crash } = await startRig();
-    const warnings = captureWarnings();
-    const test = crash(`await new Promise((done) => ${publish});`, { check: () => false });
-    expect(await reportOf(test)).toMatch(/A {2}calls sns.*lacks a stand-in for sns/s);
-    expect(warnings).toEqual([]);
+    const report = await reportOf(crash(`await put('a'); await new Promise((done) => ${call});`));
+    expect(report).toContain(`A  calls ${service}`);
+    expect(report).toContain(`lacks a stand-in for ${service}.`);
   });
 });
 
