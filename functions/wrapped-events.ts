@@ -1,0 +1,57 @@
+/** Finds events of Holdfast in an input that `onChanges` can't handle. A success would drop them. */
+
+import { InvalidArgumentError } from '../lib/core/util/errors.ts';
+import { EVENT_SOURCE } from './events.ts';
+
+/** Enough for an event in SNS in SQS, inside the input of a state machine. */
+const DEPTH_MAX = 12;
+/** Each detail has one of these, beside `v`, `namespace`, and `name`. */
+const DETAIL_FIELDS = ['sequence', 'revision', 'change', 'member', 'term', 'token'];
+
+/**
+ * Lets pings, foreign events, and foreign records pass.
+ *
+ * @throws `invalid-argument` if the input has an event of Holdfast, or the detail of one
+ */
+export function refuseWrapped(input: unknown): void {
+  if (containsEvent(input, DEPTH_MAX))
+    throw unreadableEvent('a batch, a wrapper, or a part of one');
+}
+
+export function unreadableEvent(got: string): InvalidArgumentError {
+  const message =
+    `the handler of onChanges() takes one whole event from EventBridge, but got ${got}. Make the ` +
+    'function the target of the rule, without an input path, or unwrap the event. Behind SQS, ' +
+    'await handler(JSON.parse(record.body), context) for each record';
+  return new InvalidArgumentError('event', 'an event from EventBridge', undefined, message);
+}
+
+function containsEvent(value: unknown, depth: number): boolean {
+  if (depth === 0) return false;
+  if (typeof value === 'string') return containsEvent(parseEncoded(value), depth - 1);
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return false;
+  const members = value as Readonly<Record<string, unknown>>;
+  // Another source's event may quote one of ours, as when Step Functions reports on an execution.
+  if (typeof members.source === 'string' && 'detail-type' in members) {
+    return members.source === EVENT_SOURCE;
+  }
+  if (members.source === EVENT_SOURCE && 'detail' in members) return true;
+  return isDetail(members) || Object.values(members).some((each) => containsEvent(each, depth - 1));
+}
+
+function isDetail(members: Readonly<Record<string, unknown>>): boolean {
+  const { v, namespace, name } = members;
+  const hasResource = typeof namespace === 'string' && typeof name === 'string';
+  return typeof v === 'number' && hasResource && DETAIL_FIELDS.some((field) => field in members);
+}
+
+/** Queues and topics carry JSON, and Kinesis and Kafka carry it in base64, where `{"` is `eyJ`. */
+function parseEncoded(text: string): unknown {
+  const json = text.startsWith('eyJ') ? Buffer.from(text, 'base64').toString() : text;
+  if (!/^\s*[[{"]/.test(json)) return undefined;
+  try {
+    return JSON.parse(json);
+  } catch {
+    return undefined;
+  }
+}
