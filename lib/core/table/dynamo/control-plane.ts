@@ -16,6 +16,7 @@ interface Operations {
   CreateTable: { input: Sdk.CreateTableInput; output: unknown };
   DescribeTable: { input: Sdk.DescribeTableInput; output: Sdk.DescribeTableOutput };
   DescribeTimeToLive: { input: Sdk.DescribeTimeToLiveInput; output: Sdk.DescribeTimeToLiveOutput };
+  Scan: { input: Sdk.ScanInput; output: Sdk.ScanOutput };
   UpdateTable: { input: Sdk.UpdateTableInput; output: unknown };
   UpdateTimeToLive: { input: Sdk.UpdateTimeToLiveInput; output: unknown };
 }
@@ -63,6 +64,11 @@ export async function unlessUnsupportedOrDone<T>(work: Promise<T>): Promise<T | 
     if (UNSUPPORTED_OR_DONE.includes(nameOf(error))) return undefined;
     throw error;
   }
+}
+
+/** True for the table of an emulator, whatever Region its clients name. */
+export function isLocalArn(arn: string | undefined): boolean {
+  return arn?.includes(':000000000000:') === true;
 }
 
 export function nameOf(error: unknown): string {
