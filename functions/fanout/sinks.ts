@@ -1,7 +1,9 @@
+import type { DynamoDB, UpdateItemInput } from '@aws-sdk/client-dynamodb';
 import { EventBridgeClient, PutEventsCommand } from '@aws-sdk/client-eventbridge';
 import type { HintMessage } from '../../lib/integrations/mqtt/message.ts';
 import { topicOf } from '../../lib/integrations/mqtt/topic.ts';
-import { openQueue, type WatchedGroup } from '../sentinel/queue.ts';
+import { openQueue, type Watched } from '../sentinel/queue.ts';
+import { parkStart } from '../sentinel/rows.ts';
 import { CLIENT_SETTINGS, type fanOutSettings } from '../settings.ts';
 import { type EventEntry, errorsOfEntries } from './entries.ts';
 import type { Sinks } from './fan-out.ts';
@@ -9,12 +11,13 @@ import type { Sinks } from './fan-out.ts';
 type Settings = ReturnType<typeof fanOutSettings>;
 
 /** Creates the clients for the event bus, the broker and the sentinel's queue. */
-export async function openSinks({ push, sentinelQueueUrl }: Settings): Promise<Sinks> {
+export async function openSinks({ table, push, sentinelQueueUrl }: Settings): Promise<Sinks> {
   const client = new EventBridgeClient(CLIENT_SETTINGS);
   return {
     putEvents: (entries) => putEvents(client, entries),
     sendHint: push && (await openBroker(push)),
     sendStart: sentinelQueueUrl === undefined ? undefined : await openStarts(sentinelQueueUrl),
+    parkStart: openParking(table),
   };
 }
 
@@ -26,9 +29,26 @@ async function putEvents(
   return errorsOfEntries(entries.length, response.Entries ?? []);
 }
 
-async function openStarts(queueUrl: string): Promise<(group: WatchedGroup) => Promise<void>> {
+async function openStarts(queueUrl: string): Promise<(watched: Watched) => Promise<void>> {
   const send = await openQueue(queueUrl);
-  return (group) => send({ kind: 'start', ...group }, 0);
+  return (watched) => send({ kind: 'start', ...watched }, 0);
+}
+
+function openParking(TableName: string): (watched: Watched) => Promise<void> {
+  let client: DynamoDB | undefined;
+  return async (watched) => {
+    // Loaded on demand, because a healthy fan-out never writes to the table.
+    const sdk = await import('@aws-sdk/client-dynamodb');
+    client ??= new sdk.DynamoDB(CLIENT_SETTINGS);
+    const { key, update, names, values } = parkStart(TableName, watched, Date.now());
+    await client.updateItem({
+      TableName,
+      Key: key,
+      UpdateExpression: update,
+      ExpressionAttributeNames: names,
+      ExpressionAttributeValues: values,
+    } as UpdateItemInput);
+  };
 }
 
 async function openBroker(

@@ -17,8 +17,9 @@ const send = await openQueue(queueUrl);
 const instances = new Map<string, Holdfast>();
 
 /**
- * Lambda function that removes dead members from groups without followers. Invoked by the
- * sentinel's queue, and by a schedule that restarts chains whose message got lost.
+ * Lambda function that removes dead members from groups without followers, and announces rollouts
+ * that reach 100%. Invoked by the sentinel's queue, and by a schedule that restarts chains whose
+ * message got lost.
  */
 export async function handler(
   event: { readonly Records?: readonly QueueRecord[] },
@@ -33,7 +34,7 @@ export async function handler(
 }
 
 /**
- * Handles the messages of a batch in parallel. They belong to different groups, or are copies.
+ * Handles the messages of a batch in parallel. They belong to different chains, or are copies.
  * Returns those that the queue has to deliver again.
  */
 async function serveAll(

@@ -1,0 +1,37 @@
+import type { HintMessage } from '../../lib/integrations/mqtt/message.ts';
+import type { Watched } from '../sentinel/queue.ts';
+import { type Change, topicOf } from './change.ts';
+import { Courier } from './courier.ts';
+
+type Target = 'bus' | 'broker' | 'sentinel';
+
+/** Enough for three messages about each record of 30 full batches, each of another shard. */
+const REMEMBERED_MAX = 9_000;
+
+/**
+ * What an execution environment knows from its earlier batches. Losing it is safe: events are then
+ * repeated, watchers poll, and the sentinel finds its starts in the table.
+ */
+export class FanOutMemory {
+  readonly hints = new Courier<HintMessage>();
+  readonly starts = new Courier<Watched>();
+  readonly #done = new Set<string>();
+
+  /** True if an earlier delivery of the change needs no repetition for this target. */
+  isDone(target: Target, change: Change): boolean {
+    return this.#done.has(keyOf(target, change));
+  }
+
+  /** Remembers changes that Lambda will deliver again for the sake of another message. */
+  noteDone(target: Target, changes: readonly Change[]): void {
+    for (const change of changes) this.#done.add(keyOf(target, change));
+    for (const key of this.#done) {
+      if (this.#done.size <= REMEMBERED_MAX) break;
+      this.#done.delete(key);
+    }
+  }
+}
+
+function keyOf(target: Target, change: Change): string {
+  return `${target} ${change.sequenceNumber} ${change.sequence} ${topicOf(change)}`;
+}
