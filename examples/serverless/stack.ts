@@ -15,7 +15,7 @@ const queue = new Queue(stack, 'Placed', {
   visibilityTimeout: Duration.minutes(3),
   deadLetterQueue: { queue: new Queue(stack, 'Failed'), maxReceiveCount: 5 },
 });
-const parts = { fanOut: true, sentinel: true };
+const parts = { fanOut: true };
 const coordination = new Holdfast(stack, 'Coordination', { ...parts, ...temporary });
 
 function createFunction(name: string): NodejsFunction {

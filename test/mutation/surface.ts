@@ -2,9 +2,11 @@
 export { errorsOfEntries } from '../../functions/fanout/entries.ts';
 export { filtersFor } from '../../functions/fanout/event-types.ts';
 export { fanOut } from '../../functions/fanout/fan-out.ts';
+export { FanOutMemory } from '../../functions/fanout/memory.ts';
 export { notesOf } from '../../functions/fanout/notes.ts';
 export { sweepGarbage } from '../../functions/garbage/sweep.ts';
 export { onChanges } from '../../functions/on-changes.ts';
+export { parkStart } from '../../functions/sentinel/rows.ts';
 export { partsOf, restartOverdue, serve } from '../../functions/sentinel/serve.ts';
 export * from '../../lib/api/once.ts';
 export * from '../../lib/api/rate-limit.ts';

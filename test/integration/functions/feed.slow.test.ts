@@ -10,6 +10,8 @@ import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
 import { consume } from './change-scene.ts';
 import { deliver, playHistory } from './feed.ts';
+import { playRollouts } from './rollout-feed.ts';
+import { checkSideFaults } from './side-faults.ts';
 
 const SEEDS = wholeNumber('HOLDFAST_SEEDS', process.env.HOLDFAST_SEEDS || 10);
 const CONTROL_SEEDS_MAX = 60;
@@ -76,6 +78,10 @@ async function play(library: Library, seed: number) {
   const { events, notes } = await deliver(library, history.scene, { hasHints: false });
   const violations = [...checkCopy(history, events), ...checkSingleTypes(history, events)];
   for await (const violation of checkChosenTypes(library, history)) violations.push(violation);
+  const hasMembers = history.living.length > 0;
+  for await (const violation of checkSideFaults(library, history.scene, { hasMembers })) {
+    violations.push(violation);
+  }
   return { violations, events, notes };
 }
 
@@ -109,6 +115,11 @@ test.each([
   ['unwanted-releases-delivered', 1, /a lock invokes the function/],
   ['sentinel-filtered-out', 12, /the sentinel is not started/],
   ['hints-filtered-out', 4, /a hint is missing/],
+  ['hint-holds-up-the-stream', 1, /events wait for another target/],
+  ['start-holds-up-the-stream', 1, /events wait for another target/],
+  ['refused-hint-not-repeated', 1, /a refused hint is not sent again/],
+  ['unparked-start-forgotten', 1, /a join is lost/],
+  ['held-batch-repeats-its-events', 1, /an event is repeated/],
 ] as const)('the histories show the bug %s', async (bug, first, expected) => {
   captureWarnings();
   const library = await loadLibrary(bug);
@@ -116,6 +127,32 @@ test.each([
   // The first seed shows the bug today. A change of the library's requests can shift the histories.
   for (let seed = first; seed <= CONTROL_SEEDS_MAX && found === undefined; seed += 1) {
     found = (await play(library, seed)).violations.find((violation) => expected.test(violation));
+  }
+  expectFound(bug, found, expected);
+});
+
+test('a subscriber gets each rollout when it has reached 100%, and not before', {
+  timeout: 30_000 + 1_000 * SEEDS,
+}, async () => {
+  captureWarnings();
+  const [library, first] = [await loadLibrary(), propertySeed()];
+  for (let seed = first; seed < first + SEEDS; seed += 1) {
+    expect(await playRollouts(library, seed), `seed ${seed}`).toEqual([]);
+  }
+});
+
+test.each([
+  ['subscriber-switches-by-its-label', /gets a version before 100%/],
+  ['rollout-announced-at-once', /gets a version before 100%/],
+  ['rollout-unwatched', /never gets the new version/],
+  ['parked-start-never-due', /never gets the new version/],
+  ['sentinel-finishes-the-rollout', /cannot be aborted/],
+] as const)('the rollouts show the bug %s', async (bug, expected) => {
+  captureWarnings();
+  const library = await loadLibrary(bug);
+  let found: string | undefined;
+  for (let seed = 1; seed <= CONTROL_SEEDS_MAX && found === undefined; seed += 1) {
+    found = (await playRollouts(library, seed)).find((violation) => expected.test(violation));
   }
   expectFound(bug, found, expected);
 });

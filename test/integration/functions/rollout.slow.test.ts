@@ -1,7 +1,12 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { handler as rolloutHandler } from '../../../functions/rollout/handler.ts';
 import { config } from '../../../lib/config/index.ts';
+import { describeRollout } from '../../../lib/config/rollout/rollout-machine.ts';
 import { HEAD, headOf } from '../../../lib/config/rows.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { Holdfast } from '../../../lib/index.ts';
@@ -11,11 +16,31 @@ import { loadHandler } from './load-handler.ts';
 const TABLE = 'rollouts';
 const STEPS = [{ percent: 10, forMs: 3_600_000 }];
 
+/** The alarms that CloudWatch has in `ALARM`, by their type, and the names that it was asked for. */
+const raised = { MetricAlarm: new Set<string>(), CompositeAlarm: new Set<string>() };
+const asked: string[][] = [];
+let isDenied = false;
+const cloudWatch = createServer(async (request, response) => {
+  const input = (await json(request)) as { AlarmNames: string[]; AlarmTypes?: string[] };
+  const { AlarmNames, AlarmTypes = ['MetricAlarm'] } = input;
+  asked.push(AlarmNames);
+  if (isDenied) return response.writeHead(403).end('{"__type":"AccessDenied"}');
+  const lists = Object.entries(raised).map(([type, names]) => [
+    `${type}s`,
+    (AlarmTypes.includes(type) ? AlarmNames : []).map((AlarmName) => ({
+      AlarmName,
+      StateValue: names.has(AlarmName) ? 'ALARM' : 'OK',
+    })),
+  ]);
+  return response.end(JSON.stringify(Object.fromEntries(lists)));
+});
+
 let local: LocalTable;
 let handler: typeof rolloutHandler;
 let holdfast: Holdfast;
 beforeAll(async () => {
   local = await startLocalTable();
+  await once(cloudWatch.listen(0, '127.0.0.1'), 'listening');
   holdfast = new Holdfast({
     table: TABLE,
     clientConfig: local.clientConfig,
@@ -31,10 +56,12 @@ beforeAll(async () => {
     'ended-43200',
     'paused',
     'again',
+    ...['metric', 'composite', 'healthy', 'recent', 'old'],
   ];
   const guarded = names.map((name) => ({ alarm: `${name}-alarm`, namespace: 'photos', name }));
   handler = await loadHandler<typeof rolloutHandler>('rollout', {
     AWS_ENDPOINT_URL_DYNAMODB: local.endpoint,
+    AWS_ENDPOINT_URL_CLOUDWATCH: `http://127.0.0.1:${(cloudWatch.address() as AddressInfo).port}`,
     HOLDFAST_TABLE: TABLE,
     HOLDFAST_GUARDED_ROLLOUTS: JSON.stringify(guarded),
   });
@@ -42,6 +69,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await holdfast.close();
   await local.stop();
+  cloudWatch.close().closeAllConnections();
 });
 
 /** Starts a rollout of the document's second version. */
@@ -75,6 +103,41 @@ const alarm = (alarmName: string, value = 'ALARM') => ({
   source: 'aws.cloudwatch',
   'detail-type': 'CloudWatch Alarm State Change',
   detail: { alarmName, state: { value } },
+});
+
+describe('the check of each minute', () => {
+  const MINUTE = { source: 'aws.events', 'detail-type': 'Scheduled Event', detail: {} };
+
+  test('asks for no alarm without a rollout', async () => {
+    await handler(MINUTE);
+    expect(asked).toEqual([]);
+  });
+
+  test('aborts each rollout that has started during its alarm, unless that is too late', async () => {
+    const names = ['metric', 'composite', 'healthy', 'recent', 'old'];
+    for (const name of ['metric', 'recent', 'old']) raised.MetricAlarm.add(`${name}-alarm`);
+    raised.CompositeAlarm.add('composite-alarm');
+    await Promise.all(names.map(roll));
+    await Promise.all([age('recent', 14), age('old', 16)]);
+    await handler(MINUTE);
+    expect(asked).toEqual([names.slice(0, 4).map((name) => `${name}-alarm`)]);
+    const states = await Promise.all(names.map(stateOf));
+    expect(states).toEqual(['aborted', 'aborted', 'running', 'aborted', 'running']);
+  });
+
+  test('advises a fix without a rollout, and leaves that alone', async () => {
+    const document = config(holdfast, 'metric');
+    const status = await document.rollout.status();
+    expect(status && describeRollout(status)).toMatch(/metric-alarm .* a fix without a rollout/);
+    await document.publish({ n: 3 });
+    await handler(MINUTE);
+    expect((await document.get({ maxAgeMs: 0 })).value).toEqual({ n: 3 });
+  });
+
+  test('fails if it cannot ask for the alarm of a rollout', async () => {
+    isDenied = true;
+    await expect(handler(MINUTE)).rejects.toMatchObject({ name: 'AccessDenied' });
+  });
 });
 
 describe('an alarm', () => {

@@ -116,57 +116,6 @@ export function describeSubscribers(): void {
   });
 }
 
-/** Checks the message about a subscriber that gets the events of other namespaces. */
-export function describeSubscribedNamespaces(): void {
-  describe('a subscriber in one namespace', { timeout: 120_000 }, () => {
-    const infosOf = useInfos();
-    const adviceFor = (namespace: string) =>
-      expect.stringContaining(`namespaces: ['${namespace}']`);
-
-    test('is told once to filter, unless it filters or uses other namespaces too', () => {
-      const arrangements: Readonly<Record<string, Arrange>> = {
-        default: (holdfast, fn) => holdfast.subscribe(fn, { types: ['group.member-left'] }),
-        alias: (holdfast, fn) => holdfast.subscribe(aliasOf(fn)),
-        twice: (holdfast, fn) => [holdfast.subscribe(fn), holdfast.subscribe(fn, DOCUMENTS)],
-        filtered: (holdfast, fn) => holdfast.subscribe(fn, { namespaces: ['filtered'] }),
-        several: (holdfast, fn) => [holdfast.subscribe(fn), holdfast.grantReader(fn)],
-        operator: (holdfast, fn) => [holdfast.subscribe(fn), holdfast.grantOperator(fn)],
-      };
-      const infos = infosOf((stack) => {
-        const holdfast = new Holdfast(stack, 'Holdfast', { fanOut: true });
-        for (const [namespace, arrange] of Object.entries(arrangements)) {
-          const fn = functionIn(stack, `In-${namespace}`);
-          arrange(holdfast, fn, stack);
-          holdfast.connect(fn, { namespace });
-        }
-      });
-      expect(infos.sort()).toEqual(['alias', 'default', 'twice'].map(adviceFor));
-    });
-
-    test('is told to filter in the default namespace, because other apps can share the table', () => {
-      const infos = infosOf((stack) => {
-        const holdfast = new Holdfast(stack, 'Holdfast', { fanOut: true });
-        const fn = functionIn(stack, 'Function');
-        holdfast.connect(fn);
-        holdfast.subscribe(fn);
-      });
-      expect(infos).toEqual([adviceFor('default')]);
-    });
-
-    test("is told to filter the events of another app's table", () => {
-      const infos = infosOf((stack) => {
-        const tableStreamArn = 'arn:aws:dynamodb:eu-west-1:123456789012:table/shared/stream/1';
-        const table = { tableName: 'shared', tableStreamArn };
-        const holdfast = Holdfast.fromTable(stack, 'Holdfast', table, { fanOut: true });
-        const fn = functionIn(stack, 'Function');
-        holdfast.connect(fn);
-        holdfast.subscribe(fn);
-      });
-      expect(infos).toEqual([adviceFor('default')]);
-    });
-  });
-}
-
 /** Checks the message about alarms that tell nobody. */
 export function describeAlarmActions(): void {
   describe('alarms', { timeout: 120_000 }, () => {

@@ -35,7 +35,7 @@ export function describeSentinel(template: () => StackTemplate): void {
       expect(rule.Targets[0].Arn).toEqual({ 'Fn::GetAtt': [id, 'Arn'] });
     });
 
-    test('only has the permissions to sweep groups', () => {
+    test('only has the permissions to sweep groups, and to announce rollouts', () => {
       const statements = statementsOf(template(), 'HoldfastSentinel');
       const table = `<${only(template(), 'AWS::DynamoDB::GlobalTable').id}.Arn>`;
       const may = (action: string, keys?: readonly string[]) =>
@@ -48,6 +48,9 @@ export function describeSentinel(template: () => StackTemplate): void {
         expect(may(action, ['photos#group#resizers'])).toBe(true);
         expect(may(action, ['photos#lock#door'])).toBe(false);
         expect(may(action)).toBe(false);
+      }
+      for (const action of ['GetItem', 'PutItem', 'DeleteItem', 'Query']) {
+        expect(may(action, ['photos#config#limits'])).toBe(/^(Get|Put)/.test(action));
       }
       expect(may('UpdateItem', ['_sentinel#chains#3'])).toBe(true);
       expect(may('DeleteItem', ['_sentinel#chains#3'])).toBe(false);

@@ -79,7 +79,7 @@ describe('the environment counts only without table and engine', () => {
     ['no options', undefined, 'shop', 'deployed/shop'],
     ['an empty variable', { label: 'a' }, '', 'deployed/default'],
     ['a namespace', { namespace: 'own' }, 'shop', 'deployed/own'],
-    ['a table', { table: 'deployed' }, 'shop', 'deployed/default'],
+    ['another table', { table: 'other' }, 'shop', 'other/default'],
     ['an engine', { engine }, 'shop', 'memory/default'],
   ])('with %s', (_, options, variable, expected) => {
     captureWarnings();
@@ -93,7 +93,6 @@ describe('the environment counts only without table and engine', () => {
   const arn = 'arn:aws:dynamodb:eu-west-1:123456789012:table/deployed';
   const at = (endpoint: string) => ({ table, clientConfig: { endpoint } });
 
-  // A message appears only once, so each case has its own namespace.
   it.each<[string, HoldfastOptions, string, string, boolean]>([
     ['the same table', { table }, table, 'one', true],
     ['its ARN', { table: arn }, table, 'two', true],
@@ -106,14 +105,20 @@ describe('the environment counts only without table and engine', () => {
     ['a local table', at('http://127.0.0.1:8000'), table, 'nine', false],
     ['the default in the variable', { table }, table, 'default', false],
     ['an empty variable', { table }, table, '', false],
-  ])('and a warning tells if that matters, with %s', (_, options, usual, namespace, warns) => {
-    const warnings = captureWarnings();
-    vi.stubEnv('HOLDFAST_TABLE', usual);
-    vi.stubEnv('HOLDFAST_NAMESPACE', namespace);
-    for (const _ of [1, 2]) new Holdfast(options);
-    const warning = expect.stringContaining(`HOLDFAST_NAMESPACE is '${namespace}', but`);
-    expect(warnings).toEqual(warns ? [warning] : []);
-  });
+    ['an empty variable', {}, table, '', true],
+    ['an empty variable beside the table', { table }, table, '', true],
+    ['an empty variable beside a namespace', { namespace: 'default' }, table, '', false],
+    ['an empty variable for another table', { table }, 'other', '', false],
+  ])(
+    'and are refused if that may be a mistake, with %s',
+    (_, options, usual, namespace, throws) => {
+      vi.stubEnv('HOLDFAST_TABLE', usual);
+      vi.stubEnv('HOLDFAST_NAMESPACE', namespace);
+      const create = (more = {}) => new Holdfast({ ...options, ...more }).namespace;
+      if (throws) expect(create).toThrow(/HOLDFAST_NAMESPACE is .* namespace: 'default' to keep/);
+      expect(() => create(throws ? { namespace: 'default' } : {})).not.toThrow();
+    },
+  );
 });
 
 describe('a wrong argument sends no request, and its error names the value', () => {

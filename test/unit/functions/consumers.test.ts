@@ -28,8 +28,6 @@ describe('a function for changes', () => {
   test.each([
     [event('config.changed', resource, 'aws.ec2')],
     [event('config.changed', { ...resource, v: 2 })],
-    [event('config.changed', {})],
-    [event('config.changed', null)],
     [event('toString')],
   ])('ignores other events: %j', async (strange) => {
     let calls = 0;
@@ -81,6 +79,16 @@ describe('the pattern of a rule', () => {
     [{ names: ['that'] }, false],
   ])('%j matches a change of the document: %s', (options, expected) => {
     expect(matches(options, event('config.changed'))).toBe(expected);
+  });
+
+  test.each([
+    [{ origins: ['Shop/Coordination'] }, 'Shop/Coordination', true],
+    [{ origins: ['Shop/Coordination'] }, 'Staging/Coordination', false],
+    [{ origins: ['Shop/Coordination'] }, undefined, true],
+    [{ origins: 'all', namespaces: 'all' } as const, 'Staging/Coordination', true],
+  ])('%j matches an event from %s: %s', (options, origin, expected) => {
+    const detail = { ...resource, ...(origin && { origin }) };
+    expect(matches(options, event('config.changed', detail))).toBe(expected);
   });
 
   test('matches no other source', () => {

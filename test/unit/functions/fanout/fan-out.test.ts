@@ -1,7 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import * as present from '../../../../functions/fanout/fan-out.ts';
+import { FanOutMemory } from '../../../../functions/fanout/memory.ts';
 import type { StreamRecord } from '../../../../functions/fanout/stream-record.ts';
-import type { WatchedGroup } from '../../../../functions/sentinel/queue.ts';
+import type { Watched } from '../../../../functions/sentinel/queue.ts';
+import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { HintMessage } from '../../../../lib/integrations/mqtt/message.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
@@ -121,6 +123,13 @@ describe('a batch', () => {
     expect(JSON.stringify([outside.requests, outside.hints])).not.toContain('hush');
   });
 
+  test('names its origin in each event', async () => {
+    const outside = new Outside();
+    const options = { ...OPTIONS, origin: 'Shop/Coordination' };
+    await outside.fanOut(recordsOf(join('a'), publish('x', 1)), present, options);
+    expect(outside.events).toMatchObject(Array(2).fill({ origin: 'Shop/Coordination' }));
+  });
+
   test('includes metadata of members on request', async () => {
     const outside = new Outside();
     await outside.fanOut(recordsOf(join('a')), present, { ...OPTIONS, memberMetadata: true });
@@ -167,16 +176,6 @@ describe('a batch', () => {
     const writes = Array.from({ length: 23 }, (_, number) => publish(`c${number}`, 1));
     expect(failuresOf(await outside.fanOut(recordsOf(...writes)))).toEqual(['103']);
     expect(outside.requests.map(({ length }) => length)).toEqual([10]);
-  });
-
-  test('is retried from the first failed hint, until watchers have polled', async () => {
-    const outside = new Outside();
-    outside.breakHints = ({ name }) => name === 'b';
-    const records = recordsOf(publish('a', 1), publish('b', 1), publish('c', 1));
-    const report = await outside.fanOut(records);
-    expect([failuresOf(report), report.published, report.hinted]).toEqual([['101'], 3, 2]);
-    const late = { ...OPTIONS, nowMs: madeMsOf(records) + 31_000 };
-    expect(failuresOf(await outside.fanOut(records, present, late))).toEqual([]);
   });
 
   test('continues after an event that the bus will never accept', async () => {
@@ -330,8 +329,8 @@ test('a change after the deployment is sent, although the join before it is hist
 describe('the sentinel', () => {
   const groupsIn = async (...writes: readonly Written[]) => {
     const started: string[] = [];
-    const sendStart = async ({ namespace, group }: WatchedGroup) => {
-      started.push(`${namespace}/${group}`);
+    const sendStart = async (watched: Watched) => {
+      started.push(Object.values(watched).join('/'));
     };
     const putEvents = async () => Array.from({ length: 10 }, () => undefined);
     const report = await present.fanOut(recordsOf(...writes), { putEvents, sendStart }, OPTIONS);
@@ -350,14 +349,81 @@ describe('the sentinel', () => {
     );
   });
 
+  test('hears of a rollout only while that runs towards 100%', async () => {
+    const rolling = (name: string, change: object) => {
+      const { key, after } = publish(name, 2);
+      const steps = [10, 100].map((percent) => ({ percent, forMs: 60_000 }));
+      const rollout = JSON.stringify({ steps, state: 'running', pausedMs: 0, ...change });
+      return { ...publish(name, 2), key, after: { ...after, rollout } };
+    };
+    const others = [{ state: 'paused' }, { state: 'aborted' }, { pausedMs: 60_000 }];
+    const writes = others.map((change, index) => rolling(`other-${index}`, change));
+    expect(await groupsIn(rolling('limits', {}), ...writes)).toEqual(['photos/limits']);
+  });
+
   test('gets the message again if it could not be sent', async () => {
     const sinks = {
       putEvents: async () => [undefined, undefined],
       sendStart: () => Promise.reject(new Error('no queue')),
     };
     const records = recordsOf(publish('x', 1), join('a'));
-    const report = await present.fanOut(records, sinks, OPTIONS);
+    const clock = new VirtualClock();
+    const report = await clock.run(present.fanOut(records, sinks, { ...OPTIONS, clock }));
     expect([failuresOf(report), report.failure]).toEqual([['101'], 'Error: no queue']);
+  });
+});
+
+describe('a target that fails', () => {
+  /** One environment with a healthy bus, whose other targets do what `respond` says. */
+  function environment(respond: (clock: VirtualClock) => Promise<void>) {
+    const [clock, memory] = [new VirtualClock(), new FanOutMemory()];
+    const got: string[] = [];
+    const state = { got, isFailing: true, isBusFailing: false };
+    const target = (name: string) => async () => {
+      if (state.isFailing) await respond(clock);
+      got.push(name);
+    };
+    const sinks: present.Sinks = {
+      putEvents: async (entries) => entries.map(() => (state.isBusFailing ? 'Slow' : undefined)),
+      sendHint: target('hint'),
+      sendStart: target('start'),
+      parkStart: async () => void got.push('parked'),
+    };
+    async function deliver(writes: readonly Written[], nowMs = 0) {
+      const beganMs = clock.monotonicMs();
+      const options = { ...OPTIONS, clock, memory, nowMs };
+      const report = await clock.run(present.fanOut(recordsOf(...writes), sinks, options));
+      return { held: failuresOf(report), tookMs: clock.monotonicMs() - beganMs };
+    }
+    return Object.assign(state, { deliver });
+  }
+  const refuse = () => Promise.reject(new Error('denied'));
+
+  test('silently delays one batch by two seconds, and later ones by a fifth of a second', async () => {
+    const { deliver, got } = environment((clock) => sleep(clock, 3_600_000));
+    expect(await deliver([publish('a', 1), join('a')])).toEqual({ held: [], tookMs: 2_000 });
+    expect(await deliver([publish('b', 1), join('b')])).toEqual({ held: [], tookMs: 200 });
+    expect(got).toEqual(['parked', 'parked']);
+  });
+
+  test.each([
+    [29_000, ['parked', 'start', 'hint']],
+    [31_000, ['parked', 'start']],
+  ])('and is back after %i ms gets %j with the next batch', async (laterMs, expected) => {
+    const world = environment(refuse);
+    await world.deliver([publish('a', 1), join('a')]);
+    world.isFailing = false;
+    await world.deliver([], laterMs);
+    await world.deliver([], laterMs);
+    expect(world.got).toEqual(expected);
+  });
+
+  test('repeats neither hints nor starts if it is the bus', async () => {
+    const world = Object.assign(environment(refuse), { isFailing: false, isBusFailing: true });
+    for (const _ of [1, 2, 3]) {
+      expect((await world.deliver([publish('a', 1), join('a')])).held).toEqual(['100']);
+    }
+    expect(world.got).toEqual(['start', 'hint']);
   });
 });
 

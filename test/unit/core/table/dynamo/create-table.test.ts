@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { createTable } from '../../../../../lib/core/table/dynamo/create-table.ts';
+import { captureWarnings } from '../../../../support/stage/warnings.ts';
 import {
   serviceError,
   startWireServer,
@@ -133,5 +134,67 @@ describe('creating the table', () => {
       message: expect.stringMatching(/on 'expires'; expected 'ttl'/),
     });
     await server.close();
+  });
+});
+
+describe('an existing table', () => {
+  const BARE = { ...TABLE, StreamSpecification: undefined };
+  const HAS_ITEMS = ok({ Count: 1 });
+
+  /** Returns the requests after the first, except those that only describe, and the warnings. */
+  async function createOver(name: string, responses: Readonly<Record<string, WireResponse>>) {
+    const warnings = captureWarnings();
+    const server = await serviceWith({
+      CreateTable: serviceError('ResourceInUseException'),
+      DescribeTable: ok({ Table: BARE }),
+      ...responses,
+    });
+    const error = await createTable(server.client, name).catch((thrown: Error) => thrown.message);
+    await server.close();
+    const operations = server.requests.map(({ operation }) => operation).slice(1);
+    return { error, warnings, sent: operations.filter((each) => !each.startsWith('Describe')) };
+  }
+
+  test('gets its stream and its time to live if it is empty', async () => {
+    const sent = ['Scan', 'UpdateTable', 'UpdateTimeToLive'];
+    expect(await createOver('empty', { Scan: ok({ Count: 0 }) })).toEqual({ sent, warnings: [] });
+  });
+
+  test.each([
+    ['used', HAS_ITEMS],
+    ['unscannable', serviceError('AccessDeniedException')],
+    ['partly-scanned', ok({ Count: 0, LastEvaluatedKey: { pk: { S: 'a' } } })],
+  ])('that is %s stays as it is, with a warning of what it lacks', async (name, Scan) => {
+    expect(await createOver(name, { Scan })).toEqual({
+      sent: ['Scan'],
+      warnings: [expect.stringMatching(/no stream.*no time to live.*npx holdfast doctor/)],
+    });
+  });
+
+  test('is not scanned if it is complete, or can have no time to live', async () => {
+    const TimeToLiveDescription = { TimeToLiveStatus: 'ENABLED', AttributeName: 'ttl' };
+    const complete = {
+      DescribeTable: ok({ Table: TABLE }),
+      DescribeTimeToLive: ok({ TimeToLiveDescription }),
+    };
+    const strong = { DescribeTable: ok({ Table: { ...TABLE, MultiRegionConsistency: 'STRONG' } }) };
+    for (const responses of [complete, strong]) {
+      expect(await createOver('complete', responses)).toEqual({ sent: [], warnings: [] });
+    }
+  });
+
+  test('of an emulator gets no warning', async () => {
+    const TableArn = 'arn:aws:dynamodb:us-east-1:000000000000:table/local';
+    const responses = { DescribeTable: ok({ Table: { ...BARE, TableArn } }), Scan: HAS_ITEMS };
+    expect(await createOver('local', responses)).toEqual({ sent: ['Scan'], warnings: [] });
+  });
+
+  test('that is refused for its time to live gets no stream first', async () => {
+    const TimeToLiveDescription = { TimeToLiveStatus: 'ENABLED', AttributeName: 'expires' };
+    const responses = { DescribeTimeToLive: ok({ TimeToLiveDescription }), Scan: ok({ Count: 0 }) };
+    expect(await createOver('other', responses)).toMatchObject({
+      error: expect.stringContaining('expires'),
+      sent: [],
+    });
   });
 });

@@ -29,7 +29,7 @@ test('the doctor checks everything, or stops at the first problem', async () => 
   // No command could turn on a stream or a time to live here, so it must not be advised.
   const elsewhere = { ...clientConfig, region: 'eu-west-1' };
   await using remote = new Holdfast({ table: 'coordination', clientConfig: elsewhere });
-  expect((await doctor(contextOf(remote))).text).not.toContain('table create');
+  expect((await doctor(contextOf(remote))).text).not.toContain('aws dynamodb');
 
   await using lost = new Holdfast({ table: 'missing', clientConfig });
   const { text, exitCode: code } = await doctor(contextOf(lost));
@@ -47,7 +47,12 @@ test.each([
   {
     about: 'one region',
     description: { Replicas: Replicas.slice(0, 1) },
-    found: /are there\nadvice +time to live +off.*\nadvice +stream +off.*deletes every item/,
+    found: new RegExp(
+      'are there\nadvice +time to live +off.*delete every item.*`aws dynamodb update-time-to-live ' +
+        "--table-name coordination --time-to-live-specification 'Enabled=true,AttributeName=ttl'`\n" +
+        'advice +stream +off.*`aws dynamodb update-table --table-name coordination ' +
+        "--stream-specification 'StreamEnabled=true,StreamViewType=NEW_AND_OLD_IMAGES'`\n",
+    ),
   },
   {
     about: 'a stream of keys',
