@@ -10,9 +10,9 @@ const TYPES: Readonly<Record<string, string>> = {
   QueueName: 'SQS::Queue',
 };
 
-/** moto gives all alarms one name, so this returns all but the one that guards the rollout. */
+/** moto gives all alarms one name, so this returns all but those that guard rollouts. */
 export function describeAlarms(stack: DeployedStack, StateValue: string): object {
-  const alarms = stack.all('CloudWatch::Alarm').filter(({ id }) => !id.startsWith('Errors'));
+  const alarms = stack.all('CloudWatch::Alarm').filter(({ id }) => !/^(Errors|Standing)/.test(id));
   const state = { StateValue, StateReason: 'set by the test' };
   return {
     MetricAlarms: alarms.map(({ id, Properties }) => ({ ...Properties, AlarmName: id, ...state })),

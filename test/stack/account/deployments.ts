@@ -15,7 +15,7 @@ import type { CheckedTable } from './checked-table.ts';
 
 /** A deployment whose methods a test replaces, or whose `clientConfig` names the test's server. */
 export function deploymentOf(parts: Partial<DeploymentParts>): Deployment {
-  const outputs = { Alarms: 'a b', Holder: 'holder' } as Outputs;
+  const outputs = { Alarms: 'a b', Holder: 'holder', Origin: 'Shop/Holdfast' } as Outputs;
   const { signal } = new AbortController();
   return new Deployment({
     outputs,

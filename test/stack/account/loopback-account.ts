@@ -13,6 +13,8 @@ import { describeAlarms, getMetricStatistics } from './cloudwatch.ts';
 
 /** More than the SDK's attempts at one request. */
 const THROTTLED_INVOCATIONS = 4;
+/** A minute of the schedules passes sooner here. */
+const ROUNDS_PER_MINUTE = 40;
 /** The largest function that some new accounts allow. */
 const MEMORY_MB_MAX = 512;
 
@@ -94,6 +96,7 @@ export class LoopbackAccount implements AsyncDisposable {
     this.#stack ??= this.#open();
     const stack = await this.#stack;
     const [, operation] = `${request.headers['x-amz-target']}`.split('.');
+    if (input.AlarmTypes !== undefined) return { body: this.#gateway.describeAlarms(input) };
     if (operation === 'DescribeAlarms') return { body: describeAlarms(stack, this.alarmState) };
     if (operation === 'GetMetricStatistics') return { body: getMetricStatistics(stack, input) };
     if (operation === 'SetAlarmState') {
@@ -146,14 +149,21 @@ export class LoopbackAccount implements AsyncDisposable {
     for (const { name, Properties } of stack.all('Lambda::Function')) {
       assert((Properties.MemorySize ?? 128) <= MEMORY_MB_MAX, `a new account refuses ${name}`);
     }
+    for (const { id, Properties } of stack.all('CloudWatch::Alarm')) {
+      if (id.startsWith('Standing')) gateway.raisedAlarms.set(Properties.AlarmName, 'MetricAlarm');
+    }
+    for (const { Properties } of stack.all('CloudWatch::CompositeAlarm')) {
+      gateway.raisedAlarms.set(Properties.AlarmName, 'CompositeAlarm');
+    }
     this.#onOpen(stack);
     this.#delivering = this.#deliver(stack);
     return stack;
   }
 
   async #deliver(stack: DeployedStack): Promise<void> {
-    while (!this.#isClosed) {
+    for (let round = 1; !this.#isClosed; round += 1) {
       await stack.deliver();
+      if (round % ROUNDS_PER_MINUTE === 0) await stack.fireSchedules('rate(1 minute)');
       await delay(250);
     }
   }

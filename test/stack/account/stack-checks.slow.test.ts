@@ -7,7 +7,7 @@ import { HoldfastError } from '../../../lib/core/util/errors.ts';
 import { type Interceptor, VirtualTable } from '../../../lib/testing/index.ts';
 import { SpoiledError } from '../../../tools/admin/verify/faults.ts';
 import { timeCalls } from '../../../tools/verify-aws/app/latency.ts';
-import { GUARDED, WATCHED } from '../../../tools/verify-aws/app/names.ts';
+import { GUARDED, UNDER_ALARM, WATCHED } from '../../../tools/verify-aws/app/names.ts';
 import {
   BUYERS,
   type CountedRush,
@@ -74,6 +74,46 @@ test.each([
     if (when === 'on the alarm') await abort();
   };
   expect(await run('Rollout guard')).toMatch(expected);
+});
+
+test.each<[(string | undefined)[], RegExp]>([
+  [['Shop/Holdfast', undefined], /^holds/],
+  [['Shop/Holdfast'], /^broken: .* in vain for the event no-origin/],
+  [[undefined], /^broken: .* in vain for the event own-origin/],
+  [['Shop/Holdfast', undefined, 'OtherShop/Holdfast'], /^broken: .* another table's event/],
+])('Origins, if the rule passes %j: %s', async (origins, expected) => {
+  const { deployment, run } = setUp();
+  const received = new Set<string>([WATCHED.first]);
+  deployment.announceRelease = async (name, origin) => {
+    if (origins.includes(origin)) received.add(name);
+  };
+  deployment.hasReceived = async (_, name) => received.has(name);
+  expect(await run('Origins')).toMatch(expected);
+});
+
+test.each([
+  [25_000, 'announced', /^holds/],
+  [5_000, 'announced', /^broken: .* before it had reached 100%/],
+  [25_000, 'finished', /^broken: .* has ended the rollout/],
+  [Infinity, 'announced', /^broken: .* in vain for the event config.changed/],
+])('Rollout event, if after %d ms the rollout is %s: %s', async (atMs, how, expected) => {
+  const { table, clock, deployment, run, nowMs } = setUp();
+  const finish = () => config(table.open(), WATCHED.rollout).rollout.finish();
+  if (how === 'finished') clock.startTimer(atMs - 1_000, finish);
+  deployment.hasReceived = async (_, name) => name === WATCHED.first || nowMs() > atMs;
+  expect(await run('Rollout event')).toMatch(expected);
+});
+
+test.each([
+  [Object.values(UNDER_ALARM), /^holds/],
+  [[UNDER_ALARM.metric], /^broken: .* in vain for a composite alarm/],
+  [[UNDER_ALARM.composite], /^broken: .* in vain for a metric alarm/],
+])('Standing alarms, if the guard aborts %j: %s', async (names, expected) => {
+  const { table, clock, deployment, run } = setUp();
+  deployment.areAlarmsStanding = async () => true;
+  for (const name of names)
+    clock.startTimer(60_000, () => config(table.open(), name).rollout.abort());
+  expect(await run('Standing alarms')).toMatch(expected);
 });
 
 const TIMED_OUT = new Error('Task timed out after 10.00 seconds');

@@ -16,6 +16,7 @@ import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { build } from 'esbuild';
 import { OLDEST_PEERS } from '../../../infra/cdk-version.ts';
 import manifest from '../../../package.json' with { type: 'json' };
+import { buildRelease, LATEST_RELEASE } from '../../support/git/releases.ts';
 import { startMoto } from '../moto/moto.ts';
 import { DeployedStack, describeStack } from './deployed-stack.ts';
 import { runFleet, runSplit } from './fleet-scenario.ts';
@@ -24,6 +25,7 @@ import { EVALUATOR, loadEvaluator } from './permissions.ts';
 import { ACCOUNT, loopbackEnvironment, Project, REGION } from './project.ts';
 import { runShop } from './shop-scenario.ts';
 import { deployTemplateTwice } from './templates.ts';
+import { runAfterUpgrade, runBeforeUpgrade } from './upgrade-scenario.ts';
 
 const PARTS: Readonly<Record<string, () => Promise<unknown>>> = {
   tests: () => example.run('npm', 'test'),
@@ -38,6 +40,7 @@ const PARTS: Readonly<Record<string, () => Promise<unknown>>> = {
       '--app',
       `node ${await compile('split', example)}`,
     ),
+  upgrade,
   repository: deployRepository,
   templates: () => deployTemplateTwice(moto.endpoint),
   versions: () => Promise.all([oldest, withOldValidator, () => 'latest'].map(synthesizeWith)),
@@ -75,8 +78,10 @@ async function installExample(): Promise<void> {
   cpSync('test/stack/deploy/app', join(example.folder, 'app'), { recursive: true });
   cpSync('tools/verify-aws/app/client.ts', join(example.folder, 'app/client.ts'));
   // Part of Lambda's runtime, like the example's other clients.
-  const events = '@aws-sdk/client-eventbridge';
-  await example.install(tarball, EVALUATOR, `${events}@${manifest.devDependencies[events]}`);
+  const clients = (['@aws-sdk/client-cloudwatch', '@aws-sdk/client-eventbridge'] as const).map(
+    (name) => `${name}@${manifest.devDependencies[name]}`,
+  );
+  await example.install(tarball, EVALUATOR, ...clients);
 }
 
 /** In a folder without `cdk.json`, or it would synthesize an app first. */
@@ -104,6 +109,25 @@ async function exercise(
     await scenario(stack);
   }
   await destroy(names, example, 'cdk.out');
+}
+
+/** Deploys a stack with the last release, and updates it with today's package. */
+async function upgrade(): Promise<void> {
+  // Inside the example, where the release finds the same CDK.
+  const earlier = new Project(join(example.folder, 'earlier'), environment);
+  const release = buildRelease(LATEST_RELEASE);
+  for (const part of ['package.json', 'dist']) {
+    const copy = join(earlier.folder, 'node_modules/holdfast', part);
+    cpSync(join(release, part), copy, { recursive: true });
+  }
+  await example.deploy('--app', `node earlier/${await compile('upgrade', earlier)}`);
+  let before: string[];
+  {
+    await using stack = await DeployedStack.open(['Upgrade'], gateway, example.folder);
+    before = await runBeforeUpgrade(stack);
+  }
+  const scenario = (stack: DeployedStack) => runAfterUpgrade(stack, before);
+  await exercise(['Upgrade'], scenario, '--app', `node ${await compile('upgrade', example)}`);
 }
 
 /** Runs `npx cdk deploy` as in a clone. */
@@ -144,7 +168,8 @@ async function synthesizeWith(versionOf: typeof oldest): Promise<void> {
     (peer) => `${peer}@${versionOf(peer)}`,
   );
   await project.install('--save-exact', tarball, ...peers);
-  await project.run('node', await compile('every-option', project));
+  // Makes each call of a deprecated method throw.
+  await project.run('env', 'JSII_DEPRECATED=fail', 'node', await compile('every-option', project));
   const { dependencies } = JSON.parse(readFileSync(join(project.folder, 'package.json'), 'utf8'));
   console.log(`every option synthesizes on aws-cdk-lib ${dependencies['aws-cdk-lib']}`);
 }

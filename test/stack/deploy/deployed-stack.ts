@@ -103,11 +103,12 @@ export class DeployedStack implements AsyncDisposable {
     for (const poll of this.#pollers) await poll();
   }
 
-  /** Invokes the targets of all scheduled rules. */
-  async fireSchedules(): Promise<void> {
+  /** Invokes the targets of all scheduled rules, or of those with one schedule. */
+  async fireSchedules(schedule?: string): Promise<void> {
     const event = { source: 'aws.events', 'detail-type': 'Scheduled Event', detail: {} };
     for (const { Properties } of this.all('Events::Rule')) {
-      if (Properties.ScheduleExpression) await this.#invokeTarget(Properties.Targets[0].Arn, event);
+      const { ScheduleExpression: own, Targets } = Properties;
+      if (own && own === (schedule ?? own)) await this.#invokeTarget(Targets[0].Arn, event);
     }
   }
 

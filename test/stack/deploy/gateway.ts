@@ -16,6 +16,10 @@ export class Gateway {
   readonly denied: string[] = [];
   /** Number of allowed permissions by role. */
   readonly allowed = new Map<string, number>();
+  /** The alarms that are on, with their types. moto has none. */
+  readonly raisedAlarms = new Map<string, 'MetricAlarm' | 'CompositeAlarm'>();
+  /** Tells which permitted requests fail, as in an outage of their service. */
+  isOut: (role: string, target: string) => boolean = () => false;
   readonly moto: string;
   readonly #evaluate: Evaluate;
   /** Bodies of the transactions that were applied, each with its token. */
@@ -59,6 +63,17 @@ export class Gateway {
     return isAllowed;
   }
 
+  /** Like CloudWatch, leaves out composite alarms unless they are asked for. */
+  describeAlarms(input: { AlarmNames?: string[]; AlarmTypes?: string[] }): object {
+    const { AlarmNames = [], AlarmTypes = ['MetricAlarm'] } = input;
+    const ofType = (type: string) =>
+      AlarmNames.filter((name) => this.raisedAlarms.get(name) === type).map((AlarmName) => ({
+        AlarmName,
+        StateValue: 'ALARM',
+      }));
+    return Object.fromEntries(AlarmTypes.map((type) => [`${type}s`, ofType(type)]));
+  }
+
   async close(): Promise<void> {
     this.#server.close().closeAllConnections();
     await this.#turn;
@@ -75,6 +90,10 @@ export class Gateway {
       const message = `${role} is not authorized to perform ${permission.action}`;
       return Response.json({ __type: 'AccessDeniedException', message }, { status: 400 });
     }
+    if (this.isOut(role, target))
+      return Response.json({ __type: 'InternalError' }, { status: 500 });
+    if (target.endsWith('.DescribeAlarms'))
+      return Response.json(this.describeAlarms(JSON.parse(body)));
     return this.#forward(headers, body);
   }
 

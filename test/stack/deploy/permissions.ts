@@ -65,6 +65,8 @@ export function permissionsFor(target: string, input: Input): Permission[] {
       resource: EventBusName,
     }));
   }
+  if (operation === 'DescribeAlarms')
+    return [{ action: 'cloudwatch:DescribeAlarms', resource: '*' }];
   if (service !== 'DynamoDB_20120810') throw new Error(`no permissions are known for ${target}`);
   if (TransactItems) {
     return TransactItems.flatMap(Object.entries).map(([kind, part]) =>

@@ -54,7 +54,10 @@ def placeholder(resource_type: str) -> type:
     return Placeholder
 
 
-PLACEHOLDERS = [placeholder("AWS::Lambda::Url"), placeholder("AWS::CloudWatch::Alarm")]
+PLACEHOLDERS = [
+    placeholder(f"AWS::{name}")
+    for name in ["Lambda::Url", "CloudWatch::Alarm", "CloudWatch::CompositeAlarm"]
+]
 
 
 send_to_targets = Rule.send_to_targets

@@ -1,6 +1,6 @@
 import { Holdfast } from 'holdfast';
 import { config } from 'holdfast/config';
-import type { BusEvent } from 'holdfast/functions';
+import { type BusEvent, onChanges } from 'holdfast/functions';
 import { group } from 'holdfast/group';
 import { names } from 'holdfast/naming';
 
@@ -17,4 +17,14 @@ export async function reader() {
 
 export async function subscriber(event: BusEvent): Promise<void> {
   console.log(event['detail-type'], (event.detail as { name: string }).name);
+}
+
+export async function follower(event: BusEvent): Promise<void> {
+  await using holdfast = new Holdfast({ requestTimeoutMs });
+  await onChanges({
+    async 'config.changed'({ name, origin }) {
+      console.log(`${origin}: ${name} is ${(await config(holdfast, name).get()).value}`);
+    },
+    'group.member-left': ({ member, cause }) => console.log(`${member} has ${cause}`),
+  })(event);
 }
