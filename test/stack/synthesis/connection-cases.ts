@@ -15,7 +15,7 @@ import { Bucket } from 'aws-cdk-lib/aws-s3';
 import { Queue } from 'aws-cdk-lib/aws-sqs';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { Holdfast } from '../../../infra/index.ts';
-import { resourcesIn, useApps, warningsIn } from './lifecycle-cases.ts';
+import { resourcesIn, useApps } from './lifecycle-cases.ts';
 import { isAllowed, statementsOf, textOf } from './policy.ts';
 import { only, type StackTemplate } from './stack-runner.ts';
 import { synthesize } from './synthesize.ts';
@@ -38,17 +38,18 @@ export function functionIn(
 function addFunctions(holdfast: Holdfast, stack: Stack): void {
   const plain = functionIn(stack, 'Plain');
   holdfast.connect(plain);
-  holdfast.subscribe(plain, { types: ['config.changed'], names: ['limits'] });
-  holdfast.subscribe(plain, { types: ['lock.released'] });
+  const all = { namespaces: 'all' } as const;
+  holdfast.subscribe(plain, { ...all, types: ['config.changed'], names: ['limits'] });
+  holdfast.subscribe(plain, { ...all, types: ['lock.released'] });
   holdfast.connect(functionIn(stack, 'Reader'), { namespace: 'photos', readOnly: true });
   holdfast.grantClient(functionIn(stack, 'Granted'));
-  holdfast.subscribe(functionIn(stack, 'NoRetries', { retryAttempts: 0 }));
+  holdfast.subscribe(functionIn(stack, 'NoRetries', { retryAttempts: 0 }), all);
   const onFailure = new SqsDestination(new Queue(stack, 'Failures'));
-  holdfast.subscribe(functionIn(stack, 'Own', { onFailure }));
+  holdfast.subscribe(functionIn(stack, 'Own', { onFailure }), all);
   // Synthesis throws if the two stacks refer to each other.
   const elsewhere = functionIn(new Stack(stack.node.scope, 'Other'), 'Elsewhere');
   holdfast.connect(elsewhere);
-  holdfast.subscribe(elsewhere);
+  holdfast.subscribe(elsewhere, all);
 }
 
 const MISTAKES: Record<string, (holdfast: Holdfast, handler: LambdaFunction) => unknown> = {
@@ -97,12 +98,13 @@ function describeOtherPlaces(): void {
       ['eu-west-1:222222222222', own, ['is in account 222222222222, but']],
       ['eu-west-2:111111111111', own, ['is in region eu-west-2, but']],
       ['eu-west-1:222222222222', {}, ['say so in its env']],
-    ])('that subscribes to a bus in %s from %j is warned: %j', (place, env, warnings) => {
+    ])('that subscribes to a bus in %s from %j is refused: %j', (place, env, errors) => {
       const stack = new Stack(createApp(), 'Shop', { env });
       const arn = `arn:aws:events:${place}:event-bus/default`;
       const fanOut = { eventBus: EventBus.fromEventBusArn(stack, 'Central', arn) };
       new Holdfast(stack, 'Holdfast', { fanOut }).subscribe(functionIn(stack, 'Subscriber'));
-      expect(warningsIn(stack)).toEqual(warnings.map((text) => expect.stringContaining(text)));
+      const found = stack.node.findAll().flatMap(({ node }) => node.validate());
+      expect(found).toEqual(errors.map((text) => expect.stringContaining(text)));
     });
   });
 }

@@ -8,7 +8,7 @@ import { fanOutSettings } from '../../../functions/settings.ts';
 import { Holdfast } from '../../../infra/index.ts';
 import { matchesRule } from '../../integration/functions/rule-matcher.ts';
 import { functionIn } from './connection-cases.ts';
-import { resourcesIn, useApps } from './lifecycle-cases.ts';
+import { infosIn, resourcesIn, useApps } from './lifecycle-cases.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 const createApp = useApps();
@@ -70,6 +70,19 @@ describe('a subscription without namespaces', () => {
   ])('is accepted beside a grant for %s', (_, grant) => {
     expect(hear(grant)).toEqual([photos, videos]);
   });
+});
+
+test("a subscriber to another app's table is told to filter, because that app's grants are unknown", () => {
+  const app = createApp();
+  const stack = new Stack(app, 'Shop');
+  const tableStreamArn = 'arn:aws:dynamodb:eu-west-1:123456789012:table/shared/stream/1';
+  const table = { tableName: 'shared', tableStreamArn };
+  const holdfast = Holdfast.fromTable(stack, 'Holdfast', table, { fanOut: true });
+  const fn = functionIn(stack, 'Function');
+  holdfast.connect(fn);
+  holdfast.subscribe(fn);
+  app.synth();
+  expect(infosIn(stack)).toEqual([expect.stringContaining("namespaces: ['default']")]);
 });
 
 describe('tables on one bus', () => {

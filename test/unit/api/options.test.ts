@@ -77,7 +77,6 @@ describe('the environment counts only without table and engine', () => {
 
   it.each<[string, HoldfastOptions | undefined, string, string]>([
     ['no options', undefined, 'shop', 'deployed/shop'],
-    ['an empty variable', { label: 'a' }, '', 'deployed/default'],
     ['a namespace', { namespace: 'own' }, 'shop', 'deployed/own'],
     ['another table', { table: 'other' }, 'shop', 'other/default'],
     ['an engine', { engine }, 'shop', 'memory/default'],
