@@ -1,3 +1,4 @@
+import stringWidth from 'string-width';
 import type { Resource } from '../../../lib/core/request/client.ts';
 import type { ScanProgress } from '../scan/overview.ts';
 
@@ -34,12 +35,17 @@ export function columns(header: readonly string[], rows: readonly (readonly stri
   const lines = [header, ...rows.map((row) => row.map(printable))];
   const widths = header.map((_, column) =>
     // Not by one call with all lengths: a hundred thousand are too many parameters.
-    lines.reduce((width, line) => Math.max(width, (line[column] ?? '').length), 0),
+    lines.reduce((width, line) => Math.max(width, stringWidth(line[column] ?? '')), 0),
   );
   return lines
-    .map((line) => line.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join('  '))
+    .map((line) => line.map((cell, column) => padded(cell, widths[column] ?? 0)).join('  '))
     .map((line) => line.trimEnd())
     .join('\n');
+}
+
+/** Counts a terminal's cells, of which a Japanese character takes two, and an accent none. */
+function padded(text: string, width: number): string {
+  return text + ' '.repeat(Math.max(0, width - stringWidth(text)));
 }
 
 const TITLE_WIDTH_MIN = 14;

@@ -40,6 +40,14 @@ it('columns are as wide as their longest cell, without trailing spaces', () => {
   ).toBe('FOR     NAME\n12 min  "a\\tb"\n1 h     c');
 });
 
+it('columns line up after wide characters and accents', () => {
+  const rows = [
+    ['東京都', 'a'],
+    ['e\u0301', 'b'],
+  ];
+  expect(columns(['NAME', 'ID'], rows)).toBe('NAME    ID\n東京都  a\ne\u0301       b');
+});
+
 it('columns have room for a hundred thousand rows', () => {
   const rows = Array.from({ length: 200_000 }, () => ['a']);
   expect(columns(['NAME'], rows)).toHaveLength('NAME'.length + 2 * rows.length);
