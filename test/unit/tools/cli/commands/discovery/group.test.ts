@@ -19,3 +19,11 @@ test('group tells a sick member from one that shuts down', async () => {
   expect(text.match(/^\w+/gm)).toEqual(['STATE', 'active', 'unhealthy', 'draining']);
   expect(data).toMatchObject({ members: [{}, { state: 'draining', unhealthy: true }, {}] });
 });
+
+test("group names each member's process", async () => {
+  const stage = new GroupStage();
+  await stage.enters(stage.process('encoder-7'), { id: 'one' });
+  const { text, data } = await stage.run(members(stage.process('operator').holdfast, 'it'));
+  expect(text).toMatch(/PROCESS +ID\n.* encoder-7 +one$/);
+  expect(data).toMatchObject({ members: [{ id: 'one', label: 'encoder-7' }] });
+});

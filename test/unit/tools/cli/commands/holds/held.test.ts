@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { semaphore } from '../../../../../../lib/api/recipes.ts';
 import { counterOf } from '../../../../../../lib/core/hold/row/tickets.ts';
 import type { Holdfast } from '../../../../../../lib/index.ts';
 import { localHoldfast } from '../../../../../../lib/local/index.ts';
@@ -32,6 +33,16 @@ beforeAll(async () => {
   holdfast = await localHoldfast();
 });
 afterAll(() => holdfast.close());
+
+test.each([1, 2])("show tells a semaphore's size, with %i shards", async (shards) => {
+  const stage = new Stage();
+  const context = contextOf(stage.process('operator').holdfast);
+  const pool = semaphore(stage.process('worker').holdfast, 'pool', { permits: 8, shards });
+  await stage.run(pool.acquire({ permits: 3 }));
+  const { text, data } = await stage.run(show(context, 'semaphore', 'pool'));
+  expect(text).toContain('Permits: 8, of which 5 free.');
+  expect(data).toMatchObject({ permits: 8, free: 5 });
+});
 
 test('ls lists holds, and show and end accept the names from that list', async () => {
   await using hold = await holdfast.lock('album\n7').acquire();
