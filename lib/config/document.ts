@@ -4,13 +4,17 @@ import { escapeName } from '../core/util/escape.ts';
 import { isRecord } from '../core/util/record.ts';
 import { joinIssues, type SchemaIssue } from '../core/util/standard-schema.ts';
 
-/** Thrown with code `config-invalid` when the schema refuses a document. Nothing was written. */
+/**
+ * Thrown with code `config-invalid` when the schema refuses a document, or an update would lose a
+ * key. Nothing was written.
+ */
 export class ConfigInvalidError extends HoldfastError {
-  /** The problems that the schema found. */
+  /** The problems that were found. */
   readonly issues: readonly SchemaIssue[];
 
-  constructor(name: string, issues: readonly SchemaIssue[]) {
-    super('config-invalid', `config '${escapeName(name)}': ${joinIssues(issues)}`);
+  constructor(name: string, issues: readonly SchemaIssue[], advice?: string) {
+    const problem = `config '${escapeName(name)}': ${joinIssues(issues)}`;
+    super('config-invalid', advice === undefined ? problem : `${problem}. ${advice}`);
     this.issues = issues;
   }
 }

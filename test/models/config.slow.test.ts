@@ -37,7 +37,8 @@ const changes = fc.record({
 });
 
 function optionsOf({ expectedVersion, supersede, isStaged }: Change) {
-  return { expectedVersion, supersede, rollout: isStaged ? STAGED : undefined };
+  const expected = expectedVersion === undefined ? {} : { expectedVersion };
+  return { ...expected, supersede, rollout: isStaged ? STAGED : undefined };
 }
 
 /**
@@ -118,7 +119,7 @@ const repair = command('get and publish', fc.nat(99), async (value, ...world) =>
 const update = command('update', fc.boolean(), (supersede, ...world) => {
   const [model, , { document, settings }] = world;
   const wrap = (value: unknown) => (value === undefined ? 'first' : [value]);
-  const value = wrap(model.at(model.newest).value);
+  const value = wrap(model.at(model.due).value);
   const expected = model.publish(settings, { value, supersede });
   return expectPublished(world, expected, document.update(wrap, { supersede }));
 });

@@ -1,5 +1,6 @@
 import { API_MUTANTS } from './mutants/api.ts';
 import { CONFIG_READ_MUTANTS } from './mutants/config/read.ts';
+import { CONFIG_SAFEGUARD_MUTANTS } from './mutants/config/safeguards.ts';
 import { CONFIG_MUTANTS } from './mutants/config.ts';
 import { HOLD_MUTANTS } from './mutants/core/hold.ts';
 import { HOLDABLE_MUTANTS } from './mutants/core/holdable.ts';
@@ -51,6 +52,7 @@ export const MUTANTS = [
   ...API_MUTANTS,
   ...CONFIG_MUTANTS,
   ...CONFIG_READ_MUTANTS,
+  ...CONFIG_SAFEGUARD_MUTANTS,
   ...HOLD_MUTANTS,
   ...HOLDABLE_MUTANTS,
   ...LAMBDA_MUTANTS,

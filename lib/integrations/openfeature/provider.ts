@@ -284,7 +284,7 @@ export class HoldfastProvider implements Provider {
 
   #all(): HoldfastFlags | undefined {
     try {
-      return this.#flags.current;
+      return this.#flags.reader.known;
     } catch {
       return undefined;
     }

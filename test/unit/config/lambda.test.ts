@@ -99,16 +99,11 @@ guarantee(
   },
 );
 
-test('the age of a value includes the freeze, and an old `current` causes a warning', async () => {
-  const warnings = captureWarnings();
-  const { clock, invoke } = await deploy(async (flags) => ({
-    current: flags.current,
-    ...(await flags.get({ maxAgeMs: Infinity })),
-  }));
+test('the age of a value includes the freeze', async () => {
+  const { clock, invoke } = await deploy((flags) => flags.get({ maxAgeMs: Infinity }));
   await invoke();
   await clock.advance(3_600_000);
   expect(await invoke()).toMatchObject({ ageMs: expect.closeTo(3_600_000, -3) });
-  expect(warnings).toEqual([expect.stringContaining('call get() in each invocation')]);
 });
 
 test('converged() and watch() end before the deadline of a function', async () => {

@@ -33,17 +33,3 @@ export async function checkRollback(
   if (replaced === undefined || !hasSameContent(target, replaced)) return undefined;
   return describeIneffectiveRollback(chain, { head, replaced, to });
 }
-
-/**
- * Describes the newest version if it is a rollback, which a rollback to the previous version would
- * undo. Sends no request once the newest version is in the cache.
- */
-export async function describeUndoneRollback(
-  holdfast: Holdfast,
-  name: string,
-  head: Head,
-): Promise<string | undefined> {
-  const newest = await chainOf(runtimeOf(holdfast), name).version(head);
-  if (newest?.repeats === undefined) return undefined;
-  return `version ${newest.version} had restored version ${newest.repeats}`;
-}

@@ -1,7 +1,6 @@
 import { differencesOf } from '../../../lib/config/document.ts';
+import { type Path, valueAt } from '../../../lib/config/paths.ts';
 import { describeIssues, type SchemaIssue } from '../../../lib/core/util/standard-schema.ts';
-import type { Path } from '../document/checks.ts';
-import { valueAt } from '../document/paths.ts';
 
 /** A document, and what the schema has found in it. */
 interface Checked {

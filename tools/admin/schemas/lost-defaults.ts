@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
+import { keysOf, type Path, valueAt, withValue } from '../../../lib/config/paths.ts';
 import { isPlainObject } from '../../../lib/core/table/value.ts';
-import type { Path } from '../document/checks.ts';
-import { keysOf, valueAt, withValue } from '../document/paths.ts';
 import type { Validator } from './validator.ts';
 
 /** A default comes from the schema's output, so a transform would convert it a second time. */

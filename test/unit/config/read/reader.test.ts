@@ -55,6 +55,7 @@ describe('a configuration', () => {
     const configs = new Configs();
     const [a] = await configs.stage.processes('a');
     const limits = config<{ a: { b: number[] } }>(a.holdfast, 'it', { fallback: { a: { b: [] } } });
+    await configs.stage.run(limits.get());
     expect(limits.current).toEqual({ a: { b: [] } });
     expect(() => limits.current.a.b.push(1)).toThrow(TypeError);
     await configs.stage.run(limits.publish({ a: { b: [1] } }));
@@ -124,8 +125,8 @@ describe('a configuration', () => {
     const configs = new Configs();
     const [a] = await configs.stage.processes('a');
     const limits = configs.of(a);
-    expect(() => limits.current).toThrow(/no document, and no fallback/);
     await expect(configs.stage.run(limits.get())).rejects.toMatchObject({ code: 'config-missing' });
+    expect(() => limits.current).toThrow(/no document, and no fallback/);
     await configs.stage.run(a.holdfast.close());
     await expect(limits.get()).rejects.toMatchObject({ code: 'closed' });
     await expect(limits.publish({ uploads: 1 })).rejects.toMatchObject({ code: 'closed' });
@@ -234,6 +235,7 @@ describe('a fallback', () => {
     const { stage } = new Configs();
     const fallback = { url: new URL('https://example.com/') };
     const link = config<typeof fallback | null>(stage.process('a').holdfast, 'it', { fallback });
+    await stage.run(link.ready());
     expect(link.current?.url.host).toBe('example.com');
     await stage.run(link.publish(null));
     expect((await stage.run(link.get())).value).toBeNull();

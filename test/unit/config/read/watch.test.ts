@@ -321,3 +321,23 @@ describe('a watch', () => {
     expect(listener.events[1]).toMatchObject({ reason: 'restored', value: { uploads: 9 } });
   });
 });
+
+guarantee(
+  '`current` is never older than the event of a watch of every version',
+  { without: 'current-behind-its-watch' },
+  async (library) => {
+    const configs = new Configs(library);
+    const { stage } = configs;
+    const writer = configs.of(stage.process('writer'));
+    await configs.publishes(writer, 1);
+    const limits = configs.of(stage.process('audit'));
+    const events = limits.watch({ mode: 'every' });
+    const lags: number[] = [];
+    for (const values of [[], [2], [3, 4], []]) {
+      await configs.publishes(writer, ...values);
+      const { value: event } = await stage.run(events.next());
+      lags.push((event?.version ?? Infinity) - limits.current.uploads);
+    }
+    return lags.every((lag) => lag <= 0);
+  },
+);

@@ -26,7 +26,10 @@ async function begin(library: Library = asItIs, mode: 'service' | 'lambda' = 'se
   const { holdfast } = stage.process('web', { mode });
   await stage.run(admin.publish(1));
   const open = (schema: StandardSchema | undefined, { report = true } = {}) =>
-    library.config(holdfast, 'limit', { schema: schema as StandardSchema, report });
+    library.config(holdfast, 'limit', {
+      ...((schema && { schema }) as { schema: StandardSchema }),
+      report,
+    });
   return {
     stage,
     admin,

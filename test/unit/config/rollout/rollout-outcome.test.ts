@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { afterRequest } from '../../../behavior/sweep/mishaps.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
-import { Configs, type Limits } from '../../../support/features/configs.ts';
+import { Configs } from '../../../support/features/configs.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
 
 const HOUR_MS = 3_600_000;
@@ -167,13 +167,6 @@ guarantee(
     return `${states}` === 'aborted,running,running,aborted';
   },
 );
-
-test('an update with supersede keeps the change that was being rolled out', async () => {
-  const { stage, operator } = await rollingOut();
-  const change = (value: Limits | undefined) => ({ uploads: 10 * (value?.uploads ?? 0) });
-  await stage.run(operator.update(change, { supersede: true }));
-  expect((await stage.run(operator.get())).value).toEqual({ uploads: 20 });
-});
 
 test('an abort outlasts the next version, also if its publisher records no outcome', async () => {
   const { configs, stage, pipeline, operator } = await rollingOut();

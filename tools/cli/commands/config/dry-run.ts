@@ -1,8 +1,8 @@
-import { differencesOf, textOf } from '../../../../lib/config/document.ts';
+import { textOf } from '../../../../lib/config/document.ts';
 import { describeRejectedBase } from '../../../admin/config/rejected-base.ts';
 import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
-import { formatDifferences } from './format-differences.ts';
+import { findChanges, formatChanges } from './changes.ts';
 
 /** `--dry-run`: shows what a value would change. @throws `config-too-large` */
 export async function showDryRun(
@@ -13,10 +13,10 @@ export async function showDryRun(
 ): Promise<CommandResult> {
   textOf(name, value);
   terminal.warn(await describeRejectedBase(holdfast, name, { base: base.version }));
-  const changes = differencesOf(base.value, value);
+  const changes = findChanges(base.value, value);
   const ending = `This was a dry run against version ${base.version}. Nothing was published.`;
   return {
     data: { baseVersion: base.version, changes },
-    text: [...formatDifferences(changes), ending].join('\n'),
+    text: [...formatChanges(changes), ending].join('\n'),
   };
 }

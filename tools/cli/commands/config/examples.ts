@@ -37,6 +37,8 @@ export const EXAMPLES = {
       'config set limits limits.json --expect 7 --dry-run',
     'Publish the file, unless somebody has published since version 7':
       'config set limits limits.json --expect 7',
+    'Give a file to 10% of the readers, then to 50%, and then to all':
+      'config set limits limits.json --rollout 10%:5m,50%:10m --abort-on-reject',
     'Create a document, unless it exists': 'config set flags flags.yaml --expect 0',
   }),
   edit: formatExamples({
@@ -47,8 +49,7 @@ export const EXAMPLES = {
       'config delete limits --expect 7',
   }),
   rollback: formatExamples({
-    "Return to version 7. With --to, a repeat doesn't undo the rollback":
-      'config rollback limits --to 7',
+    'Return to version 7': 'config rollback limits --to 7',
   }),
   rollout: formatExamples({
     'Show how far the rollout has come': 'config rollout limits status',

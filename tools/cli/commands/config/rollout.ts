@@ -12,6 +12,7 @@ import type { Context } from '../../context.ts';
 import { warnOfDroppedNote } from '../../terminal/dropped-note.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { advising } from './advice.ts';
+import { describeSteps } from './steps.ts';
 import { title } from './wording.ts';
 
 const ORDERS_WITH_NOTES = 'only abort and finish keep one';
@@ -64,6 +65,14 @@ export async function rolloutStatus(
   const rejected = (await readRejections(holdfast, name)).filter(
     (report) => report.version === status.to,
   );
-  const lines = [text, ...describeRejections(name, rejected)];
-  return { data: { ...status, rejected }, text: lines.join('\n') };
+  // Only the head has the steps, until the rollout is finished or another version is published.
+  const head = chainOf(runtimeOf(holdfast), name).poller.state?.head;
+  const { steps, abortOnReject } = (head?.version === status.to && head.rollout) || {};
+  const lines = [
+    text,
+    ...(steps ? [`Its steps: ${describeSteps(steps)}.`] : []),
+    ...(abortOnReject ? ["It is aborted if a reader's schema rejects the version."] : []),
+    ...describeRejections(name, rejected),
+  ];
+  return { data: { ...status, steps, abortOnReject, rejected }, text: lines.join('\n') };
 }

@@ -2,10 +2,10 @@ import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { chainOf } from '../../../../lib/config/chain.ts';
 import type { Config } from '../../../../lib/config/index.ts';
 import { standing } from '../../../../lib/config/rollout/rollout.ts';
+import { documentOf, NOTHING, type Version } from '../../../../lib/config/rows.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
-import { documentOf } from '../../../admin/document/stored.ts';
 import type { CommandResult } from '../../terminal/result.ts';
-import { formatDifferences } from './format-differences.ts';
+import { findChanges, formatChanges } from './changes.ts';
 import { missing } from './wording.ts';
 
 export async function newestOf(document: Config<unknown>): Promise<number> {
@@ -17,17 +17,28 @@ export async function newestOf(document: Config<unknown>): Promise<number> {
 /**
  * The version that the next one follows. During a rollout, a program may still get an older one.
  */
-export async function baseOf(holdfast: Holdfast, name: string) {
+export async function baseOf(
+  holdfast: Holdfast,
+  name: string,
+): Promise<Version & { readonly value: unknown }> {
   const chain = chainOf(runtimeOf(holdfast), name);
   const base = await chain.load(await chain.freshHead(), standing);
-  return { version: base.version, value: documentOf(base) };
+  return { ...base, value: documentOf(base) };
 }
 
+/** Shows the changes between two versions. Version 0 has no document. */
 export async function differences(
-  document: Config<unknown>,
-  before: number,
-  after: number,
+  holdfast: Holdfast,
+  name: string,
+  { before, after }: Record<'before' | 'after', number>,
 ): Promise<CommandResult> {
-  const found = await document.diff(before, after);
-  return { data: found, text: formatDifferences(found).join('\n') };
+  const chain = chainOf(runtimeOf(holdfast), name);
+  const head = await chain.freshHead();
+  const read = async (number: number) => {
+    const version = number === 0 ? NOTHING : await chain.find(number, head);
+    if (version === undefined) throw chain.missing(number);
+    return documentOf(version);
+  };
+  const changes = findChanges(...(await Promise.all([read(before), read(after)])));
+  return { data: changes, text: formatChanges(changes).join('\n') };
 }

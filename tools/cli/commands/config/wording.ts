@@ -1,6 +1,8 @@
+import type { Publication, PublishOptions } from '../../../../lib/config/index.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { jsonLines, printable } from '../../../admin/format/text.ts';
 import type { CommandResult } from '../../terminal/result.ts';
+import { describeSteps } from './steps.ts';
 
 export function missing(name: string): HoldfastError {
   return new HoldfastError('config-missing', `there is no ${title(name)}`);
@@ -10,8 +12,12 @@ export function title(name: string): string {
   return `document ${printable(name)}`;
 }
 
-export function published({ version }: { readonly version: number }): CommandResult {
-  return { data: { version }, text: `This is version ${version}.` };
+export function published(
+  { version }: Publication,
+  { rollout }: PublishOptions = {},
+): CommandResult {
+  const stages = rollout ? ` Its rollout has begun: ${describeSteps(rollout.steps)}.` : '';
+  return { data: { version }, text: `This is version ${version}.${stages}` };
 }
 
 export function jsonOf(value: unknown): string {

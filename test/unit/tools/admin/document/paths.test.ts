@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { formatPath, valueAt, withValue } from '../../../../../tools/admin/document/paths.ts';
+import { valueAt, withValue } from '../../../../../lib/config/paths.ts';
+import { formatPath } from '../../../../../tools/admin/document/paths.ts';
 
 describe('a path in a document', () => {
   it.each(['constructor', 'hosts.length', 'hosts.0.0', 'none.a'])('finds nothing at %s', (key) => {

@@ -168,7 +168,11 @@ describe('a new key', () => {
   it('is refused if a transform only computes it', async () => {
     const change = changing({}, { ms: 1 });
     expect(await judge(renaming, change)).toEqual({ mistakes: about('ms: the schema ignores') });
-    const bug = { file: 'ignored-keys.ts', find: 'isOpaque(kept)', replace: 'kept !== undefined' };
+    const bug = {
+      file: 'lib/config/publish/ignored-keys.ts',
+      find: 'isOpaque(kept)',
+      replace: 'kept !== undefined',
+    };
     expect(await judge(renaming, change, bug)).toEqual({});
   });
 

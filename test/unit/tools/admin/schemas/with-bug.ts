@@ -11,7 +11,7 @@ const graphs = new Map<string, ModuleGraph>();
 export async function loadWithBug<Exports>(entry: string, bug: Bug): Promise<Exports> {
   const graph = graphs.get(entry) ?? (await ModuleGraph.of(`${FOLDER}/${entry}`));
   graphs.set(entry, graph);
-  const path = `${FOLDER}/${bug.file}`;
+  const path = bug.file.startsWith('lib/') ? bug.file : `${FOLDER}/${bug.file}`;
   const source = plant({ ...bug, name: bug.find, realBug: '' }, path, readFileSync(path, 'utf8'));
   return (await graph.run([{ path, source }])) as Exports;
 }

@@ -1,6 +1,6 @@
+import { isWithin, type Path, withValue } from '../../../../../lib/config/paths.ts';
 import { HoldfastError } from '../../../../../lib/core/util/errors.ts';
-import type { Path } from '../../../../admin/document/checks.ts';
-import { formatPath, isWithin, withValue } from '../../../../admin/document/paths.ts';
+import { formatPath } from '../../../../admin/document/paths.ts';
 import { refusal } from '../../../../admin/document/refusal.ts';
 import type { CopiedDefault } from '../../../../admin/schemas/judge-change.ts';
 import type { Terminal } from '../../../terminal/terminal.ts';

@@ -1,4 +1,4 @@
-import { valueAt } from '../../../../admin/document/paths.ts';
+import { valueAt } from '../../../../../lib/config/paths.ts';
 
 /** How far a typed key leads into a document. */
 export interface Location {

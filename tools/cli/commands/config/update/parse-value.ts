@@ -1,6 +1,7 @@
+import type { Path } from '../../../../../lib/config/paths.ts';
 import { HoldfastError } from '../../../../../lib/core/util/errors.ts';
 import { PUBLISHING_ADVICE } from '../../../../admin/document/advice.ts';
-import { DocumentChecks, type Path } from '../../../../admin/document/checks.ts';
+import { DocumentChecks } from '../../../../admin/document/checks.ts';
 import { parseJson } from '../../../../admin/document/json.ts';
 import { formatPath } from '../../../../admin/document/paths.ts';
 import type { Terminal } from '../../../terminal/terminal.ts';

@@ -25,7 +25,8 @@ export async function deploy(
   if (atStartup) await fleet.run(atStartup(limits));
   const handler = holdfast.handler(async (_event: object, _context: object) => {
     await read(limits);
-    return limits.current;
+    // Not `current`, which would refuse the functions that forget to read.
+    return limits.reader.known;
   });
   const call = () => handler({}, { getRemainingTimeInMillis: () => 30_000 });
   const keepCalling = (pauseMs: number) =>
