@@ -27,6 +27,32 @@ describe.each(EARLIER)('a document beside %s', (release, folder) => {
     expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(kept + 10);
   });
 
+  test('shows the earlier release every kind of edit, and takes its versions for files', async () => {
+    const stage = new Stage();
+    const ours = today.config<object>(stage.process('today').holdfast, 'it');
+    const theirs = theirsOn(stage);
+    const large = Object.fromEntries(Array.from({ length: 101 }, (_, key) => [key, true]));
+    const editsOf = () =>
+      stage.table
+        .snapshot()
+        .filter(({ sk }) => `${sk}`.startsWith('version#'))
+        .map(({ edited }) => edited !== undefined);
+    const changes = [
+      () => ours.publish({ on: true }),
+      () => ours.update(() => ({ on: false })),
+      () => ours.publish(large, { expectedVersion: 2 }),
+      () => ours.rollback(),
+      () => theirs.update(() => ({ on: true })),
+    ];
+    for (const change of changes) {
+      await stage.run(change());
+      const { value, version } = await stage.run(ours.get({ maxAgeMs: 0 }));
+      expect(await stage.run(theirs.get({ maxAgeMs: 0 }))).toMatchObject({ value, version });
+    }
+    expect(await stage.run(theirs.history())).toEqual(await stage.run(ours.history()));
+    expect(editsOf()).toEqual([false, true, true, true, false]);
+  });
+
   test('shows the earlier release two versions of one transaction, and our rejection', async () => {
     const stage = new Stage();
     const { holdfast } = stage.process('today');
