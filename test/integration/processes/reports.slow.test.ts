@@ -11,6 +11,7 @@ import type { MutantName } from '../../mutation/mutants.ts';
 import { runProcess } from '../../support/system/processes.ts';
 
 const stack = await startLocalStack();
+const ENDPOINT = stack.env.AWS_ENDPOINT_URL_DYNAMODB;
 afterAll(() => stack.stop());
 
 /** Passes requests on to the table, and never answers a deletion. */
@@ -18,7 +19,7 @@ async function startSilentProxy(): Promise<string> {
   const server = createServer((incoming, response) => {
     const { headers } = incoming;
     if (`${headers['x-amz-target']}`.endsWith('DeleteItem')) return;
-    const passed = request(stack.endpoint, { method: 'POST', headers }, (answer) =>
+    const passed = request(ENDPOINT, { method: 'POST', headers }, (answer) =>
       answer.pipe(response.writeHead(answer.statusCode ?? 500, answer.headers)),
     );
     incoming.pipe(passed);
@@ -45,9 +46,9 @@ async function runScript(endpoint: string, bug?: MutantName): Promise<string[]> 
 }
 
 test('a script that runs out of work removes its report', async () => {
-  expect(await runScript(stack.endpoint)).toEqual([]);
+  expect(await runScript(ENDPOINT)).toEqual([]);
   const bug = 'report-outlives-its-script';
-  expectFound(bug, await runScript(stack.endpoint, bug), /reported/);
+  expectFound(bug, await runScript(ENDPOINT, bug), /reported/);
 });
 
 test('a script that reports ends soon although the table is silent', async () => {

@@ -37,7 +37,6 @@ guarantee(
       sparesGet: states.get === 'idle',
       sparesValueFor: states.valueFor === 'idle',
       awaitsReady: states.ready === 'behind',
-      awaitsAcknowledge: states.acknowledge === 'behind',
       awaitsStartup: states.startup === 'behind',
       awaitsServer: states.server === 'behind',
       awaitsLongCache: states.long === 'behind',

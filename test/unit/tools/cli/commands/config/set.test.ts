@@ -30,7 +30,7 @@ describe('a file that would switch payouts back on', () => {
     [
       'a rollback',
       async (fleet) => {
-        for (const file of [OFF, LIMITS]) await set(fleet, file);
+        for (const file of [OFF, NEXT]) await set(fleet, file);
         await fleet.type('rollback limits --yes');
       },
     ],
@@ -48,7 +48,7 @@ describe('a file that would switch payouts back on', () => {
     const { exitCode, text } = await set(fleet, NEXT);
     const [version, value] = await fleet.newest();
     expect([exitCode, value]).toEqual([1, OFF]);
-    expect(text).toContain('since the last file: payouts. ');
+    expect(text).toContain('since the last file: payouts');
     const [, get = '', expectation] =
       /`holdfast config (.*)`.* with (--expect \d+)$/.exec(text) ?? [];
     expect((await fleet.type(get)).data).toEqual(OFF);

@@ -23,7 +23,7 @@ test('leader shows the current leader, or that nobody leads', async () => {
 
 test('group lists members, and sequence next takes a number', async () => {
   await using _ = await group(holdfast, 'resizers').join({ id: 'a', zone: 'eu-1' });
-  expect((await members(holdfast, 'resizers')).text).toMatch(/\nactive +- +eu-1 +1 +a$/);
+  expect((await members(holdfast, 'resizers')).text).toMatch(/\nactive +- +eu-1 +1 +\S+ +a$/);
   const numbers = [await next(holdfast, 'invoices'), await next(holdfast, 'invoices')];
   expect(numbers).toEqual([1, 2].map((data) => ({ data, text: `${data}` })));
 });
