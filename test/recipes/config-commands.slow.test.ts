@@ -53,9 +53,8 @@ describe.each([
       return [await run('rollback', edit), await run('rollback', edit)];
     };
     expect(await rollBackTwice()).toEqual([good.from, good.from]);
-    expect(await rollBackTwice({ find: `--to ${good.to}`, replace: '' })).toEqual([
-      good.from,
-      'mistake',
-    ]);
+    const unpinned = rollBackTwice({ find: `--to ${good.to}`, replace: '' });
+    await expect(unpinned).rejects.toMatchObject({ code: 'config-conflict' });
+    expect((await document.get({ maxAgeMs: 0 })).value.from).toBe(good.from);
   });
 });

@@ -1,7 +1,11 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
 import { z } from 'zod';
 import { config } from '../../../lib/config/index.ts';
+import { VirtualTable } from '../../../lib/testing/index.ts';
 import { allowWarning } from '../../support/stage/warnings.ts';
 import { procedure } from './procedure.ts';
+import { runCommand } from './terminal.ts';
 
 const COUNT = '--at-least "$RUNNING"';
 
@@ -31,7 +35,7 @@ procedure(
       return { ...process, limits };
     };
     const passes = async (uploads: number, running: number) => {
-      const command = text.command('$RUNNING').replace('"$RUNNING"', `${running}`);
+      const command = text.command('limits.json --at-least').replace('"$RUNNING"', `${running}`);
       return (await person.type(command, { file: { uploads } })).exitCode === 0;
     };
     const web = await start('web', { pollMs: 1_000 });
@@ -50,3 +54,25 @@ procedure(
     world.check(!(await passes(30, 2)), 'a stuck server passes');
   },
 );
+
+test.each([
+  { uploads: 20, exitCode: 0, served: 20 },
+  { uploads: 500, exitCode: 1, served: 1 },
+])('a pipeline that rolls out $uploads leaves all servers with $served', async (row) => {
+  allowWarning('HOLDFAST_CONFIG_REJECTED');
+  const page = readFileSync('docs/command-line.md', 'utf8');
+  const [command = ''] = /holdfast config set .* --rollout .*/.exec(page) ?? [];
+  const table = new VirtualTable();
+  const { clock } = table;
+  await clock.run(config(table.process('admin').holdfast, 'limits').publish({ uploads: 1 }));
+  const schema = z.object({ uploads: z.number().max(100) });
+  const servers = ['a', 'b', 'c'].map((label) =>
+    config(table.process(label).holdfast, 'limits', { schema, report: true }),
+  );
+  await clock.run(Promise.all(servers.map((server) => server.ready())));
+  const line = command.replace('"$RUNNING"', '3');
+  const { exitCode } = await clock.run(runCommand(table, line, { file: { uploads: row.uploads } }));
+  await clock.advance(10_000);
+  expect(exitCode).toBe(row.exitCode);
+  expect(servers.map(({ current }) => current.uploads)).toEqual(Array(3).fill(row.served));
+});

@@ -38,7 +38,7 @@ export const EXAMPLES = {
     'Publish the file, unless somebody has published since version 7':
       'config set limits limits.json --expect 7',
     'Give a file to 10% of the readers, then to 50%, and then to all':
-      'config set limits limits.json --rollout 10%:5m,50%:10m --abort-on-reject',
+      'config set limits limits.json --expect 7 --rollout 10%:5m,50%:10m',
     'Create a document, unless it exists': 'config set flags flags.yaml --expect 0',
   }),
   edit: formatExamples({
