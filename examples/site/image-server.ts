@@ -10,7 +10,7 @@ import type { Slot } from 'holdfast/naming';
 import { schedule } from 'holdfast/schedule';
 import { Disk } from './disk.ts';
 import { loadPicture, requestThumbnail } from './pictures.ts';
-import { ALBUMS, log, openSite } from './site.ts';
+import { ALBUMS, LABEL, log, openSite } from './site.ts';
 
 /** The shortest lease, so that a short outage is enough to cost a server its name. */
 const NAME_LEASE_MS = 3_000;
@@ -81,10 +81,10 @@ function store(path: string, picture: Buffer): number {
 async function serveAs(slot: Slot, joined: () => void): Promise<void> {
   const name = `img-${slot.number}`;
   // With the same id, the next server of this name could hide the crash of this server.
-  const id = `${name}/${slot.token}`;
+  const id = `${name}/${LABEL}/${slot.token}`;
   // A full disk doesn't stop the heartbeat, so only this check makes front ends avoid the server.
   const check = () => disk.tryWrite('probe', Buffer.alloc(1));
-  const meta = { process: process.env.LABEL ?? id };
+  const meta = { process: LABEL };
   await using _member = await imageServers.join({ id, address, meta, check, signal: slot.signal });
   const text = name === lastName ? `has the name ${name} back` : `takes the name ${name}`;
   lastName = name;

@@ -8,8 +8,11 @@ import { z } from 'zod';
 
 export const ALBUMS = ['album/1', 'album/2', 'album/3'] as const;
 
+/** The name of this process, in its log and in the table. */
+export const LABEL = process.env.LABEL ?? `process-${process.pid}`;
+
 /** Finds region and credentials in the environment, like every program that uses AWS. */
-export function openSite(label = process.env.LABEL) {
+export function openSite(label = LABEL) {
   const holdfast = new Holdfast({
     table: 'coordination',
     namespace: 'photos',
@@ -33,7 +36,7 @@ export function openSite(label = process.env.LABEL) {
   };
 }
 
-/** Returns an image server's name, such as `img-3` for the id `img-3/17`. */
+/** Returns an image server's name, such as `img-3` for the id `img-3/host-4/17`. */
 export function serverName({ id }: Pick<GroupMember, 'id'>): string {
   return id.replace(/\/.*/, '');
 }
@@ -57,6 +60,6 @@ export type Topic =
 
 /** Logs a line of JSON, with `text` for people and `facts` for programs. */
 export function log(topic: Topic, text: string, facts: Readonly<Record<string, unknown>> = {}) {
-  const entry = { at: Date.now(), label: process.env.LABEL, topic, text, ...facts };
+  const entry = { at: Date.now(), label: LABEL, topic, text, ...facts };
   console.log(JSON.stringify(entry));
 }
