@@ -1,8 +1,8 @@
 /** Items of a document client with `wrapNumbers`, whose numbers are all `NumberValue`s. */
 import { NumberValue } from '@aws-sdk/lib-dynamodb';
 import { expect, test } from 'vitest';
+import { encodeResult } from '../../../../lib/core/table/result.ts';
 import { ExactNumber, type Transaction } from '../../../../lib/transaction/index.ts';
-import { encodeResult } from '../../../../lib/transaction/values/result.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { TransactionStage } from '../../../support/features/transactions.ts';
 import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { decodeResult, encodeResult } from '../../../../lib/core/table/result.ts';
 import { ExactNumber, type Transaction } from '../../../../lib/transaction/index.ts';
-import { decodeResult, encodeResult } from '../../../../lib/transaction/values/result.ts';
 import { TransactionStage } from '../../../support/features/transactions.ts';
 import { propertySeed } from '../../../support/runner/seed.ts';
 import { captureWarnings } from '../../../support/stage/warnings.ts';

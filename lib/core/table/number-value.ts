@@ -1,7 +1,8 @@
 /** The `NumberValue` of the SDK's document client, whose package the library doesn't load. */
-import { ExactNumber, exactNumber } from '../../core/table/codec.ts';
-import { canonicalNumber } from '../../core/table/decimal.ts';
-import { InvalidArgumentError } from '../../core/util/errors.ts';
+
+import { InvalidArgumentError } from '../util/errors.ts';
+import { ExactNumber, exactNumber } from './codec.ts';
+import { canonicalNumber } from './decimal.ts';
 
 /** A `NumberValue` of `@aws-sdk/lib-dynamodb`, as a client with `wrapNumbers` returns it. */
 export interface NumberValueLike {
