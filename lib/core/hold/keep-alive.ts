@@ -1,4 +1,4 @@
-import { aborted, deriveAbort } from '../util/abort.ts';
+import { aborted, abortReason, deriveAbort, isAborted } from '../util/abort.ts';
 import { type Clock, DAY_MS, type Timer } from '../util/clock.ts';
 import type { ClosedError, HoldEndedError } from '../util/errors.ts';
 import { checkKnown, checkSignal, type WaitOptions } from '../util/option-checks.ts';
@@ -26,6 +26,6 @@ export async function awaitEnd(
   await aborted(either.signal);
   alive.cancel();
   either.dispose();
-  if (!ended.aborted) throw either.signal.reason;
-  return ended.reason;
+  if (!isAborted(ended)) throw either.signal.reason;
+  return abortReason(ended) as HoldEndedError | ClosedError;
 }
