@@ -1,5 +1,6 @@
 import { hashOf } from '../../../core/util/hash.ts';
 import { type DueAfter, dueTimesOf, type Timing } from './cron.ts';
+import type { State } from './decide.ts';
 import type { Control, Definition, Schedule } from './rows.ts';
 
 /** Number of missed due times that are compared after a change of the expression. */
@@ -15,7 +16,7 @@ function textOf({ cron, timeZone, dialect }: Timing): string {
 }
 
 /** Returns `undefined` for a definition that this process can't read, such as a newer release's. */
-export function storedDueTimes(name: string, definition: Definition): DueAfter | undefined {
+function storedDueTimes(name: string, definition: Definition): DueAfter | undefined {
   try {
     return dueTimesOf(name, definition);
   } catch {
@@ -23,18 +24,42 @@ export function storedDueTimes(name: string, definition: Definition): DueAfter |
   }
 }
 
+/** Stands for an expression that is unknown. */
+export const NEVER_DUE: DueAfter = () => Infinity;
+
+/** Returns the state under the stored definition, or `undefined` if its due times are unknown. */
+export function storedState(name: string, schedule: Schedule, control: Control): State | undefined {
+  const { definition } = control;
+  const dueAfter = definition && storedDueTimes(name, definition);
+  return dueAfter && { schedule, control, definition, dueAfter };
+}
+
+/** Completes the definition of a process that starts now. */
+export function startDefinition(
+  name: string,
+  own: Omit<Definition, 'since'>,
+  schedule: Schedule,
+  control: Control,
+  now: number,
+): Definition {
+  const since = catchUpSince(name, own, schedule, control, now);
+  if (own.catchUp !== 'none') return { ...own, since };
+  const { definition: stored } = control;
+  const earlier = stored && textOf(stored) === textOf(own) ? stored.missedSince : undefined;
+  return { ...own, since: now, missedSince: earlier ?? since };
+}
+
 /**
  * Returns the time after which a process that starts now may catch up. A missed time counts only if
  * it was due under the definition that was deployed then.
  */
-export function catchUpSince(
+function catchUpSince(
   name: string,
   own: Omit<Definition, 'since'>,
   schedule: Schedule,
   { definition: stored }: Control,
   now: number,
 ): number {
-  if (own.catchUp === 'none') return now;
   const dueAfter = dueTimesOf(name, own);
   if (stored === undefined) return fitsHistory(dueAfter, schedule) ? 0 : now;
   if (textOf(stored) === textOf(own)) return stored.since;

@@ -16,6 +16,8 @@ export const FUNCTION_PART = 'function';
 export interface FunctionRun extends Run {
   /** End of its invocation. Lambda stops a run then, which can't record that. */
   readonly deadline: number;
+  /** Only for the default event, whose key has this name. */
+  readonly functionName?: string | undefined;
 }
 
 export interface FunctionRow {

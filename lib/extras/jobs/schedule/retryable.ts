@@ -1,14 +1,14 @@
 /** Decides which due times may run again, and says why the others may not. */
 
 import { escapeName } from '../../../core/util/escape.ts';
-import { firstDue, isOpen, startedRuns, TEXT_MAX } from './decide.ts';
-import { storedDueTimes } from './definition.ts';
-import { type Control, iso, KIND, type Run, type Schedule } from './rows.ts';
+import { firstDue, isOpen, mayGoOn, startedRuns } from './decide.ts';
+import { storedState } from './definition.ts';
+import { includes, type ScheduleGap } from './gap-rows.ts';
+import { type Control, type Definition, iso, type Run, type Schedule } from './rows.ts';
 
-/** A stuck run is stored like any failure, so only these words of its error tell it apart. */
-const STUCK_WORDS = 'has not ended or called reportProgress()';
 const FORCE = 'use the option force (--force on the command line)';
 const AGAIN = 'add the option `again` (--again on the command line)';
+const UNCERTAIN = `its run has left the history, and may have done its work. If your own records show that it hasn't, ${FORCE}`;
 
 /** The arguments of a call of `retry()`. */
 export interface Retry {
@@ -32,6 +32,7 @@ export function findObstacle(
   { name, dueAt }: Retry,
   schedule: Schedule,
   control: Control,
+  gaps: readonly ScheduleGap[],
   now: number,
 ): string | undefined {
   const last = lastRun(schedule, dueAt);
@@ -39,11 +40,12 @@ export function findObstacle(
   if (last !== undefined) {
     return isOpen(last) ? `that run has not ended in ${escapeName(last.by)}` : undefined;
   }
+  if (gaps.some(({ from, to }) => dueAt === from || dueAt === to)) return undefined;
   const failures = listFailures(schedule);
-  const { definition } = control;
-  const dueAfter = definition && storedDueTimes(name, definition);
-  if (!dueAfter) return `the history has no such run, and the due times are unknown. ${failures}`;
-  if (dueAfter(dueAt - 1) !== dueAt) {
+  const state = storedState(name, schedule, control);
+  if (!state) return `the history has no such run, and the due times are unknown. ${failures}`;
+  if (state.dueAfter(dueAt - 1) !== dueAt) {
+    const definition = control.definition as Definition;
     const current = `'${escapeName(definition.cron)}' in ${escapeName(definition.timeZone)}`;
     const advice =
       'If a run was skipped under an earlier expression, request the time that the current one ' +
@@ -52,28 +54,27 @@ export function findObstacle(
   }
   // A request settles all earlier due times, so the job would skip those that have yet to start.
   // The future needs its own check, because a paused job may have no first due time.
-  const isAhead = dueAt > now || dueAt >= firstDue({ schedule, control, definition, dueAfter });
+  const isAhead = dueAt > now || dueAt >= firstDue(state);
   return isAhead ? `the job has not reached that time. ${failures}` : undefined;
 }
 
 /** Says why a retry could repeat finished work, unless the option for that risk is set. */
-export function findRisk({ dueAt, force, again }: Retry, schedule: Schedule): string | undefined {
+export function findRisk(
+  { dueAt, force, again }: Retry,
+  schedule: Schedule,
+  gaps: readonly ScheduleGap[],
+): string | undefined {
   const last = lastRun(schedule, dueAt);
   if (last?.outcome === 'succeeded') return again ? undefined : describeSuccess(last);
   if (force) return undefined;
-  if (last === undefined) return describeUnrecorded(schedule);
-  // A run that was given up can go on, and no one records its success.
-  return last.outcome === 'died' || mayBeStuck(last) ? describeGivenUp(last) : undefined;
+  if (last !== undefined) return mayGoOn(last) ? describeGivenUp(last) : undefined;
+  const around = gaps.filter((gap) => includes(gap, dueAt));
+  if (around.length === 0) return describeUnrecorded(schedule);
+  return around.some(({ isUncertain }) => isUncertain) ? UNCERTAIN : undefined;
 }
 
-function lastRun(schedule: Schedule, dueAt: number): Run | undefined {
+export function lastRun(schedule: Schedule, dueAt: number): Run | undefined {
   return startedRuns(schedule).findLast((run) => run.dueAt === dueAt);
-}
-
-function mayBeStuck({ error = '' }: Run): boolean {
-  // A very long name pushes the words out of the stored error.
-  const isCutOff = error.length === TEXT_MAX && error.startsWith(`${KIND} '`);
-  return error.includes(STUCK_WORDS) || isCutOff;
 }
 
 function describeSuccess({ isRetry, by }: Run): string {

@@ -7,6 +7,7 @@ import type { ItemAddress } from '../../../core/table/engine.ts';
 import { Queue } from '../../../core/util/queue.ts';
 import { type OutageLimit, recordClient } from '../records.ts';
 import { type FunctionRow, functionResource, parseFunctionRow } from './function-rows.ts';
+import { GAPS_PART, type GapRow, parseGapRow } from './gap-rows.ts';
 import { type Control, controlOf, KIND, putRevision, type Schedule, scheduleOf } from './rows.ts';
 
 /** Lower bound of the table's time, so that no run starts early. `-Infinity` if it is unknown. */
@@ -28,6 +29,10 @@ export function controlRow(
   signal?: AbortSignal,
 ): VersionedRow<Control> {
   return new VersionedRow(runtime, { kind: KIND, name, part: 'control' }, controlOf, signal);
+}
+
+export function gapRow(runtime: Runtime, name: string, signal?: AbortSignal): VersionedRow<GapRow> {
+  return new VersionedRow(runtime, { kind: KIND, name, part: GAPS_PART }, parseGapRow, signal);
 }
 
 export function functionRow(

@@ -145,7 +145,7 @@ export const JOBS_MUTANTS = [
     name: 'once-starts-for-nobody',
     realBug: 'the signal ends the wait of the caller, but not the call behind it',
     file: 'lib/extras/jobs/once/once-call.ts',
-    find: 'signal?.throwIfAborted();',
+    find: 'throwIfAborted(signal);',
     replace: '',
   },
   {
@@ -173,8 +173,9 @@ export const JOBS_MUTANTS = [
     name: 'unstorable-result-is-a-failure',
     realBug: 'one try block covers the work and the conversion of its result',
     file: 'lib/extras/jobs/capture-outcome.ts',
-    find: 'value = await work();',
-    replace: 'value = await work(); JSON.stringify(value);',
+    find: "return { kind: 'returned', value: await work() };",
+    replace:
+      "const value = await work(); JSON.stringify(value); return { kind: 'returned', value };",
   },
   {
     name: 'failed-job-counts-as-returned',
@@ -231,5 +232,47 @@ export const JOBS_MUTANTS = [
     file: 'lib/extras/jobs/once/once-control.ts',
     find: 'asOf(row?.readAt)',
     replace: 'now()',
+  },
+  {
+    name: 'early-return-is-a-success',
+    realBug: 'half of the mails are sent, and the job is ok',
+    file: 'lib/extras/jobs/doubt.ts',
+    find: 'if (isRunning) NOTICED.add(hold);',
+    replace: 'void isRunning;',
+  },
+  {
+    name: 'value-is-in-doubt',
+    realBug: 'a charge that has finished during a deployment blocks its key',
+    file: 'lib/extras/jobs/doubt.ts',
+    find: 'value !== undefined || !NOTICED.has(hold)',
+    replace: '!NOTICED.has(hold)',
+  },
+  {
+    name: 'own-look-counts',
+    realBug: 'a callback that passes its signal to Holdfast blocks its key',
+    file: 'lib/core/util/abort.ts',
+    find: 'Reflect.get(Object.getPrototypeOf(signal), name, signal)',
+    replace: 'signal[name]',
+  },
+  {
+    name: 'doubt-is-not-kept',
+    realBug: 'a parcel that may have been shipped is shipped again',
+    file: 'lib/extras/jobs/once/once-call.ts',
+    find: "ended.kind !== 'threw' && keepMs > 0",
+    replace: "content.outcome.kind !== 'threw' && keepMs > 0",
+  },
+  {
+    name: 'doubt-has-a-fingerprint',
+    realBug: 'another payload runs under a key that is in doubt',
+    file: 'lib/extras/jobs/once/once-call.ts',
+    find: 'describeThrown(doubt), fingerprint: undefined',
+    replace: 'describeThrown(doubt), fingerprint',
+  },
+  {
+    name: 'doubt-outranks-a-success',
+    realBug: 'finished work stays in doubt',
+    file: 'lib/extras/jobs/once/rows.ts',
+    find: "if (isInDoubt(recorded) && own.outcome.kind !== 'threw') return true;",
+    replace: '',
   },
 ] as const satisfies readonly Mutant[];

@@ -2,7 +2,7 @@ import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeItem, encodeArgument, encodeItem } from '../../../../lib/core/table/codec.ts';
-import { checkJson, convertToJson } from '../../../../lib/core/table/value.ts';
+import { checkJson } from '../../../../lib/core/table/value.ts';
 import { propertySeed } from '../../../support/runner/seed.ts';
 
 const SEEDED = { seed: propertySeed(31), numRuns: 100 };
@@ -91,12 +91,5 @@ describe("users' values", () => {
     for (const item of [new Account(), new Map([['a', 1]]), new Date(), inheriting, [1], null]) {
       expect(() => roundTrip(item)).toThrow('item: expected an object whose data is in public');
     }
-  });
-
-  it('tell what a conversion to JSON loses', () => {
-    const value = { at: new Date(0), more: [{ tags: new Set(['a']) }] };
-    const losses: string[] = [];
-    expect(convertToJson('result', value, (loss) => losses.push(loss))).toBe(JSON.stringify(value));
-    expect(losses).toEqual(['result.more.0.tags is an instance of Set']);
   });
 });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { once } from '../../../../lib/api/once.ts';
 import { schedule } from '../../../../lib/api/schedule.ts';
+import { deriveAbort } from '../../../../lib/core/util/abort.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { Hold } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
@@ -178,6 +179,14 @@ guarantee(
   },
 );
 
+const DERIVED = new WeakMap<Hold, AbortSignal>();
+
+/** Checks a derived signal, which Holdfast can't watch. */
+function followUnseen(hold: Hold): boolean {
+  if (!DERIVED.has(hold)) DERIVED.set(hold, deriveAbort(hold.signal).signal);
+  return DERIVED.get(hold)?.aborted === false;
+}
+
 /** Ways to leave a loop when the signal aborts, and what a shutdown makes of each. */
 const LOOPS = [
   {
@@ -186,7 +195,7 @@ const LOOPS = [
     runs: 2,
     warnings: 0,
   },
-  { way: 'returns', goesOn: ({ signal }: Hold) => !signal.aborted, runs: 1, warnings: 1 },
+  { way: 'returns', goesOn: followUnseen, runs: 1, warnings: 1 },
 ];
 
 for (const feature of ['once', 'schedule']) {

@@ -21,7 +21,7 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
   schedules
     .command('show <name>')
     .alias('status')
-    .description('show when a job is due, its last error and its runs')
+    .description('show when a job is due, its last error, its gaps and its runs')
     .option(...WATCH)
     .addHelpText('after', EXAMPLES.show)
     .action(
@@ -43,10 +43,10 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
   addControls(schedules, cli);
   schedules
     .command('retry <name>')
-    .description('repeat a failed run with its due time')
+    .description('run a failed or skipped due time')
     .requiredOption('--due <time>', 'due time of the run, such as 2030-03-18T03:00Z', parseTime)
     .option('--wait', 'wait for the retry, and exit with 1 if it fails')
-    .option('--force', 'also if its outcome is unknown, or the history has no such run')
+    .option('--force', 'also if its outcome is unknown, or schedule show does not list it')
     .option('--again', 'also if it has succeeded, which repeats all its work')
     .addHelpText(
       'after',

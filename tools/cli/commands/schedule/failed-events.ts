@@ -2,9 +2,16 @@
  * Finds the events of a scheduled function's failed runs. The history lacks the text of an event's
  * `time`, and a wrong guess would repeat a payment. So each guess is checked against the keys.
  */
+
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { onceControl } from '../../../../lib/extras/jobs/once/once-control.ts';
-import { keyOfEvent, schedulerTime } from '../../../../lib/extras/jobs/schedule/function-events.ts';
+import {
+  eventOf,
+  keyOfEvent,
+  schedulerTime,
+  type Trigger,
+} from '../../../../lib/extras/jobs/schedule/function-events.ts';
+import type { FunctionRun } from '../../../../lib/extras/jobs/schedule/function-rows.ts';
 import { failedDueTimes } from '../../../../lib/extras/jobs/schedule/retryable.ts';
 import type { ScheduleStatus } from '../../../../lib/extras/jobs/schedule/status.ts';
 import { escaped, isoTime } from '../../../admin/format/text.ts';
@@ -16,23 +23,28 @@ export function listFailedEvents(
   status: ScheduleStatus,
 ): Promise<readonly string[]> {
   const lines = failedDueTimes(status).map(async (dueAt) => {
+    const { functionName } = status.runs.findLast((run) => run.dueAt === dueAt) as FunctionRun;
+    const triggers = [...new Set([schedulerTime(dueAt), isoTime(dueAt)])].map((time) => ({
+      schedule,
+      time,
+      functionName,
+    }));
     // The status is worth printing even if the keys can't be read.
-    const time = await findSpelling(holdfast, schedule, dueAt).catch(() => undefined);
-    return time === undefined
+    const trigger = await findRecorded(holdfast, triggers).catch(() => undefined);
+    return trigger === undefined
       ? `The event of ${isoTime(dueAt)} is unknown. Take it from your logs or dead-letter queue.`
-      : escaped(JSON.stringify({ schedule, time }));
+      : escaped(JSON.stringify(eventOf(trigger)));
   });
   return Promise.all(lines);
 }
 
-async function findSpelling(
+async function findRecorded(
   holdfast: Holdfast,
-  schedule: string,
-  dueAt: number,
-): Promise<string | undefined> {
-  for (const time of new Set([schedulerTime(dueAt), isoTime(dueAt)])) {
-    const key = await onceControl(holdfast, keyOfEvent(schedule, time)).status();
-    if (key !== undefined) return time;
+  triggers: readonly Trigger[],
+): Promise<Trigger | undefined> {
+  for (const trigger of triggers) {
+    const key = await onceControl(holdfast, keyOfEvent(trigger)).status();
+    if (key !== undefined) return trigger;
   }
   return undefined;
 }

@@ -286,9 +286,9 @@ export const JOBS_SCHEDULE_MUTANTS = [
   {
     name: 'schedule-retry-of-an-exhausted-run',
     realBug: 'a run that has lost its lock, and may succeed late, needs no force',
-    file: 'lib/extras/jobs/schedule/retryable.ts',
-    find: "last.outcome === 'died' || mayBeStuck",
-    replace: 'mayBeStuck',
+    file: 'lib/extras/jobs/schedule/decide.ts',
+    find: "outcome === 'died' || error.includes",
+    replace: 'error.includes',
   },
   {
     name: 'schedule-retry-of-an-open-run',
@@ -315,7 +315,7 @@ export const JOBS_SCHEDULE_MUTANTS = [
     name: 'schedule-retry-passes-the-backlog',
     realBug: 'a request for a time in the backlog skips the times before it',
     file: 'lib/extras/jobs/schedule/retryable.ts',
-    find: ' || dueAt >= firstDue({ schedule, control, definition, dueAfter })',
+    find: ' || dueAt >= firstDue(state)',
     replace: '',
   },
   {
@@ -377,16 +377,16 @@ export const JOBS_SCHEDULE_MUTANTS = [
   {
     name: 'schedule-retry-caught-up-again',
     realBug: 'a time that was made up runs again when the job begins to catch up',
-    file: 'lib/extras/jobs/schedule/retry.ts',
-    find: 'Math.max(row.upTo, dueAt)',
-    replace: 'row.upTo',
+    file: 'lib/extras/jobs/schedule/decide.ts',
+    find: 'Math.max(schedule.upTo, run.dueAt)',
+    replace: 'run.isRetry ? schedule.upTo : run.dueAt',
   },
   {
     name: 'schedule-retry-rewinds-the-job',
     realBug: 'the runs after the retried one are repeated',
     file: 'lib/extras/jobs/schedule/retry.ts',
-    find: 'Math.max(row.upTo, dueAt)',
-    replace: 'dueAt',
+    find: '{ ...row, runs: [...row.runs, request] }',
+    replace: '{ ...row, upTo: dueAt, runs: [...row.runs, request] }',
   },
   {
     name: 'schedule-retry-unannounced',
@@ -434,8 +434,8 @@ export const JOBS_SCHEDULE_MUTANTS = [
     name: 'rerun-gets-its-own-key',
     realBug: 'an event whose time has milliseconds pays a second time',
     file: 'lib/extras/jobs/adapters.ts',
-    find: 'await findOriginalTime(runtime, arn, givenTime)',
-    replace: 'givenTime',
+    find: 'await findOriginalTime(runtime, given)',
+    replace: 'given.time',
   },
   {
     name: 'rerun-keeps-its-spelling',
@@ -448,14 +448,14 @@ export const JOBS_SCHEDULE_MUTANTS = [
     name: 'every-time-is-respelled',
     realBug: 'a dispatcher that sends milliseconds gets new keys, and pays twice',
     file: 'lib/extras/jobs/schedule/function-events.ts',
-    find: 'if (!(await hasRun(runtime, keyOfEvent(schedule, original)))) return time;',
+    find: 'if (!(await hasRun(runtime, keyOfEvent({ ...trigger, time: original })))) return time;',
     replace: '',
   },
   {
     name: 'own-spelling-ignored',
     realBug: 'a rerun that has succeeded under its own spelling runs again',
     file: 'lib/extras/jobs/schedule/function-events.ts',
-    find: '(await hasRun(runtime, keyOfEvent(schedule, time))) ? time : original',
+    find: '(await hasRun(runtime, keyOfEvent(trigger))) ? time : original',
     replace: 'original',
   },
   {
@@ -478,5 +478,19 @@ export const JOBS_SCHEDULE_MUTANTS = [
     file: 'lib/extras/jobs/schedule/function-events.ts',
     find: 'if (original === time) return time;',
     replace: '',
+  },
+  {
+    name: 'gaps-not-copied',
+    realBug: "Friday's failure is gone on Monday",
+    file: 'lib/extras/jobs/schedule/scheduler.ts',
+    find: 'return this.#gaps.record(this.#cache.state);',
+    replace: 'return;',
+  },
+  {
+    name: 'retry-leaves-its-gap',
+    realBug: 'a repeated command runs a repaired due time again',
+    file: 'lib/extras/jobs/schedule/gap-rows.ts',
+    find: 'if (!run.isRetry && !hasFailed(run)) return gaps;',
+    replace: 'if (!hasFailed(run)) return gaps;',
   },
 ] as const satisfies readonly Mutant[];

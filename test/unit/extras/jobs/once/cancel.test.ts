@@ -197,7 +197,7 @@ test('a missing or wrong option of cancel is refused before any request', async 
   const good = { ...stage.cancellation, force: true };
   const without = (name: string) =>
     Object.fromEntries(Object.entries(good).filter(([each]) => each !== name));
-  const results = [1n, () => 1, new Map([[1, 2]]), Promise.resolve(1), 'x'.repeat(400_000)];
+  const results = [1n, () => 1, /a/, Promise.resolve(1), 'x'.repeat(400_000)];
   for (const options of [
     ...[undefined, null, 'cancelled'],
     ...['result', 'isCompleted', 'undo', 'undoAfterMs'].map(without),

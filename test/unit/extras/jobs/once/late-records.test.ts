@@ -265,13 +265,23 @@ guarantee(
   },
 );
 
-test('close() does not wait for work that goes on without its lock', async () => {
+test('close() waits for work that goes on without its lock, and stores its success', async () => {
+  const stage = new Shutdowns(await loadLibrary());
+  const charged = createDeferred<string>();
+  const shop = await stage.begin('shop', () => charged.promise);
+  await stage.run(stage.loseLock(shop));
+  stage.clock.startTimer(8_000, () => charged.resolve('paid'));
+  await stage.run(shop.holdfast.close());
+  expect(await stage.pay('retry')).toBe('paid');
+});
+
+test('close() waits only closeTimeoutMs for work that hangs without its lock', async () => {
   const stage = new Shutdowns(await loadLibrary());
   const shop = await stage.begin('shop', hang);
   await stage.run(stage.loseLock(shop));
   const startMs = stage.clock.monotonicMs();
   await stage.run(shop.holdfast.close());
-  expect(stage.clock.monotonicMs()).toBe(startMs);
+  expect(stage.clock.monotonicMs()).toBe(startMs + 10_000);
 });
 
 test('close() does not wait for an outage to end if the run throws at the loss of its lock', async () => {

@@ -33,7 +33,7 @@ test.each([
   [{}, 1n, { runsAgain: false, errorName: 'ResultNotStoredError' }],
 ])('the status of a success with %o and %s says if it is kept', async (options, value, facts) => {
   const { stage, worker, status } = open();
-  await stage.run(once(worker.holdfast, 'it', () => value, { ...options, ignoreResult: true }));
+  await stage.run(once(worker.holdfast, 'it', () => value, options).catch(String));
   await stage.advance(10_000);
   expect(await status()).toMatchObject({ state: 'succeeded', by: 'worker', ...facts });
 });
@@ -98,7 +98,7 @@ guarantee(
 
 test('operators are not promised a result that could not be stored', async () => {
   const { stage, worker, status } = open();
-  await stage.run(once(worker.holdfast, 'it', () => 1n, { ignoreResult: true }));
+  await stage.run(once(worker.holdfast, 'it', () => 1n).catch(String));
   expect(describeNextCall((await status()) as OnceStatus)).toMatch(/could not be stored/);
 });
 

@@ -4,7 +4,6 @@ import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import type { Process } from '../../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../../support/stage/stage.ts';
-import { captureWarnings } from '../../../../support/stage/warnings.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -148,9 +147,9 @@ describe('once', () => {
 
   test.each([
     ['nothing', undefined, undefined],
-    ['a date', new Date(0), '1970-01-01T00:00:00.000Z'],
+    ['a date', new Date(0), new Date(0)],
     ['300 KB', 'x'.repeat(300 * 1_024 - 2), 'x'.repeat(300 * 1_024 - 2)],
-  ])('every caller gets the JSON form of %s', async (_, value, expected) => {
+  ])('every caller gets a copy of %s', async (_, value, expected) => {
     const stage = new Stage();
     for (const label of ['a', 'b']) {
       const result = once<unknown>(stage.process(label).holdfast, 'it', () => value);
@@ -160,7 +159,7 @@ describe('once', () => {
 
   test.each([
     ['more than 300 KB', 'x'.repeat(300 * 1_024), /up to 300 KB/],
-    ['a bigint', 1n, /BigInt/],
+    ['a bigint', 1n, /bigint/],
   ])(
     'tells every caller that needs it that a result of %s is not stored',
     async (_, value, message) => {
@@ -176,20 +175,13 @@ describe('once', () => {
     },
   );
 
-  test('warns if JSON loses a part of the result', async () => {
-    const warnings = captureWarnings();
-    const stage = new Stage();
-    await stage.run(once(stage.process('a').holdfast, 'it', () => [new Set('a'), new Set('b')]));
-    expect(warnings).toEqual([expect.stringContaining('result[] is an instance of Set')]);
-  });
-
   test('compares fingerprints by content, if both calls have one', async () => {
     const stage = new Stage();
     const send = (label: string, fingerprint: unknown) =>
       stage.run(call(stage.process(label), { fingerprint }));
     expect(await send('a', { sum: 1, to: { id: 2, bank: 3 } })).toBe('a');
     expect(await send('b', { to: { bank: 3, id: 2 }, sum: 1 })).toBe('a');
-    expect(await send('c', undefined)).toBe('a');
+    expect(await stage.run(call(stage.process('c')))).toBe('a');
     for (const other of [{ sum: 2 }, null, '', Buffer.from('x')]) {
       await expect(send('d', other)).rejects.toMatchObject({ code: 'fingerprint-mismatch' });
     }

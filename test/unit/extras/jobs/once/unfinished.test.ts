@@ -168,7 +168,7 @@ guarantee(
     },
   },
   async (library) => {
-    const stage = new Payments(library);
+    const stage = new Payments(library, { keepMs: DAY_MS });
     await stage.fail('first');
     const second = await stage.begin('second');
     second.next('released', { kind: 'duplicate', afterMs: 600_000 });

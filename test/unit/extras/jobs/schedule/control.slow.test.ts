@@ -76,7 +76,7 @@ describe('commands for a schedule', () => {
 
   test.each([
     ['last', ['17:50:00']],
-    ['all', ['17:47:00', '17:48:00', '17:49:00', '17:50:00']],
+    ['all', ['17:48:00', '17:49:00', '17:50:00']],
   ] as const)(
     'a pause outlasts a restart and allows a manual run, with catchUp %s',
     async (catchUp, expected) => {

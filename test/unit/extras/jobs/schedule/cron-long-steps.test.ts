@@ -6,12 +6,9 @@ import {
   timingOf,
 } from '../../../../../lib/extras/jobs/schedule/cron.ts';
 import { VirtualTable } from '../../../../../lib/testing/index.ts';
-import { captureWarnings } from '../../../../support/stage/warnings.ts';
 
-function warningsOf(cron: string, dialect?: CronDialect): readonly string[] {
-  const warnings = captureWarnings();
+function start(cron: string, dialect?: CronDialect): void {
   schedule(new VirtualTable().process('worker').holdfast, 'sync', cron, () => {}, { dialect });
-  return warnings;
 }
 
 test.each<[string, CronDialect | undefined, RegExp]>([
@@ -28,8 +25,8 @@ test.each<[string, CronDialect | undefined, RegExp]>([
   ['0 /90 * * * ?', 'quartz', /'@every 90m'/],
   ['cron(0/90 * * * ? *)', undefined, /'@every 90m'/],
   ['0 0/48 * * ? *', 'eventbridge', /'@every 48h'/],
-])('the step of %s is longer than its field, and causes a warning', (cron, dialect, advice) => {
-  expect(warningsOf(cron, dialect)).toEqual([expect.stringMatching(advice)]);
+])('the step of %s is longer than its field, and is refused', (cron, dialect, advice) => {
+  expect(() => start(cron, dialect)).toThrow(advice);
 });
 
 test.each<[string, CronDialect?]>([
@@ -47,11 +44,11 @@ test.each<[string, CronDialect?]>([
   ['@every 90m'],
   ['rate(90 minutes)'],
   ['2099-01-01T00:00:00Z'],
-])('%s causes no warning', (cron, dialect?) => {
-  expect(warningsOf(cron, dialect)).toEqual([]);
+])('%s is accepted', (cron, dialect?) => {
+  expect(() => start(cron, dialect)).not.toThrow();
 });
 
-test('a step that is too long keeps its times', () => {
+test('a stored step that is too long keeps its times', () => {
   const dueAfter = dueTimesOf('sync', timingOf('*/90 * * * *'));
   expect([dueAfter(0), dueAfter(3_600_000)]).toEqual([3_600_000, 7_200_000]);
 });

@@ -70,13 +70,13 @@ class Team extends Fleet {
   }
 }
 
-test('a deletion costs two reads and two writes, and says who made it and when', async () => {
+test('a deletion costs three reads and two writes, and says who made it and when', async () => {
   const team = new Team();
   expect(await team.delete()).toBe(false);
   await team.serve('web', HOUR_MS);
   team.operator.sent.length = 0;
   expect(await team.delete({ by: 'grace\n' })).toBe(true);
-  expect(team.operator.sent).toHaveLength(4);
+  expect(team.operator.sent).toHaveLength(5);
   await pass(team, HOUR_MS);
   expect(await team.delete({ by: 'somebody else' })).toBe(false);
   for (const method of ['status', 'pause', 'resume', 'runNow'] as const) {

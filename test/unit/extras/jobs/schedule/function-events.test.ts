@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import { onSchedule, scheduleControl } from '../../../../../lib/api/schedule.ts';
+import { VirtualTable } from '../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../../mutation/load.ts';
 import { Stage } from '../../../../support/stage/stage.ts';
@@ -113,4 +115,56 @@ test.each([
   await invoke(SENT, succeed);
   await invoke(time, succeed);
   expect(runs).toEqual([`a ${SENT}`, `a ${time}`]);
+});
+
+/** Deploys a function, and returns one that invokes it with the default event of `arn`. */
+function deployTarget(table: VirtualTable, name: string, work: (event: object) => unknown) {
+  const target = table.function(name, ({ holdfast }) =>
+    holdfast.handler(onSchedule(holdfast, work)),
+  );
+  return (arn: string, time = SENT) =>
+    table.clock.run(target.invoke({ 'detail-type': 'Scheduled Event', resources: [arn], time }));
+}
+
+test('the default event of a schedule runs once for each time, and gets its ARN', async () => {
+  const table = new VirtualTable();
+  const events: object[] = [];
+  const invoke = deployTarget(table, 'payouts', (event) => events.push(event));
+  const next = '2030-03-18T02:00:00Z';
+  for (const time of [SENT, SENT, REBUILT, next]) await invoke(ARN, time);
+  expect(events).toMatchObject([SENT, next].map((time) => ({ schedule: ARN, time })));
+  const control = scheduleControl(table.process('ada').holdfast, 'billing/payouts');
+  expect(await table.clock.run(control.history())).toHaveLength(2);
+});
+
+test('each target of a rule does its own work, and has its own history', async () => {
+  const table = new VirtualTable();
+  const rule = 'arn:aws:events:eu-west-1:123456789012:rule/nightly';
+  await expect(deployTarget(table, 'mail', fail)(rule)).rejects.toThrow('no mail');
+  for (const name of ['billing', 'backup']) {
+    expect(await deployTarget(table, name, () => name)(rule)).toBe(name);
+  }
+  const { holdfast } = table.process('ada');
+  const stateOf = async (name: string) =>
+    (await table.clock.run(scheduleControl(holdfast, `rule/nightly/${name}`).status())).state;
+  expect([await stateOf('mail'), await stateOf('backup')]).toEqual(['failing', 'ok']);
+});
+
+test('a run of a function reads its history once', async () => {
+  const reads: unknown[] = [];
+  const stage = new Stage();
+  const { holdfast } = stage.process('function', {
+    mode: 'lambda',
+    atTable: ({ operation, request }, next) => {
+      if (operation === 'get') reads.push(request.key.sk);
+      return next();
+    },
+  });
+  const handler = holdfast.handler(onSchedule(holdfast, succeed));
+  await stage.run(
+    handler({ schedule: ARN, time: SENT }, { getRemainingTimeInMillis: () => 9_000 }),
+  );
+  expect(reads).toEqual([{ S: 'result' }, { S: 'function' }]);
+  const history = await stage.run(scheduleControl(stage.process('ada').holdfast, ARN).history());
+  expect(history).toMatchObject([{ outcome: 'succeeded' }]);
 });

@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { onSchedule, scheduleControl } from '../../../../../lib/api/schedule.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
+import { parseGapRow } from '../../../../../lib/extras/jobs/schedule/gap-rows.ts';
 import { controlOf, type Run } from '../../../../../lib/extras/jobs/schedule/rows.ts';
 import { scheduleStatusOf } from '../../../../../lib/extras/jobs/schedule/status.ts';
 import { Stage } from '../../../../support/stage/stage.ts';
@@ -97,7 +98,11 @@ test.each<[string, boolean, Partial<Run>[]]>([
       ...part,
     };
   });
-  const status = scheduleStatusOf('it', { revision: 1, upTo: 1, runs }, controlOf({}), 10);
+  const status = scheduleStatusOf(
+    'it',
+    { schedule: { revision: 1, upTo: 1, runs }, control: controlOf({}), gaps: parseGapRow({}) },
+    10,
+  );
   expect(status.failing).toBe(failing);
 });
 

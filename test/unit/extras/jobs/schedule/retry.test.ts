@@ -7,11 +7,11 @@ import {
   PeriodicJob,
 } from '../../../../support/features/periodic-job.ts';
 
-test('a retry costs four requests, and is in the history only once it has started', async () => {
+test('a retry costs six requests, and is in the history only once it has started', async () => {
   const job = new PeriodicJob(failsOnceIn(0));
   await job.until(0.2);
   const waiting = await job.stage.run(job.control.retry(dueAtOf(0), { by: 'grace' }));
-  expect(job.operator.sent).toHaveLength(4);
+  expect(job.operator.sent).toHaveLength(6);
   expect(waiting).toMatchObject({
     state: 'failing',
     requestedRetry: { dueAt: dueAtOf(0), by: 'grace' },
@@ -43,7 +43,7 @@ test('a repeated call finishes one that has stopped after its first write, and t
   clock.stop();
   await job.retry(0);
   await job.retry(0);
-  expect(job.operator.sent).toHaveLength(3 + 2);
+  expect(job.operator.sent).toHaveLength(5 + 3);
   await job.stage.advance(30_000);
   expect(job.starts).toEqual([0, 0]);
 });

@@ -3,7 +3,6 @@ import { type ScheduleOptions, schedule } from '../../../../../lib/api/schedule.
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { Stage } from '../../../../support/stage/stage.ts';
-import { captureWarnings } from '../../../../support/stage/warnings.ts';
 import { Fleet, HOUR_MS, MINUTE_MS, pass } from '../fleet.ts';
 
 /** Polls for commands in ten minutes. */
@@ -161,25 +160,29 @@ describe('a schedule', () => {
     },
   );
 
-  test('warns of a name that is in use in the same instance, but not after stop()', async () => {
-    const warnings = captureWarnings();
+  test('refuses a name that is in use in the same instance, but not after stop()', async () => {
     const stage = new Stage();
     const { holdfast } = stage.process('a');
-    const start = () => schedule(holdfast, 'twice', '@daily', () => 1);
-    await stage.run(start().stop());
-    start();
-    expect(warnings).toEqual([]);
-    start();
-    expect(warnings).toEqual([expect.stringContaining("two schedules are named 'twice'")]);
+    const ran: string[] = [];
+    const start = (job: string) => schedule(holdfast, 'twice', '47 * * * *', () => ran.push(job));
+    void start('stopped').stop();
+    start('first');
+    expect(() => start('second')).toThrow(/two schedules are named 'twice'.*its own name/);
+    await stage.advance(MINUTE_MS);
+    expect(ran).toEqual(['first']);
   });
 
-  test('warns of an ambiguous expression, unless it has a dialect', () => {
-    const warnings = captureWarnings();
-    const { holdfast } = new Stage().process('a');
-    for (const dialect of [undefined, 'standard', 'quartz'] as const) {
-      schedule(holdfast, `${dialect}`, '0 0 9 ? * 2', () => 1, { dialect });
-    }
-    expect(warnings).toEqual([expect.stringMatching(/'undefined'.*weekday 1 is Monday here/)]);
+  test.each([
+    ['0 0 9 ? * 2', "Pass dialect: 'quartz' or 'standard'"],
+    ['0 8 */2 * MON', "as in '+MON'"],
+    ['0 8 * * 1/2', 'List them'],
+  ])('refuses the ambiguous expression %s, unless it has a dialect', async (cron, remedy) => {
+    const stage = new Stage();
+    const { holdfast, sent } = stage.process('a');
+    expect(() => schedule(holdfast, 'it', cron, () => 1)).toThrow(remedy);
+    await stage.advance(1_000);
+    expect(sent).toEqual([]);
+    expect(() => schedule(holdfast, 'it', cron, () => 1, { dialect: 'standard' })).not.toThrow();
   });
 
   test('survives an outage of the table', async () => {

@@ -13,6 +13,8 @@ test.each([
   ['BST', 'Asia/Dhaka'],
   ['bst', 'Asia/Dhaka'],
   ['AST', 'America/Anchorage'],
+  ['CST', 'America/Chicago'],
+  ['IST', /Asia\/(Calcutta|Kolkata)/],
   ['NST', 'Pacific/Auckland'],
 ])('the time zone %s is refused with the name %s', (timeZone, chosen) => {
   expect(() => warningsOf('0 9 * * *', timeZone)).toThrow(chosen);
@@ -22,7 +24,7 @@ test('a misleading abbreviation in CRON_TZ is refused too', () => {
   expect(() => warningsOf('CRON_TZ=ART 0 9 * * *')).toThrow('Africa/Cairo');
 });
 
-test.each(['UTC', 'GMT', 'CET', 'EST', 'CST', 'PST', 'IST', 'JST', 'Asia/Dhaka', 'Brazil/East'])(
+test.each(['UTC', 'GMT', 'CET', 'EST', 'PST', 'JST', 'Asia/Dhaka', 'Brazil/East'])(
   'the time zone %s has its usual meaning, and gets no warning',
   (timeZone) => expect(warningsOf('0 9 * * *', timeZone)).toEqual([]),
 );

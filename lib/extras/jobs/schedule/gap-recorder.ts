@@ -1,0 +1,41 @@
+import type { Runtime } from '../../../core/runtime/runtime.ts';
+import { RUNS_MAX, type State } from './decide.ts';
+import { changesGaps, copyHistory, type GapRow } from './gap-rows.ts';
+import type { Run } from './rows.ts';
+import { gapRow, type VersionedRow } from './versioned-row.ts';
+
+/** A job that skips or fails all the time shares one write among the runs of this time. */
+const BATCH_MS = 60_000;
+/** Each write of the history drops at most one run, so a batch ends long before it loses one. */
+const BATCH_REVISIONS = RUNS_MAX / 2;
+
+/** Copies a schedule's gaps from its history to their row. A healthy job sends no request. */
+export class GapRecorder {
+  readonly #runtime: Runtime;
+  readonly #row: VersionedRow<GapRow>;
+  /** The entries of the history that the row is known to include. */
+  #copied = new Set<string>();
+  #copiedMs = -Infinity;
+
+  constructor(runtime: Runtime, name: string) {
+    this.#runtime = runtime;
+    this.#row = gapRow(runtime, name);
+  }
+
+  async record({ schedule, dueAfter }: State): Promise<void> {
+    const entries = schedule.runs.filter(changesGaps).map(identify);
+    if (entries.every((entry) => this.#copied.has(entry))) return;
+    const nowMs = this.#runtime.client.clock.monotonicMs();
+    const isRecent =
+      nowMs < this.#copiedMs + BATCH_MS &&
+      schedule.revision < this.#row.last.copied + BATCH_REVISIONS;
+    if (isRecent) return;
+    await this.#row.amend((row, now) => copyHistory(row, schedule, dueAfter, now));
+    this.#copied = new Set(entries);
+    this.#copiedMs = nowMs;
+  }
+}
+
+function identify({ dueAt, token, outcome }: Run): string {
+  return `${dueAt} ${token} ${outcome}`;
+}

@@ -1,0 +1,93 @@
+import { describe, expect, test } from 'vitest';
+import { once } from '../../../../../lib/api/once.ts';
+import { loadLibrary } from '../../../../mutation/load.ts';
+import { KEY, Payments } from './payments.ts';
+
+const today = await loadLibrary();
+
+/** Returns what the caller that runs, and a duplicate in another process, get. */
+async function bothCallers(value: unknown, it = new Payments(today)): Promise<unknown[]> {
+  const results = [await it.run(it.call(it.process('a'), () => value)), await it.pay('b')];
+  expect(it.told).toHaveLength(1);
+  return results;
+}
+
+class Money {
+  readonly #cents = 1_200;
+  get cents(): number {
+    return this.#cents;
+  }
+}
+
+describe('the result of once', () => {
+  test('keeps the types that JSON lacks, and has plain JSON beside them', async () => {
+    const value = {
+      at: new Date(5),
+      tags: new Set(['a']),
+      byId: new Map([[1, [undefined, Number.NaN]]]),
+      bytes: Buffer.from('a'),
+    };
+    const it = new Payments(today);
+    expect(await bothCallers(value, it)).toEqual([value, value]);
+    expect((await it.run(it.control.status({ content: true })))?.result).toEqual(value);
+    const row = it.table.peek({ pk: `default#once#${KEY}`, sk: 'result' });
+    expect(row?.json).toBe(JSON.stringify(value));
+  });
+
+  test('keeps them beside the parts that JSON converts without a loss', async () => {
+    const error = Object.assign(new Error('declined'), { code: 51 });
+    const value = { tags: new Set([1]), retry() {}, list: [Symbol('a')], error };
+    const kept = { tags: new Set([1]), list: [undefined], error: { code: 51 } };
+    expect(await bothCallers(value)).toStrictEqual([kept, kept]);
+  });
+
+  test('is JSON for every caller if both forms are too large', async () => {
+    const value = { at: new Date(0), text: 'x'.repeat(200_000) };
+    const json = { ...value, at: value.at.toISOString() };
+    expect(await bothCallers(value)).toEqual([json, json]);
+  });
+
+  test.each([
+    ['private fields', { price: new Money() }],
+    ['a regular expression', [/a/]],
+    ['a bigint', 1n],
+  ])('is not stored with %s, whose data would be lost', async (_, value) => {
+    const error = { code: 'result-not-stored' };
+    expect(await bothCallers(value)).toMatchObject([error, error]);
+  });
+
+  test('of a cancellation keeps its types too', async () => {
+    const it = new Payments(today);
+    await it.fail('first');
+    const result = { at: new Date(5), tags: new Set(['a']) };
+    await it.run(
+      it.control.cancel({ result, isCompleted: () => false, undo() {}, undoAfterMs: 0 }),
+    );
+    expect(await it.pay('retry')).toEqual(result);
+  });
+});
+
+describe('ignoreResult', () => {
+  async function ignore(value: unknown): Promise<Payments> {
+    const it = new Payments(today);
+    for (const label of ['a', 'b']) {
+      await it.run(once(it.process(label).holdfast, KEY, () => value, { ignoreResult: true }));
+    }
+    return it;
+  }
+
+  test('stores only the success', async () => {
+    const it = await ignore({ password: 'swordfish' });
+    expect(JSON.stringify(it.tables.itemsOf('memory'))).not.toContain('swordfish');
+    const status = await it.run(it.control.status({ content: true }));
+    expect([status?.state, status?.errorName]).toEqual(['succeeded', undefined]);
+    expect(await it.pay('c')).toMatchObject({
+      code: 'result-not-stored',
+      message: expect.stringContaining('Pass ignoreResult in all calls'),
+    });
+  });
+
+  test('stores a result of undefined as usual', async () => {
+    expect(await (await ignore(undefined)).pay('c')).toBeUndefined();
+  });
+});
