@@ -1,7 +1,7 @@
 import type { Hold } from '../hold/hold.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { Callback } from '../scope/callback.ts';
-import { raceAbort } from '../util/abort.ts';
+import { raceAbort, throwIfAborted } from '../util/abort.ts';
 import { AcquireTimeoutError } from '../util/errors.ts';
 import { checkFunction, type WaitOptions } from '../util/option-checks.ts';
 import { throwIfLost } from './run-with.ts';
@@ -20,7 +20,7 @@ export async function runAgainWith<Made extends Hold, Result>(
 ): Promise<Result> {
   // A generator is fine here, because the outer callback can iterate while it has the hold.
   checkFunction('body', body);
-  options.signal?.throwIfAborted();
+  throwIfAborted(options.signal);
   const outer = Callback.around<Hold>().find(({ holds }) => holds.includes(hold));
   const { inner, earlier } = (outer as Callback<Hold>).reenter(hold);
   if (earlier !== undefined && hold.grant.isExclusive) {
