@@ -128,8 +128,8 @@ promise<Handler<object, { batchItemFailures: { itemIdentifier: string }[] }>>(
         violation: 'message lost',
       },
       {
-        find: 'keepMs: 30 * 86_400_000,',
-        replace: '',
+        find: 'timeoutMs: 0,',
+        replace: 'timeoutMs: 0, keepMs: 86_400_000,',
         violation: 'run again after its success',
       },
       { find: '{parcel.id}', replace: '{messageId}', violation: 'not exactly one effect' },

@@ -24,7 +24,7 @@ promise<Payments>(
     controls: [
       {
         // Each hold still has its own limit, but the lock is inside `once`.
-        find: `${LOCK}\n    ({ signal }) => ${ONCE} () => charge(signal), { keepMs,`,
+        find: `${LOCK}\n    ({ signal }) => ${ONCE} () => charge(signal), {`,
         replace: `${ONCE} ({ signal }) => ${LOCK}() => charge(signal), {`,
         violation: 'charged twice',
       },

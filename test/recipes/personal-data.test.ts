@@ -126,9 +126,10 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     expect((await scene.do(() => member.leave())).knowsPerson).toBe(false);
   },
 
-  async 'the result of `once`, even with `ignoreResult`'() {
-    const work: Call = (it) => once(it, 'it', () => PERSON, { ignoreResult: true });
+  async 'the result of `once`, unless you pass `ignoreResult`'() {
+    const work: Call = (it) => once(it, 'it', () => PERSON, { keepMs: DAY_MS });
     expect(await hoursAfter(work)).toBe(25);
+    expect(await hoursAfter((it) => once(it, 'it', () => PERSON, { ignoreResult: true }))).toBe(0);
     expect(await hoursAfter(work, forget)).toBe(0);
   },
 

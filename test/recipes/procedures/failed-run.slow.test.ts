@@ -1,6 +1,7 @@
 import { once } from '../../../lib/api/once.ts';
 import { type CatchUp, onSchedule, schedule } from '../../../lib/api/schedule.ts';
 import type { VirtualEnvironment } from '../../../lib/testing/index.ts';
+import { BEFORE_MAKING_UP } from '../../../tools/admin/schedule-retries.ts';
 import type { World } from '../world.ts';
 import type { Play } from './play.ts';
 import { procedure } from './procedure.ts';
@@ -64,18 +65,22 @@ function fail(): never {
   throw new Error('the bank is down');
 }
 
-/** Reads `schedule show` by the labels that the steps name. The newest run comes first. */
+/** Returns the commands that `schedule show` prints for failed and for skipped runs. */
 async function show({ person, text }: Pick<Play, 'person' | 'text'>) {
   const output = (await person.type(text.command('schedule show'))).text;
-  const table = output.split('\n\n').at(-1) ?? '';
-  const [header = [], ...rows] = table.split('\n').map((line) => line.split(/ {2,}/));
-  const runs = rows.map((cells) => Object.fromEntries(cells.map((cell, at) => [header[at], cell])));
-  const scheduled = runs.filter((run) => run['REQUESTED BY'] === '-');
-  return {
-    scheduledTimes: scheduled.map(({ DUE }) => Date.parse(DUE)),
-    resumedAt: Date.parse(/^Resumed:? +(\S+)/m.exec(output)?.[1] ?? ''),
-    retries: [...(output.match(/holdfast schedule retry .*/g) ?? [])],
-  };
+  const [beforeSkipped = '', skipped = ''] = output.split(BEFORE_MAKING_UP);
+  const commandsIn = (part: string) => [...(part.match(/holdfast schedule retry .*/g) ?? [])];
+  return { retries: commandsIn(beforeSkipped), skipped: commandsIn(skipped) };
+}
+
+/** Retries the oldest skipped time until none is listed. */
+async function makeUp(play: Pick<Play, 'person' | 'text'>, roundsMax = 30): Promise<void> {
+  for (let round = 0; round < roundsMax; round += 1) {
+    const [oldest] = (await show(play)).skipped;
+    if (oldest === undefined) return;
+    const dueAt = Date.parse(/--due (\S+)/.exec(oldest)?.[1] ?? '');
+    await play.person.type(withDue(play.text.command('2030-03-19'), dueAt));
+  }
 }
 
 function withDue(command: string, dueAt: number): string {
@@ -117,15 +122,11 @@ procedure(
 procedure(
   'repeating failed runs and making up their pause pays for each period once',
   {
-    sections: [
-      'docs/schedules.md#Repeat a failed run',
-      'docs/schedules.md#Make up the runs of a pause',
-    ],
+    sections: ['docs/schedules.md#Repeat a failed run', 'docs/schedules.md#Make up skipped runs'],
     faults: {},
     controls: [
       { variation: 'ignores keepMs', violation: 'mailed twice' },
-      { variation: 'counts from the last scheduled run', violation: 'never paid' },
-      { edits: [{ find: '--force --wait', replace: '--force' }], violation: 'never paid' },
+      { variation: 'retries only the first skipped time', violation: 'never paid' },
     ],
   },
   async ({ world, text, person, varies }) => {
@@ -153,19 +154,12 @@ procedure(
     const findFailed = async () => {
       commands = (await show({ person, text })).retries.map((command) => `${command} --wait`);
     };
-    const listSkipped = async () => {
-      const { scheduledTimes, resumedAt } = await show({ person, text });
-      const limit = varies('counts from the last scheduled run') ? Infinity : resumedAt;
-      const times = dueTimes(scheduledTimes.find((dueAt) => dueAt < limit) ?? NaN, resumedAt);
-      commands = times.map((dueAt) => withDue(text.command('--force'), dueAt));
-    };
     const isDone = await person.follow([
       () => Object.assign(code, { isFixed: true, skipsWhatIsDone: !varies('ignores keepMs') }),
       findFailed,
       () => person.type('holdfast schedule resume report'),
       typeEach,
-      listSkipped,
-      typeEach,
+      () => makeUp({ person, text }, varies('retries only the first skipped time') ? 1 : 30),
     ]);
     await payouts.audit({ isDone });
   },
@@ -174,13 +168,10 @@ procedure(
 procedure(
   'making up a pause of more than 20 periods hides no failed run',
   {
-    sections: ['docs/schedules.md#Make up the runs of a pause'],
+    sections: ['docs/schedules.md#Make up skipped runs'],
     faults: {},
     slowMs: 10_000,
-    controls: [
-      { variation: 'looks for failed runs last', violation: 'never paid' },
-      { variation: 'has a callback that reads the clock', violation: 'paid twice' },
-    ],
+    controls: [{ variation: 'has a callback that reads the clock', violation: 'paid twice' }],
   },
   async ({ world, text, person, varies }) => {
     const payouts: Payouts = new Payouts(world, {
@@ -192,25 +183,15 @@ procedure(
     await person.type('holdfast schedule pause report');
     await world.sleep(21 * PERIOD_MS);
 
-    let skipped: number[] = [];
-    const listSkipped = async () => {
-      const { scheduledTimes, resumedAt } = await show({ person, text });
-      skipped = dueTimes(scheduledTimes.find((dueAt) => dueAt < resumedAt) ?? NaN, resumedAt);
-    };
     const repeatFailed = async () => {
       for (const retry of (await show({ person, text })).retries) {
         await person.type(`${retry} --wait`);
       }
     };
-    const makeUp = async () => {
-      for (const dueAt of skipped.splice(0)) {
-        await person.type(withDue(text.command('--force'), dueAt));
-      }
-    };
     const isDone = await person.follow([
       () => person.type('holdfast schedule resume report'),
-      listSkipped,
-      ...(varies('looks for failed runs last') ? [makeUp, repeatFailed] : [repeatFailed, makeUp]),
+      () => makeUp({ person, text }),
+      repeatFailed,
     ]);
     await payouts.audit({ isDone });
   },

@@ -95,10 +95,9 @@ procedure(
 );
 
 procedure(
-  'the advice of HOLDFAST_RETURNED_AFTER_ABORT finishes work that is safe to repeat, and no other',
+  'the advice of run-in-doubt finishes work that is safe to repeat, and no other',
   {
-    // Plays docs/errors.md.
-    // Plays docs/errors.md, "Finish interrupted work".
+    // Plays docs/errors.md, where "Finish interrupted work" has the same steps.
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'forgets every key', violation: 'mailed twice' }],
@@ -110,7 +109,7 @@ procedure(
       mails: (index: number) => mails.push(index),
     };
     const runAll = (holdfast: Holdfast) =>
-      Promise.all(
+      Promise.allSettled(
         Object.entries(steps).map(([key, step]) =>
           once(holdfast, key, async ({ signal }) => {
             for (let index = 0; index < 3 && !signal.aborted; index += 1) {
@@ -121,7 +120,7 @@ procedure(
         ),
       );
     const first = world.process('first').holdfast;
-    const interrupted = runAll(first).catch(() => {});
+    const interrupted = runAll(first);
     await world.sleep(500);
     await Promise.all([first.close(), interrupted]);
 
