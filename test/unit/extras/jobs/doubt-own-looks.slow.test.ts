@@ -20,7 +20,8 @@ function watchedSignal() {
     for (const [name, value] of Object.entries(members)) {
       const get = (): unknown => {
         const place = `${new Error('look').stack?.split('\n')[2]}`;
-        if (!place.includes('/test/')) looks.add(`${name} ${place.trim()}`);
+        // The subjects read it too, and derive signals from it.
+        if (!/test\/contract|AbortSignal.any/.test(place)) looks.add(`${name} ${place.trim()}`);
         return value;
       };
       Object.defineProperty(signal, name, { get });
