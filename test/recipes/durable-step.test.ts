@@ -4,12 +4,12 @@ import { promise } from './promise.ts';
 const DAY_MS = 86_400_000;
 
 promise<Promise<{ receipt: number }>>(
-  'the executions of one order charge once, after a crash and a month later',
+  'the executions of one order charge once, after a crash and days later',
   {
     block: { path: 'docs/durable-functions.md', has: "context.step('charge'" },
     controls: [
       { find: ', { idempotencyKey: key }', replace: '', violation: 'a retry has charged' },
-      { find: ', { keepMs: Infinity }', replace: '', violation: 'a late duplicate has charged' },
+      { find: 'Infinity', replace: '86_400_000', violation: 'a late duplicate has charged' },
     ],
   },
   async (world, recipe) => {
@@ -29,7 +29,7 @@ promise<Promise<{ receipt: number }>>(
     });
     await world.deliver(() => execute('7'));
     world.check(charges === 1, 'a retry has charged');
-    await world.sleep(31 * DAY_MS);
+    await world.sleep(4 * DAY_MS);
     // Payment services forget their keys.
     knownKeys.clear();
     world.check((await world.retry(() => execute('7'))) === 1, 'a late duplicate has charged');

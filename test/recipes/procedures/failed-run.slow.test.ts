@@ -109,7 +109,7 @@ procedure(
       prepare: (host) => payouts.errors.length === 0 && new Promise(() => host.kill()),
     });
     await payouts.awaitFailures(1);
-    const retry = withDue(text.command('schedule retry'), FIRST_DUE_AT);
+    const retry = withDue(text.command('--wait'), FIRST_DUE_AT);
     const command = varies('adds no flag') ? retry : `${retry} --force`;
     const isDone = await person.follow([
       () => show({ person, text }),
