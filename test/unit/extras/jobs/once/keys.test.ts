@@ -25,7 +25,7 @@ test('a result and the record of a failure last 30 days', async () => {
 describe('a key that looks as if its id were missing', () => {
   const KEY = 'refund/undefined';
 
-  test.each([{}, { ignoreResult: true }])(
+  test.each<object>([{}, { ignoreResult: true }])(
     'is not replayed with %j, until it is forgotten',
     async (options) => {
       const stage = new Stage();
