@@ -9,7 +9,7 @@ promise<Promise<{ receipt: number }>>(
     block: { path: 'docs/durable-functions.md', has: "context.step('charge'" },
     controls: [
       { find: ', { idempotencyKey: key }', replace: '', violation: 'a retry has charged' },
-      { find: ', { keepMs: Infinity }', replace: '', violation: 'a late duplicate has charged' },
+      { find: 'Infinity', replace: '86_400_000', violation: 'a late duplicate has charged' },
     ],
   },
   async (world, recipe) => {
