@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { sleep } from '../../../lib/core/util/clock.ts';
-import type { CloseReport, Holdfast } from '../../../lib/index.ts';
+import type { CloseReport, Hold, Holdfast } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
+import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
 
 /** The common part of all kinds of holds. */
 interface AnyHold {
@@ -84,11 +85,39 @@ describe.each(Object.keys(KINDS))('closing while %s works', (kind) => {
   );
 
   guarantee(
-    'lets the lease expire if the work takes too long',
-    { without: { 'closing-releases-when-it-stops-waiting': 'waitsForLease' } },
+    'returns in time, and keeps the hold of work that takes longer',
+    { without: { 'renewals-end-with-close': 'keepsOthersOut' } },
     async (library) => {
-      const { remainingMs, closedAtMs, nextAtMs } = await closeUnder(library, kind, 60_000);
-      return { endsHold: remainingMs === 0, waitsForLease: nextAtMs > closedAtMs + 3_000 };
+      const warnings = captureWarnings();
+      const ending = await closeUnder(library, kind, 60_000);
+      const waitedMs = ending.nextAtMs - ending.workEndedAtMs;
+      return {
+        returnsInTime: ending.closedAtMs === CLOSES_AT_MS + 10_000,
+        workFinishes: ending.result === 'done',
+        keepsOthersOut: waitedMs >= 0,
+        releasesAfterwards: waitedMs < 3_000,
+        isQuiet: warnings.length === 0,
+      };
+    },
+  );
+
+  guarantee(
+    'lets the lease expire five minutes later',
+    {
+      without: {
+        'closing-releases-when-it-stops-waiting': 'waitsForLease',
+        'overtime-never-ends': 'givesUp',
+      },
+    },
+    async (library) => {
+      allowWarning('HOLDFAST_STILL_RUNNING');
+      const { remainingMs, closedAtMs, nextAtMs } = await closeUnder(library, kind, 330_000);
+      const lateMs = nextAtMs - closedAtMs - 300_000;
+      return {
+        endsHold: remainingMs === 0,
+        waitsForLease: lateMs > 3_000,
+        givesUp: lateMs < 12_000,
+      };
     },
   );
 
@@ -118,7 +147,8 @@ describe.each(Object.keys(KINDS))('closing while %s works', (kind) => {
 
 describe('closing', () => {
   test('reports holds that it could not release, as does the unfinished call', async () => {
-    const { result, report, closedAtMs } = await closeUnder(await loadLibrary(), 'a lock', 60_000);
+    allowWarning('HOLDFAST_STILL_RUNNING');
+    const { result, report, closedAtMs } = await closeUnder(await loadLibrary(), 'a lock', 330_000);
     expect(closedAtMs).toBe(CLOSES_AT_MS + 10_000);
     expect(report.unreleased).toMatchObject([{ name: "lock 'it'" }]);
     expect(result).toMatchObject({ code: 'hold-ended', reason: 'expired' });
@@ -186,16 +216,70 @@ guarantee(
   { without: 'close-waits-for-its-caller' },
   async (library) => {
     const table = new library.VirtualTable();
-    const [first, second] = [table.process('first').holdfast, table.process('second').holdfast];
+    const { holdfast: first, clock } = table.process('first');
+    const second = table.process('second').holdfast;
     let runs = 0;
     const job = async () => {
       runs += 1;
-      if (runs === 1) await first.close();
+      if (runs === 1) await first.close().then(() => sleep(clock, 100));
     };
-    await table.clock.run(Promise.allSettled([library.once(first, 'it', job)]));
+    library.once(first, 'it', job).catch(() => {});
+    await table.clock.advance(100);
+    // The process exits as soon as its own call of close() returns.
+    await table.clock.run(first.close());
+    clock.stop();
     await table.clock.advance(30_000);
     await table.clock.run(library.once(second, 'it', job));
     return runs === 1;
+  },
+);
+
+guarantee(
+  'work of once() that outlasts close() is recorded, and then no timer is left',
+  { without: { 'late-success-unrecorded': 'runsOnce' } },
+  async (library) => {
+    captureWarnings();
+    const stage = new Stage(library);
+    const [first, second] = await stage.processes('first', 'second');
+    let runs = 0;
+    const job = () => sleep(stage.clock, 40_000).then(() => (runs += 1));
+    library.once(first.holdfast, 'it', job).catch(() => {});
+    await stage.advance(CLOSES_AT_MS);
+    void first.holdfast.close();
+    await stage.run(library.once(second.holdfast, 'it', job));
+    await stage.run(second.holdfast.close());
+    await stage.advance(20_000);
+    return { runsOnce: runs === 1, leavesNoTimer: stage.clock.pendingTimers === 0 };
+  },
+);
+
+guarantee(
+  'after close(), a callback keeps the locks that it has acquired, and those of its nested calls',
+  { without: { 'nested-call-loses-its-lock-at-close': 'keepsOuterLock' } },
+  async (library) => {
+    allowWarning('HOLDFAST_STILL_RUNNING');
+    const stage = new Stage(library);
+    const [{ holdfast }, rival] = await stage.processes('a', 'rival');
+    const step = async () => {
+      await holdfast.lock('acquired').acquire();
+      await sleep(stage.clock, 60_000);
+    };
+    const work = (hold: Hold) =>
+      Promise.all([
+        holdfast.lock('inner').using(step),
+        hold.whenEnded().then(() => Promise.reject()),
+      ]);
+    holdfast
+      .lock('outer')
+      .using(work)
+      .catch(() => {});
+    await stage.advance(CLOSES_AT_MS);
+    void holdfast.close();
+    const isHeld = (name: string) => stage.run(rival.holdfast.lock(name).isHeld());
+    await stage.advance(55_000);
+    const [keepsOuterLock, keepsAcquiredLock] = [await isHeld('outer'), await isHeld('acquired')];
+    await stage.advance(30_000);
+    return { keepsOuterLock, keepsAcquiredLock, dropsForgottenLock: !(await isHeld('acquired')) };
   },
 );
 

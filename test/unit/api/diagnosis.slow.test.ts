@@ -39,8 +39,8 @@ function open(table: string, clientConfig: object = local.clientConfig): Holdfas
 test('a timeout names the connection error if nothing responds', async () => {
   const acquiring = open('locks', clientFor(1)).lock('a').acquire({ timeoutMs: 2_000 });
   await expect(acquiring).rejects.toMatchObject({
-    code: 'acquire-timeout',
-    message: expect.stringMatching(/^lock 'a': not acquired within 2000 ms; .*ECONNREFUSED/),
+    code: 'store-unavailable',
+    message: expect.stringMatching(/^lock 'a': timeout: the time was up .*ECONNREFUSED/),
     cause: { code: 'store-unavailable' },
   });
 });
@@ -126,18 +126,18 @@ describe.each(Object.entries(WAITS))('a wait for %s that times out', (_, acquire
     const contention = await errorOf(stage, acquire(b, 3_000));
     expect(contention).toMatchObject({ heldBy: 'a', cause: undefined });
     expect(contention.message).toMatch(/within 3000 ms; held by a$/);
-    b.network.isolate();
-    const outage = await errorOf(stage, acquire(b, 3_000));
+    const waiting = errorOf(stage, acquire(b, 4_000));
+    stage.clock.startTimer(500, () => b.network.isolate());
+    const outage = await waiting;
     expect(outage.cause).toMatchObject({ code: 'store-unavailable' });
-    expect(outage.message).toMatch(/within 3000 ms; .*: timeout: no response/);
+    expect(outage.message).toMatch(/within 4000 ms; .*: timeout: no response/);
   });
 
   test('is not reported as contention if the table never responded', async () => {
     const stage = new Stage();
     const a = stage.process('a');
     a.network.isolate();
-    const outage = await errorOf(stage, acquire(a, 500));
-    expect(outage.cause).toMatchObject({ code: 'store-unavailable' });
+    await expect(stage.run(acquire(a, 500))).rejects.toMatchObject({ code: 'store-unavailable' });
   });
 });
 

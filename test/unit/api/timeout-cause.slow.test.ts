@@ -8,6 +8,7 @@ import type { Failure } from '../../../lib/core/table/engine.ts';
 import type { WaitOptions } from '../../../lib/core/util/option-checks.ts';
 import { group } from '../../../lib/group/index.ts';
 import { type Holdfast, type HoldfastError, isHoldfastError } from '../../../lib/index.ts';
+import { guarantee } from '../../mutation/control.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
 import { Stage } from '../../support/stage/stage.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
@@ -91,12 +92,32 @@ describe.each(Object.entries(WAITS))('the timeout of %s', (name, wait) => {
     });
   });
 
-  test.each([0, 500, 2_000])('of %i ms names an outage that began before it', async (timeoutMs) => {
+  // Quotas are judged by their own tests.
+  if (name !== 'quota') {
+    test.each([0, 500, 2_000])(
+      'of %i ms is store-unavailable without an answer',
+      async (timeoutMs) => {
+        const { stage, own, start } = await occupy(wait, 'other');
+        // Neither the row that this wait leaves in the cache nor other keys' responses are an answer.
+        expectBusy(await stage.run(start(500)));
+        await stage.advance(5_000);
+        own.network.onEvery({ kind: 'drop' }, (call) => !JSON.stringify(call).includes('#healthy'));
+        const waits = Promise.all([start(timeoutMs), start(timeoutMs)]);
+        await stage.run(own.holdfast.lock('healthy').using(() => {}));
+        const codes = (await stage.run(waits)).map(({ code }) => code);
+        expect(codes).toEqual(['store-unavailable', 'store-unavailable']);
+      },
+    );
+  }
+
+  test('stays acquire-timeout after an answer', async () => {
     const { stage, own, start } = await occupy(wait, 'other');
+    const waiting = start(6_000);
+    await stage.advance(3_000);
     own.network.isolate();
-    for (const error of await stage.run(Promise.all([start(timeoutMs), start(timeoutMs)]))) {
-      expectOutage(error);
-    }
+    // A party that can't leave its barrier may still count, which matters more.
+    const code = name === 'barrier' ? 'store-unavailable' : 'acquire-timeout';
+    expect(await stage.run(waiting)).toMatchObject({ code });
   });
 
   test("has no cause while only the process's other keys are throttled", async () => {
@@ -128,6 +149,28 @@ describe.each(Object.entries(WAITS))('the timeout of %s', (name, wait) => {
   });
 });
 
+guarantee(
+  'a free lock whose writes are throttled is not reported as taken',
+  { without: 'outage-taken-for-a-holder' },
+  async (library) => {
+    const stage = new Stage(library);
+    const [own] = await stage.processes('own');
+    own.network.onEvery(
+      { kind: 'reject', reason: 'throttled' },
+      ({ operation }) => operation === 'write',
+    );
+    const waiting = own.holdfast.lock('it').acquire({ timeoutMs: 2_000 });
+    return (await stage.run(waiting.catch(({ code }) => code))) === 'store-unavailable';
+  },
+);
+
+test('a duplicate of once() whose time is up learns of the run that its process is starting', async () => {
+  const stage = new Stage();
+  const [{ holdfast }] = await stage.processes('own');
+  void once(holdfast, 'it', forever);
+  expectBusy(await stage.run(once(holdfast, 'it', forever, { timeoutMs: 12 }).catch((it) => it)));
+});
+
 test("a caller behind its own process's release names the outage that holds up the release", async () => {
   const stage = new Stage();
   const [own] = await stage.processes('own');
@@ -136,7 +179,7 @@ test("a caller behind its own process's release names the outage that holds up t
   own.network.isolate();
   void hold.release();
   const error = await stage.run(lock.acquire({ timeoutMs: 600 }).catch((reason) => reason));
-  expect(error).toMatchObject({ code: 'acquire-timeout', cause: { code: 'store-unavailable' } });
+  expect(error).toMatchObject({ code: 'store-unavailable' });
 });
 
 test.each([true, false])('the timeout of a rate limit, with an outage: %s', async (isDown) => {

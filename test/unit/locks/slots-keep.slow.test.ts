@@ -213,8 +213,7 @@ describe('slots.keep', () => {
     await fleet.advance(60_000);
     server.network.isolate();
     expect(await fleet.run(server.ended)).toMatchObject({
-      code: 'acquire-timeout',
-      message: expect.stringContaining("slots 'it': not acquired within 20000 ms"),
+      code: 'store-unavailable',
       cause: { code: 'store-unavailable' },
     });
   });

@@ -310,4 +310,32 @@ export const REQUEST_MUTANTS = [
     find: 'call.stopsInMs < ROUND_TRIPS_MIN * client.roundTripMs',
     replace: 'false',
   },
+  {
+    name: 'denial-is-final',
+    realBug: 'a minute without a permission leaves a fleet without a leader',
+    file: 'lib/core/request/outlast.ts',
+    find: '&& access?.mayReturn) return true;',
+    replace: '&& access?.mayReturn) return false;',
+  },
+  {
+    name: 'reader-campaigns-for-good',
+    realBug: 'a role that may only read waits forever to be elected',
+    file: 'lib/core/request/access.ts',
+    find: ' && this.#denialsOfNewKind < DENIALS_TO_BE_SURE',
+    replace: '',
+  },
+  {
+    name: 'deadline-grows-in-the-queue',
+    realBug: 'under load, a call with timeoutMs takes many times as long',
+    file: 'lib/core/request/last-request.ts',
+    find: '!isDeadline && ',
+    replace: '',
+  },
+  {
+    name: 'head-start-ignored',
+    realBug: 'under steady overload, no call of once() succeeds',
+    file: 'lib/core/request/admission.ts',
+    find: ' - (waiter.headStart?.byMs ?? 0)',
+    replace: '',
+  },
 ] as const satisfies readonly Mutant[];

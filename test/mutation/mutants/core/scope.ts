@@ -197,4 +197,25 @@ export const SCOPE_MUTANTS = [
     find: 'return Math.min(wantedMs, mostMs);',
     replace: 'return wantedMs;',
   },
+  {
+    name: 'outage-taken-for-a-holder',
+    realBug: 'a worker drops its message in an outage',
+    file: 'lib/core/scope/call.ts',
+    find: "const answer = this.#spec.answer?.() ?? 'own';",
+    replace: "const answer = 'own' as Answer;",
+  },
+  {
+    name: 'late-call-gets-a-socket',
+    realBug: "under overload, all connections go to calls that can't finish",
+    file: 'lib/core/scope/call.ts',
+    find: 'if (isQueued && this.#untimed === 0) this.#timeOut();',
+    replace: '',
+  },
+  {
+    name: 'overtime-never-ends',
+    realBug: 'a callback that hangs keeps its lock after close() for as long as the process lives',
+    file: 'lib/core/scope/overtime.ts',
+    find: 'const OVERTIME_MS = 5 * 60_000;',
+    replace: 'const OVERTIME_MS = 24 * 60 * 60_000;',
+  },
 ] as const satisfies readonly Mutant[];

@@ -225,3 +225,35 @@ describe('a fence', () => {
     },
   );
 });
+
+guarantee(
+  'a permit and a read lock refuse a fence, and name the guard',
+  { without: { 'shared-hold-fences': 'permit' } },
+  async (library) => {
+    const table = new library.VirtualTable();
+    const { holdfast } = table.process('a');
+    const isRefused = (hold: unknown) => {
+      try {
+        (hold as Hold).fence({ TableName: 'albums', Item: { id: '7' } });
+        return false;
+      } catch (error) {
+        expect(error).toMatchObject({
+          argument: 'hold',
+          message: expect.stringMatching(/guard\(\)/),
+        });
+        return true;
+      }
+    };
+    const permit = (name: string, options: { permits: number; shards?: number }) =>
+      table.clock.run(library.semaphore(holdfast, name, options).acquire());
+    const writer = await table.clock.run(library.readWriteLock(holdfast, 'it').write.acquire());
+    const reader = await table.clock.run(writer.downgrade());
+    return {
+      permit: isRefused(await permit('several', { permits: 3 })),
+      onlyPermit: isRefused(await permit('one', { permits: 1 })),
+      shard: isRefused(await permit('sharded', { permits: 4, shards: 2 })),
+      reader: isRefused(reader),
+      notWriter: !isRefused(writer),
+    };
+  },
+);

@@ -65,5 +65,5 @@ test('a first attempt without a response ends one request timeout late at most',
   const { holdfast, network } = stage.process('a');
   network.isolate();
   const wait = holdfast.lock('it').acquire({ timeoutMs: 0 });
-  await expect(stage.run(wait, 1_001)).rejects.toMatchObject({ code: 'acquire-timeout' });
+  await expect(stage.run(wait, 1_001)).rejects.toMatchObject({ code: 'store-unavailable' });
 });

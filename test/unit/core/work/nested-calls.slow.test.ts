@@ -184,7 +184,7 @@ test('after a throw, the signal aborts, and the lock stays for closeTimeoutMs an
   await stage.run(b.lock('album').acquire());
   expect(stage.clock.monotonicMs()).toBeGreaterThan(10_000);
   expect(stage.clock.monotonicMs()).toBeLessThan(10_000 + 20_000);
-  expect(warnings).toEqual([expect.stringContaining('closeTimeoutMs')]);
+  expect(warnings).toEqual([expect.stringContaining('no longer renewed')]);
 });
 
 test('an error passes through nested calls without delay', async () => {

@@ -1,4 +1,4 @@
-/** `onError` of `lead` and `keep`. Each scenario plays both calls. */
+/** What follows an error in `lead` and `keep`. Each scenario plays both calls. */
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import type { PartitionsOptions } from '../../../../lib/api/sharing.ts';
 import { sleep } from '../../../../lib/core/util/clock.ts';
@@ -91,9 +91,9 @@ class Server {
   }
 
   /** Like {@link start}, in an invocation. Lets time pass until after its deadline. */
-  async invoke(timeoutMs: number, works: readonly Work[]): Promise<void> {
+  async invoke(timeoutMs: number, works: readonly Work[], options?: Options): Promise<void> {
     const deadlineMs = this.nowMs + timeoutMs;
-    const handler = this.process.holdfast.handler(() => this.start(works));
+    const handler = this.process.holdfast.handler(() => this.start(works, options));
     void handler(undefined, { getRemainingTimeInMillis: () => deadlineMs - this.nowMs });
     await this.stage.advance(timeoutMs + 10_000);
   }
@@ -315,7 +315,7 @@ guarantee(
       outlastsOutage: /^\[store-unavailable.*\] 1 running$/.test(late.story),
       denied: stories.denied === '[] 0 throws access-denied',
       missing: stories.missing === '[] 0 throws table-missing',
-      timeout: stories.timeout === '[] 0 throws acquire-timeout',
+      timeout: stories.timeout === '[] 0 throws store-unavailable',
       lease: stories.lease === '[] 0 throws invalid-argument',
       noFunction: stories.noFunction === '[] 0 throws invalid-argument',
     };
@@ -402,6 +402,87 @@ guarantee(
     };
   }),
 );
+
+describe('without onError', () => {
+  const PLAIN = { onError: undefined };
+  const failAfter = (durationMs: number) => inTurn((_, server) => server.sleep(durationMs), fail);
+
+  guarantee(
+    'the callback starts again, with a warning each minute, until it has only failed for five minutes',
+    {
+      without: {
+        'restart-needs-on-error': 'startsAgain',
+        'restart-in-silence': 'warnsEachMinute',
+        'restart-for-good': 'givesUp',
+      },
+    },
+    both(async (serve) => {
+      const warnings = captureWarnings();
+      const story = await storyOf(serve(), fail, PLAIN);
+      const before = warnings.length;
+      const broken = serve();
+      void broken.start(Array(100).fill(fail), PLAIN);
+      await broken.stage.advance(400_000);
+      const told = warnings.slice(before).filter((message) => message.includes('bad batch'));
+      return {
+        startsAgain: story === '[] 2 running',
+        warnsEachMinute: told.length === 5,
+        givesUp: broken.end === 'throws bad batch',
+        notTooSoon: broken.endMs >= 300_000,
+        notTooLate: broken.endMs < 331_000,
+      };
+    }),
+  );
+
+  guarantee(
+    "errors between healthy runs, or around a rival's long term, don't add up",
+    {
+      without: { 'old-failures-add-up': 'afterWork', 'standby-counts-as-failure': 'afterStandby' },
+    },
+    both(async (serve) => {
+      captureWarnings();
+      const worker = serve();
+      void worker.start(Array(6).fill(failAfter(70_000)), PLAIN);
+      await worker.stage.advance(450_000);
+
+      const standby = serve();
+      void standby.start([failAfter(1_000), fail], PLAIN);
+      await standby.stage.advance(500);
+      void standby.hold(standby.stage.process('rival'), () => standby.sleep(400_000));
+      await standby.stage.advance(420_000);
+      return {
+        afterWork: worker.story === '[] 7 running',
+        afterStandby: standby.story === '[] 3 running',
+      };
+    }),
+  );
+
+  guarantee(
+    'the call throws the error if no restart should follow',
+    {
+      without: {
+        'last-error-swallowed': 'atClose',
+        'script-restarts': 'withTimeout',
+        'function-restarts': 'inLambda',
+        'error-after-loss-ends-the-call': 'notAfterLoss',
+      },
+    },
+    both(async (serve) => {
+      captureWarnings();
+      const thrown = '[] 1 throws bad batch';
+      const timed = { ...PLAIN, timeoutMs: 20_000, leaseMs: 6_000 };
+      const invoked = serve('lambda');
+      await invoked.invoke(30_000, [fail], PLAIN);
+      return {
+        atClose: (await storyOf(serve(), inTurn(close, fail), PLAIN)) === thrown,
+        atAbort: (await storyOf(serve(), inTurn(abort, fail), PLAIN)) === thrown,
+        withTimeout: (await storyOf(serve(), fail, timed)) === thrown,
+        inLambda: invoked.story === thrown,
+        notAfterLoss: (await storyOf(serve(), inTurn(lose, fail), timed)) === '[] 2 running',
+      };
+    }),
+  );
+});
 
 test.each(CALLS)('%s with onError still warns of stuck work', async (call) => {
   const warnings = captureWarnings();

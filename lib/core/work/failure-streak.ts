@@ -1,0 +1,35 @@
+/** After this long, a restart is unlikely to help, and the program or its platform must step in. */
+const GIVE_UP_MS = 5 * 60_000;
+/** A run that lasts longer has done its work for a while, and not only waited for a timeout. */
+const HEALTHY_RUN_MS = 60_000;
+/**
+ * Most that the time between two runs counts. It covers a pause and the failing runs of rivals. A
+ * standby may also wait for days behind a healthy leader, and must not give up at its next error.
+ */
+const GAP_MAX_MS = 60_000;
+
+/** The time for which a callback has done nothing but fail. Times are on the monotonic clock. */
+export class FailureStreak {
+  #lengthMs = 0;
+  /** End of the last run of the streak. */
+  #lastMs: number | undefined;
+
+  get isTooLong(): boolean {
+    return this.#lengthMs >= GIVE_UP_MS;
+  }
+
+  noteFailure(startMs: number, endMs: number): void {
+    this.noteRun(startMs, endMs);
+    if (this.#lastMs !== undefined) {
+      this.#lengthMs += Math.min(startMs - this.#lastMs, GAP_MAX_MS) + (endMs - startMs);
+    }
+    this.#lastMs = endMs;
+  }
+
+  /** Ends the streak if the run was long enough to count as healthy. */
+  noteRun(startMs: number, endMs: number): void {
+    if (endMs - startMs <= HEALTHY_RUN_MS) return;
+    this.#lengthMs = 0;
+    this.#lastMs = undefined;
+  }
+}
