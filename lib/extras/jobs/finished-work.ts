@@ -35,7 +35,9 @@ export class FinishedWorkClient extends RetryingClient {
 
   override send<Result extends object>(request: () => Promise<Result>): Promise<Responded<Result>> {
     this.#stalled.add(this);
-    return super.send(request).finally(() => this.#stalled.clear());
+    const sending = super.send(request);
+    void this.#runtime.overtime.waitFor(sending);
+    return sending.finally(() => this.#stalled.clear());
   }
 
   #chooseBackoff(leftMs: number): Backoff {
