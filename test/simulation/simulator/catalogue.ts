@@ -12,6 +12,7 @@ import { ClaimsWorkload } from './workloads/claims/workload.ts';
 import { ConfigWorkload } from './workloads/config.ts';
 import { CrowdWorkload } from './workloads/crowd.ts';
 import { DeletedScheduleWorkload } from './workloads/deleted-schedule.ts';
+import { DrainedLeadersWorkload } from './workloads/drained-leaders.ts';
 import { ElectionWorkload } from './workloads/election.ts';
 import { FootprintWorkload } from './workloads/footprint/workload.ts';
 import { GroupWorkload } from './workloads/group.ts';
@@ -91,6 +92,7 @@ export const WORKLOADS = {
   claims: (random) => new ClaimsWorkload(random),
   stuck: (random) => new StuckWorkload(random),
   restarts: (random) => new RestartsWorkload(random),
+  'drained-leaders': (random) => new DrainedLeadersWorkload(random),
   'slow-table': (random) => {
     const Chosen = random.pick([
       LockWorkload,

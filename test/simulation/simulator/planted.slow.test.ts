@@ -62,6 +62,7 @@ const LOST_CHANGES = only({ rates: { 'request-dropped': 0.6 } }, CHECKED);
 
 const STUCK: Search = { workload: WORKLOADS.stuck };
 const RESTARTS: Search = { workload: WORKLOADS.restarts };
+const DRAINED: Search = { workload: WORKLOADS['drained-leaders'] };
 const ONCE: Search = { workload: WORKLOADS.once };
 const CANCEL: Search = { workload: WORKLOADS.cancel };
 
@@ -161,6 +162,11 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['any-abort-excused', 'restarts', 'unreported', RESTARTS],
   ['loss-reported-as-failure', 'restarts', 'needless-report', RESTARTS],
   ['reported-before-the-release', 'restarts', 'still-held', RESTARTS],
+  ['restart-needs-on-error', 'leaders', 'ended', DRAINED],
+  ['denial-is-final', 'leaders', 'ended', DRAINED],
+  ['renewals-end-with-close', 'leaders', 'dropped', DRAINED],
+  ['resignation-overtakes-the-callback', 'exclusion', 'two-holders', DRAINED],
+  ['dismissed-leader-campaigns-again', 'leaders', 'came-back', DRAINED],
   ['place-never-passed-on', 'sockets', 'place-lost', queueing('lock')],
   ['sent-commit-taken-for-unsent', 'lists', 'violation', queueing('transactions')],
 ];

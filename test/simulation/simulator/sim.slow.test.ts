@@ -68,6 +68,10 @@ const PLANS: Readonly<Record<string, Plan>> = {
   cancel: { seeds: 4, operations: 600, traffic: { charges: 5, refunds: 3, cancelled: 3 } },
   stuck: { seeds: 6, operations: 2_000, traffic: { grants: 15, stuck: 6, hangs: 2, wakes: 2 } },
   restarts: { seeds: 4, operations: 400, traffic: { reports: 18, resignations: 2, successes: 6 } },
+  'drained-leaders': {
+    ...{ seeds: 4, operations: 1_000 },
+    traffic: { failures: 2, denials: 1, lateEnds: 1, resignations: 1 },
+  },
   'slow-table': { seeds: 4, operations: 400, traffic: { grants: 3 } },
   claims: {
     ...{ seeds: 4, operations: 600, facts: 500 },
