@@ -104,7 +104,7 @@ describe.each(Object.entries(WAITS))('the timeout of %s', (name, wait) => {
         own.network.onEvery({ kind: 'drop' }, (call) => !JSON.stringify(call).includes('#healthy'));
         const waits = Promise.all([start(timeoutMs), start(timeoutMs)]);
         await stage.run(own.holdfast.lock('healthy').using(() => {}));
-        const codes = (await stage.run(waits)).map(({ code }) => code);
+        const codes = (await stage.run(waits)).map((error) => Object(error).code);
         expect(codes).toEqual(['store-unavailable', 'store-unavailable']);
       },
     );

@@ -93,7 +93,9 @@ guarantee(
       for await (const leader of holdfast.election(name).observe()) if (leader) return;
     };
     const awaitVersion = async (name: string) => {
-      for await (const { value } of library.config(holdfast, name).watch()) if (value === 2) return;
+      for await (const event of library.config(holdfast, name).watch()) {
+        if ('value' in event && event.value === 2) return;
+      }
     };
     const document = library.config(writer.holdfast, 'it');
     await stage.run(document.publish(1));
