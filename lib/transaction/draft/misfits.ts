@@ -87,17 +87,18 @@ export function exceedsClauses(row: ItemRow): boolean {
 /** Leaves out those that the update replaces, because their stored values make no difference. */
 function uncheckedParentsOf({ change }: ItemRow): string[] {
   if (change?.kind !== 'update') return [];
-  return [...parentsOf(change)].filter((parent) => !Object.hasOwn(change.attributes, parent));
+  return parentsOf(change).filter((parent) => !Object.hasOwn(change.attributes, parent));
 }
 
 /** Returns `address` for `address.city`. A removal passes, so that a stray name can be cleaned up. */
-function parentsOf({ attributes, increments }: Update): Set<string> {
-  const parents = new Set<string>();
-  const written = Object.keys(attributes).filter((name) => attributes[name] !== undefined);
-  for (const name of [...written, ...increments.keys()]) {
+function parentsOf({ attributes, increments }: Update): string[] {
+  const parents: string[] = [];
+  const note = (name: string) => {
     const parent = PATH.exec(name)?.[1];
-    if (parent !== undefined) parents.add(parent);
-  }
+    if (parent !== undefined && !parents.includes(parent)) parents.push(parent);
+  };
+  for (const name in attributes) if (attributes[name] !== undefined) note(name);
+  for (const name of increments.keys()) note(name);
   return parents;
 }
 
