@@ -83,6 +83,11 @@ describe('in Lambda, `current`', () => {
 
   test.each<[string, (flag: Config<string>) => unknown, string]>([
     ['a publication', (flag) => flag.publish('own'), 'own'],
+    [
+      'a rollout that keeps it on a version that it has never read',
+      (flag) => flag.publish('own', { rollout: { steps: [{ percent: 0, forMs: 60_000 }] } }),
+      REFUSED,
+    ],
     ['valueFor()', (flag) => flag.valueFor('user'), 'on'],
     ['the event of a watch', (flag) => flag.watch().next(), 'on'],
     ['stop()', (flag) => flag.stop(), 'fallback'],
