@@ -45,7 +45,6 @@ const USES: Record<string, Use> = {
   'a reader that reports': report,
   'a reader that has reported': async (library, holdfast) =>
     (await report(library, holdfast)).stop(),
-  'a fallback': async ({ config }, holdfast) => config(holdfast, 'flags', { fallback: 1 }).current,
   'a transaction': ({ transactions }, holdfast) =>
     transactions(holdfast, { tables: TABLES }).transact((tx) => tx.put('items', { id: 'a' })),
   'an invocation': (_, holdfast) =>

@@ -42,7 +42,8 @@ const SUITES = {
   'a document': (lib, holdfast) => {
     const flags = lib.config(holdfast, 'it', { fallback: { isOpen: false } });
     return async () => {
-      const before = [flags.current, await flags.get(), await flags.valueFor('ada')];
+      const reading = flags.get();
+      const before = [flags.current, await reading, await flags.valueFor('ada')];
       await flags.publish({ isOpen: true });
       const { value, version } = await flags.get();
       return [before.map((each) => ('value' in each ? each.value : each)), value, version];

@@ -8,7 +8,6 @@ import {
   type VirtualHandler,
   VirtualTable,
 } from '../../../../lib/testing/index.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -100,8 +99,7 @@ describe.each([
     expect((await take()).ended).toBeUndefined();
   });
 
-  test('is warned of an old `current` only if an earlier invocation has read it', async () => {
-    const warnings = captureWarnings();
+  test('is refused an old `current` only if an earlier invocation has read it', async () => {
     const name = `limits-${minutes}`;
     let limits: ReturnType<typeof config> | undefined;
     const { table, fn, other } = deploy('the wrapper', async ({ holdfast, sleep }) => {
@@ -114,9 +112,7 @@ describe.each([
     });
     await table.clock.run(config(other, name).publish({ uploads: 1 }));
     expect(await table.clock.run(fn.invoke({}))).toEqual({ uploads: 1 });
-    expect(warnings).toEqual([]);
     await table.clock.advance(MINUTE_MS);
-    await table.clock.run(fn.invoke({}));
-    expect(warnings).toEqual([expect.stringContaining('call get() in each invocation')]);
+    await expect(table.clock.run(fn.invoke({}))).rejects.toThrow('get() in each invocation');
   });
 });
