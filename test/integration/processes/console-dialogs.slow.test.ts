@@ -86,6 +86,20 @@ describe('a dialog of the console', { timeout: TIME_LIMIT_MS }, () => {
     expect(await dialog.count()).toBe(0);
   });
 
+  it('shows that a publication only changes the order of keys', async () => {
+    const { colleague, open } = await startScene(browser);
+    await config(colleague, 'routes').publish({ a: 1, b: 2 });
+    const page = await open('document/routes');
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByLabel('The document as').fill('{ "b": 2, "a": 1 }');
+    const { dialog } = await openDialog(page, 'Publish');
+    expect(await dialog.locator('tbody tr > *').allTextContents()).toEqual([
+      'order of keys in whole document',
+      '["a","b"]',
+      '["b","a"]',
+    ]);
+  });
+
   it('shows what a publication removes, and reports its aborted rollout as such', async () => {
     const { colleague, open } = await startScene(browser);
     const limits = config(colleague, 'limits');
@@ -122,12 +136,29 @@ describe('long lists in the console', { timeout: TIME_LIMIT_MS }, () => {
     expect(await page.locator('.version').count()).toBe(length);
   });
 
+  it('lists the skipped runs of a job, and how to make up for them', async () => {
+    const { colleague, open } = await startScene(browser);
+    await abandonSchedule(colleague, 'report');
+    schedule(colleague, 'report', '0 * * * *', () => {}, {
+      timeZone: 'Europe/Berlin',
+      onError: () => {},
+    });
+    const page = await open('schedule/report');
+    await page.getByRole('cell', { name: 'skipped', exact: true }).waitFor();
+    await page.getByRole('heading', { name: 'Make up for a skipped run' }).waitFor();
+    expect(await page.locator('.command code').last().textContent()).toContain(
+      'retry report --due',
+    );
+  });
+
   it('shows the runs of a failing job above the commands that repeat them', async () => {
     const { colleague, open } = await startScene(browser);
     const fail = () => Promise.reject(new Error('disk full'));
     await new Promise((onError) => schedule(colleague, 'report', '* * * * * *', fail, { onError }));
     const page = await open('schedule/report');
     const command = await page.locator('.command').first().boundingBox();
-    expect((await page.getByRole('table').boundingBox())?.y).toBeLessThan(command?.y ?? 0);
+    expect((await page.getByRole('table', { name: 'Runs' }).boundingBox())?.y).toBeLessThan(
+      command?.y ?? 0,
+    );
   });
 });

@@ -1,4 +1,5 @@
 import { type Difference, differencesOf } from '../../../lib/config/document.ts';
+import { findReorderings } from '../../admin/document/reorderings.ts';
 import { typeChangeOf } from '../../admin/document/types.ts';
 import { escaped } from '../../admin/format/text.ts';
 import { Name } from './parts.tsx';
@@ -12,7 +13,8 @@ export function Differences({
   readonly after: unknown;
 }) {
   const differences = differencesOf(before, after);
-  if (differences.length === 0) return <p class="soft">No changes.</p>;
+  const reorderings = findReorderings(before, after);
+  if (differences.length + reorderings.length === 0) return <p class="soft">No changes.</p>;
   return (
     <table class="differences">
       <caption class="hidden">Differences</caption>
@@ -27,7 +29,7 @@ export function Differences({
         {differences.map((difference) => (
           <tr key={JSON.stringify(difference.path)}>
             <th scope="row">
-              <Name text={difference.path.join('.') || 'whole document'} />
+              <Place path={difference.path} />
             </th>
             <td>
               {'before' in difference ? (
@@ -50,9 +52,30 @@ export function Differences({
             </td>
           </tr>
         ))}
+        {reorderings.map(({ path, ...keys }) => (
+          <tr key={`order ${JSON.stringify(path)}`}>
+            <th scope="row">
+              order of keys in <Place path={path} />
+            </th>
+            <td>
+              <del>
+                <Json value={keys.before} />
+              </del>
+            </td>
+            <td>
+              <ins>
+                <Json value={keys.after} />
+              </ins>
+            </td>
+          </tr>
+        ))}
       </tbody>
     </table>
   );
+}
+
+function Place({ path }: Pick<Difference, 'path'>) {
+  return <Name text={path.join('.') || 'whole document'} />;
 }
 
 /** Points out a changed type, such as a number that became a string. Most schemas reject that. */
