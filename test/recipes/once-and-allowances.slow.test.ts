@@ -20,7 +20,12 @@ test('a parcel that arrives again after four weeks in queues is not shipped agai
     return shipments;
   };
   expect(await countShipments()).toBe(1);
-  expect(await countShipments({ find: '30 * 86_400_000', replace: '14 * 24 * 3_600_000' })).toBe(2);
+  expect(
+    await countShipments({
+      find: 'timeoutMs: 0,',
+      replace: 'timeoutMs: 0, keepMs: 14 * 86_400_000,',
+    }),
+  ).toBe(2);
 });
 
 test('a monthly allowance starts again in a server that keeps running', async () => {

@@ -11,7 +11,7 @@
  * the look may also come from a `fetch` or a log line after the work was done.
  */
 import type { Hold } from '../../core/hold/hold.ts';
-import { abortReason, isAborted, onAbort } from '../../core/util/abort.ts';
+import { abortReason, isAborted, onAbort, UNWATCHED } from '../../core/util/abort.ts';
 import { HoldfastError } from '../../core/util/errors.ts';
 import { escapeName } from '../../core/util/escape.ts';
 import { warn } from '../../core/util/warn.ts';
@@ -36,8 +36,9 @@ export async function watchSignal(hold: Hold, callback: () => unknown): Promise<
 }
 
 /** Shadows the members of a signal that has just aborted. Holdfast's own reads skip the shadows. */
-function reportLooks(signal: AbortSignal, onLook: () => void): void {
+export function reportLooks(signal: AbortSignal, onLook: () => void): void {
   const reason = abortReason(signal);
+  Object.defineProperty(signal, UNWATCHED, { configurable: true, value: { reason } });
   const shadow = (name: keyof AbortSignal, value: unknown): void => {
     const get = (): unknown => {
       onLook();

@@ -251,8 +251,8 @@ export const JOBS_MUTANTS = [
     name: 'own-look-counts',
     realBug: 'a callback that passes its signal to Holdfast blocks its key',
     file: 'lib/core/util/abort.ts',
-    find: 'Reflect.get(Object.getPrototypeOf(signal), name, signal)',
-    replace: 'signal[name]',
+    find: 'signal?.[UNWATCHED] !== undefined || ',
+    replace: '',
   },
   {
     name: 'doubt-is-not-kept',

@@ -1,38 +1,30 @@
 /** A callback that passes its signal to Holdfast has not looked at it, whichever call it makes. */
+
 import { expect, test } from 'vitest';
+import { reportLooks } from '../../../../lib/extras/jobs/doubt.ts';
 import { SUBJECTS } from '../../../contract/subjects.ts';
 import { REASON, Trial } from '../../../contract/trial.ts';
 import { loadLibrary } from '../../../mutation/load.ts';
 
 const library = await loadLibrary();
 
-/** Returns a signal with own members, as a job's has after its abort, and the places that use them. */
+/** Returns a signal that is watched as a job's is, and the places that look at it. */
 function watchedSignal() {
   const controller = new AbortController();
   const { signal } = controller;
   const looks = new Set<string>();
-  const abort = (): void => {
-    const throwReason = () => {
-      throw REASON;
-    };
-    const members = { aborted: true, reason: REASON, throwIfAborted: throwReason };
-    controller.abort(REASON);
-    for (const [name, value] of Object.entries(members)) {
-      const get = (): unknown => {
-        const place = `${new Error('look').stack?.split('\n')[2]}`;
-        // The subjects read it too, and derive signals from it.
-        if (!/test\/contract|AbortSignal.any/.test(place)) looks.add(`${name} ${place.trim()}`);
-        return value;
-      };
-      Object.defineProperty(signal, name, { get });
-    }
+  const noteLook = (): void => {
+    const place = `${new Error('look').stack?.split('\n')[3]}`;
+    // The subjects read it too, and derive signals from it.
+    if (!/test\/contract|AbortSignal.any/.test(place)) looks.add(place.trim());
   };
-  return { signal, abort, looks };
+  signal.addEventListener('abort', () => reportLooks(signal, noteLook));
+  return { signal, abort: () => controller.abort(REASON), looks };
 }
 
 const withSignal = Object.entries(SUBJECTS).filter(([, { takes }]) => takes?.includes('signal'));
 
-test.each(withSignal)('%s reads an aborted signal without its own members', async (_, subject) => {
+test.each(withSignal)('%s reads an aborted signal without a look', async (_, subject) => {
   for (const afterMs of [undefined, 7, 700]) {
     const trial = await new Trial(library).blocked(subject);
     const { signal, abort, looks } = watchedSignal();
