@@ -42,7 +42,7 @@ interface Server {
 }
 
 /**
- * Servers run `lead` or `keep` without `onError`. Their work fails now and then, their role loses
+ * Servers run `lead` or `keep`, mostly without `onError`. Their work fails now and then, their role loses
  * its permissions for a while, and in the end an operator resigns for them or shuts them down, during
  * a step that can't be interrupted. Only that may end a call, and the hold must last through the step.
  * An earlier release competes with work that stops at once.
@@ -105,11 +105,12 @@ export class DrainedLeadersWorkload implements Workload {
       mode: 'service',
       requestTimeoutMs: world.faultProfile.hasSlowPeriods ? undefined : requestTimeoutMs,
     });
+    const options = { leaseMs, ...(!client.isPrevious && random.chance(0.3) && { onError() {} }) };
     const body = (hold: Hold) => this.#work(hold, server);
     const call =
       this.#call === 'lead'
-        ? holdfast.election('it').lead(name, body, { leaseMs })
-        : slots(holdfast, 'it', { size: 1 }).keep(body, { leaseMs });
+        ? holdfast.election('it').lead(name, body, options)
+        : slots(holdfast, 'it', { size: 1 }).keep(body, options);
     const ended = call.then(
       () => this.#noteEnd(server, 'returned'),
       (error: unknown) => this.#noteEnd(server, error),
@@ -165,6 +166,7 @@ export class DrainedLeadersWorkload implements Workload {
         await sleep(client.clock, STEP_MS, hold.signal);
       }
       await this.#finishStep(hold, claim, server);
+      if (server.isDrained && client.random.chance(0.5)) throw BAD_BATCH;
       hold.signal.throwIfAborted();
     } finally {
       server.run = undefined;
