@@ -133,8 +133,12 @@ promise<Promise<unknown>>(
     tables,
     faults: {},
     controls: [
-      { find: ' && error.cause === undefined', replace: '', violation: 'the outage is silent' },
-      { find: '!isTaken(error)', replace: 'true', violation: 'a taken job is logged' },
+      { find: "(error, 'acquire-timeout')", replace: '(error)', violation: 'the outage is silent' },
+      {
+        find: "!isHoldfastError(error, 'acquire-timeout')",
+        replace: 'true',
+        violation: 'a taken job is logged',
+      },
     ],
   },
   async (world, worker) => {

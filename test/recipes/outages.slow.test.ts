@@ -5,8 +5,8 @@ import { sleep } from '../../lib/core/util/clock.ts';
 import type { Hold, Holdfast } from '../../lib/index.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
 import { captureWarnings } from '../support/stage/warnings.ts';
-import { BLOCKS, findBlock } from './blocks.ts';
-import { type Edit, findRecipe } from './load.ts';
+import { findBlock } from './blocks.ts';
+import { findRecipe } from './load.ts';
 import { FIRST_SEED, QUIET, SEEDS } from './promise.ts';
 
 /** What a printed program gets in place of its own instance, timers, and work. */
@@ -17,7 +17,7 @@ interface Server {
   readonly step: () => Promise<void>;
 }
 
-type Program = (edit?: Edit) => (server: Server) => Promise<unknown>;
+type Program = () => (server: Server) => Promise<unknown>;
 
 interface Outage {
   readonly title: string;
@@ -28,7 +28,6 @@ interface Outage {
 
 const SILENCE = { kind: 'drop' } as const;
 const ERRORS = { kind: 'reject', reason: 'unavailable' } as const;
-const NO_HANDLER: Edit = { find: 'onError: console.error', replace: 'onError: undefined' };
 const SERVERS = 3;
 /** A fleet costs as much as several runs of another recipe. */
 const FLEETS = Math.ceil(SEEDS / 6);
@@ -46,8 +45,8 @@ const PROGRAMS: readonly (readonly [string, number, Program])[] = [
   [
     'lead',
     1,
-    (edit) => {
-      const block = findBlock({ path: 'docs/leaders.md', has: 'keepIndexing' }, edit);
+    () => {
+      const block = findBlock({ path: 'docs/leaders.md', has: 'keepIndexing' });
       return ({ holdfast, setTimeout, step }) =>
         block(
           { holdfast, indexNextPhotos: step, console: QUIET, process: { once() {} } },
@@ -58,18 +57,17 @@ const PROGRAMS: readonly (readonly [string, number, Program])[] = [
   [
     'keep',
     SERVERS,
-    (edit) => {
-      const recipe = findRecipe<(holdfast: Holdfast) => Promise<void>>(['serveImages'], edit);
+    () => {
+      const recipe = findRecipe<(holdfast: Holdfast) => Promise<void>>(['serveImages']);
       return (server) => recipe({ serve: loop(server), console: QUIET })(server.holdfast);
     },
   ],
 ];
 
 const LENGTHS_MS = { '5 seconds': 5_000, 'a minute': 60_000, 'ten minutes': 600_000 };
-const OUTAGES = Object.entries(LENGTHS_MS).flatMap(([length, forMs]): Outage[] => [
-  { title: `an outage of ${length}`, fromMs: 11_300, forMs },
-  { title: `a start in an outage of ${length}`, fromMs: 0, forMs },
-]);
+const OUTAGES = Object.entries(LENGTHS_MS).map(
+  ([length, forMs]): Outage => ({ title: `an outage of ${length}`, fromMs: 11_300, forMs }),
+);
 
 /** Returns how many servers work after an outage, and the errors that have ended others. */
 async function playFleet(start: ReturnType<Program>, { fromMs, forMs }: Outage, seed: number) {
@@ -107,12 +105,10 @@ describe.each(PROGRAMS)("a fleet of the guide's %s", (_, working, program) => {
     }
   });
 
-  test.each(OUTAGES.filter(({ forMs }) => forMs === 60_000))(
-    'loses servers without onError after $title',
-    async (outage) => {
-      expect((await playFleet(program(NO_HANDLER), outage, 1)).ends).toEqual(['store-unavailable']);
-    },
-  );
+  test('fails its deployment if it has never reached the table', async () => {
+    const outage = { title: 'a start in an outage', fromMs: 0, forMs: 60_000 };
+    expect((await playFleet(program(), outage, 1)).ends).toEqual(['store-unavailable']);
+  });
 });
 
 test("partitions whose work throws the table's error outlast an outage only with onError", async () => {
@@ -121,13 +117,4 @@ test("partitions whose work throws the table's error outlast an outage only with
     partitions(server.holdfast, 'tenants', loop(server), { count: SERVERS, onError });
   expect(await playFleet(share(QUIET.error), outage, 1)).toEqual({ working: SERVERS, ends: [] });
   expect((await playFleet(share(), outage, 1)).ends).toEqual(['store-unavailable']);
-});
-
-test('each printed lead, keep, and partitions has onError', () => {
-  // The programs of the guide to testing end with their test, which must fail at their first error.
-  const calls = BLOCKS.filter(
-    ({ path, code }) => path !== 'docs/testing.md' && /\.(lead|keep)\(|\bpartitions\(/.test(code),
-  );
-  expect(calls.length).toBeGreaterThan(10);
-  expect(calls.filter(({ code }) => !code.includes('onError'))).toEqual([]);
 });

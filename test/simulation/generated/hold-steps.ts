@@ -25,7 +25,7 @@ import type { Held, Scope } from './world.ts';
 
 /** A service would renew a forgotten hold forever, so the run releases it after this time. */
 const FORGOTTEN_MS = 12_000;
-/** `lead` runs its callback again after each loss, and some callbacks always outlast their lease. */
+/** `lead` runs its callback again after each loss or error, and some callbacks never succeed. */
 const TERMS_MAX = 2;
 const EXPORTABLE: readonly unknown[] = ['a', 'b', 'permit', 'permits', 'slot'];
 

@@ -100,9 +100,11 @@ export class Promptness {
     };
     this.#waiting.delete(span);
     count(1);
+    let mayRestart = false;
     try {
       await run();
     } catch (error) {
+      mayRestart = name === 'lead';
       this.hasThrown = true;
       const hasCalls = held.tenures.some(({ nestedCalls }) => nestedCalls.size > 0);
       // The library learns of the throw some microtasks later, and a call may begin in between.
@@ -116,7 +118,7 @@ export class Promptness {
     } finally {
       count(-1);
       this.#world.after(PROMPT_MS, () => {
-        if (span.endedAtMs !== NEVER) return;
+        if (span.endedAtMs !== NEVER || mayRestart) return;
         const what = `${name} of ${span.instance.host.label} has not settled`;
         verdict.fail('promptness', `${what}, ${PROMPT_MS} ms after the end of its function`);
       });

@@ -46,9 +46,8 @@ describe.each(Object.entries({ ...WAITING, view }))('%s', (name, call) => {
     const [a, b] = await stage.processes('a', 'b');
     expect(await stage.run(call(stage.group(a), { timeoutMs: 0 }))).toBeDefined();
     b.failing = OUTAGE;
-    const code = name === 'atLeast' ? 'acquire-timeout' : 'store-unavailable';
     const calling = stage.run(call(stage.group(b), { timeoutMs: 0 }), 4_000);
-    await expect(calling).rejects.toMatchObject({ code });
+    await expect(calling).rejects.toMatchObject({ code: 'store-unavailable' });
   });
 
   test('ends with its signal, and sends nothing after that', async () => {

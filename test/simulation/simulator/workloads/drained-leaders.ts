@@ -42,10 +42,10 @@ interface Server {
 }
 
 /**
- * Servers run `lead` or `keep`, mostly without `onError`. Their work fails now and then, their role loses
- * its permissions for a while, and in the end an operator resigns for them or shuts them down, during
- * a step that can't be interrupted. Only that may end a call, and the hold must last through the step.
- * An earlier release competes with work that stops at once.
+ * Servers run `lead` or `keep`, mostly without `onError`. Their work fails now and then, their
+ * role loses its permissions for a while, and in the end an operator resigns for them or shuts them
+ * down, during a step that can't be interrupted. Only that may end a call, and the hold must last
+ * through the step. An earlier release competes with work that stops at once.
  */
 export class DrainedLeadersWorkload implements Workload {
   readonly #habits: Habits;

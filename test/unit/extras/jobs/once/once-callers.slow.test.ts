@@ -165,9 +165,14 @@ test("a stored error keeps Holdfast's code, fields and cause", async () => {
     slots(a.holdfast, 'ports', { size: 1 }).acquire(),
   );
   expect(isHoldfastError(full, 'slots-full') && full.holders).toMatchObject([{ label: 'c' }]);
-  const late = await errorElsewhere(new Stage(), (a) => {
-    a.isCutOff = (name) => name === 'taken';
-    return a.holdfast.lock('other').acquire({ timeoutMs: 3_000 });
+  const busy = new Stage();
+  await busy.run(busy.process('c').holdfast.lock('other').acquire());
+  const late = await errorElsewhere(busy, (a) => {
+    a.clock.startTimer(100, () => a.network.isolate());
+    return a.holdfast
+      .lock('other')
+      .acquire({ timeoutMs: 3_000 })
+      .finally(() => a.network.heal());
   });
   expect(late).toMatchObject({ name: 'AcquireTimeoutError', code: 'acquire-timeout' });
   expect(isHoldfastError((late as Error).cause, 'store-unavailable')).toBe(true);
