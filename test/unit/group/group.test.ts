@@ -128,6 +128,7 @@ test('meta may be an interface, with optional fields', async () => {
   await stage.run(joinAny(group(holdfast, 'it'), { count: 4 }));
   const typed = await stage.run(group(holdfast, 'it', { schema }).join({ meta }));
   expect(stage.memberRows().map(({ member }) => member?.meta)).toEqual(Array(3).fill({ count: 4 }));
+  expect(() => group(holdfast, 'it', { schema: undefined as never })).toThrow(/^schema: /);
   // @ts-expect-error a list is no object
   await expect(untyped.update({ meta: [1] })).rejects.toMatchObject({ argument: 'meta' });
   // @ts-expect-error the schema has a number

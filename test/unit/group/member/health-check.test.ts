@@ -410,3 +410,32 @@ test.each<[string, unknown, string]>([
     `member 'a' of group 'it' fails its check: ${cause}. join() waits for a pass`,
   ]);
 });
+
+test('a membership says while it is unhealthy, also in an outage', async () => {
+  const { stage, a, server, membership } = await startServer(undefined, 60_000);
+  const flags = () => [membership.isDraining, membership.isUnhealthy];
+  expect(flags()).toEqual([false, false]);
+  a.isCutOff = () => true;
+  server.check = () => false;
+  await stage.advance(3 * PERIOD_MS);
+  expect(flags()).toEqual([true, true]);
+  server.check = () => true;
+  await stage.advance(3 * PERIOD_MS);
+  expect(flags()).toEqual([false, false]);
+});
+
+guarantee(
+  'a membership is draining from the call of drain(), also behind a change that is stuck',
+  { without: { 'drain-told-after-the-write': 'isToldAtOnce' } },
+  async (library) => {
+    const { stage, a, membership } = await startServer(library);
+    a.isCutOff = () => true;
+    membership.update({ weight: 2 }).catch(() => undefined);
+    const draining = membership.drain(5_000);
+    await stage.advance(100);
+    const isToldAtOnce = membership.isDraining;
+    a.isCutOff = () => false;
+    await stage.run(draining);
+    return { isToldAtOnce, staysSo: membership.isDraining, isHealthy: !membership.isUnhealthy };
+  },
+);
