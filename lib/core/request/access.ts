@@ -1,6 +1,6 @@
 import type { Failure } from '../table/engine.ts';
 
-export type RequestKind = 'read' | 'write';
+export type RequestKind = 'read' | 'write' | 'query';
 
 /**
  * A single denial of a new kind of request proves nothing: a revocation may have begun just before
@@ -14,7 +14,7 @@ const DENIALS_TO_BE_SURE = 2;
  * because a role that may only observe an election must still be told that it can't campaign.
  */
 export class Access {
-  readonly #wasAllowed = { read: false, write: false };
+  readonly #wasAllowed = { read: false, write: false, query: false };
   /** Denials of a kind that was never allowed, since the last denial of a kind that was. */
   #denialsOfNewKind = 0;
 

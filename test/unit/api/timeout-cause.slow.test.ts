@@ -92,23 +92,20 @@ describe.each(Object.entries(WAITS))('the timeout of %s', (name, wait) => {
     });
   });
 
-  // Quotas are judged by their own tests.
-  if (name !== 'quota') {
-    test.each([0, 500, 2_000])(
-      'of %i ms is store-unavailable without an answer',
-      async (timeoutMs) => {
-        const { stage, own, start } = await occupy(wait, 'other');
-        // Neither the row that this wait leaves in the cache nor other keys' responses are an answer.
-        expectBusy(await stage.run(start(500)));
-        await stage.advance(5_000);
-        own.network.onEvery({ kind: 'drop' }, (call) => !JSON.stringify(call).includes('#healthy'));
-        const waits = Promise.all([start(timeoutMs), start(timeoutMs)]);
-        await stage.run(own.holdfast.lock('healthy').using(() => {}));
-        const codes = (await stage.run(waits)).map((error) => Object(error).code);
-        expect(codes).toEqual(['store-unavailable', 'store-unavailable']);
-      },
-    );
-  }
+  test.each([0, 500, 2_000])(
+    'of %i ms is store-unavailable without an answer',
+    async (timeoutMs) => {
+      const { stage, own, start } = await occupy(wait, 'other');
+      // Neither the row that this wait leaves in the cache nor other keys' responses are an answer.
+      expectBusy(await stage.run(start(500)));
+      await stage.advance(5_000);
+      own.network.onEvery({ kind: 'drop' }, (call) => !JSON.stringify(call).includes('#healthy'));
+      const waits = Promise.all([start(timeoutMs), start(timeoutMs)]);
+      await stage.run(own.holdfast.lock('healthy').using(() => {}));
+      const codes = (await stage.run(waits)).map((error) => Object(error).code);
+      expect(codes).toEqual(['store-unavailable', 'store-unavailable']);
+    },
+  );
 
   test('stays acquire-timeout after an answer', async () => {
     const { stage, own, start } = await occupy(wait, 'other');
