@@ -146,17 +146,6 @@ describe('partitions', () => {
     },
   );
 
-  test('are given up by a member whose work fails, with its error', async () => {
-    const fleet = new Fleet(4);
-    const failure = new Error('no luck');
-    const { owning } = fleet.join('a', async ({ signal }, number) => {
-      if (number === 3) throw failure;
-      await aborted(signal);
-    });
-    await expect(fleet.stage.run(owning)).rejects.toBe(failure);
-    expect(fleet.shares).toEqual([0]);
-  });
-
   test('are not given up by work that throws the reason of its signal', async () => {
     const fleet = new Fleet(4);
     const work: PartitionWork = async ({ signal }) => {

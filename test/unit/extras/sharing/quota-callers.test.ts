@@ -4,6 +4,7 @@ import { sleep } from '../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Process } from '../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../support/stage/stage.ts';
+import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 const open = ({ holdfast }: Process, concurrency?: number) =>
   quota(holdfast, 'it', { limit: 1_000, perMs: 60_000, concurrency });
@@ -41,12 +42,12 @@ test('each caller has its own limit, and one that leaves lets the next go ahead'
   expect(never).not.toHaveBeenCalled();
 });
 
-test('a timeout in an outage names its cause', async () => {
+test('a timeout without an answer is store-unavailable', async () => {
   const stage = new Stage();
   const a = stage.process('a');
   a.isCutOff = () => true;
   const using = open(a).use(1, () => 1, { timeoutMs: 2_000 });
-  const error = { code: 'acquire-timeout', cause: { code: 'store-unavailable' } };
+  const error = { code: 'store-unavailable' };
   await expect(stage.run(using, 3_001)).rejects.toMatchObject(error);
 });
 
@@ -104,4 +105,39 @@ test('an object that was idle for long shares the share of a newer one', async (
   a.sent.length = 0;
   await stage.run(old.use(1, () => {}));
   expect(a.sent).toEqual([]);
+});
+
+guarantee(
+  'a call that outlasts close() keeps its place until it ends',
+  { without: { 'quota-call-abandoned-by-close': 'keepsPlace' } },
+  async (library) => {
+    const stage = new Stage(library);
+    const [a, b] = [stage.process('a'), stage.process('b')];
+    const limits = { limit: 10, perMs: 1_000, concurrency: 1 };
+    void library.quota(a.holdfast, 'it', limits).use(1, () => sleep(a.clock, 60_000));
+    await stage.advance(500);
+    await stage.run(a.holdfast.close(), 10_100);
+    const next = library.quota(b.holdfast, 'it', limits).use(1, () => stage.clock.monotonicMs());
+    const startMs = await stage.run(next);
+    return { keepsPlace: startMs > 60_000, freesPlace: startMs < 63_000 };
+  },
+);
+
+test('a call that hangs loses its place five minutes after close(), with a warning', async () => {
+  const warnings = captureWarnings();
+  const stage = new Stage();
+  const [a, b] = [stage.process('a'), stage.process('b')];
+  void open(a, 1).use(1, () => new Promise(() => {}));
+  await stage.advance(500);
+  await stage.run(a.holdfast.close());
+  await stage.advance(295_000);
+  expect(warnings).toEqual([]);
+  await expect(stage.run(open(b, 1).use(1, () => 'b', NOW))).rejects.toMatchObject(TIMEOUT);
+  expect(
+    await stage.run(
+      open(b, 1).use(1, () => 'b'),
+      30_000,
+    ),
+  ).toBe('b');
+  expect(warnings).toEqual([expect.stringContaining('still running five minutes after close()')]);
 });
