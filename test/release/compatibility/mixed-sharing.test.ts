@@ -12,14 +12,20 @@ type Age = keyof typeof RELEASES;
 /** The last partition of each process works for eight seconds after its signal has aborted. */
 function openPartitions() {
   const stage = new Stage();
-  const running = new Set<{ readonly name: string; readonly count: number; readonly number: number }>();
+  const running = new Set<{
+    readonly name: string;
+    readonly count: number;
+    readonly number: number;
+  }>();
   const clashes: string[] = [];
   function start(name: string, age: Age, count: number) {
     const library = RELEASES[age];
     const { holdfast, clock } = stage.process(name, { library });
     const work: PartitionWork = async (hold, number) => {
       const run = { name, count, number };
-      const rivals = [...running].filter((other) => other.count !== count || other.number === number);
+      const rivals = [...running].filter(
+        (other) => other.count !== count || other.number === number,
+      );
       clashes.push(...rivals.map((other) => JSON.stringify([run, other])));
       running.add(run);
       await hold.whenEnded();
@@ -29,7 +35,10 @@ function openPartitions() {
     void library.partitions(holdfast, 'it', work, { count });
     return holdfast;
   }
-  const owners = () => Array.from(running, ({ name }) => name).sort().join('');
+  const owners = () =>
+    Array.from(running, ({ name }) => name)
+      .sort()
+      .join('');
   return { stage, start, owners, clashes };
 }
 
@@ -56,16 +65,25 @@ test('a new count waits for the members of the last release, and for their work'
   expect([owners(), clashes]).toEqual(['bc', []]);
 });
 
-test.each([20, 12, 30])('a limit of %i counts together with 20 of the last release', async (next) => {
-  const stage = new Stage();
-  const uses: (Use & { readonly age: Age })[] = [];
-  for (const [age, limit] of [['old', 20], ['new', next]] as const) {
-    const library = RELEASES[age];
-    const api = library.quota(stage.process(age, { library }).holdfast, 'it', { limit, perMs: 1_000 });
-    const note = () => uses.push({ atMs: stage.clock.monotonicMs(), units: 1, age });
-    for (let call = 0; call < 1_000; call += 1) void api.use(1, note);
-    await stage.advance(10_000);
-  }
-  expect(checkBudget(uses, { limit: Math.max(20, next), perMs: 1_000 }).ok).toBe(true);
-  expect(new Set(uses.slice(-60).map(({ age }) => age))).toEqual(new Set(['old', 'new']));
-});
+test.each([20, 12, 30])(
+  'a limit of %i counts together with 20 of the last release',
+  async (next) => {
+    const stage = new Stage();
+    const uses: (Use & { readonly age: Age })[] = [];
+    for (const [age, limit] of [
+      ['old', 20],
+      ['new', next],
+    ] as const) {
+      const library = RELEASES[age];
+      const api = library.quota(stage.process(age, { library }).holdfast, 'it', {
+        limit,
+        perMs: 1_000,
+      });
+      const note = () => uses.push({ atMs: stage.clock.monotonicMs(), units: 1, age });
+      for (let call = 0; call < 1_000; call += 1) void api.use(1, note);
+      await stage.advance(10_000);
+    }
+    expect(checkBudget(uses, { limit: Math.max(20, next), perMs: 1_000 }).ok).toBe(true);
+    expect(new Set(uses.slice(-60).map(({ age }) => age))).toEqual(new Set(['old', 'new']));
+  },
+);
