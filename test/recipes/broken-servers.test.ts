@@ -15,14 +15,16 @@ for (const path of [
   'docs/membership.md',
 ]) {
   promise<Promise<{ getThumbnail?: () => Promise<unknown> }>>(
-    `${path}: a 5xx or a silent server counts as a failure, and a 404 doesn't`,
+    `${path}: a request to a silent server fails, and any response is returned`,
     {
       block: { path, has: 'servers.using(' },
       faults: {},
       controls: [
-        { find: 'response.status >= 500', replace: 'false', violation: 'wrong for 500' },
-        { find: 'response.status >= 500', replace: '!response.ok', violation: 'wrong for 404' },
-        { find: ', { signal })', replace: ', {})', violation: 'wrong for silence' },
+        {
+          find: 'AbortSignal.timeout(',
+          replace: 'AbortSignal.timeout(9 * ',
+          violation: 'wrong for silence',
+        },
       ],
     },
     async (world, block) => {
@@ -45,7 +47,10 @@ for (const path of [
         const pasted = block({ holdfast, images, ...globals });
         const request = new Call(pasted.then(({ getThumbnail }) => getThumbnail?.()));
         await world.sleep(6_000);
-        world.check((request.error === undefined) === (status === 404), `wrong for ${status}`);
+        world.check(
+          request.isOver && (request.error === undefined) === (status !== 'silence'),
+          `wrong for ${status}`,
+        );
       }
     },
   );

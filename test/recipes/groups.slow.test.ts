@@ -82,6 +82,7 @@ promise<() => Promise<void>>(
           wasAlwaysListed &&= images.current?.members.some((it) => it.address === '0') === true;
           await sleep(200);
           if (address !== '0') throw new Error('connection refused');
+          return new Response(null);
         };
         await recipe({ servers, requestThumbnail: send })().catch((error: unknown) => {
           const isExcused = !wasAlwaysListed || isHoldfastError(error, 'no-member');

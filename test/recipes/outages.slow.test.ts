@@ -115,12 +115,12 @@ describe.each(PROGRAMS)("a fleet of the guide's %s", (_, working, program) => {
   );
 });
 
-test("partitions whose work throws the table's error outlast an outage only with onError", async () => {
+test("partitions whose work throws the table's error outlast an outage", async () => {
   const outage = { title: 'a minute', fromMs: 11_300, forMs: 60_000 };
   const share = (onError?: () => void) => (server: Server) =>
     partitions(server.holdfast, 'tenants', loop(server), { count: SERVERS, onError });
   expect(await playFleet(share(QUIET.error), outage, 1)).toEqual({ working: SERVERS, ends: [] });
-  expect((await playFleet(share(), outage, 1)).ends).toEqual(['store-unavailable']);
+  expect(await playFleet(share(), outage, 1)).toEqual({ working: SERVERS, ends: [] });
 });
 
 test('each printed lead, keep, and partitions has onError', () => {

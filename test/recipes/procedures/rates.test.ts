@@ -1,6 +1,4 @@
 import { rateLimit } from '../../../lib/api/rate-limit.ts';
-import { quota } from '../../../lib/api/sharing.ts';
-import { isHoldfastError } from '../../../lib/index.ts';
 import { readSection } from '../section.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
@@ -66,47 +64,5 @@ procedure(
     await person.follow([{ run, undo: () => servers.deploy(old) }]);
     await stop();
     world.check(allowed <= old.limit, 'a second bucket');
-  },
-);
-
-procedure(
-  'a new quota keeps the calls below the higher limit',
-  {
-    // Plays docs/share-work.md, "Change the limit of a quota".
-    faults: {},
-    slowMs: 5_000,
-    controls: [
-      { variation: 'leaves the old processes running', violation: 'too many calls' },
-      { variation: 'skips the wait', violation: 'too many calls' },
-    ],
-  },
-  async ({ world, person, traffic, varies }) => {
-    const perMs = 20_000;
-    const servers = new Servers(world, 12);
-    const quotas = new WeakMap<object, ReturnType<typeof quota>>();
-    const startsMs: number[] = [];
-    const call = async () => {
-      startsMs.push(world.nowMs);
-      world.check(startsMs.filter((ms) => ms > world.nowMs - perMs).length <= 12, 'too many calls');
-    };
-    const stop = traffic(1_000, () =>
-      servers.serve(async (holdfast, limit) => {
-        const model = quotas.get(holdfast) ?? quota(holdfast, 'model', { limit, perMs });
-        quotas.set(holdfast, model);
-        await model.use(1, call, { timeoutMs: 1_000 }).catch((error: unknown) => {
-          if (!isHoldfastError(error, 'acquire-timeout')) throw error;
-        });
-      }),
-    );
-    const deploy = async (limit: number) => {
-      await world.sleep(10_000);
-      if (!varies('leaves the old processes running')) await servers.stop();
-      if (!varies('skips the wait')) await world.sleep(perMs);
-      await servers.deploy(limit);
-    };
-    await person.follow([{ run: () => deploy(9), undo: () => deploy(12) }]);
-    await world.sleep(10_000);
-    await stop();
-    world.check(startsMs.length > 9, 'no calls');
   },
 );

@@ -47,7 +47,6 @@ const THROW_IF_DENIED: readonly Name[] = [
   'converged',
   'lead',
   'observe',
-  'partitions',
 ];
 
 const FAULTS = {

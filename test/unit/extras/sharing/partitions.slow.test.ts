@@ -250,8 +250,8 @@ guarantee(
     library.partitions(holdfast, 'it', work, { count: 4, onError }).catch(() => undefined);
     await stage.clock.advance(MINUTE_MS + 31_000);
     expect(new Set(reported)).toEqual(new Set([2]));
-    expect(reported.length).toBeLessThan(15);
     return {
+      backsOff: reported.length < 15,
       startsEachOnce: running.length === 4,
       othersGoOn: running.every((signal) => !signal.aborted),
     };
