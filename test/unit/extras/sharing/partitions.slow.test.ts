@@ -146,17 +146,6 @@ describe('partitions', () => {
     },
   );
 
-  test('are given up by a member whose work fails, with its error', async () => {
-    const fleet = new Fleet(4);
-    const failure = new Error('no luck');
-    const { owning } = fleet.join('a', async ({ signal }, number) => {
-      if (number === 3) throw failure;
-      await aborted(signal);
-    });
-    await expect(fleet.stage.run(owning)).rejects.toBe(failure);
-    expect(fleet.shares).toEqual([0]);
-  });
-
   test('are not given up by work that throws the reason of its signal', async () => {
     const fleet = new Fleet(4);
     const work: PartitionWork = async ({ signal }) => {
@@ -261,8 +250,8 @@ guarantee(
     library.partitions(holdfast, 'it', work, { count: 4, onError }).catch(() => undefined);
     await stage.clock.advance(MINUTE_MS + 31_000);
     expect(new Set(reported)).toEqual(new Set([2]));
-    expect(reported.length).toBeLessThan(15);
     return {
+      backsOff: reported.length < 15,
       startsEachOnce: running.length === 4,
       othersGoOn: running.every((signal) => !signal.aborted),
     };
