@@ -3,8 +3,8 @@ import { stringifyThrown } from '../../lib/core/util/reason.ts';
 
 /** Pauses between the attempts at a message, for a target that was healthy until now. */
 const PAUSES_MS = [50, 100, 200, 400];
-/** Longest wait for a target that was healthy. Enough for a new connection in a cold start. */
-const WAIT_MS = 2_000;
+/** Longest wait for a target that was healthy. Enough for the SDK to repeat a lost request. */
+const WAIT_MS = 4_000;
 /** Longest wait for a target that is failing. Every batch of the shard may have to wait as long. */
 const FAILING_WAIT_MS = 200;
 /** Most messages that wait for the next batch. */

@@ -2,6 +2,7 @@
 
 import { stringifyThrown } from '../../lib/core/util/reason.ts';
 import type { Watched } from '../sentinel/queue.ts';
+import { PARKED_CHECK_MS } from '../settings.ts';
 import type { Change } from './change.ts';
 import type { Courier, Moment } from './courier.ts';
 import type { EventTypes } from './event-types.ts';
@@ -11,12 +12,12 @@ import type { Sending } from './send.ts';
 export interface StartSinks {
   /** Sends a start to the sentinel's queue. `undefined` if there is no sentinel. */
   readonly sendStart?: ((watched: Watched) => Promise<void>) | undefined;
-  /** Stores a start that the queue has refused in the table, where the hourly check finds it. */
+  /** Stores a start that the queue has refused in the table, where the sentinel looks for it. */
   readonly parkStart?: ((watched: Watched) => Promise<void>) | undefined;
 }
 
-/** By then, the hourly check has found a parked start. */
-const KEPT_MS = 3_600_000;
+/** By then, the sentinel has found a parked start. */
+const KEPT_MS = 2 * PARKED_CHECK_MS;
 
 /**
  * Returns the first start of each group or rollout. One message stands for all joins of a group. If

@@ -18,16 +18,17 @@ const instances = new Map<string, Holdfast>();
 
 /**
  * Lambda function that removes dead members from groups without followers, and announces rollouts
- * that reach 100%. Invoked by the sentinel's queue, and by a schedule that restarts chains whose
- * message got lost.
+ * that reach 100%. Invoked by the sentinel's queue, and by two schedules, which restart chains whose
+ * message was refused or lost.
  */
 export async function handler(
-  event: { readonly Records?: readonly QueueRecord[] },
+  event: { readonly Records?: readonly QueueRecord[]; readonly onlyParked?: boolean },
   context: InvocationContext,
 ): Promise<BatchResponse | undefined> {
   const runtimeIn = beginInvocation(context);
   if (event.Records !== undefined) return serveAll(event.Records, runtimeIn);
-  const report = await restartOverdue(runtimeIn(DEFAULT_NAMESPACE), table, send);
+  const { onlyParked } = event;
+  const report = await restartOverdue(runtimeIn(DEFAULT_NAMESPACE), table, send, { onlyParked });
   measure({ Running: report.running, Restarted: report.restarted });
   if (report.restarted > 0) logger.warn('Restarted chains whose message was lost', { ...report });
   return undefined;

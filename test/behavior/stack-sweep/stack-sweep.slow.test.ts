@@ -25,7 +25,6 @@ test.each<[MutantName, RegExp, RegExp, string]>([
   ['sentinel-retry-breaks-the-chain', /together/, LOST_UPDATE, 'lost'],
   ['sentinel-sweeps-as-an-outage-ends', /outage/, /^$/, 'alive'],
   ['sentinel-never-ends', /last joiner/, /^$/, 'endless'],
-  ['start-retried-from-the-last-join', /last joiner/, /down.*fanout: SendMessage/, 'lost'],
   ['leave-erases-a-death', /found dead/, /500 before/, 'lost'],
   ['garbage-retry-needs-a-read', /garbage/, /response lost.*DeleteItem/, 'alarm'],
   ['garbage-yields-to-its-own-claim', /garbage/, /response lost at 0/, 'late'],

@@ -61,7 +61,8 @@ function startStack(library: Library, scene: ChangeScene, onEvent: (event: objec
   void follow();
   return {
     queue,
-    runHourly: () => clock.run(library.restartOverdue(runtime, table, send)),
+    resumeParked: () =>
+      clock.run(library.restartOverdue(runtime, table, send, { onlyParked: true })),
     [Symbol.dispose]: () => stopping.abort(),
   };
 }
@@ -118,7 +119,7 @@ export async function playRollouts(library: Library, seed: number): Promise<stri
   await clock.run(steer('resume')());
 
   await clock.advance(QUIET_MS);
-  await stack.runHourly();
+  await stack.resumeParked();
   await clock.advance(QUIET_MS);
   if (copy?.value !== newest) violations.push('a subscriber never gets the new version');
   if (stack.queue.pending.length > 0) violations.push('the checks of a rollout never end');

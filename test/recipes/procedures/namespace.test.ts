@@ -4,25 +4,24 @@ import { Holdfast } from '../../../lib/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
 import { procedure } from './procedure.ts';
 
-/** The library emits each message once in a process, so each run needs another namespace. */
-let runs = 0;
-
-/** Causes the warning. The instance sends no request. */
-async function ignoreNamespace(namespace: string): Promise<void> {
+/** Returns the namespace that the constructor's error advises. */
+function readAdvice(namespace: string): string | undefined {
   vi.stubEnv('HOLDFAST_TABLE', 'coordination');
   vi.stubEnv('HOLDFAST_NAMESPACE', namespace);
   vi.stubEnv('AWS_ENDPOINT_URL', 'http://127.0.0.1:1');
   try {
-    await new Holdfast({ table: 'coordination' }).close();
+    new Holdfast({ table: 'coordination' });
+    return undefined;
+  } catch (error) {
+    return /Pass namespace: '(\w+)' to keep/.exec(`${error}`)?.[1];
   } finally {
     vi.unstubAllEnvs();
   }
 }
 
 procedure(
-  'the answer to HOLDFAST_NAMESPACE_IGNORED keeps the data',
+  'the advice for an ignored HOLDFAST_NAMESPACE keeps the data',
   {
-    // Plays docs/errors.md.
     faults: {},
     slowMs: 5_000,
     controls: [
@@ -30,12 +29,10 @@ procedure(
       { variation: 'passes the ignored namespace', violation: 'a request runs twice' },
     ],
   },
-  async ({ world, person, traffic, varies, warnings }) => {
-    runs += 1;
-    const ignored = `photos-${runs}`;
-    await world.table.clock.standStill(() => ignoreNamespace(ignored));
-    expect(warnings.at(-1)).toContain(ignored);
-    const namespace = varies('passes the ignored namespace') ? ignored : 'default';
+  async ({ world, person, traffic, varies }) => {
+    const advised = readAdvice('photos');
+    expect(advised).toBeDefined();
+    const namespace = varies('passes the ignored namespace') ? 'photos' : advised;
 
     const before = world.table.process('before').holdfast;
     const after = world.table.process('after', { namespace }).holdfast;

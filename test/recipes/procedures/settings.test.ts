@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { onChanges } from '../../../functions/index.ts';
 import { config } from '../../../lib/config/index.ts';
 import type { Holdfast } from '../../../lib/index.ts';
 import type { World } from '../world.ts';
@@ -156,7 +157,7 @@ procedure(
 );
 
 procedure(
-  'a subscriber ends a rollout with the version that stands',
+  'without a sentinel, a subscriber ends a rollout with the version that stands',
   {
     // Plays docs/rollouts.md, "Roll out to a subscriber".
     faults: {},
@@ -172,16 +173,19 @@ procedure(
     let applied: number | undefined;
     const apply = async (holdfast: Holdfast) => {
       const limits = limitsOf(holdfast);
-      const { stale } = await limits.get({ maxAgeMs: 0 });
+      const { value, stale } = await limits.get({ maxAgeMs: 0 });
       if (stale) throw new Error('the document is stale');
-      const { value } = await limits.valueFor('proxy');
       await world.sleep(world.random.between(0, 8_000));
       applied = value;
     };
-    const handle = (holdfast: Holdfast) =>
+    const react = (holdfast: Holdfast) =>
       varies('takes no lock')
         ? apply(holdfast)
         : holdfast.lock('proxy').using(() => apply(holdfast));
+    const detail = { v: 1, namespace: 'default', name: 'limits' };
+    const event = { source: 'holdfast', 'detail-type': 'config.changed', detail };
+    const handle = (holdfast: Holdfast) =>
+      onChanges({ 'config.changed': () => react(holdfast) })(event);
     const events: Promise<unknown>[] = [];
     const change = async (write: Promise<unknown>) => {
       await write;
@@ -190,9 +194,8 @@ procedure(
 
     const limits = limitsOf(world.observer());
     await change(limits.publish(10));
-    // The first step reaches the subscriber only in the rollout that gets aborted.
     const isAborted = person.habit === 'rolls back' || person.habit === 'quick';
-    const steps = [{ percent: isAborted ? 99 : 1, forMs: 30_000 }];
+    const steps = [{ percent: 50, forMs: 30_000 }];
     await change(limits.publish(50, { rollout: { steps } }));
     await person.hesitate();
     if (isAborted) await change(limits.rollout.abort());

@@ -108,7 +108,9 @@ export class DeployedStack implements AsyncDisposable {
     const event = { source: 'aws.events', 'detail-type': 'Scheduled Event', detail: {} };
     for (const { Properties } of this.all('Events::Rule')) {
       const { ScheduleExpression: own, Targets } = Properties;
-      if (own && own === (schedule ?? own)) await this.#invokeTarget(Targets[0].Arn, event);
+      if (!own || own !== (schedule ?? own)) continue;
+      const [{ Arn, Input }] = Targets;
+      await this.#invokeTarget(Arn, Input === undefined ? event : JSON.parse(Input));
     }
   }
 

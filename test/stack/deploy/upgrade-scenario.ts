@@ -84,7 +84,7 @@ async function loseMemberDuringOutage(stack: DeployedStack): Promise<void> {
   await group(open(stack, { clock }), 'servers').join({ id: 'web-1', leaseMs: 8_000 });
   clock.stop();
   await stack.until(() => assert.match(fanOut.log, /Some messages were not sent/));
-  await stack.fireSchedules('rate(1 hour)');
+  await stack.fireSchedules('rate(5 minutes)');
   await untilLogged(stack, 'web-1 has expired');
   gateway.isOut = () => false;
 }

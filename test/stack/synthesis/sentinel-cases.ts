@@ -35,6 +35,13 @@ export function describeSentinel(template: () => StackTemplate): void {
       expect(rule.Targets[0].Arn).toEqual({ 'Fn::GetAtt': [id, 'Arn'] });
     });
 
+    test('looks for parked starts every five minutes', () => {
+      expect(propertiesOf('AWS::Events::Rule', 'ParkedStarts')).toMatchObject({
+        ScheduleExpression: 'rate(5 minutes)',
+        Targets: [{ Input: '{"onlyParked":true}' }],
+      });
+    });
+
     test('only has the permissions to sweep groups, and to announce rollouts', () => {
       const statements = statementsOf(template(), 'HoldfastSentinel');
       const table = `<${only(template(), 'AWS::DynamoDB::GlobalTable').id}.Arn>`;

@@ -84,7 +84,7 @@ export class SentinelStage extends GroupStage {
   }
 
   /** Runs the hourly schedule, or with `isQueueNew` what the local stack does at its start. */
-  async restart(options?: { readonly isQueueNew: boolean }): Promise<number> {
+  async restart(options?: Parameters<typeof restartOverdue>[3]): Promise<number> {
     const instance = this.#cold();
     const runtime = this.#invoke(instance);
     const send = (message: SentinelMessage, delayMs: number) =>

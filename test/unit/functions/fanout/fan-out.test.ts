@@ -373,6 +373,19 @@ describe('the sentinel', () => {
   });
 });
 
+guarantee(
+  'fan-out: a batch that waits for the sentinel comes again with all joins of the group',
+  { without: 'start-retried-from-the-last-join' },
+  async (library) => {
+    const away = () => Promise.reject(new Error('away'));
+    const sinks = { putEvents: async () => [], sendStart: away, parkStart: away };
+    const clock = new VirtualClock();
+    const options = { ...OPTIONS, eventTypes: [], clock };
+    const report = await clock.run(library.fanOut(recordsOf(join('a'), join('b')), sinks, options));
+    return failuresOf(report)[0] === '100';
+  },
+);
+
 describe('a target that fails', () => {
   /** One environment with a healthy bus, whose other targets do what `respond` says. */
   function environment(respond: (clock: VirtualClock) => Promise<void>) {
@@ -399,9 +412,9 @@ describe('a target that fails', () => {
   }
   const refuse = () => Promise.reject(new Error('denied'));
 
-  test('silently delays one batch by two seconds, and later ones by a fifth of a second', async () => {
+  test('silently delays one batch by four seconds, and later ones by a fifth of a second', async () => {
     const { deliver, got } = environment((clock) => sleep(clock, 3_600_000));
-    expect(await deliver([publish('a', 1), join('a')])).toEqual({ held: [], tookMs: 2_000 });
+    expect(await deliver([publish('a', 1), join('a')])).toEqual({ held: [], tookMs: 4_000 });
     expect(await deliver([publish('b', 1), join('b')])).toEqual({ held: [], tookMs: 200 });
     expect(got).toEqual(['parked', 'parked']);
   });

@@ -89,6 +89,7 @@ describe('a chain', () => {
     b.die();
     await stage.advance(600_000);
     expect(stage.isMember('b')).toBe(true);
+    expect(await stage.restart({ onlyParked: true })).toBe(0);
     expect(await stage.restart()).toBe(1);
     await stage.advance(QUIET_MS);
     expect([stage.isMember('b'), stage.links]).toEqual([false, 1]);
