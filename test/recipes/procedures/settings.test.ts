@@ -195,7 +195,8 @@ procedure(
     const limits = limitsOf(world.observer());
     await change(limits.publish(10));
     const isAborted = person.habit === 'rolls back' || person.habit === 'quick';
-    const steps = [{ percent: 50, forMs: 30_000 }];
+    // The first step reaches the subscriber only in the rollout that gets aborted.
+    const steps = [{ percent: isAborted ? 100 : 50, forMs: 30_000 }];
     await change(limits.publish(50, { rollout: { steps } }));
     await person.hesitate();
     if (isAborted) await change(limits.rollout.abort());

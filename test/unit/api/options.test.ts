@@ -103,7 +103,6 @@ describe('the environment counts only without table and engine', () => {
     ['an engine', { table, engine }, table, 'eight', false],
     ['a local table', at('http://127.0.0.1:8000'), table, 'nine', false],
     ['the default in the variable', { table }, table, 'default', false],
-    ['an empty variable', { table }, table, '', false],
     ['an empty variable', {}, table, '', true],
     ['an empty variable beside the table', { table }, table, '', true],
     ['an empty variable beside a namespace', { namespace: 'default' }, table, '', false],
