@@ -127,7 +127,13 @@ async function upgrade(): Promise<void> {
     before = await runBeforeUpgrade(stack);
   }
   const scenario = (stack: DeployedStack) => runAfterUpgrade(stack, before);
-  await exercise(['Upgrade'], scenario, '--app', `node ${await compile('upgrade', example)}`);
+  // moto has no previous value for a parameter that was left at its default.
+  const options = [
+    '--no-previous-parameters',
+    '--app',
+    `node ${await compile('upgrade', example)}`,
+  ];
+  await exercise(['Upgrade'], scenario, ...options);
 }
 
 /** Runs `npx cdk deploy` as in a clone. */
