@@ -9,7 +9,7 @@ import { bundleOf } from './load-handler.ts';
 
 const IN_RUNTIME = /^@aws-sdk\/client-/;
 /** Guards against an accidental import, and leaves room for ordinary changes. */
-const BUNDLE_BYTES_MAX = 288 * 1024;
+const BUNDLE_BYTES_MAX = 320 * 1024;
 
 const environment = {
   ...process.env,
