@@ -40,7 +40,7 @@ test.each(['join', 'follow'] as const)(
   },
 );
 
-describe.each(Object.entries({ ...WAITING, view }))('%s', (name, call) => {
+describe.each(Object.entries({ ...WAITING, view }))('%s', (_, call) => {
   test('makes one attempt with a timeoutMs of 0', async () => {
     const stage = new GroupStage();
     const [a, b] = await stage.processes('a', 'b');
