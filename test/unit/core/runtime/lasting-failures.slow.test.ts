@@ -40,14 +40,8 @@ const CALLS = {
 } satisfies Record<string, (holdfast: Holdfast) => Promise<unknown>>;
 type Name = keyof typeof CALLS;
 
-/** These have a caller that gets the error of a denial. */
-const THROW_IF_DENIED: readonly Name[] = [
-  'a watch of a document',
-  'a watch of every version',
-  'converged',
-  'lead',
-  'observe',
-];
+/** These are not long-running, so their caller gets the error of a denial. */
+const THROW_IF_DENIED: readonly Name[] = ['converged'];
 
 const FAULTS = {
   'denied access': { failure: DENIED, words: /not authorized.*permissions/ },
