@@ -45,7 +45,9 @@ for (const path of [
         };
         const globals = { fetch, AbortSignal: { timeout }, process: new EventEmitter() };
         const pasted = block({ holdfast, images, ...globals });
-        const request = new Call(pasted.then(({ getThumbnail }) => getThumbnail?.()));
+        const request = new Call(
+          pasted.then(({ getThumbnail }) => getThumbnail?.()).then(() => true),
+        );
         await world.sleep(6_000);
         world.check(
           request.isOver && (request.error === undefined) === (status !== 'silence'),
