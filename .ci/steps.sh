@@ -5,8 +5,6 @@ export CI=true NO_COLOR=1 AWS_EC2_METADATA_DISABLED=true
 unset HOLDFAST_PACKAGE PUBLISH SEEDS SIZES ONLY RELEASE
 # Tests have fixed seeds, unless the build itself draws one.
 unset HOLDFAST_SEED HOLDFAST_SEEDS
-# Only the build's own option may widen the sample of releases.
-unset HOLDFAST_ALL_RELEASES
 exec < /dev/null
 
 # Files, because steps also run in subshells.

@@ -2,7 +2,7 @@
  * Compares the library's own DynamoDB client with that of the AWS SDK:
  *
  *   npm run bench -- request           all sections
- *   npm run bench -- request cycle     one of them: cycle, distant, crowd, start, previous, warm or id
+ *   npm run bench -- request cycle     one of them: cycle, distant, crowd, start, previous or warm
  *   npm run bench -- request --quick   takes seconds, to check that everything works
  */
 import { DynamoDBClient, type DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
@@ -14,7 +14,6 @@ import { atMost, type Figure, type Section, timed } from './common/report.ts';
 import { runBenchmark } from './common/run-benchmark.ts';
 import { median, middleHalf, sum } from './common/statistics.ts';
 import { previous, start, warm } from './request/cold-start.ts';
-import { id } from './request/id.ts';
 
 /** Takes and releases the lock `name`. */
 type Cycle = (name: string) => Promise<void>;
@@ -176,4 +175,4 @@ async function measured(work: () => Promise<void>) {
   return { wallMs: performance.now() - startMs, processorMs: (user + system) / 1_000 };
 }
 
-await runBenchmark('request', [cycle, distant, crowd, start, previous, warm, id]);
+await runBenchmark('request', [cycle, distant, crowd, start, previous, warm]);

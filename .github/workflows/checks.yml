@@ -8,10 +8,6 @@ on:
         description: Also run every part of .ci/release
         type: boolean
         required: true
-      all-releases:
-        description: Run those parts beside every earlier release
-        type: boolean
-        default: false
 
 permissions:
   contents: read
@@ -41,7 +37,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          # The compatibility check builds earlier releases from history.
+          # The compatibility check builds the latest release from history.
           fetch-depth: 0
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
@@ -83,7 +79,7 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-          # Several checks build earlier releases from history.
+          # Several checks build the latest release from history.
           fetch-depth: 0
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
@@ -91,9 +87,8 @@ jobs:
       - run: npm ci
       # Any job's `npm ci` can leave out an optional engine, whose tests would then be skipped.
       - run: .ci/checks/engines
-      - run: .ci/release --seed "$SEED" ${ALL_RELEASES:+--all-releases} "$PART"
+      - run: .ci/release --seed "$SEED" "$PART"
         env:
-          ALL_RELEASES: ${{ inputs.all-releases && 'true' || '' }}
           SEED: ${{ matrix.seed }}
           PART: ${{ matrix.part }}
       - if: always()

@@ -8,8 +8,8 @@ import {
   type VirtualTableOptions,
 } from '../../lib/testing/index.ts';
 import { VirtualFunction } from '../../lib/testing/virtual-function.ts';
-import type { Fleet } from '../../test/simulation/simulator/previous-faults.ts';
 import { createHoldfast } from '../../test/simulation/simulator/releases.ts';
+import type { Fleet } from '../../test/support/git/releases.ts';
 import type { Scale } from '../common/report.ts';
 import { ROUND_TRIP_MS } from '../fleet-size/world.ts';
 

@@ -113,11 +113,6 @@ export const ROWS: readonly Row[] = [
     slowTests: ['long-runs/commands'],
   },
   {
-    subject: 'test/behavior, or the model of the table in lib/testing',
-    files: anyOf('test/behavior/(?!README)', 'lib/testing/'),
-    parts: ['old-releases'],
-  },
-  {
     subject: "code that depends on Node's version",
     files: anyOf(
       'lib/core/util/(caller-frames|event-loop|real-timers)\\.',

@@ -1,6 +1,5 @@
 /** The flags that the long checks share. A wrong value throws a `RangeError` that names its flag. */
 import { Option } from '@commander-js/extra-typings';
-import { RELEASES, type Release } from '../support/git/releases.ts';
 import { wholeNumber } from '../support/runner/whole-number.ts';
 
 /** The value of `--seeds`. Without `last`, the check's size decides where they end. */
@@ -49,12 +48,6 @@ export function pattern(name: string, given: string): RegExp {
   } catch {
     throw new RangeError(`${name} takes a regular expression, not '${given}'.`);
   }
-}
-
-export function release(name: string, given: string): Release {
-  const found = RELEASES.find((each) => each === given);
-  if (found !== undefined) return found;
-  throw new RangeError(`${name} takes one of ${RELEASES.join(', ')}, not '${given}'.`);
 }
 
 export function readSeeds(name: string, given: string): Seeds {

@@ -62,7 +62,7 @@ describe('a flag and its alias', () => {
     ['sim', '--seeds 3.. --count 5', '--seeds 3..7 --seed 9', range(3, 7)],
     ['sim', '--seeds 9 --trace', '--seeds 3..7 --seed 9 --trace', range(9, 9)],
     ['sim', '--seeds 1 --trace', '--trace', range(1, 1)],
-    ['sim', `--seeds 1 --beside ${LATEST_RELEASE}`, '--seed 1 --mixed', { fleet: LATEST_RELEASE }],
+    ['sim', '--seeds 1 --mixed', '--seed 1 --mixed', { fleet: LATEST_RELEASE }],
     [
       'sim:reseed',
       '--planted a --count 50',
@@ -121,7 +121,6 @@ it.each([
   ['sim --seeds 1..5 --count 3', 'leave the range open'],
   ['sim --only lock --only once', '--only once'],
   ['sim --only lock --workload once', 'cannot be used with'],
-  ['sim --beside 9.9.9', '--beside takes one of'],
   ['sim lock', 'too many arguments'],
   ['sim:reseed --seeds 0', '--seeds takes a whole number from 1'],
   ['proof --scale 0', '--scale takes a number above 0'],

@@ -20,7 +20,6 @@ import {
   processes,
   rangeOf,
   readSeeds,
-  release,
   repeatable,
   type Seeds,
   seeds,
@@ -39,8 +38,6 @@ export function sim() {
     .addOption(count('how many seeds, if their range is open (1)'))
     .addOption(flag('--operations <n>', 'requests before the faults end (3000)', fromOne))
     .option('--mixed', 'every second client runs the latest release')
-    .addOption(flag('--beside <release>', 'every second client runs this release', release))
-    .option('--strict', 'also reports the known faults of that release')
     .option('--trace', 'runs only the first seed (1), and prints every event')
     .addOption(flag('--events <n>', 'with --trace, stops after so many events', fromOne))
     .addOption(alias('--workload <name>', 'only', text))
@@ -53,8 +50,7 @@ export function sim() {
       workload: flags.only ?? flags.workload ?? 'lock',
       seeds: countedRange(chosen, flags.count, 1),
       operations: flags.operations ?? 3_000,
-      fleet: flags.beside ?? (flags.mixed ? LATEST_RELEASE : ('current' as const)),
-      isStrict: flags.strict === true,
+      fleet: flags.mixed ? LATEST_RELEASE : ('current' as const),
       isTraced: flags.trace === true,
       eventsMax: flags.events,
     };
@@ -85,7 +81,6 @@ export function proof() {
     .addOption(seeds('the seeds of each workload (1..)'))
     .addOption(count(`most executions of each small world (${usual})`))
     .addOption(flag('--scale <n>', 'how much of the full size to run (1)', positive))
-    .option('--sample', 'runs only beside the releases that .ci/release chooses for the first seed')
     .addOption(minutes('begins nothing after this time (90), and fails if a part has not begun'))
     .addOption(processes())
     .option('--resume', 'adds to the proof that was run last, and leaves out what it has done')
@@ -100,7 +95,6 @@ export function proof() {
       seeds: flags.seeds ?? flags.firstSeed ?? FROM_ONE,
       executions: flags.count ?? flags.executions ?? usual,
       scale: flags.scale ?? 1,
-      isSample: flags.sample === true,
       minutesMax: flags.minutes ?? 90,
       processes: flags.processes ?? availableParallelism(),
       resumes: flags.resume === true,
@@ -111,7 +105,6 @@ export function proof() {
         'a --scale of at least 1': settings.scale >= 1,
         [`a --count of at least ${usual}`]: settings.executions >= usual,
         'an open range of --seeds': settings.seeds.last === undefined,
-        'a run without --sample': !settings.isSample,
       });
     }
     return settings;

@@ -1,6 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { startLocalTable } from '../../../lib/local/index.ts';
-import { command, EARLIER, load, TODAY } from './releases.ts';
+import { command, load, RELEASED, TODAY } from './releases.ts';
 
 const local = await startLocalTable();
 afterAll(() => local.stop());
@@ -26,9 +26,9 @@ lock free -- true; lock free -- false; lock held --try -- true; lock held --time
 lock free -- no-such-program; elect vacant -- true; end lock held --yes; no-such-command
 ls --table missing`.split(/; |\n/);
 
-/** Runs the script on a table that `released` uses. Lists exit codes, and fields with their types. */
-async function behaviorOf(folder: string, released: string, table: string): Promise<string[]> {
-  const release = load(released, '', '/config', '/group', '/naming', '/once');
+/** Runs the script on a table that the release uses. Lists exit codes, and fields with their types. */
+async function behaviorOf(folder: string, table: string): Promise<string[]> {
+  const release = load(RELEASED, '', '/config', '/group', '/naming', '/schedule');
   const { clientConfig } = local;
   await using holdfast = new release.Holdfast({ table, clientConfig, closeTimeoutMs: 1 });
   await holdfast.createTable();
@@ -68,9 +68,9 @@ const lost = (before: readonly string[], after: readonly string[]) =>
 
 const grammar = await grammarOf(TODAY);
 
-describe.each(EARLIER)('the command line of %s', { timeout: 300_000 }, (name, released) => {
+describe('the command line of the latest release', { timeout: 300_000 }, () => {
   it('keeps its commands and flags', async () => {
-    const before = await grammarOf(released);
+    const before = await grammarOf(RELEASED);
     expect(lost(before, grammar)).toEqual([]);
     const renamed = grammar.map((each) => each.replace('--note', '--remark'));
     expect(lost(before, renamed)).toContain('config set --note');
@@ -78,8 +78,8 @@ describe.each(EARLIER)('the command line of %s', { timeout: 300_000 }, (name, re
 
   it('keeps its exit codes and the fields of --json', async () => {
     const [before, after] = await Promise.all([
-      behaviorOf(released, released, `old-${name}`),
-      behaviorOf(TODAY, released, `new-${name}`),
+      behaviorOf(RELEASED, 'old'),
+      behaviorOf(TODAY, 'new'),
     ]);
     expect(lost(before, after)).toEqual([]);
     const changed = after.map((each) => each.replace('.term:', '.epoch:').replace('124', '1'));

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, symlinkSync } from 'node:fs';
+import { symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runProcess } from '../../support/system/processes.ts';
@@ -8,14 +8,13 @@ import {
   removeLocalEntryPoint,
   runCompiler,
 } from '../package/consumer.ts';
-import { EARLIER } from './releases.ts';
+import { RELEASED } from './releases.ts';
+import { copyUpgraded } from './upgrade-steps.ts';
 
 const EXAMPLE = 'examples/serverless';
 const VITEST = resolve('node_modules/vitest/vitest.mjs');
 
-const WITH_EXAMPLE = EARLIER.filter(([, released]) => existsSync(join(released, EXAMPLE)));
-
-describe.each(WITH_EXAMPLE)("the example of %s, with today's package", (_, released) => {
+describe("the example of the latest release, with today's package", () => {
   let consumer: Consumer;
   let shop: string;
 
@@ -26,8 +25,8 @@ describe.each(WITH_EXAMPLE)("the example of %s, with today's package", (_, relea
 
   beforeAll(async () => {
     consumer = await installPackage();
-    shop = join(consumer.folder, 'shop');
-    cpSync(join(released, EXAMPLE), shop, { recursive: true });
+    copyUpgraded(RELEASED, consumer.folder);
+    shop = join(consumer.folder, EXAMPLE);
     // The example's crash test bundles a function.
     const esbuild = 'node_modules/esbuild';
     symlinkSync(resolve(esbuild), join(consumer.folder, esbuild), 'junction');

@@ -3,12 +3,12 @@ import { sleep } from '../../../lib/core/util/clock.ts';
 import { expectFound } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const today = await loadLibrary();
 
-describe.each(EARLIER)('calls that %s lacks, beside it', (_, folder) => {
-  const earlier: Library = load(folder, '', '/recipes', '/naming');
+describe('calls beside the latest release', () => {
+  const earlier: Library = load(RELEASED, '', '/recipes', '/naming');
 
   test('a party that names its round meets one of that release, and counts once', async () => {
     const stage = new Stage(today);

@@ -2,12 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const today = await loadLibrary();
 
-describe.each(EARLIER)('a document beside %s', (release, folder) => {
-  const earlier = load(folder, '', '/config');
+describe('a document beside the latest release', () => {
+  const earlier = load(RELEASED, '', '/config');
   const theirsOn = (stage: Stage, options = {}) =>
     earlier.config(stage.process('earlier', { library: earlier }).holdfast, 'it', options);
 
@@ -16,15 +16,13 @@ describe.each(EARLIER)('a document beside %s', (release, folder) => {
     const service = today.config(stage.process('service').holdfast, 'it', { versions: 1_000 });
     const operator = today.config(stage.process('operator').holdfast, 'it');
     const theirs = theirsOn(stage);
-    // These releases don't know the stored number, and trim to their default.
-    const kept = /-rc\.[1-3]$/.test(release) ? 100 : 110;
     await stage.run(service.publish(1));
     for (let value = 2; value <= 110; value += 1) await stage.run(theirs.publish(value));
     await stage.advance(1_000);
-    expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(kept);
+    expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(110);
     for (let value = 111; value <= 120; value += 1) await stage.run(operator.publish(value));
     await stage.advance(1_000);
-    expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(kept + 10);
+    expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(120);
   });
 
   test('shows the earlier release every kind of edit, and takes its versions for files', async () => {

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Balancer } from '../../../lib/group/index.ts';
 import { GroupStage, Told } from '../../support/features/groups.ts';
 import { allowWarning } from '../../support/stage/warnings.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const KEYS = Array.from({ length: 100 }, (_, index) => `photo/${index}`);
 
@@ -19,9 +19,9 @@ function usedBy(servers: Balancer): string[] {
   return [...new Set([...picked, ...ownersOf(servers)])].sort();
 }
 
-describe.each(EARLIER)('followed and swept by %s alone', (_, folder) => {
-  const previous = { Holdfast: load(folder, '').Holdfast };
-  const { group } = load(folder, '/group');
+describe('followed and swept by the latest release alone', () => {
+  const previous = { Holdfast: load(RELEASED, '').Holdfast };
+  const { group } = load(RELEASED, '/group');
 
   test('members with rare heartbeats stay, and a dead one goes within 40 seconds', async () => {
     const stage = new GroupStage();
@@ -38,8 +38,8 @@ describe.each(EARLIER)('followed and swept by %s alone', (_, folder) => {
   });
 });
 
-describe.each(EARLIER)('followed by %s and by this release', (_, folder) => {
-  const { Holdfast, group } = load(folder, '', '/group');
+describe('followed by the latest release and by this release', () => {
+  const { Holdfast, group } = load(RELEASED, '', '/group');
 
   test('both avoid a member that fails its check, and agree on owners', async () => {
     allowWarning('HOLDFAST_CHECK_FAILING');

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const today = await loadLibrary();
 
-describe.each(EARLIER)('once beside %s', (_, folder) => {
-  const earlier = load(folder, '', '/once');
+describe('once beside the latest release', () => {
+  const earlier = load(RELEASED, '', '/once');
 
   test.each([
     ['that release', earlier, today],
@@ -14,7 +14,6 @@ describe.each(EARLIER)('once beside %s', (_, folder) => {
   ])('a run of %s between a read and a take is not repeated', async (_, first, second) => {
     for (const byMs of [100, 300, 600, 900]) {
       const stage = new Stage();
-      // A clock that is behind makes the first token of 1.0.0-rc.1 the smaller one.
       const a = stage.process('a', { library: first, wallOffsetMs: -2_000 });
       const b = stage.process('b', { library: second, wallOffsetMs: 900 });
       const runs: string[] = [];

@@ -1,13 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { loadLibrary } from '../../mutation/load.ts';
-import { lacksFeature } from '../../simulation/simulator/previous-faults.ts';
 import { Stage } from '../../support/stage/stage.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const today = await loadLibrary();
 
-describe.each(EARLIER)('an operator beside %s', (release, folder) => {
-  const earlier = load(folder, '', '/once');
+describe('an operator beside the latest release', () => {
+  const earlier = load(RELEASED, '', '/once', '/schedule');
 
   test('sees its results, and can make it run the work again', async () => {
     const stage = new Stage();
@@ -17,8 +16,7 @@ describe.each(EARLIER)('an operator beside %s', (release, folder) => {
     const pay = (value: string) => stage.run(earlier.once(old, 'it', () => value));
     await pay('first');
     const status = await stage.run(control.status({ content: true }));
-    const by = lacksFeature(release, 'authors-of-runs') ? undefined : 'old';
-    expect(status).toMatchObject({ state: 'succeeded', by, result: 'first' });
+    expect(status).toMatchObject({ state: 'succeeded', by: 'old', result: 'first' });
     await stage.run(control.forget());
     expect(await pay('second')).toBe('second');
     await stage.run(control.forget());
@@ -55,8 +53,7 @@ describe.each(EARLIER)('an operator beside %s', (release, folder) => {
     expect(await stage.run(control.delete())).toBe(true);
     await stage.advance(2 * 3_600_000);
     await serveForAnHour('rollback');
-    // A release without commands ignores the stored expression, and so makes up the last missed run.
-    expect(hours).toEqual(lacksFeature(release, 'schedule-commands') ? [18, 20, 21] : [18, 21]);
+    expect(hours).toEqual([18, 21]);
     expect((await stage.run(control.status())).runs).toHaveLength(hours.length - 1);
   });
 

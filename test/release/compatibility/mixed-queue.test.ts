@@ -2,15 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { loadLibrary } from '../../mutation/load.ts';
 import { HoldStage } from '../../support/features/holds.ts';
 import { impatient } from '../../unit/core/hold/impatient.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const today = await loadLibrary();
-const FLEETS = EARLIER.flatMap(([name, folder]) =>
-  [1, 5, 9].map((share) => [share, name, folder] as const),
-);
 
-describe.each(FLEETS)('among callers that time out, %i in ten of them %s', (share, _, folder) => {
-  const previous = { ...today, Holdfast: load(folder, '').Holdfast };
+describe.each([1, 5, 9])('among callers that time out, %i in ten of them old', (share) => {
+  const previous = { ...today, Holdfast: load(RELEASED, '').Holdfast };
 
   test.each([
     [10, 20, 60],

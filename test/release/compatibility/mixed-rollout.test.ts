@@ -1,14 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import { loadLibrary } from '../../mutation/load.ts';
-import { lacksFeature } from '../../simulation/simulator/previous-faults.ts';
 import { Stage } from '../../support/stage/stage.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const today = await loadLibrary();
 const rollout = { steps: [{ percent: 0, forMs: 3_600_000 }] };
 
-describe.each(EARLIER)('a rollout beside %s', (release, folder) => {
-  const earlier = load(folder, '', '/config');
+describe('a rollout beside the latest release', () => {
+  const earlier = load(RELEASED, '', '/config');
 
   /** Starts a rollout from 'old' to 'new' that has reached nobody yet. */
   async function start() {
@@ -34,24 +33,12 @@ describe.each(EARLIER)('a rollout beside %s', (release, folder) => {
     expect(await values()).toEqual(['old', 'old']);
   });
 
-  if (lacksFeature(release, 'final-aborts')) {
-    test('is finished for both releases, if the earlier one revives it after our abort', async () => {
-      const { stage, theirs, ours, values } = await start();
-      await stage.run(ours.rollout.abort({ note: 'errors' }));
-      expect(await values()).toEqual(['old', 'old']);
-      await stage.run(theirs.rollout.finish());
-      expect(await values()).toEqual(['new', 'new']);
-      // 1.0.0-rc.1 removes the record of the rollout.
-      expect(['finished', undefined]).toContain((await stage.run(ours.rollout.status()))?.state);
+  test('stays aborted for the finish() of the earlier release, if we have aborted it', async () => {
+    const { stage, theirs, ours, values } = await start();
+    await stage.run(ours.rollout.abort());
+    await expect(stage.run(theirs.rollout.finish())).rejects.toMatchObject({
+      code: 'rollout-aborted',
     });
-  } else {
-    test('stays aborted for the finish() of the earlier release, if we have aborted it', async () => {
-      const { stage, theirs, ours, values } = await start();
-      await stage.run(ours.rollout.abort());
-      await expect(stage.run(theirs.rollout.finish())).rejects.toMatchObject({
-        code: 'rollout-aborted',
-      });
-      expect(await values()).toEqual(['old', 'old']);
-    });
-  }
+    expect(await values()).toEqual(['old', 'old']);
+  });
 });

@@ -1,13 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { lacksFeature } from '../../simulation/simulator/previous-faults.ts';
 import { fail, PeriodicJob } from '../../support/features/periodic-job.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
-describe.each(EARLIER)('a job whose instances run %s', (release, folder) => {
-  const library = load(folder, '', '/once');
+describe('a job whose instances run the latest release', () => {
+  const library = load(RELEASED, '', '/schedule');
 
-  test('holds a retry in a pause, serves it, and restarts it after a crash', async (context) => {
-    if (lacksFeature(release, 'schedule-commands')) context.skip('it ignores pauses');
+  test('holds a retry in a pause, serves it, and restarts it after a crash', async () => {
     const job = new PeriodicJob(({ count, crash }) =>
       count === 1 ? fail() : count === 2 && crash(),
     );
@@ -27,8 +25,7 @@ describe.each(EARLIER)('a job whose instances run %s', (release, folder) => {
     expect(job.starts).toEqual([0, 0, 0, 0]);
   });
 
-  test('records a stuck run in words that make its retry need force', async (context) => {
-    if (lacksFeature(release, 'stuck-limits')) context.skip('it has no stuckAfterMs');
+  test('records a stuck run in words that make its retry need force', async () => {
     const job = new PeriodicJob(({ last }) => last(1));
     await job.deploy({ library, stuckAfterMs: 30_000 });
     await job.until(0.5);

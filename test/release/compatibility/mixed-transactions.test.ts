@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Transaction } from '../../../lib/transaction/index.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const DAY_MS = 86_400_000;
 const tables = { accounts: ['id'] };
@@ -13,8 +13,8 @@ function credit(tx: Transaction) {
   return 'credited';
 }
 
-describe.each(EARLIER)('a key with keepMs, in a process of %s', (_, folder) => {
-  const earlier: Library = load(folder, '', '/transaction');
+describe('a key with keepMs, in a process of the latest release', () => {
+  const earlier: Library = load(RELEASED, '', '/transaction');
 
   test.each([
     ['is honored', undefined, true],

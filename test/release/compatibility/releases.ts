@@ -2,18 +2,13 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { LocalTable } from '../../../lib/local/index.ts';
-import { releasesOfBuild } from '../../support/git/release-sample.ts';
-import { buildRelease, COMPARED_RELEASES } from '../../support/git/releases.ts';
+import { buildRelease, LATEST_RELEASE } from '../../support/git/releases.ts';
 import { type ProcessResult, runProcess } from '../../support/system/processes.ts';
 
 /** Folder of today's built package. */
 export const TODAY = resolve('.');
-/** Name and folder of each earlier release, for the API and the stored rows. */
-export const ALL_EARLIER = COMPARED_RELEASES.map(
-  (release) => [release, buildRelease(release)] as const,
-);
-/** Those that the other subjects run beside in this build. */
-export const EARLIER = ALL_EARLIER.filter(([release]) => releasesOfBuild().includes(release));
+/** Folder of the latest release's sources and built package. */
+export const RELEASED = buildRelease(LATEST_RELEASE);
 
 /** Loads entry points of a built package, such as `/config`, into one object without types. */
 export function load(folder: string, ...entries: readonly string[]) {
@@ -29,8 +24,7 @@ export function command(
   input = '',
 ): Promise<ProcessResult> {
   const { bin } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
-  // Up to rc.21, `bin` is the path itself.
-  const program = join(folder, bin.holdfast ?? bin);
+  const program = join(folder, bin.holdfast);
   const env = {
     PATH: process.env.PATH,
     AWS_EC2_METADATA_DISABLED: 'true',

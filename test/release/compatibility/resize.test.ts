@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { BusySemaphore } from '../../support/features/busy-semaphore.ts';
-import { EARLIER, load } from './releases.ts';
+import { load, RELEASED } from './releases.ts';
 
 const today = await loadLibrary();
 
-describe.each(EARLIER)('a busy semaphore that is shared with %s', (release, folder) => {
-  const previous: Library = load(folder, '', '/recipes');
+describe('a busy semaphore that is shared with the latest release', () => {
+  const previous: Library = load(RELEASED, '', '/recipes');
 
   test('is resized by each release in turn, and gives out the new number of permits', async () => {
     const scene = new BusySemaphore(today);
@@ -21,8 +21,7 @@ describe.each(EARLIER)('a busy semaphore that is shared with %s', (release, fold
     expect(await scene.size()).toBe(10);
   });
 
-  test('gets the size of the later resize, if two overlap', async (context) => {
-    if (release === '1.0.0-rc.1') context.skip('its resize leaves no trace in the row');
+  test('gets the size of the later resize, if two overlap', async () => {
     const scene = new BusySemaphore(today);
     await scene.stage.run(scene.use());
     scene.beforeWrite[1] = () => scene.open('old', 4, previous).resize(6);

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
-import { lacksFeature } from '../../simulation/simulator/previous-faults.ts';
-import { ALL_EARLIER, load, TODAY } from './releases.ts';
+import { load, RELEASED, TODAY } from './releases.ts';
 
 const ENTRIES = ['', '/config', '/group', '/naming', '/once', '/recipes', '/transaction'];
 const HOUR_MS = 3_600_000;
@@ -203,7 +202,7 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
   async 'refunded rate limits'(...both) {
     const limiters = both.map((it) => it.rateLimit(it.holdfast, 'a', { limit: 9, perMs: HOUR_MS }));
     await limiters[0].tryTake('key', { units: 5 });
-    await limiters.find((it) => 'refund' in it).refund('key', { units: 3 });
+    await limiters[0].refund('key', { units: 3 });
     expect(await limiters[1].tryTake('key')).toMatchObject({ allowed: true, remaining: 6 });
   },
   async 'transactions and their keys'(...both) {
@@ -250,15 +249,6 @@ const MISSES: Record<string, string> = {
   'transactions and their keys': 'expected { n: 2 } to deeply equal { n: 1 }',
 };
 
-/** Kinds of row that not every release has. */
-const FEATURES: Record<string, Parameters<typeof lacksFeature>[1]> = {
-  'rate limits': 'rate-limits',
-  'refunded rate limits': 'rate-limits',
-  'borrowed exports': 'repeatable-adoption',
-  'exports of dead borrowers': 'repeatable-adoption',
-  'exports that are used up': 'repeatable-adoption',
-};
-
 function play(kind: string, writer: string, reader: string, readerNamespace = 'default') {
   const clock = new VirtualClock({ startWallMs: Date.UTC(2026, 0, 5, 0, 0, 10) });
   const engine = new MemoryEngine({ clock, tables: { memory: ['pk', 'sk'], ...TABLES } });
@@ -273,19 +263,14 @@ function play(kind: string, writer: string, reader: string, readerNamespace = 'd
   return clock.run(Promise.resolve(playing), HOUR_MS);
 }
 
-describe.each(ALL_EARLIER)('beside %s', (name, released) => {
-  const kinds = Object.keys(KINDS).filter((kind) => {
-    const feature = FEATURES[kind];
-    return feature === undefined || !lacksFeature(name, feature);
-  });
+describe('beside the latest release', () => {
+  describe.each(Object.keys(KINDS))('the rows of %s', (kind) => {
+    it('are read today as that release wrote them', () => play(kind, RELEASED, TODAY));
 
-  describe.each(kinds)('the rows of %s', (kind) => {
-    it('are read today as that release wrote them', () => play(kind, released, TODAY));
-
-    it('are read by that release as they are written today', () => play(kind, TODAY, released));
+    it('are read by that release as they are written today', () => play(kind, TODAY, RELEASED));
 
     it('are missed by a release that uses other keys', async () => {
-      const ending = play(kind, released, TODAY, 'other').then(
+      const ending = play(kind, RELEASED, TODAY, 'other').then(
         () => 'passed',
         ({ code, message }) => code ?? message,
       );

@@ -1,6 +1,6 @@
-import { buildRelease, COMPARED_RELEASES } from '../../support/git/releases.ts';
+import { buildRelease, LATEST_RELEASE } from '../../support/git/releases.ts';
 
-/** Builds the releases before the tests begin. Otherwise each worker would build them at once. */
+/** Builds the latest release before the tests begin. Otherwise each worker would build it at once. */
 export function setup(): void {
-  for (const release of COMPARED_RELEASES) buildRelease(release);
+  buildRelease(LATEST_RELEASE);
 }

@@ -6,9 +6,8 @@ import { App, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { transformSync } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { removeAssembliesAfterAll } from '../../stack/synthesis/assemblies.ts';
-import { buildRelease, LATEST_RELEASE } from '../../support/git/releases.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
-import { EARLIER, load, TODAY } from './releases.ts';
+import { load, RELEASED, TODAY } from './releases.ts';
 
 interface Template {
   readonly Parameters?: Record<string, { readonly Default?: unknown }>;
@@ -68,8 +67,8 @@ async function synthesizeExample(folder: string): Promise<Template> {
   return JSON.parse(readFileSync(join(outdir, 'Shop.template.json'), 'utf8'));
 }
 
-describe.each(EARLIER)('an update from %s', { timeout: 120_000 }, (_, released) => {
-  const { COMPLETE } = load(released, '/infra');
+describe('an update from the latest release', { timeout: 120_000 }, () => {
+  const { COMPLETE } = load(RELEASED, '/infra');
   const PROPS = {
     'the defaults': {},
     'all parts': { ...COMPLETE, tableName: 'coordination' },
@@ -82,20 +81,20 @@ describe.each(EARLIER)('an update from %s', { timeout: 120_000 }, (_, released) 
   };
 
   it.each(Object.entries(PROPS))('keeps table, bus and queues of a stack with %s', (_, props) => {
-    expect(replaced(synthesize(released, props), synthesize(TODAY, props))).toEqual([]);
+    expect(replaced(synthesize(RELEASED, props), synthesize(TODAY, props))).toEqual([]);
   });
 
   it.each(Object.entries(PROPS))('removes no resource from a stack with %s', (_, props) => {
     const { Resources } = synthesize(TODAY, props);
-    const before = Object.keys(synthesize(released, props).Resources);
+    const before = Object.keys(synthesize(RELEASED, props).Resources);
     expect(before.filter((id) => !(id in Resources))).toEqual([]);
   });
 
-  const templates = readdirSync(join(released, 'templates')).filter((file) =>
+  const templates = readdirSync(join(RELEASED, 'templates')).filter((file) =>
     file.endsWith('.json'),
   );
   it.each(templates)('keeps the resources and outputs of %s', (file) => {
-    const [before, after] = [released, TODAY].map((folder) =>
+    const [before, after] = [RELEASED, TODAY].map((folder) =>
       JSON.parse(readFileSync(join(folder, 'templates', file), 'utf8')),
     );
     expect(replaced(before, after)).toEqual([]);
@@ -105,23 +104,15 @@ describe.each(EARLIER)('an update from %s', { timeout: 120_000 }, (_, released) 
   });
 
   it('would replace them after a change of name or id', () => {
-    const before = synthesize(released, COMPLETE);
+    const before = synthesize(RELEASED, COMPLETE);
     expect(replaced(before, synthesize(TODAY, PROPS['all parts']))).toHaveLength(1);
     expect(new Set(replaced(before, synthesize(TODAY, COMPLETE, 'Other'))).size).toBe(5);
   });
 });
 
 it('keeps every resource of the example from the latest release', async () => {
-  const before = await synthesizeExample(buildRelease(LATEST_RELEASE));
+  const before = await synthesizeExample(RELEASED);
   const after = await synthesizeExample(TODAY);
   expect(replaced(before, after)).toEqual([]);
   expect(Object.keys(before.Resources).filter((id) => !(id in after.Resources))).toEqual([]);
-}, 120_000);
-
-it('keeps a named bus of 1.0.0-rc.3, also if its name moves into fanOut', () => {
-  const named = { eventBusName: 'shop' };
-  const before = synthesize(buildRelease('1.0.0-rc.3'), named);
-  for (const props of [named, { fanOut: named, sentinel: true }]) {
-    expect(replaced(before, synthesize(TODAY, props))).toEqual([]);
-  }
 }, 120_000);

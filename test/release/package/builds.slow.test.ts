@@ -14,7 +14,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { OLD_RELEASES_ONLY } from '../../support/runner/old-releases.ts';
 import { RELEASE_ONLY } from '../../support/runner/short-build.ts';
 
 const CHECKS = [...readdirSync('.ci/checks'), 'brand-new'];
@@ -27,7 +26,7 @@ const STAND_INS = [
 /** Logs its call, writes the report that the real command would, and fails if `FAIL` names it. */
 const STAND_IN = `#!/bin/sh
 call="\${0##*/}\${1:+ $*}"
-echo "$call|$HOLDFAST_SHORT_BUILD|$HOLDFAST_SEED$HOLDFAST_SEEDS|$HOLDFAST_PACKAGE$PUBLISH$SEEDS|$HOLDFAST_ALL_RELEASES" >> calls
+echo "$call|$HOLDFAST_SHORT_BUILD|$HOLDFAST_SEED$HOLDFAST_SEEDS|$HOLDFAST_PACKAGE$PUBLISH$SEEDS" >> calls
 case $call in
   "$FAIL") ;;
   # The parent of a step is timeout, whose parent is the lane.
@@ -43,7 +42,6 @@ case $call in
   'with-node 20'*) report=slow-node-20 ;;
   'with-node 24'*'project alone'*) report=test-node-24 ;;
   'with-node 26'*) report=test-node-26 ;;
-  *'project old-releases'*) report=old-releases ;;
   compatibility) report=compatibility ;;
 esac
 echo '{"success":true,"numPassedTests":1,"numFailedTests":0,"testResults":[]}' > ".build/$report-report.json"
@@ -91,7 +89,6 @@ function build(command: string, variables: Record<string, string> = {}) {
     /** The package's path, and what would change a benchmark. */
     settings: [...new Set(rows.map(([, , , setting]) => setting))],
     seeds: [...new Set(rows.map(([, , seed]) => seed))],
-    besideAllReleases: rows.filter(([, , , , flag]) => flag === 'true').map(([call]) => call),
   };
 }
 
@@ -252,13 +249,6 @@ describe('the release build', () => {
     expect(besideBenchmarks()).toContain(SLOW);
   });
 
-  it('runs beside all releases only with its option, which a repetition keeps', () => {
-    const inherited = build('.ci/release proof', { HOLDFAST_ALL_RELEASES: 'true' });
-    expect(inherited).toMatchObject({ calls: ['proof'], besideAllReleases: [] });
-    const { commandForFailed = '' } = build('.ci/release --all-releases proof', { FAIL: 'proof' });
-    expect(build(commandForFailed).besideAllReleases).toEqual(['proof']);
-  });
-
   it('lists its parts', () => {
     const { output, calls } = build('.ci/release --list');
     expect(output.split('\n')).toEqual(expect.arrayContaining(['slow-node-20', ...CHECKS]));
@@ -341,25 +331,7 @@ describe('the workflow', () => {
     expect(nightly.jobs.checks.uses).toBe(onChange.jobs.checks.uses);
   });
 
-  it('runs beside all releases at night, and beside a sample for a tag', () => {
-    expect(nightly.jobs.checks.with).toEqual({ release: true, 'all-releases': true });
-    expect(onChange.jobs.checks.with).not.toHaveProperty('all-releases');
-    const proof = { PART: 'proof', SEED: '7' };
-    expect(runJob('release', { ...proof, ALL_RELEASES: 'true' }).besideAllReleases).toEqual([
-      'proof',
-    ]);
-    expect(runJob('release', { ...proof, ALL_RELEASES: '' }).besideAllReleases).toEqual([]);
-  });
-
-  it('compares old releases at night, and demands the report', () => {
-    expect(nightly.jobs).toHaveProperty('old-releases');
-    const { calls, ...rest } = runJob('old-releases');
-    expect(rest).toMatchObject({ status: 0, lastLine: '1 passed, 0 failed' });
-    expect(runJob('old-releases', { SILENT: calls.at(-1) ?? '' }).status).toBe(1);
-    expect(plan().map(({ part }) => part)).not.toContain('old-releases');
-  });
-
-  it('leaves only files to the night that exist', () => {
-    expect(OLD_RELEASES_ONLY.filter((path) => !existsSync(path))).toEqual([]);
+  it('runs every part of a release at night', () => {
+    expect(nightly.jobs.checks.with).toEqual({ release: true });
   });
 });

@@ -1,6 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { RELEASES } from '../../support/git/releases.ts';
 import { checkAlerts } from './alerts.ts';
 import { brokenLinks, pagesIn, programs, readDocuments, readIfAny } from './markdown.ts';
 
@@ -127,39 +126,6 @@ describe('addresses that a release has printed', () => {
     );
     expect(named).toContain('docs/operations.md');
     expect(named.filter((path) => !PRINTED_ADDRESSES.includes(path))).toEqual([]);
-  });
-});
-
-describe('the upgrade steps', () => {
-  const newestFirst = ['any', ...RELEASES.map((each) => each.replace('1.0.0-', '')).reverse()];
-
-  /** Returns the rows that name no release, or that a reader who stops early would miss. */
-  function misplacedRows(table: string): string[] {
-    const rows = table.trim().split('\n').slice(2);
-    const ages = rows.map((row) => newestFirst.indexOf(row.split(' | ')[1] ?? ''));
-    return rows.filter((_, index) => (ages[index] ?? -1) < Math.max(0, ...ages.slice(0, index)));
-  }
-
-  it('are all in one file, with an anchor for each release', () => {
-    const links = RELEASES.map((each) => `[a](UPGRADING.md#from-${each.replaceAll('.', '')})`);
-    expect(brokenLinks('README.md', links.join('\n'), readIfAny)).toEqual([]);
-    expect(readText('docs/upgrade.md')).not.toMatch(/^## From |\| up to \|/m);
-  });
-
-  it('name a release in each row, with the newest first', () => {
-    const [steps = ''] = readText('UPGRADING.md').split('## From 0.1.0');
-    const tables = steps.match(/(^\|.*\n)+/gm) ?? [];
-    expect(tables.length).toBeGreaterThan(4);
-    expect(tables.flatMap(misplacedRows)).toEqual([]);
-  });
-
-  it.each(['rc.10', 'rc.0'])('are found misplaced with %s below rc.9', (release) => {
-    const row = `| b | ${release} | c |`;
-    expect(misplacedRows(`| head |\n|---|\n| a | rc.9 | c |\n${row}`)).toEqual([row]);
-  });
-
-  it('promise no unchanged application above their lists of changes', () => {
-    expect(readText('UPGRADING.md')).not.toMatch(/runs\sunchanged/);
   });
 });
 

@@ -5,27 +5,20 @@ import { compileExamples, type Example, examplesOf, GROUPS, runExamples } from '
 
 const PAGES = /^(README|docs\/(reference\/|recipes\/)?[\w-]+)\.md$/;
 
-/** The manual of an earlier release, whose programs may warn and linger as they did. */
-interface ReleasedManual {
-  readonly folder: string;
-  /** False if a text block after a program can be a picture, and so is not compared. */
-  readonly showsOutput: boolean;
-}
-
-/** Returns the programs of today's manual, or of a released one. */
-export function readExamples(released?: ReleasedManual): readonly Example[] {
-  const { folder = '.', showsOutput = true } = released ?? {};
-  const examples = readDocuments(folder)
+/** Returns the programs of the manual in a folder. */
+export function readExamples(folder = '.'): readonly Example[] {
+  return readDocuments(folder)
     .filter((path) => PAGES.test(path))
     .flatMap((path) => examplesOf(path, folder));
-  return showsOutput ? examples : examples.map(({ output: _, ...example }) => example);
 }
 
 /**
  * Every program that the documents show runs where the package is installed, and prints what they
  * show as its output.
+ *
+ * @param released the folder of a release's manual, whose programs may warn and linger
  */
-export function describeExamples(installed: () => Consumer, released?: ReleasedManual): void {
+export function describeExamples(installed: () => Consumer, released?: string): void {
   const examples = readExamples(released);
   describe('the programs in the documents', { timeout: 120_000 }, () => {
     it('are accepted by the compiler, strictly', async () => {

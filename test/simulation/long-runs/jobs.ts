@@ -1,5 +1,6 @@
 import { type Compared, type Comparison, compare } from '../../behavior/compare/compare.ts';
 import * as library from '../../mutation/surface.ts';
+import type { Fleet } from '../../support/git/releases.ts';
 import {
   type CastSize,
   DOUBLE_FAULTS,
@@ -11,7 +12,6 @@ import {
 import { explore } from '../explorer/explore.ts';
 import { type Found, type Search, search } from '../generated/search.ts';
 import { describeFailure, runOptions, runTwice } from '../simulator/failure.ts';
-import type { Fleet } from '../simulator/previous-faults.ts';
 import { runSeed } from '../simulator/run.ts';
 import { count, emptyTally, type Tally } from '../simulator/tally.ts';
 

@@ -1,14 +1,14 @@
 import { rangeOf, type Seeds } from '../../commands/options.ts';
 import { SIMULATIONS } from '../../commands/published.ts';
-import { RELEASES, type Release } from '../../support/git/releases.ts';
+import type { Fleet } from '../../support/git/releases.ts';
+import { LATEST_RELEASE } from '../../support/git/releases.ts';
 import { EXPLORED_NAMES, type ExploredName } from '../explorer/catalogue.ts';
 import { WORKLOAD_NAMES } from '../simulator/catalogue.ts';
-import type { Fleet } from '../simulator/previous-faults.ts';
 import { type ExploreJob, type SimulateJob, worldsOf } from './jobs.ts';
 
 export type ProofJob = SimulateJob | ExploreJob;
 
-/** Seeds of each workload: on today's release alone, and beside each earlier one. */
+/** Seeds of each workload: on today's release alone, and beside the latest one. */
 const SEEDS = { current: 275, mixed: 50 } as const;
 /** These draw the most options from the seed, so they need more seeds to cover the combinations. */
 const VARIED = [
@@ -34,23 +34,18 @@ interface PlanOptions {
   readonly executionsPerWorld?: number;
   /** An open range gets as many seeds as the workload and the scale ask for. */
   readonly seeds?: Seeds;
-  readonly releases?: readonly Release[];
 }
 
 /** All jobs of the proof. A `scale` below 1 makes it smaller. */
 export function planProof(
   scale: number,
-  {
-    executionsPerWorld = SIMULATIONS.executionsPerWorld,
-    seeds = { first: 1 },
-    releases = RELEASES,
-  }: PlanOptions = {},
+  { executionsPerWorld = SIMULATIONS.executionsPerWorld, seeds = { first: 1 } }: PlanOptions = {},
 ): readonly ProofJob[] {
   // A smaller proof has fewer scenarios, and fewer executions of each.
   const limit = Math.ceil(executionsPerWorld * Math.sqrt(scale));
   const simulations = WORKLOAD_NAMES.flatMap((workload) => [
     ...simulateJobs(workload, 'current', scale, seeds),
-    ...releases.flatMap((release) => simulateJobs(workload, release, scale, seeds)),
+    ...simulateJobs(workload, LATEST_RELEASE, scale, seeds),
   ]);
   return [
     // If time runs out, every workload has had its share.

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
+import { LATEST_RELEASE } from '../../support/git/releases.ts';
 import { emptyTally } from '../simulator/tally.ts';
 import { runJob, type SimulateJob } from './jobs.ts';
 import { type Entry, Journal, jobsLeft, withoutFailures } from './journal.ts';
@@ -32,11 +33,11 @@ describe('the long proof', () => {
     expect(seeds.reduce((sum, each) => sum + each)).toBeGreaterThanOrEqual(10_000);
   });
 
-  it('runs alone, and beside the releases that it is given', () => {
-    const fleets = planProof(0.025, { releases: ['1.0.0-rc.7'] }).flatMap((job) =>
+  it('runs alone, and beside the latest release', () => {
+    const fleets = planProof(0.025).flatMap((job) =>
       job.kind === 'simulate' && job.workload === 'lock' ? [job.fleet] : [],
     );
-    expect(fleets).toEqual(['current', '1.0.0-rc.7']);
+    expect(fleets).toEqual(['current', LATEST_RELEASE]);
   });
 
   it('has as many seeds from another first seed', () => {
@@ -106,7 +107,7 @@ describe('the long proof', () => {
 
   it('is published as one line for each workload, with its commits and commands', () => {
     const parts = new Map<string, PartReport>();
-    const beside = partOfJob({ ...one, fleet: '1.0.0-rc.1' });
+    const beside = partOfJob({ ...one, fleet: LATEST_RELEASE });
     const command = commandOf(['--resume', '--only', beside]);
     addResult(parts, partOfJob(one), entryOf(one));
     addResult(parts, beside, { ...entryOf(one, ['a failure']), command, date: '2026-11-23' });
@@ -117,7 +118,7 @@ describe('the long proof', () => {
         commits: ['aaaaaaa'],
         commands: [
           'npm run proof',
-          "npm run proof -- --resume --only 'simulate lock, beside 1.0.0-rc.1'",
+          `npm run proof -- --resume --only 'simulate lock, beside ${LATEST_RELEASE}'`,
         ],
         date: '2026-11-23',
         counts: expect.objectContaining({ seeds: 50, operations: 140_000, failures: 1 }),

@@ -9,8 +9,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { readSettings, refuse } from '../../commands/program.ts';
 import { SIMULATIONS } from '../../commands/published.ts';
 import { currentCommit } from '../../support/git/commit.ts';
-import { releasesOfBuild } from '../../support/git/release-sample.ts';
-import { RELEASES } from '../../support/git/releases.ts';
+import { LATEST_RELEASE } from '../../support/git/releases.ts';
 import { quickBundle } from '../fast-platform/quick-bundle.ts';
 import type { ResultOf } from './jobs.ts';
 import { type Entry, entriesOf, Journal, jobsLeft, withoutFailures } from './journal.ts';
@@ -32,14 +31,13 @@ const JOURNAL_PATH = '.build/proof/journal.jsonl';
 
 const settings = readSettings('proof');
 const { scale, seeds, processes, minutesMax, writes } = settings;
-const releases = settings.isSample ? releasesOfBuild(seeds.first) : RELEASES;
-const allJobs = planProof(scale, { executionsPerWorld: settings.executions, seeds, releases });
+const allJobs = planProof(scale, { executionsPerWorld: settings.executions, seeds });
 const jobs = allJobs.filter((job) => settings.parts?.includes(partOfJob(job)) ?? true);
 const planned = new Set(jobs.map(partOfJob));
 const unknownPart = settings.parts?.find((name) => !planned.has(name));
 if (unknownPart !== undefined) {
   const subjects = [...new Set(allJobs.map(partOfJob).map(subjectOfPart))].join('; ');
-  const beside = `A workload also has parts such as 'simulate lock, beside ${releases.at(-1)}'.`;
+  const beside = `A workload also has parts such as 'simulate lock, beside ${LATEST_RELEASE}'.`;
   refuse(`The proof has no part '${unknownPart}'. Choose from: ${subjects}. ${beside}`);
 }
 process.exitCode = report(await prove()) ? 0 : 1;

@@ -1,6 +1,6 @@
 import { currentCommit } from '../../support/git/commit.ts';
+import type { Fleet } from '../../support/git/releases.ts';
 import { EVERY_WORKLOAD } from './catalogue.ts';
-import type { Fleet } from './previous-faults.ts';
 import { type RunOptions, type RunReport, runSeed } from './run.ts';
 
 /** Number of trace lines at the end of a failure report. */
@@ -11,7 +11,6 @@ export interface SeedOptions {
   readonly seed: number;
   readonly operations: number;
   readonly fleet?: Fleet | undefined;
-  readonly isStrict?: boolean | undefined;
 }
 
 /**
@@ -31,7 +30,7 @@ export async function runTwice(options: SeedOptions): Promise<RunReport> {
 export async function describeFailure(options: SeedOptions, report: RunReport): Promise<string> {
   const { failure } = report;
   if (failure === undefined) return 'no failure';
-  const { workload, seed, operations, fleet = 'current', isStrict = false } = options;
+  const { workload, seed, operations, fleet = 'current' } = options;
   const events = await shortestFailingPrefix(runOptions(options), report.events);
   const lines: string[] = [];
   const onLine = (line: string) => {
@@ -39,7 +38,7 @@ export async function describeFailure(options: SeedOptions, report: RunReport): 
     if (lines.length > TAIL_LINES) lines.shift();
   };
   await runSeed({ ...runOptions(options), eventsMax: events, onLine });
-  const beside = fleet === 'current' ? '' : ` --beside ${fleet}${isStrict ? ' --strict' : ''}`;
+  const beside = fleet === 'current' ? '' : ' --mixed';
   const flags = `--seeds ${seed} --operations ${operations}${beside}`;
   const command = `npm run sim -- --only ${workload} ${flags}`;
   return [
@@ -76,14 +75,8 @@ async function shortestFailingPrefix(
   return bad;
 }
 
-export function runOptions({
-  workload,
-  seed,
-  operations,
-  fleet,
-  isStrict,
-}: SeedOptions): RunOptions {
+export function runOptions({ workload, seed, operations, fleet }: SeedOptions): RunOptions {
   const factory = EVERY_WORKLOAD[workload];
   if (factory === undefined) throw new Error(`no workload is called ${workload}`);
-  return { seed, operations, fleet, isStrict, workload: factory };
+  return { seed, operations, fleet, workload: factory };
 }

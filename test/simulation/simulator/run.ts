@@ -4,8 +4,8 @@ import { CapacityMeter } from '../../../lib/testing/capacity-meter.ts';
 import type { FaultName } from '../../../lib/testing/fault-plan.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { VirtualClock } from '../../../lib/testing/virtual-clock.ts';
+import type { Fleet } from '../../support/git/releases.ts';
 import { drawFaultProfile, type FaultProfile, type NemesisName } from './faults.ts';
-import type { Fleet } from './previous-faults.ts';
 import { type RowChange, SimulatedTable } from './table.ts';
 import { Trace } from './trace.ts';
 import { collectWarnings } from './warnings.ts';
@@ -19,8 +19,6 @@ export interface RunOptions {
   readonly operations: number;
   /** @default 'current' */
   readonly fleet?: Fleet | undefined;
-  /** Overlooks no known fault of an earlier release. @default false */
-  readonly isStrict?: boolean | undefined;
   /** Stops the run after this number of events. @default never */
   readonly eventsMax?: number | undefined;
   /** Changes the faults of the run, for tests that deliberately break an assumption. */
@@ -88,7 +86,6 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     history: table.history,
     clientNames: workload.clientNames,
     fleet: options.fleet ?? 'current',
-    isStrict: options.isStrict,
     sockets: workload.sockets,
     program: (client, world) => workload.program(client, world),
   });

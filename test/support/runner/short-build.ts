@@ -1,9 +1,9 @@
-/** True in `.ci/run`, which leaves out `RELEASE_ONLY`, and all earlier releases but the latest. */
+/** True in `.ci/run`, which leaves out `RELEASE_ONLY`. */
 export const IS_SHORT_BUILD = process.env.HOLDFAST_SHORT_BUILD === 'true';
 
 /**
- * Test files that `.ci/run` leaves to `.ci/release`. Every other file runs in both builds, unless
- * `old-releases.ts` lists it, so a new or renamed file can't fall between them.
+ * Test files that `.ci/run` leaves to `.ci/release`. Every other file runs in both builds, so a new
+ * or renamed file can't fall between them.
  */
 export const RELEASE_ONLY: readonly string[] = [
   // They need Chromium, mosquitto, zsh or fish.
@@ -105,9 +105,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/release/compatibility/command-line.test.ts',
   'test/release/compatibility/example.test.ts',
   'test/release/compatibility/manual.test.ts',
-  'test/release/compatibility/migration.test.ts',
   'test/release/compatibility/mixed-fleet.test.ts',
   'test/release/compatibility/mixed-queue.test.ts',
-  'test/release/compatibility/shards.test.ts',
   'test/release/compatibility/stack.test.ts',
 ];

@@ -63,9 +63,7 @@ export class Albums {
     ];
   }
 
-  async #transact({ shop, random, seesVersionsOnly }: Client, hold?: Hold): Promise<number> {
-    // Its transactions would erase fences and overwrite foreign updates, so it only fences.
-    if (seesVersionsOnly) return 0;
+  async #transact({ shop, random }: Client, hold?: Hold): Promise<number> {
     const photo = this.#newPhoto();
     const body = async (tx: Transaction) => {
       if (hold !== undefined) tx.guard(hold);

@@ -15,8 +15,6 @@ export interface ListsOptions {
   readonly clock: Clock;
   /** Direct access to the tables, without faults. */
   readonly engine: Engine;
-  /** True if some processes notice only writes that change the version. @default false */
-  readonly mustChangeVersions?: boolean | undefined;
 }
 
 interface Found {
@@ -93,8 +91,7 @@ export class Lists {
       table: ITEMS,
       condition: 'attribute_exists(#list)',
     } as const;
-    if (!this.#options.mustChangeVersions && random.chance(0.4))
-      return { ...statement, update: append, names, values };
+    if (random.chance(0.4)) return { ...statement, update: append, names, values };
     const stamped = { ...statement, names: { ...names, '#v': '_v' } };
     return random.chance(0.5)
       ? { ...stamped, update: `${append} REMOVE #v`, values }

@@ -4,8 +4,8 @@ import type { Sequence } from '../../../../lib/naming/index.ts';
 import type { ClientClock } from '../../../../lib/testing/client-clock.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import type { Transactions } from '../../../../lib/transaction/index.ts';
+import type { Fleet } from '../../../support/git/releases.ts';
 import type { FewSockets } from '../few-sockets.ts';
-import type { Fleet } from '../previous-faults.ts';
 import { createHoldfast, sequence, transactions } from '../releases.ts';
 import { ProcessEngine, type ProcessEngineOptions } from './faults.ts';
 
@@ -30,7 +30,6 @@ export interface Client {
   readonly shop: Transactions;
   readonly sequence: (name: string) => Sequence;
   readonly isAlive: () => boolean;
-  readonly seesVersionsOnly: boolean;
   /** True if callers abort at any moment, so that requests leave the queue for sockets unsent. */
   readonly isImpatient: boolean;
 }
@@ -39,8 +38,6 @@ export interface ProcessOptions extends ProcessEngineOptions {
   readonly name: string;
   /** @default 'current' */
   readonly release?: Fleet | undefined;
-  /** True if checks must overlook the fault `versions-only` of its release. @default false */
-  readonly seesVersionsOnly?: boolean | undefined;
   readonly requestTimeoutMs: number;
   /** @default no limit */
   readonly sockets?: FewSockets | undefined;
@@ -48,15 +45,7 @@ export interface ProcessOptions extends ProcessEngineOptions {
 
 /** Starts a process whose transactions meet faults, in virtual or in real time. */
 export function startProcess(options: ProcessOptions): Client {
-  const {
-    name,
-    clock,
-    random,
-    requestTimeoutMs,
-    sockets,
-    release = 'current',
-    seesVersionsOnly = false,
-  } = options;
+  const { name, clock, random, requestTimeoutMs, sockets, release = 'current' } = options;
   const network = { ...options, random: random.fork('network') };
   const limit = (engine: Engine) => sockets?.limit(engine) ?? engine;
   const holdfast = createHoldfast(
@@ -84,7 +73,6 @@ export function startProcess(options: ProcessOptions): Client {
     shop: transactions(holdfast, { tables: { [ITEMS]: ['id'] }, engine }),
     sequence: (of) => sequence(holdfast, of),
     isAlive: () => clock.state !== 'stopped',
-    seesVersionsOnly,
     isImpatient: sockets !== undefined,
   };
 }

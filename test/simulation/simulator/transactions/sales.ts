@@ -8,7 +8,7 @@ class Declined extends Error {}
 
 /**
  * Numbers sales by one popular item. All clients get the same few keys again and again, and handle
- * them by group commit, or one by one as earlier releases must.
+ * them by group commit, or one by one.
  */
 export class Sales {
   readonly #problems = new Set<string>();
@@ -28,10 +28,9 @@ export class Sales {
     const body = (tx: Transaction, number: number) =>
       this.#sell(tx, number, { isDeclined: random.chance(0.2) });
     const [first = 0] = keys;
-    const results =
-      random.chance(0.7) && shop.transactAllSettled !== undefined
-        ? await shop.transactAllSettled(keys, body, { key })
-        : await Promise.allSettled([shop.transact((tx) => body(tx, first), { key: key(first) })]);
+    const results = random.chance(0.7)
+      ? await shop.transactAllSettled(keys, body, { key })
+      : await Promise.allSettled([shop.transact((tx) => body(tx, first), { key: key(first) })]);
     let written = 0;
     for (const [index, result] of results.entries()) {
       if (result.status === 'fulfilled') written += this.#note(keys[index] ?? 0, result.value);

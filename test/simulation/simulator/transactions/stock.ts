@@ -23,9 +23,6 @@ interface Move {
   readonly add: { readonly left?: number; readonly sold?: number; readonly reserved?: number };
 }
 
-/** Thrown by an earlier release, which checks the rule by hand. */
-class Refused extends Error {}
-
 /**
  * Sells and reserves products by `add` alone, so only the schema keeps their stock from being
  * overdrawn. No move gives units back. So an item that has once broken the schema still does at the
@@ -41,13 +38,14 @@ export class Stock {
     const step = this.#steps++;
     const id = `stock-${Math.floor(step / STEPS_PER_PRODUCT)}`;
     this.#sold.set(id, this.#sold.get(id) ?? 0);
-    const isGroup = random.chance(0.5) && shop.transactAllSettled !== undefined;
+    const isGroup = random.chance(0.5);
     const moves = Array.from({ length: isGroup ? 3 : 1 }, (_, index): Move => {
       const units = random.integer(1, 4);
       const add = random.chance(0.7) ? { left: -units, sold: units } : { reserved: units };
       return { key: `move/${step}/${index}`, id, add };
     });
-    const body = release === 'current' ? moveChecked : moveByHand;
+    const products = loadRelease(release).typedTable(ITEMS, { schema }).keyedBy('id');
+    const body = (tx: Transaction, { id, add }: Move) => products.update(tx, { id }, { add });
     const results = isGroup
       ? await shop.transactAllSettled(moves, body, { key: ({ key }) => key })
       : await Promise.allSettled(moves.map((move) => shop.transact((tx) => body(tx, move))));
@@ -56,7 +54,7 @@ export class Stock {
       if (result.status === 'fulfilled') {
         this.#sold.set(id, (this.#sold.get(id) ?? 0) + (moves[index]?.add.sold ?? 0));
         written += 1;
-      } else if (!isRefusal(result.reason)) throw result.reason;
+      } else if (!isHoldfastError(result.reason, 'item-invalid')) throw result.reason;
     }
     return written;
   }
@@ -70,23 +68,6 @@ export class Stock {
     }
     return problems;
   }
-}
-
-function moveChecked(tx: Transaction, { id, add }: Move): void {
-  loadRelease('current').typedTable(ITEMS, { schema }).keyedBy('id').update(tx, { id }, { add });
-}
-
-/** Sums by itself, because `tx.update` of the earliest releases has no `add`. */
-async function moveByHand(tx: Transaction, { id, add }: Move): Promise<void> {
-  const item = (await tx.get(ITEMS, { id })) ?? { left: UNITS, sold: 0, reserved: 0 };
-  const sum = (name: keyof Move['add']) => Number(item[name]) + (add[name] ?? 0);
-  const moved = { id, left: sum('left'), sold: sum('sold'), reserved: sum('reserved') };
-  if (!isSound(moved)) throw new Refused();
-  tx.put(ITEMS, moved);
-}
-
-function isRefusal(error: unknown): boolean {
-  return error instanceof Refused || isHoldfastError(error, 'item-invalid');
 }
 
 /** States the rules without the schema. An item that lacks a default fails them too. */

@@ -89,9 +89,8 @@ export class TransactionsWorkload implements Workload {
 
   async #audit(auditor: Client, world: World): Promise<void> {
     const { clock } = world;
-    const mustChangeVersions = world.exempts('versions-only');
     const engine = world.connect(AUDITOR);
-    const scenario = new Scenario({ clock, engine, mustChangeVersions, delays: DELAYS });
+    const scenario = new Scenario({ clock, engine, delays: DELAYS });
     await scenario.open(auditor);
     this.#scenario = scenario;
     while (world.phase === 'faulty') await scenario.stepOutside(auditor.random);
@@ -109,7 +108,6 @@ export class TransactionsWorkload implements Workload {
       clock,
       random,
       release,
-      seesVersionsOnly: world.exempts('versions-only', client),
       engine: world.connect(name),
       trueClock: world.clock,
       delays: DELAYS,

@@ -9,8 +9,8 @@ import {
 } from '../../../../lib/extras/jobs/schedule/rows.ts';
 import { controlRow } from '../../../../lib/extras/jobs/schedule/versioned-row.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
+import type { Fleet } from '../../../support/git/releases.ts';
 import type { SimulatedClient } from '../client.ts';
-import type { Fleet } from '../previous-faults.ts';
 import { createHoldfast, runtimeOf, schedule, scheduleControl } from '../releases.ts';
 import type { RowChange } from '../table.ts';
 import type { CheckResult, Workload } from '../workload.ts';
@@ -61,7 +61,7 @@ export class DeletedScheduleWorkload implements Workload {
       world.phase !== 'ending' && world.clock.monotonicMs() % CYCLE_MS > CYCLE_MS / 2;
     const isOver = () => this.#isVerified || isDropped();
     while (!this.#isVerified) {
-      await (isDropped() ? sleep(client.clock, 1_000) : this.#serve(client, world, isOver));
+      await (isDropped() ? sleep(client.clock, 1_000) : this.#serve(client, isOver));
     }
   }
 
@@ -87,7 +87,7 @@ export class DeletedScheduleWorkload implements Workload {
     return createHoldfast({ release }, { ...settings, mode: 'service' });
   }
 
-  async #serve(client: SimulatedClient, world: World, isOver: () => boolean): Promise<void> {
+  async #serve(client: SimulatedClient, isOver: () => boolean): Promise<void> {
     const { clock, random } = client;
     const holdfast = this.#connect(client, client.release);
     const job: Job = async ({ token, signal }, dueAt) => {
@@ -97,8 +97,7 @@ export class DeletedScheduleWorkload implements Workload {
     };
     const errors: unknown[] = [];
     const onError = (error: unknown) => errors.push(error);
-    const overlap = this.#rules.overlap && !world.exempts('overlap-confused');
-    const options = { ...this.#rules, overlap, leaseMs: this.#habits.leaseMs, onError };
+    const options = { ...this.#rules, leaseMs: this.#habits.leaseMs, onError };
     const hours = this.#rules.catchUp === 'all' ? FIRST_HOUR.fields : '* * * *';
     schedule(holdfast, 'job', `0-59/10 * ${hours}`, job, options);
     while (!isOver()) await sleep(clock, 1_000);
@@ -135,12 +134,8 @@ export class DeletedScheduleWorkload implements Workload {
 
   /** After the faults, every process has the job, so the job must be seen with its expression. */
   async #verifyReturn({ clock }: SimulatedClient, world: World, control: ScheduleControl) {
-    // A release without commands stores no expression, and only its next run shows the job.
-    const canShow = world.clients.some(
-      (client) => client.name !== 'operator' && !client.lacks('schedule-commands'),
-    );
     const endMs = world.clock.monotonicMs() + RETURN_MS_MAX;
-    while (canShow) {
+    for (;;) {
       const status = await control.status().catch((error: unknown) => this.#tolerate(error));
       if (status?.cron !== undefined && status.cron !== DELETED_CRON) return;
       if (world.clock.monotonicMs() > endMs) {

@@ -47,7 +47,6 @@ export class GroupRecord {
   #present: ReadonlySet<string> = new Set<string>();
   readonly #observers = new Set<string>();
   #clock: VirtualClock | undefined;
-  #toleratesLateJoins = false;
   #endMs: number | undefined;
 
   constructor(bounds: GroupBounds) {
@@ -62,8 +61,7 @@ export class GroupRecord {
     return this.#kills.length;
   }
 
-  begin(clock: VirtualClock, toleratesLateJoins: boolean): void {
-    this.#toleratesLateJoins = toleratesLateJoins;
+  begin(clock: VirtualClock): void {
     this.#clock ??= clock;
   }
 
@@ -91,8 +89,7 @@ export class GroupRecord {
     const id = sk.split('#').at(-1) ?? '';
     const memberRow = attributes && memberRowOf(attributes);
     // A late copy of a join recreates a deleted row, but the member is gone and must not be shown.
-    if (this.#over.has(id) && !this.#rows.has(id) && !this.#toleratesLateJoins)
-      this.#ghosts.add(id);
+    if (this.#over.has(id) && !this.#rows.has(id)) this.#ghosts.add(id);
     this.#onBeat(id, memberRow);
     if (memberRow === undefined) this.#rows.delete(id);
     else this.#rows.set(id, memberRow);

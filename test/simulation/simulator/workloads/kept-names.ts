@@ -72,7 +72,7 @@ export class KeptNamesWorkload implements Workload {
 
   /** Runs a server until it has done its work. Returns false if it was stopped before. */
   async #runServer(thread: Thread): Promise<boolean> {
-    const { holdfast, client, random, world } = thread;
+    const { holdfast, random, world } = thread;
     const numbers = slots(holdfast, 'servers', { size: this.#size });
     const timeoutMs = world.phase !== 'ending' && random.chance(0.3) ? 20_000 : undefined;
     const options = { ...leaseOf(thread, this.#habits), timeoutMs };
@@ -84,13 +84,7 @@ export class KeptNamesWorkload implements Workload {
       await this.#useName(slot, thread, work);
       return true;
     };
-    if (!client.lacks('kept-slots')) return (await numbers.keep(serve, options)) ?? false;
-    // Without `keep`, a server doesn't wait, and so isn't promised a name.
-    await numbers.acquire({ leaseMs: options.leaseMs }).then(async (slot) => {
-      await serve(slot);
-      await slot.release();
-    }, ignoreFull);
-    return true;
+    return (await numbers.keep(serve, options)) ?? false;
   }
 
   async #useName(slot: Slot, thread: Thread, work: { usesLeft: number }): Promise<void> {
@@ -109,8 +103,4 @@ export class KeptNamesWorkload implements Workload {
     claim.end();
     holds.delete(claim.end);
   }
-}
-
-function ignoreFull(error: { readonly code?: string }): void {
-  if (error.code !== 'slots-full') throw error;
 }

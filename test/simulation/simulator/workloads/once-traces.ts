@@ -5,7 +5,6 @@ import { DAY_MS } from '../../../../lib/core/util/clock.ts';
 import { TRACE_NAMES, type Trace } from '../../../../lib/extras/jobs/once/trace-rows.ts';
 import type { Item } from '../../../support/tables/language.ts';
 import { failed, passed, type Verdict } from '../../checkers/verdict.ts';
-import type { SimulatedClient } from '../client.ts';
 import type { RowChange } from '../table.ts';
 import type { World } from '../world.ts';
 
@@ -46,11 +45,11 @@ export class TraceChecker {
     return this.#violation ?? passed(this.#started.size);
   }
 
-  noteStart(key: string, { token, earlierRun }: OnceHold, client: SimulatedClient): void {
+  noteStart(key: string, { token, earlierRun }: OnceHold): void {
     this.#started.add(`${key} ${token}`);
     const lock = this.#locks.get(key);
     const died = lock?.died as Trace | undefined;
-    if (client.lacks('traces') || entryOf(lock)?.token !== token) return;
+    if (entryOf(lock)?.token !== token) return;
     if (earlierRun !== undefined) this.traffic.told += 1;
     if (died === undefined || this.#isSettled(key, died.token, token)) return;
     if (earlierRun?.state !== 'died' || earlierRun.since !== died.since) {
@@ -69,8 +68,6 @@ export class TraceChecker {
 
   /** TTL may delete a row only when the time of its runs is over. */
   #checkExpired(key: string, row: Item | undefined): void {
-    // The take of an earlier release resets the TTL to a week.
-    if (this.#world.clients.some((client) => client.lacks('traces'))) return;
     const entry = entryOf(row);
     const ends = TRACE_NAMES.map((name) => traceOf(row, name)?.until ?? 0);
     if (entry !== undefined) ends.push(timeOfToken(entry.token) + this.#traceMs);
@@ -82,9 +79,8 @@ export class TraceChecker {
     const [left, holder] = [entryOf(before), entryOf(after)];
     // A takeover is written by the new holder, and a release by the old one.
     const writer = holder ?? left;
-    const client = this.#world.clients.find(({ name }) => writer?.label.startsWith(`${name}.`));
-    if (!this.#world.exempts('traces-dropped')) this.#checkKept(key, before, after, writer);
-    if (left === undefined || left.token === holder?.token || client?.lacks('traces')) return;
+    this.#checkKept(key, before, after, writer);
+    if (left === undefined || left.token === holder?.token) return;
     const isTraced = TRACE_NAMES.some((name) => traceOf(after, name)?.token === left.token);
     if (isTraced) this.traffic.traces += 1;
     // A process that takes over can't know if the callback has started.

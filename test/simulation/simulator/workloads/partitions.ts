@@ -78,7 +78,7 @@ export class PartitionsWorkload implements Workload {
   #share(client: SimulatedClient, world: World, holdfast: Holdfast, set: number): Promise<void> {
     const all = this.#sets[set] ?? [];
     const work: PartitionWork = async (hold, number) => {
-      const mayThrow = world.phase === 'faulty' && !client.lacks('partition-errors');
+      const mayThrow = world.phase === 'faulty';
       if (mayThrow && client.random.chance(0.2)) throw new Error('a bad record');
       const partition = all[number] as Partition;
       const who = { holder: `${client.name}.${client.incarnation}`, token: hold.token };
@@ -91,7 +91,7 @@ export class PartitionsWorkload implements Workload {
     const options = {
       count: all.length,
       leaseMs: this.#habits.leaseMs,
-      ...(!client.lacks('partition-errors') && { onError: () => (this.#traffic.errors += 1) }),
+      onError: () => (this.#traffic.errors += 1),
     };
     return partitions(holdfast, `set ${set}`, work, options).catch((error) =>
       this.#endings.expect(error),
@@ -102,8 +102,7 @@ export class PartitionsWorkload implements Workload {
   #isDecided(world: World): boolean {
     if (world.phase !== 'ending') return false;
     this.#endingMs ??= world.clock.monotonicMs();
-    const isEachByItself = world.clients.some((client) => client.lacks('even-sets'));
-    const sets = isEachByItself ? this.#sets : [...this.#sets, this.#sets.flat()];
+    const sets = [...this.#sets, this.#sets.flat()];
     const uneven = sets.flatMap((set) => {
       const owners = set.map(({ owner }) => (owner?.signal.aborted ? undefined : owner?.client));
       const shares = world.clients.map((client) => owners.filter((each) => each === client).length);

@@ -129,9 +129,6 @@ export class PermitsWorkload implements Workload {
     claim.end();
     this.#traffic.downgrades += 1;
     const reading = await hold.downgrade();
-    if (thread.world.exempts('late-downgrade', thread.client)) {
-      return this.#hold(thread, 'lock', 1, reading);
-    }
     await this.#useReadHold(thread, reading);
   }
 

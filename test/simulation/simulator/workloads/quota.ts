@@ -13,7 +13,6 @@ import { Endings, NAMESPACE } from './session.ts';
 const CALLS_AFTER_FAULTS = 2;
 /** A turn lasts ten seconds, and passing it on takes a few polls. */
 const TURN_MS = 13_000;
-const HOLDERS_OF_PREVIOUS = 64;
 
 /**
  * Processes spend one quota. No window may exceed its limit, and once the faults are over every
@@ -100,14 +99,10 @@ export class QuotaWorkload implements Workload {
     const options = this.#drawOptions(client, world);
     const budget = quota(holdfast, 'api', options);
     const largest = Math.min(options.limit, this.#sizes.get(name) ?? 1);
-    const hasJumps = (['wall-step', 'suspend'] as const).some((fault) =>
-      world.faultProfile.nemeses.has(fault),
-    );
-    const counts = !(hasJumps && world.exempts('quota-released-early', client));
     while (!signal.aborted) {
       const units = random.chance(0.5) ? largest : random.integer(1, largest);
       const call = () => {
-        if (counts) this.#uses.push({ atMs: world.clock.monotonicMs(), units });
+        this.#uses.push({ atMs: world.clock.monotonicMs(), units });
         if (world.phase === 'ending') this.#served.set(name, (this.#served.get(name) ?? 0) + 1);
         return sleep(clock, random.between(0, 100));
       };
@@ -121,27 +116,20 @@ export class QuotaWorkload implements Workload {
     if (world.phase !== 'ending') return false;
     const nowMs = world.clock.monotonicMs();
     this.#endingMs ??= nowMs;
-    const owed = world.clients.filter((client) => !this.#mayStarve(client, world));
-    const waiting = owed.filter(({ name }) => (this.#served.get(name) ?? 0) < CALLS_AFTER_FAULTS);
+    const waiting = world.clients.filter(
+      ({ name }) => (this.#served.get(name) ?? 0) < CALLS_AFTER_FAULTS,
+    );
     const { perMs } = this.#options;
     // The leases of crashed processes, then a turn of every process for each call. The calls of a
     // crowd are small, so its turns overlap.
     const turns = CALLS_AFTER_FAULTS * Math.min(10, this.clientNames.length);
     const boundMs = 20_000 + 2 * perMs + turns * (TURN_MS + perMs);
-    if (waiting.length === 0) this.#progress ??= passed(owed.length);
+    if (waiting.length === 0) this.#progress ??= passed(world.clients.length);
     else if (nowMs - this.#endingMs > boundMs) {
       const who = waiting.map(({ name }) => name).join(', ');
       const setting = JSON.stringify([this.#options, ...this.#sizes.values()]);
       this.#progress ??= failed('starved', `${who} not served within ${boundMs} ms: ${setting}`);
     }
     return this.#progress !== undefined;
-  }
-
-  #mayStarve(client: SimulatedClient, world: World): boolean {
-    const { length } = this.clientNames;
-    if (length > HOLDERS_OF_PREVIOUS && world.exempts('quota-of-64', client)) return true;
-    const { limit, concurrency = length } = this.#options;
-    const fits = Math.max(...this.#sizes.values()) <= limit / length && concurrency >= length;
-    return !fits && world.exempts('quota-without-reservations');
   }
 }

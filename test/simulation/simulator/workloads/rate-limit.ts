@@ -5,7 +5,6 @@ import {
   type AllowedCall,
   checkPauses,
   checkRate,
-  during,
   type Pause,
   type Refund,
   type Reset,
@@ -59,12 +58,10 @@ export class RateLimitWorkload implements Workload {
         repeat(thread, this.#habits, this.#endings, () => this.#use(thread)),
       );
     }
-    if (client.lacks('rate-limits')) return;
     // No wrong clock has blocked a key for longer than reservations can.
     await runSession(client, world, this.#habits, ({ holdfast, random }) =>
       rateLimit(holdfast, NAME, this.#options).take(random.pick(KEYS), { timeoutMs: 60_000 }),
     );
-    if (client.lacks('rate-limit-controls')) return;
     await runSession(client, world, this.#habits, (thread) => this.#awaitReset(thread));
   }
 
@@ -100,9 +97,6 @@ export class RateLimitWorkload implements Workload {
 
   async #use(thread: Thread): Promise<void> {
     const { holdfast, client, world, random } = thread;
-    // A release without rate limits uses a lock of the same name beside them.
-    if (client.lacks('rate-limits'))
-      return holdfast.lock(NAME).using(async () => {}, { timeoutMs: 5_000 });
     // As in Lambda, where each invocation starts without the table's time.
     if (random.chance(0.3)) holdfast.beginInvocation({ getRemainingTimeInMillis: () => 30_000 });
     if (random.chance(0.2)) return this.#spendBudget(thread);
@@ -110,17 +104,14 @@ export class RateLimitWorkload implements Workload {
     const [key, units] = [random.pick(KEYS), random.integer(1, 2)];
     if (random.chance(0.05)) await this.#refund(thread, limiter, key, units);
     const calledMs = world.clock.monotonicMs();
-    const hasControls = !client.lacks('rate-limit-controls');
     // Only one key is reset, because a reset that throws loosens the bound for the rest of the run.
-    if (hasControls && key === KEYS[0] && random.chance(0.05)) {
+    if (key === KEYS[0] && random.chance(0.05)) {
       return this.#reset(thread, limiter, key);
     }
-    if (hasControls && random.chance(0.02)) {
+    if (random.chance(0.02)) {
       const durationMs = random.pick([100, 3_000, 15_000]);
       await limiter.pause(key, durationMs);
       const returnedMs = world.clock.monotonicMs();
-      const isRaced = during(this.#refunds, calledMs, returnedMs).some((it) => it.key === key);
-      if (isRaced && client.lacks('refunds')) return;
       this.#pauses.push({ key, durationMs, calledMs, returnedMs });
       return;
     }
@@ -136,21 +127,14 @@ export class RateLimitWorkload implements Workload {
     this.#allowed.push({ key, units, reserves, calledMs, returnedMs: world.clock.monotonicMs() });
   }
 
-  async #reset({ client, world }: Thread, limiter: RateLimit, key: string): Promise<void> {
-    if (client.lacks('rate-limit-controls')) return;
+  async #reset({ world }: Thread, limiter: RateLimit, key: string): Promise<void> {
     const reset = { key, calledMs: world.clock.monotonicMs(), returnedMs: Infinity };
     this.#resets.push(reset);
     await limiter.reset(key);
     reset.returnedMs = world.clock.monotonicMs();
   }
 
-  async #refund(
-    { client, world }: Thread,
-    limiter: RateLimit,
-    key: string,
-    units: number,
-  ): Promise<void> {
-    if (client.lacks('refunds')) return;
+  async #refund({ world }: Thread, limiter: RateLimit, key: string, units: number): Promise<void> {
     const refund = { key, units, calledMs: world.clock.monotonicMs(), returnedMs: Infinity };
     this.#refunds.push(refund);
     await limiter.refund(key, { units });

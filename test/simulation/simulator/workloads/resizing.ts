@@ -84,8 +84,7 @@ export class ResizingWorkload implements Workload {
     };
   }
 
-  async #resize({ holdfast, random, world, client }: Thread): Promise<void> {
-    if (world.exempts('original-size-only', client)) return;
+  async #resize({ holdfast, random }: Thread): Promise<void> {
     try {
       await semaphore(holdfast, this.#name, { permits: this.#choices[0] }).resize(
         random.pick(this.#choices),
@@ -99,7 +98,7 @@ export class ResizingWorkload implements Workload {
   async #collect(thread: Thread): Promise<void> {
     const { random, client, world, name: holder } = thread;
     // A wrong size would become the true one if it created the row. A resized row is never deleted.
-    const mayDiffer = this.#sizes.length > 1 && !world.exempts('original-size-only', client);
+    const mayDiffer = this.#sizes.length > 1;
     const permits = mayDiffer ? random.pick(this.#choices) : this.#choices[0];
     const releases: (() => Promise<unknown>)[] = [];
     try {
@@ -120,7 +119,7 @@ export class ResizingWorkload implements Workload {
   }
 
   async #take(thread: Thread, permits: number): Promise<SharedHold | undefined> {
-    const { holdfast, random, world, client, name } = thread;
+    const { holdfast, random, world, name } = thread;
     const { leaseMs } = this.#habits;
     const shared = semaphore(holdfast, this.#name, { permits });
     const fromMs = world.clock.monotonicMs();
@@ -140,7 +139,6 @@ export class ResizingWorkload implements Workload {
         note(false);
         return result.hold;
       }
-      if (world.exempts('silent-holders-limit', client)) return undefined;
       const warnings = emittedWarnings().filter((message) => message.includes(this.#name));
       this.#refusals.push({ name, holders: result.holders.length, free: result.free, warnings });
     } catch (error) {

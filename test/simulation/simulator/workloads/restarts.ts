@@ -72,19 +72,15 @@ export class RestartsWorkload implements Workload {
 
   /** Makes one call. Returns false if its instance has closed before the work has succeeded. */
   async #serve(thread: Thread): Promise<boolean> {
-    const { holdfast, client, name, random } = thread;
-    // An earlier release competes with work that doesn't fail by itself.
-    const restarts = !client.lacks('restarts');
-    const server: Server = { failuresLeft: restarts ? random.integer(1, 4) : 0 };
+    const { holdfast, name, random } = thread;
+    const server: Server = { failuresLeft: random.integer(1, 4) };
     const onError = (error: unknown) => this.#noteReport(name, server, error);
-    const options = { ...leaseOf(thread, this.#habits), ...(restarts && { onError }) };
+    const options = { ...leaseOf(thread, this.#habits), onError };
     const body = (hold: Hold) => this.#run(hold, server, thread);
-    if (this.#call === 'keep' && client.lacks('kept-slots')) return true;
     const call =
       this.#call === 'lead'
         ? holdfast.election('it').lead(name, body, options)
         : slots(holdfast, 'it', { size: 1 }).keep(body, options);
-    if (!restarts) return (await call) ?? false;
     const result = await call.catch((error) => this.#violate('ended', `${name} got ${error}`));
     this.#expectReported(name, server);
     return result ?? false;
@@ -92,7 +88,7 @@ export class RestartsWorkload implements Workload {
 
   async #run(hold: Hold, server: Server, thread: Thread): Promise<true> {
     const { client, world, name, random, holds } = thread;
-    if (!client.lacks('restarts')) this.#expectReported(name, server);
+    this.#expectReported(name, server);
     this.#traffic.grants += 1;
     server.hold = hold;
     const who = { holder: name, token: hold.token };

@@ -77,12 +77,10 @@ export class RetriedScheduleWorkload implements Workload {
 
   #connect(client: SimulatedClient): Holdfast {
     const { name, engine, clock, random } = client;
-    // A release that ignores an operator's commands is not promised to serve a retry either.
-    const isCurrent = OPERATORS.includes(name) || client.lacks('schedule-commands');
     const { requestTimeoutMs } = this.#habits;
     const label = `${name}.${client.incarnation}`;
     const settings = { engine, clock, random, requestTimeoutMs, label, namespace: NAMESPACE };
-    const release = isCurrent ? 'current' : client.release;
+    const release = OPERATORS.includes(name) ? 'current' : client.release;
     return createHoldfast({ release }, { ...settings, mode: 'service' });
   }
 

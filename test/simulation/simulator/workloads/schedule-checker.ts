@@ -24,7 +24,6 @@ export interface Execution extends Pick<Run, 'dueAt' | 'token'> {
   readonly notBefore: number;
   /** The process's due times are this far past a multiple of the period. */
   readonly phaseMs: number;
-  readonly obeysCommands: boolean;
   /** What the history must show if the end is recorded. */
   expected?: Pick<Run, 'outcome' | 'result'>;
 }
@@ -33,8 +32,6 @@ export interface Execution extends Pick<Run, 'dueAt' | 'token'> {
 export class ScheduleChecker {
   /** False once processes have different expressions. */
   hasOneExpression = true;
-  /** True if a shutdown may use up an attempt. */
-  countsShutdowns = false;
   readonly counts = { runs: 0, ended: 0, manual: 0, interrupted: 0, exhausted: 0 };
   readonly #rules: ScheduleRules;
   readonly #executions = new Map<string, Execution>();
@@ -81,7 +78,7 @@ export class ScheduleChecker {
     if (run === undefined || run.requestedAt !== undefined) return;
     this.#expect(dueAt <= now, 'early', dueAt);
     const isPaused = this.#pauses.some(({ from, to }) => from < run.startedAt && now < to);
-    this.#expect(!(isPaused && execution.obeysCommands), 'ran-while-paused', dueAt);
+    this.#expect(!isPaused, 'ran-while-paused', dueAt);
     if (this.#attemptsOf(dueAt).length > 1) return;
     this.#expect(
       dueAt % PERIOD_MS === phaseMs && dueAt > notBefore - CLOCK_ERROR_MS,
@@ -125,7 +122,7 @@ export class ScheduleChecker {
     const attempts = this.#attemptsOf(run.dueAt);
     if (run.interrupted) this.counts.interrupted += 1;
     if (attempts.at(-1) !== run) return;
-    const counted = attempts.filter((each) => this.countsShutdowns || !each.interrupted);
+    const counted = attempts.filter((each) => !each.interrupted);
     this.#expect(counted.length >= this.#rules.attempts, 'gave-up-early', run.dueAt);
     this.#settled.add(run.dueAt);
     this.counts.exhausted += 1;

@@ -65,7 +65,6 @@ export class ScheduleWorkload implements Workload {
 
   async program(client: SimulatedClient, world: World): Promise<void> {
     this.#world = world;
-    this.#checker.countsShutdowns = world.exempts('shutdown-counted');
     if (client.name === 'operator') return this.#operate(client, world);
     const isDown = () => this.#hasDowntime && world.clock.monotonicMs() % CYCLE_MS > CYCLE_MS / 2;
     while (world.phase !== 'ending') {
@@ -113,19 +112,16 @@ export class ScheduleWorkload implements Workload {
   async #serve(client: SimulatedClient, world: World, isOver: () => boolean): Promise<void> {
     const holdfast = this.#connect(client);
     const now = world.clock.wallMs();
-    const isChanged =
-      world.clock.monotonicMs() > this.#changesAfterMs &&
-      !world.exempts('change-caught-up', client);
+    const isChanged = world.clock.monotonicMs() > this.#changesAfterMs;
     const phaseMs = isChanged ? PERIOD_MS / 2 : 0;
     this.#checker.hasOneExpression &&= !isChanged;
     const deployedAt = this.#deployedAt.get(phaseMs) ?? now;
     this.#deployedAt.set(phaseMs, deployedAt);
     const notBefore = this.#rules.catchUp === 'none' ? now : deployedAt;
-    const overlap = this.#rules.overlap && !world.exempts('overlap-confused');
-    const job = this.#jobOf(client, world, { phaseMs, notBefore }, overlap);
+    const job = this.#jobOf(client, world, { phaseMs, notBefore }, this.#rules.overlap);
     const errors: unknown[] = [];
     const onError = (error: unknown) => errors.push(error);
-    const options = { ...this.#rules, overlap, leaseMs: this.#habits.leaseMs, onError };
+    const options = { ...this.#rules, leaseMs: this.#habits.leaseMs, onError };
     const hours = this.#rules.catchUp === 'all' ? FIRST_HOUR.fields : '* * * *';
     schedule(holdfast, 'job', `${phaseMs / 1_000}-59/10 * ${hours}`, job, options);
     while (!isOver()) await sleep(client.clock, 2_000);
@@ -149,7 +145,6 @@ export class ScheduleWorkload implements Workload {
         ...timing,
         dueAt,
         token,
-        obeysCommands: !client.lacks('schedule-commands'),
       };
       this.#checker.onExecution(execution, world.clock.wallMs());
       const who = { holder: `${client.name}.${client.incarnation}`, token };
@@ -162,7 +157,7 @@ export class ScheduleWorkload implements Workload {
       heeded?.throwIfAborted();
       execution.expected = { outcome: 'failed' };
       if (random.chance(0.1)) throw FAILURE;
-      const isStorable = random.chance(0.8) || world.exempts('unstorable-result', client);
+      const isStorable = random.chance(0.8);
       execution.expected = { outcome: 'succeeded', result: isStorable ? `${dueAt}` : undefined };
       return isStorable ? dueAt : BigInt(dueAt);
     };
@@ -206,12 +201,8 @@ export class ScheduleWorkload implements Workload {
     await sleep(clock, 15_000);
     const { requested } = await control.runNow();
     await control.resume();
-    const canServe = world.clients.some(
-      (client) => client.name !== 'operator' && !client.lacks('schedule-commands'),
-    );
     const now = world.clock.wallMs();
-    const isServed = () =>
-      !canServe || requested === undefined || this.#checker.hasServed(requested.at);
+    const isServed = () => requested === undefined || this.#checker.hasServed(requested.at);
     while (!isServed() || !this.#checker.isSettledUpTo(now)) {
       if (world.clock.wallMs() - now > RECOVERY_MS_MAX) throw new Error('runs are still missing');
       await sleep(clock, 1_000);

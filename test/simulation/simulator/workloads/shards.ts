@@ -50,7 +50,6 @@ export class ShardsWorkload implements Workload {
         repeat(thread, this.#habits, this.#endings, () => this.#use(thread)),
       );
     }
-    if (client.lacks('shards')) return;
     // After the fault phase, every client must get a whole shard, without a timeout.
     await runSession(client, world, this.#habits, async (thread) => {
       const permits = Math.floor(this.#layout.permits / this.#layout.shards);
@@ -75,11 +74,10 @@ export class ShardsWorkload implements Workload {
   }
 
   async #use(thread: Thread): Promise<void> {
-    const { random, client } = thread;
+    const { random } = thread;
     const { permits } = this.#layout;
-    if (!client.lacks('shards') && random.chance(0.6))
-      return this.#share(thread, 'agreed', this.#layout);
-    const shards = client.lacks('shards') ? 1 : random.integer(1, 2);
+    if (random.chance(0.6)) return this.#share(thread, 'agreed', this.#layout);
+    const shards = random.integer(1, 2);
     try {
       await this.#share(thread, 'disputed', shards === 1 ? { permits } : { permits, shards });
     } catch (error) {
@@ -89,7 +87,7 @@ export class ShardsWorkload implements Workload {
   }
 
   async #share(thread: Thread, name: Name, options: SemaphoreOptions): Promise<void> {
-    const { random, holdfast, client } = thread;
+    const { random, holdfast } = thread;
     const permits = random.integer(1, Math.floor(options.permits / (options.shards ?? 1)));
     const claim = { permits, ...leaseOf(thread, this.#habits) };
     const shared = semaphore(holdfast, name, options);
@@ -98,8 +96,7 @@ export class ShardsWorkload implements Workload {
       ? { hold: await shared.acquire({ ...claim, timeoutMs }) }
       : await shared.tryAcquire(claim);
     if (!('hold' in result)) this.#traffic.busy += 1;
-    else if (client.lacks('permit-exports') || random.chance(0.85))
-      await this.#hold(thread, name, result.hold);
+    else if (random.chance(0.85)) await this.#hold(thread, name, result.hold);
     else await this.#passOn(thread, name, result.hold);
   }
 

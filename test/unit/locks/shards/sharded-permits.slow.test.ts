@@ -110,6 +110,18 @@ describe('declarations that differ', () => {
     return (await stage.run(Promise.all(calls))).includes('count-mismatch');
   });
 
+  guarantee(
+    'keep out a process that declares none',
+    { without: 'layout-has-permits' },
+    async (library) => {
+      const stage = new Stage(library);
+      const open = (label: string, layout = {}) =>
+        library.semaphore(stage.process(label).holdfast, 'it', { permits: 4, ...layout });
+      await stage.run(open('sharded', { shards: 2 }).acquire());
+      return (await stage.run(outcomeOf(open('plain').tryAcquire()))) === 'count-mismatch';
+    },
+  );
+
   test('are named in the error, and can neither resize nor hide the holders', async () => {
     const { stage, open } = setUp(4, 2);
     await stage.run(open('a').acquire());

@@ -2,7 +2,7 @@
  * In `cancel`, processes retry payments that fail, hang, and charge late, while operators cancel
  * their keys, also with `force`. Each order must be paid once, refunded, or listed. A charge
  * without the lock is excused, and counted as `unnoticed`, unless its process or a later step has
- * noticed it. Clients of an earlier release only pay.
+ * noticed it.
  */
 import type { OnceHold } from '../../../../../lib/api/once.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
@@ -67,9 +67,9 @@ export class CancelWorkload implements Workload {
   }
 
   async #act(thread: Thread, orders: Orders): Promise<void> {
-    const { client, world, random } = thread;
+    const { world, random } = thread;
     const newest = Math.floor(world.clock.monotonicMs() / ORDER_MS);
-    const isOperator = !client.lacks('cancellations') && random.chance(0.4);
+    const isOperator = random.chance(0.4);
     const key = `${newest - random.pick(isOperator ? [0, 1, 1, 2, 4] : [0, 0, 0, 1, 4])}`;
     try {
       await (isOperator ? this.#cancel(thread, orders, key) : this.#pay(thread, orders, key));
@@ -82,8 +82,6 @@ export class CancelWorkload implements Workload {
   async #pay({ holdfast, client, world, random }: Thread, orders: Orders, key: string) {
     const order = orders.get(key);
     const isSettled = order.isCanceled || order.isToldPaid;
-    // No list would show the runs of such a release, so it only gets stored results.
-    if (client.lacks('traces') && !isSettled) return;
     const { leaseMs } = this.#habits;
     const charges: (Charge | undefined)[] = [];
     const step = async () => {
@@ -106,12 +104,15 @@ export class CancelWorkload implements Workload {
       await step();
       return 'paid';
     };
-    const limit = !client.lacks('stuck-limits') && { stuckAfterMs: this.#stuckAfterMs };
-    const answer = await once(holdfast, key, work, { keepMs: Infinity, leaseMs, ...limit });
+    const answer = await once(holdfast, key, work, {
+      keepMs: Infinity,
+      leaseMs,
+      stuckAfterMs: this.#stuckAfterMs,
+    });
     if (answer === 'paid') {
       order.isToldPaid = true;
       this.#traffic.paid += 1;
-    } else if (!client.lacks('cancellations')) {
+    } else {
       // This call has seen the cancellation after its own charges.
       for (const charge of charges) if (charge !== undefined) charge.isNoticed = true;
     }

@@ -177,9 +177,9 @@ export class Caller {
 
   /** Releases a hold, at times during an outage. Rarely bothers if it was lost. */
   async #finish(tenure: Tenure, release: () => Promise<ReleaseResult>): Promise<void> {
-    const { client, world } = this.#probe;
+    const { client } = this.#probe;
     const { random } = client;
-    if (tenure.isLost && random.chance(0.7) && !world.exempts('orphaned-entry', client)) return;
+    if (tenure.isLost && random.chance(0.7)) return;
     if (random.chance(0.1)) this.#probe.beginOutage(random.between(0, 4_000));
     const { outcome } = await release();
     if (outcome !== 'unknown') tenure.record.released(tenure, outcome);

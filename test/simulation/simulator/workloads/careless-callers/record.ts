@@ -104,7 +104,6 @@ export class ResourceRecord {
 
   #truthOf(tenure: Tenure): Release['truth'] {
     const { probe, stay, isLost, toMs, parts } = tenure;
-    const { world, client } = probe;
     const isDisturbed = isLost || this.#isTampered(stay);
     const isLast = this.tenures.findLast((each) => each.stay === stay) === tenure;
     const isSent = parts ? isLast && probe.removals.has(stay.attribute) : probe.nowMs > toMs;
@@ -112,10 +111,7 @@ export class ResourceRecord {
     const isKnowable =
       isSent &&
       this.history.stays.findLast(({ attribute }) => attribute === stay.attribute) === stay;
-    // Without the previous release's help, a recreated row can't be told from the old one.
-    const isDeleted = this.history.deletionsMs.some((atMs) => atMs >= stay.fromMs);
-    const isExempt = world.exempts('blind-release', isDeleted ? undefined : client);
-    const isOusted = stay.oustedAtMs < toMs && isKnowable && !isExempt;
+    const isOusted = stay.oustedAtMs < toMs && isKnowable;
     return isOusted ? 'ousted' : isDisturbed ? 'disturbed' : 'held';
   }
 
@@ -130,7 +126,7 @@ export class ResourceRecord {
 
   /** Notes the tokens that a call returned. Only `explain()` may list dead holders. */
   reported(probe: Probe, call: 'leader' | 'explain', fromMs: number, shown: number[]): void {
-    const showsDead = call === 'explain' || probe.world.exempts('dead-leader', probe.client);
+    const showsDead = call === 'explain';
     const allowed = this.history.stays.filter((stay) => {
       const expiryMs = Math.max(stay.untilMs, this.history.heartbeatOf(stay).expiresAtMs);
       return stay.toMs >= fromMs && (showsDead || expiryMs + UNCERTAINTY_MS >= fromMs);
@@ -185,7 +181,6 @@ export class ResourceRecord {
 
   #leaseOf(tenure: Tenure): Lease[] {
     const { probe, stay, fromMs, toMs, isLost, parts } = tenure;
-    if (probe.world.exempts('short-hand-over', probe.client)) return [];
     // The loss of one lock ends the renewal of the others.
     const isAbandoned = parts?.some((part) => part.toMs < toMs);
     const lostAtMs = isLost && !isAbandoned && !this.#isTampered(stay, toMs) ? toMs : undefined;
@@ -201,7 +196,6 @@ export class ResourceRecord {
   }
 
   #leftoversOf(probe: Probe): Leftover[] {
-    if (probe.world.exempts('orphaned-entry', probe.client)) return [];
     const { faults, aliveUntilMs } = probe;
     const own = this.history.stays.filter(({ id }) => labelOf(id) === probe.label);
     return own.flatMap((stay) => {
@@ -230,16 +224,13 @@ function begin(activities: Activity[], probe: Probe): () => void {
 }
 
 function termOf(tenure: Tenure): Term[] {
-  const { world, client } = tenure.probe;
-  if (world.exempts('overlong-hold', client)) return [];
   return [{ ...tenure, leaseMs: Math.max(tenure.leaseMs, RAISED_LEASE_MS) }];
 }
 
 /** Returns the time for which a holder worked on after an operator had taken its entry. */
 function noticeOf(tenure: Tenure): Delay[] {
   const { probe, stay } = tenure;
-  if (stay.oustedAtMs === Infinity || probe.world.exempts('deletion-unnoticed', probe.client))
-    return [];
+  if (stay.oustedAtMs === Infinity) return [];
   return [{ ...whileAlive(tenure), fromMs: stay.oustedAtMs, faults: probe.faults }];
 }
 

@@ -26,14 +26,10 @@ export function checkWaits(contention: Contention): Readonly<Record<string, Verd
   const faults = probes.flatMap((probe) => probe.faults);
   const holders = history.stays.filter(({ token }) => token !== undefined);
   const progress = checkProgress({
-    waits: waits.map((wait) => {
-      const exempt = holders.flatMap((stay) => exemptTimeOf(stay, wait.probe, contention));
-      return { ...wait, faults: [...faults, ...exempt] };
-    }),
+    waits: waits.map((wait) => ({ ...wait, faults })),
     uses: [...uses, ...holders.map(({ fromMs }) => ({ fromMs, toMs: fromMs }))],
     longestLeaseMs,
   });
-  if (world.exempts('no-check-ins')) return { progress };
 
   const waiters = history.stays.filter(({ token }) => token === undefined);
   const obstacles = [
@@ -60,21 +56,4 @@ function graceOf(stay: Stay, { probes, history }: Contention): Span[] {
   const fromMs = Math.max(abandonedMs, stay.fromMs);
   const toMs = Math.min(stay.toMs, abandonedMs + LONG_DEAD_MS);
   return toMs > fromMs ? [{ fromMs, toMs }] : [];
-}
-
-/** Returns the time by which a known fault of the previous release prolongs a holder's entry. */
-function exemptTimeOf(
-  stay: Stay,
-  { world, client }: Probe,
-  { history, longestLeaseMs }: Contention,
-): Span[] {
-  const owner = world.clients.find(({ name }) => stay.id.startsWith(`${name}.`));
-  // That release marks no end as a guess, and believes the guesses of others.
-  const isBelieved = world.exempts('guessed-expiry', stay.isGuess ? client : owner);
-  const endMs = Math.max(
-    isBelieved ? stay.untilMs : 0,
-    world.exempts('orphaned-entry', owner) ? history.heartbeatOf(stay).expiresAtMs : 0,
-  );
-  const toMs = Math.min(stay.toMs, endMs - longestLeaseMs);
-  return toMs > stay.fromMs ? [{ fromMs: stay.fromMs, toMs }] : [];
 }

@@ -98,7 +98,7 @@ export class UntidyWorkload implements Workload {
   }
 
   async #operate(probe: Probe, holdfast: Holdfast, kind: Kind): Promise<void> {
-    const { client, world, nowMs } = probe;
+    const { client, nowMs } = probe;
     const record = this.#records[kind];
     const { holders } = await holdfast[kind]('it').explain();
     record.reported(
@@ -116,7 +116,7 @@ export class UntidyWorkload implements Workload {
     } else {
       this.#traffic.ends += 1;
       const immediate = client.random.chance(0.3);
-      record.ending(probe, holder.id, immediate || world.exempts('abrupt-end', client));
+      record.ending(probe, holder.id, immediate);
       await holdfast[kind]('it').end(holder.id, { immediate });
     }
   }

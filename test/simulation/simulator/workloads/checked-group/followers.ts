@@ -24,11 +24,8 @@ export function judgeFollowers(
       const member = images.current?.members.find((each) => each.id === id);
       const shown = member === undefined ? 'missing' : healthOf(member);
       const expected = sickIds.has(id) ? 'sick' : 'healthy';
-      // An earlier release need not know why a member drains.
-      const isRight =
-        shown === expected || (client.isPrevious && shown === 'stopping' && expected === 'sick');
       findings.demand(
-        isRight,
+        shown === expected,
         'wrong-health',
         `${client.name} takes the ${expected} ${id} for ${shown}`,
       );

@@ -2,7 +2,7 @@
  * In `checked-group`, health checks fail, flap, and hang, while members join, change, drain, and
  * die. Every process also follows the group. Each state that a member writes must follow from the
  * results of its checks. After the faults, all followers must avoid the sick members, and agree on
- * owners. Members of an earlier release have no check.
+ * owners.
  */
 import { MEMBER } from '../../../../../lib/core/table/schema.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
@@ -116,13 +116,11 @@ export class CheckedGroupWorkload implements Workload {
   async #join(client: SimulatedClient, world: World, images: Group): Promise<Membership> {
     this.#traffic.attempts += 1;
     const id = `member-${this.#traffic.attempts}`;
-    const check = client.isPrevious
-      ? undefined
-      : new UnsteadyCheck(client, new HealthRecord(id, this.#writes));
-    if (check !== undefined) this.#checks.set(id, check);
-    if (world.phase !== 'faulty') check?.keep('passes');
+    const check = new UnsteadyCheck(client, new HealthRecord(id, this.#writes));
+    this.#checks.set(id, check);
+    if (world.phase !== 'faulty') check.keep('passes');
     const timeoutMs = client.random.pick([undefined, 8_000]);
-    const checking = check && { check: check.run, timeoutMs };
+    const checking = { check: check.run, timeoutMs };
     const membership = await images.join({ id, leaseMs: this.#habits.leaseMs, ...checking });
     this.#traffic.grants += 1;
     return membership;

@@ -95,7 +95,7 @@ export class ClaimsWorkload implements Workload {
         await sleep(client.clock, thread.random.between(0, 8_000));
         await this.#use(log, thread, true);
       }
-      if (!client.lacks('claims')) await awaitExpiries(log.of(client.name), thread, this.#habits);
+      await awaitExpiries(log.of(client.name), thread, this.#habits);
     });
   }
 
@@ -117,10 +117,6 @@ export class ClaimsWorkload implements Workload {
   async #use(log: ClaimLog, thread: Thread, isCalm: boolean): Promise<void> {
     const { holdfast, client, world, random } = thread;
     const name = random.pick(NAMES);
-    // A release without claims uses a lock of the same name beside them.
-    if (client.lacks('claims')) {
-      return holdfast.lock(name).using(async () => {}, { timeoutMs: isCalm ? undefined : 5_000 });
-    }
     const isCold = random.chance(0.4);
     const offsetMs = isCold ? this.#drawClockError(random) : 0;
     const actor: Actor = {

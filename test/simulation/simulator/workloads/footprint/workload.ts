@@ -144,7 +144,7 @@ export class FootprintWorkload implements Workload {
     const hold = await loop.awaiting(acquire());
     this.#traffic.grants += 1;
     try {
-      if (client.lacks('when-ended') || random.chance(0.5)) {
+      if (random.chance(0.5)) {
         this.#traffic.forgotten += 1;
         await sleep(clock, random.between(0, 30_000));
       } else {

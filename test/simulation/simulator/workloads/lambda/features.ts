@@ -76,7 +76,6 @@ function visibleUntil({ world }: Call, ageMs: number): number {
 
 function expectFresh(call: Call, version: number, untilMs: number): void {
   if (!call.isUndisturbed() || !call.knowsAges) return;
-  if (call.world.exempts('stale-after-freeze', call.client)) return;
   const missed = [...call.record.published].find(
     ([newer, atMs]) => newer > version && atMs < untilMs,
   );
@@ -121,7 +120,7 @@ async function meet(
 
 async function passOn(call: Call): Promise<void> {
   const { holdfast, client, exports } = call;
-  const isLock = client.lacks('permit-exports') || client.random.chance(0.5);
+  const isLock = client.random.chance(0.5);
   const source = isLock
     ? holdfast.lock('lock')
     : api.semaphore(holdfast, 'api', { permits: PERMITS });
@@ -135,9 +134,8 @@ async function passOn(call: Call): Promise<void> {
   }
   const exported = exports.find((each) => 'lock' in each === isLock);
   if (exported === undefined) return;
-  const isNew = !client.lacks('repeatable-adoption');
-  if (isNew && client.random.chance(0.2)) return api.releaseExport(holdfast, exported);
-  const options = isNew ? { repeatable: client.random.chance(0.8) } : {};
+  if (client.random.chance(0.2)) return api.releaseExport(holdfast, exported);
+  const options = { repeatable: client.random.chance(0.8) };
   const hold = await api.adopt(holdfast, exported, options);
   await workAndMaybeRelease(call, isLock ? 'lock' : 'semaphore', hold);
 }
@@ -209,7 +207,6 @@ export const FEATURES: Readonly<Record<string, (call: Call) => Promise<unknown>>
     if (!stale) expectFresh(call, version, askedMs);
   }),
   flag: besidePublishers(async (call) => {
-    if (call.client.lacks('flags-in-lambda')) return;
     // The provider reads only documents of its own release.
     const { HoldfastProvider } = api.loadRelease(call.client.release);
     const askedMs = visibleUntil(call, MAX_AGE_MS + SHARED_READ_MS);
@@ -234,8 +231,7 @@ export const FEATURES: Readonly<Record<string, (call: Call) => Promise<unknown>>
     const untilMs = visibleUntil(call, 1_000);
     const { members } = await workers.view();
     const gone = members.find(({ id }) => (record.left.get(id) ?? untilMs) < untilMs);
-    const isExempt = !call.isUndisturbed() || world.exempts('stale-after-freeze');
-    if (!isExempt)
+    if (call.isUndisturbed())
       record.expect('freshness', !gone, `${call.name} saw ${gone?.id}, which had left`);
     const membership = await workers.join({ id: call.name });
     if (client.random.chance(0.3)) return;
@@ -252,8 +248,7 @@ export const FEATURES: Readonly<Record<string, (call: Call) => Promise<unknown>>
       await latch.countDown(call.name);
       await latch.wait();
     }),
-  async rateLimit({ holdfast, client, world, record }) {
-    if (client.lacks('rate-limits')) return;
+  async rateLimit({ holdfast, world, record }) {
     const calledMs = world.clock.monotonicMs();
     await api.rateLimit(holdfast, 'api', RATE).take('key');
     record.allowed.push({ calledMs, returnedMs: world.clock.monotonicMs(), units: 1 });

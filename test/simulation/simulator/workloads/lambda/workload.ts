@@ -66,7 +66,7 @@ export class LambdaWorkload implements Workload {
     // The other kinds need access to the internals of the instance.
     const kind = client.isPrevious ? 'plain' : random.pick(['plain', 'overlapping', 'snapshot']);
     const deployment: Deployment = {
-      isWrapped: !client.lacks('handler-wrapper') && random.chance(0.7),
+      isWrapped: random.chance(0.7),
       timeoutMs: random.pick([3_000, 10_000, 40_000]),
       frozenClock: random.pick(['runs', 'stops'] as const),
       concurrency: kind === 'overlapping' ? 8 : 1,
@@ -80,7 +80,7 @@ export class LambdaWorkload implements Workload {
       await sleep(client.clock, logUniform(random, 10, this.#gapMsMax));
     }
     fn.kill();
-    if (!client.lacks('handler-wrapper')) await this.#checkInCalm(client, world, deployment);
+    await this.#checkInCalm(client, world, deployment);
   }
 
   onChange({ pk, sk, attributes }: RowChange): void {
@@ -173,7 +173,6 @@ export class LambdaWorkload implements Workload {
       this.#expect(error);
     }
     if (last === undefined || last.hangs || !last.call.isUndisturbed()) return;
-    if (last.call.world.exempts('waits-past-deadline', client)) return;
     this.#record.expect('deadline', !hasTimedOut, `${last.call.name} timed out in ${feature}`);
   }
 

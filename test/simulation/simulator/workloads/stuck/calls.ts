@@ -29,10 +29,7 @@ export const CALLS = {
   permit: ({ holdfast }, work, options) =>
     semaphore(holdfast, 'it', { permits: 1 }).using((hold) => work(hold as Hold), options),
   lead: ({ holdfast, name }, work, options) => holdfast.election('it').lead(name, work, options),
-  keep: ({ holdfast, client }, work, options) =>
-    client.lacks('kept-slots')
-      ? sleep(client.clock, TURN_MS)
-      : slots(holdfast, 'it', { size: 1 }).keep(work, options),
+  keep: ({ holdfast }, work, options) => slots(holdfast, 'it', { size: 1 }).keep(work, options),
   once: ({ holdfast }, work, options) => once(holdfast, 'it', work, { ...options, keepMs: 0 }),
   partitions: ({ holdfast, client }, work, options) => {
     const stop = new AbortController();

@@ -2,7 +2,7 @@
  * In `stuck`, the callbacks of one of nine calls with `stuckAfterMs` report progress, hang for
  * good, hang until their signal aborts, or wake late and write on. Each must lose its hold exactly
  * at its limit, and keep the time that it was promised. Fenced writes stay in order, and after the
- * faults every call ends. Callbacks of an earlier release have no limit.
+ * faults every call ends.
  */
 import { aborted } from '../../../../../lib/core/util/abort.ts';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
@@ -60,18 +60,13 @@ export class StuckWorkload implements Workload {
   }
 
   async #use(thread: Thread): Promise<void> {
-    const stuckAfterMs = thread.client.lacks('stuck-limits') ? undefined : this.#limitMs;
+    const stuckAfterMs = this.#limitMs;
     const work = (hold: Hold) => {
       const run = this.#record.begin(thread, hold, stuckAfterMs);
       return this.#work(thread, hold, run).finally(run.end);
     };
-    const options = { leaseMs: this.#habits.leaseMs, ...(stuckAfterMs && { stuckAfterMs }) };
-    try {
-      await CALLS[this.#call](thread, work, options);
-    } catch (error) {
-      // The first releases restore the stored error of a stuck run as a plain one.
-      if (!thread.client.isPrevious || !`${error}`.includes('reportProgress()')) throw error;
-    }
+    const options = { leaseMs: this.#habits.leaseMs, stuckAfterMs };
+    await CALLS[this.#call](thread, work, options);
   }
 
   async #work({ name, client, world, random }: Thread, hold: Hold, run: Run): Promise<void> {
@@ -82,7 +77,7 @@ export class StuckWorkload implements Workload {
       await pause(0.9 * this.#limitMs);
       run.reportProgress();
     }
-    const fate = client.lacks('stuck-limits') ? 'healthy' : random.pick(FATES);
+    const fate = random.pick(FATES);
     this.#fates[fate] += 1;
     // Asks for the remaining time just before the limit, when the promise reaches furthest.
     client.clock.startTimer(0.99 * this.#limitMs, run.observe);
