@@ -16,7 +16,6 @@ const SHOP_SOURCES = [SHOP, `${SHOP}/src`, `${SHOP}/test`].flatMap((folder) =>
 /** Each file's path in the repository, and its page's path on the site. */
 export const OUTSIDE_PAGES = [
   { file: 'CHANGELOG.md', page: 'changelog.md' },
-  { file: 'UPGRADING.md', page: 'upgrading.md' },
   { file: `${SHOP}/README.md`, page: `${SHOP}/index.md` },
   ...SHOP_SOURCES.map((file) => ({ file, page: file.replace(/\.ts$/, '.md') })),
 ];

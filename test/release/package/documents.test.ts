@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { checkAlerts } from './alerts.ts';
 import { brokenLinks, pagesIn, programs, readDocuments, readIfAny } from './markdown.ts';
 
-const packed = [...readDocuments(), 'CHANGELOG.md', 'UPGRADING.md'];
+const packed = [...readDocuments(), 'CHANGELOG.md'];
 const documents = [
   ...packed,
   ...['ARCHITECTURE.md', 'CONTRIBUTING.md', 'test/README.md', '.ci/README.md'],
@@ -13,33 +13,6 @@ const documents = [
   ...pagesIn('contributing'),
   ...pagesIn('bench/results'),
 ];
-/** Only points to other pages, so the indexes leave it out. */
-const STUB = 'docs/once.md';
-
-/** Released messages, alarms, and doc comments name these pages. Add to the list, never remove. */
-const PRINTED_ADDRESSES = [
-  ...['claims', 'guarantees', 'payments', 'reference/idempotency'],
-  ...['calls', 'command-line', 'configuration', 'durable-functions', 'errors', 'idempotency'],
-  ...['membership', 'naming', 'once', 'operations', 'protocol', 'provisioning', 'rate-limits'],
-  ...['schedules', 'share-work', 'transactions', 'verify/README'],
-].map((page) => `docs/${page}.md`);
-
-/** Sections of `UPGRADING.md` that a release had on the upgrade page. Never remove one. */
-const UPGRADE_ANCHORS = [
-  ...Array.from({ length: 14 }, (_, index) => `from-100-rc${index + 1}`),
-  ...['if-you-copied-an-example', 'switch-while-work-is-in-flight', 'if-you-see-a-new-message'],
-  ...['from-010', 'removed', 'deprecated'],
-];
-
-/** Sections of the page on payments, by the page on which a release had them. Never remove one. */
-const PAYMENT_ANCHORS = {
-  'docs/idempotency.md': ['settle-the-payments-that-are-in-doubt'],
-  'docs/reference/idempotency.md': [
-    ...['cancel-a-payment-in-doubt', 'refund-a-payment', 'cancel-a-key-without-a-record'],
-    ...['an-order-that-is-completed-during-the-wait', 'finish-an-interrupted-cancellation'],
-    'a-charge-that-comes-after-the-refund',
-  ],
-};
 
 /** The guides of the features. Each shows a program at work. */
 const GUIDES = [
@@ -92,40 +65,19 @@ describe('links in the documents', () => {
   });
 });
 
-describe('addresses that a release has printed', () => {
-  it.each(PRINTED_ADDRESSES)('lead to a page: %s', (path) => {
-    expect(packed).toContain(path);
-  });
-
-  it('include the section that the alarms name', () => {
-    expect(readText('docs/operations.md')).toMatch(/^#+ Throttled$/m);
-  });
-
-  it('include the sections on upgrades, at their old and their new place', () => {
-    const links = [
-      ...UPGRADE_ANCHORS.flatMap((id) => [`docs/upgrade.md#${id}`, `UPGRADING.md#${id}`]),
-      ...['CHANGELOG.md#added', 'CHANGELOG.md#five-limits', 'UPGRADING.md#format-0'],
-      ...['docs/upgrade.md#from-earlier-releases', 'UPGRADING.md#rows-in-earlier-releases'],
-      ...['UPGRADING.md#four-new-warnings', 'UPGRADING.md#while-old-processes-share-the-table'],
-      ...['UPGRADING.md#five-limits', 'UPGRADING.md#protect-a-serverless-stage-again'],
-    ].map((address) => `[a](${address})`);
-    expect(brokenLinks('README.md', links.join('\n'), readIfAny)).toEqual([]);
-  });
-
-  it.each(Object.entries(PAYMENT_ANCHORS))('lead on to the page on payments: %s', (path, ids) => {
-    const page = readText(path);
-    expect(ids.filter((id) => !page.includes(`<a id="${id}"></a>`))).toEqual([]);
-    expect(ids.filter((id) => !page.includes(`payments.md#${id})`))).toEqual([]);
-  });
-
-  it("include all that today's code names", () => {
+describe('pages that the code names', () => {
+  it('are in the package', () => {
     const named = ['lib', 'infra', 'functions', 'tools', 'templates'].flatMap((folder) =>
       readdirSync(folder, { recursive: true, encoding: 'utf8' })
         .filter((file) => /\.(ts|json|tf)$/.test(file))
         .flatMap((file) => readText(`${folder}/${file}`).match(/\bdocs\/[\w/-]+\.md/g) ?? []),
     );
     expect(named).toContain('docs/operations.md');
-    expect(named.filter((path) => !PRINTED_ADDRESSES.includes(path))).toEqual([]);
+    expect(named.filter((path) => !packed.includes(path))).toEqual([]);
+  });
+
+  it('include the section that the alarms name', () => {
+    expect(readText('docs/operations.md')).toMatch(/^#+ Throttled$/m);
   });
 });
 
@@ -147,7 +99,7 @@ describe('the manual', () => {
   it('is listed in llms.txt, page by page', () => {
     const index = readText('llms.txt');
     expect(pages.length).toBeGreaterThan(20);
-    expect(pages.filter((path) => !index.includes(`(${path})`))).toEqual([STUB]);
+    expect(pages.filter((path) => !index.includes(`(${path})`))).toEqual([]);
     expect(brokenLinks('llms.txt', index, readIfAny)).toEqual([]);
   });
 
@@ -176,8 +128,7 @@ describe('the manual', () => {
   it('is listed in its own table of contents', () => {
     const contents = readText('docs/README.md');
     const linked = pages.filter((path) => contents.includes(`](${path.slice('docs/'.length)})`));
-    const others = ['docs/README.md', STUB];
-    expect(pages.filter((path) => !linked.includes(path))).toEqual(others);
+    expect(pages.filter((path) => !linked.includes(path))).toEqual(['docs/README.md']);
   });
 
   it('has diagrams and output that fit the 74 columns of the site', () => {

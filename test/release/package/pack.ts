@@ -6,7 +6,7 @@ import { runOrThrow } from '../../support/system/processes.ts';
 /** Files and folders that the package contains as they are, without a build. */
 const PAPERS = [
   ...['LICENSE', 'NOTICE', 'llms.txt', 'docs', 'examples/serverless'],
-  ...['README.md', 'CHANGELOG.md', 'UPGRADING.md'],
+  ...['README.md', 'CHANGELOG.md'],
 ];
 
 /** What running the example leaves in its folder, and the package must not contain. */

@@ -35,7 +35,7 @@ const PACKED = [
   /^dist\/console\/(index\.html|icon\.svg|page\.(css|js))$/,
   /^dist\/handlers\/\w+\/handler\.mjs$/,
   /^templates\/(\w+\.json|terraform\/main\.tf)$/,
-  /^(package\.json|llms\.txt|LICENSE|NOTICE|(README|CHANGELOG|UPGRADING)\.md)$/,
+  /^(package\.json|llms\.txt|LICENSE|NOTICE|(README|CHANGELOG)\.md)$/,
   /^docs\/(?!api\/|site\/).*\.md$/,
   /^docs\/images\/[\w-]+\.(png|svg)$/,
   /^examples\/serverless\/(README\.md|(cdk|package|tsconfig)\.json|((src|test)\/)?[\w.-]+\.ts)$/,
