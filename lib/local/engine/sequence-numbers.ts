@@ -16,7 +16,7 @@ export class SequenceNumbers {
    * the clock back.
    */
   static async open({ store }: Dynalite, clock: Clock): Promise<SequenceNumbers> {
-    // The data of an older release has no stored number.
+    // A directory has no stored number before its first stream record, or if it is from an old release.
     const stored = BigInt(`${(await store.db.get(KEY))?.last?.N ?? 0}`);
     const time = BigInt(Math.floor(clock.wallMs())) * 1_000n;
     return new SequenceNumbers(stored > time ? stored : time);

@@ -18,7 +18,7 @@ export interface Layout {
   readonly shards: number;
 }
 
-/** The only holder in the row. Releases that know no shards show its label to operators. */
+/** The only holder in the row. Its id is stored for good, so it must never change. */
 export const PLACEHOLDER_ID = 'sharded: upgrade Holdfast to see its holders/shards';
 
 /**

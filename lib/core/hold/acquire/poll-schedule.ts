@@ -97,7 +97,7 @@ export class PollSchedule {
   /** Notes a place in the queue. */
   queued(place: number, nowMs: number): void {
     if (this.#joined === undefined) {
-      // Tickets don't count the waiters of 1.0.0-rc.1. With those ahead, grants come faster.
+      // Only a slow queue has this many places, so the pace that tickets have shown doesn't apply.
       if (place > 2 * PLACE_OF_ENTRY) this.#crowdMsPerGrant &&= SHORTEST_MS;
       this.#joined = { place, atMs: nowMs };
       this.#startAt(place, nowMs);

@@ -17,8 +17,8 @@ const REVISING = 'revision = revision + :one, event = :event';
  * The size is still the one that was seen, so adding the difference gives the right one.
  *
  * - `resizedAt`: no resize has come between. So a second copy does not add it twice.
- * - `sizes[0]`: nor has one of 1.0.0-rc.3, which doesn't write `resizedAt`.
- * - `changedAt`: a late copy must not undo those resizes of earlier releases that leave no trace.
+ * - `sizes[0]`: the same, for a row from 1.0.0-rc.3, which has `sizes` but no `resizedAt`.
+ * - `changedAt`: limits how late a copy of the request can still apply.
  */
 const SAME_SIZE =
   '(attribute_not_exists(resizedAt) OR resizedAt <= :seen) AND ' +

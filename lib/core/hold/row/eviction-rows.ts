@@ -28,7 +28,6 @@ export interface EvictionRecord {
 
 export const ENDING = 'ending';
 
-// The separate partition also keeps endings from older releases, which don't know them.
 /**
  * Endings have a partition of their own, so the row of a hold does not grow. Tokens have the same
  * number of digits, so the newest hold sorts last.

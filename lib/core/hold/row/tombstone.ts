@@ -5,7 +5,7 @@ import type { Amendment } from './statements.ts';
 /**
  * An operator ends an unbound hold by renaming its entry. The tombstone keeps the units taken until
  * the lease is over, or until the holder has learned of it and removes it. A new name, not a flag,
- * because that also makes DynamoDB refuse the binds and guards of 1.0.0-rc.1.
+ * because that also makes DynamoDB refuse each bind and guard, which name the entry.
  */
 const SUFFIX = '!ended';
 /** The row remembers this many ended holds, so that their releases can report the loss. */

@@ -74,7 +74,7 @@ function catchUpSince(
   return since;
 }
 
-/** 1.0.0-rc.1 stores no expression, so only its runs can show that it had another one. */
+/** A schedule from 1.0.0-rc.1 has no stored expression, so only its runs can show another one. */
 function fitsHistory(dueAfter: DueAfter, { runs }: Schedule): boolean {
   const scheduled = runs.filter((run) => run.requestedAt === undefined);
   const times = new Set(scheduled.map((run) => run.dueAt));
