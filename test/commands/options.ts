@@ -1,5 +1,6 @@
 /** The flags that the long checks share. A wrong value throws a `RangeError` that names its flag. */
 import { Option } from '@commander-js/extra-typings';
+import { LATEST_RELEASE, type Release } from '../support/git/releases.ts';
 import { wholeNumber } from '../support/runner/whole-number.ts';
 
 /** The value of `--seeds`. Without `last`, the check's size decides where they end. */
@@ -48,6 +49,11 @@ export function pattern(name: string, given: string): RegExp {
   } catch {
     throw new RangeError(`${name} takes a regular expression, not '${given}'.`);
   }
+}
+
+export function release(name: string, given: string): Release {
+  if (given === LATEST_RELEASE) return given;
+  throw new RangeError(`${name} takes only ${LATEST_RELEASE}, not '${given}'.`);
 }
 
 export function readSeeds(name: string, given: string): Seeds {

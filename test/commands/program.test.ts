@@ -150,7 +150,6 @@ describe('published figures', () => {
     'proof --count 4999',
     'proof --executions 10',
     'proof --seeds 1..3',
-    'proof --sample',
     'proof:processes --kills 299',
     'proof:processes --stops 149',
     'proof:transactions --count 499',

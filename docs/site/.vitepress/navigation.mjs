@@ -6,10 +6,7 @@ import { listImports, ROOT } from '../imports.mjs';
 /** @import { DefaultTheme } from 'vitepress' */
 /** @typedef {{ text: string, items: { text: string, link: string }[] }} Group */
 
-const RELEASES = [
-  { text: 'Changelog', link: '/changelog' },
-  { text: 'Upgrade steps', link: '/upgrading' },
-];
+const RELEASES = [{ text: 'Changelog', link: '/changelog' }];
 
 /**
  * @param {string} version of the package

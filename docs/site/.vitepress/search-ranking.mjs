@@ -37,7 +37,7 @@ export const searchOptions = {
     const isApi = address.includes('/api/holdfast');
     const depth = Array.isArray(stored?.titles) ? stored.titles.length : 0;
     // The notes on releases name many features, but describe what earlier releases did.
-    if (depth > 0 && /\/(changelog|upgrading)\.html/.test(address)) return 0.15;
+    if (depth > 0 && /\/changelog\.html/.test(address)) return 0.15;
     // The first title of an API page is its import, so a symbol is at depth 1, and a member at 2.
     const isMember = isApi && depth > 1;
     const isGuide = !isApi && depth === 0 && !address.includes('/reference/');

@@ -7,7 +7,6 @@ import { ROOT } from '../imports.mjs';
 const SAMPLES = {
   'locks.html': 'errors.html',
   'changelog.html': 'errors.html',
-  'upgrading.html': 'errors.html',
   'errors.html': 'locks.html',
   'reference/groups.html': 'locks.html',
   'api/holdfast.html': 'locks.html',
