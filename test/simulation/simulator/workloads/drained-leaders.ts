@@ -64,7 +64,6 @@ export class DrainedLeadersWorkload implements Workload {
   }
 
   async program(client: SimulatedClient, world: World): Promise<void> {
-    if (this.#call === 'keep' && client.lacks('kept-slots')) return;
     for (let number = 0; world.phase !== 'ending'; number += 1) {
       await this.#serve({
         client,
