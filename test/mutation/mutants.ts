@@ -39,6 +39,7 @@ import { LOCKS_EXPORTS_MUTANTS } from './mutants/locks/exports.ts';
 import { LOCKS_SHARDS_MUTANTS } from './mutants/locks/shards.ts';
 import { LOCKS_MUTANTS } from './mutants/locks.ts';
 import { NAMING_MUTANTS } from './mutants/naming.ts';
+import { STORED_MUTANTS } from './mutants/stored.ts';
 import { TESTING_MUTANTS } from './mutants/testing.ts';
 import { TRANSACTION_GROUP_COMMIT_MUTANTS } from './mutants/transaction/group-commit.ts';
 import { TRANSACTION_SCHEMA_MUTANTS } from './mutants/transaction/schema.ts';
@@ -46,7 +47,7 @@ import { TRANSACTION_MUTANTS } from './mutants/transaction.ts';
 
 /**
  * All planted bugs. Each has a test that finds it. A bug is in the file that is named after the folder
- * of the code that it changes.
+ * of the code that it changes, except for those of `stored.ts`.
  */
 export const MUTANTS = [
   ...API_MUTANTS,
@@ -90,6 +91,7 @@ export const MUTANTS = [
   ...LOCKS_EXPORTS_MUTANTS,
   ...LOCKS_SHARDS_MUTANTS,
   ...NAMING_MUTANTS,
+  ...STORED_MUTANTS,
   ...TESTING_MUTANTS,
   ...TRANSACTION_MUTANTS,
   ...TRANSACTION_GROUP_COMMIT_MUTANTS,

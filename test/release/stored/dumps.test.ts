@@ -1,0 +1,137 @@
+/** Today's code opens what each release of format 1 has stored, and goes on with its work. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeEach, describe, expect, test } from 'vitest';
+import type { Attributes } from '../../../lib/core/table/attribute.ts';
+import { inspect } from '../../../tools/admin/inspect.ts';
+import { expectFound } from '../../mutation/control.ts';
+import { loadLibrary } from '../../mutation/load.ts';
+import { LATEST_RELEASE } from '../../support/git/releases.ts';
+import { captureWarnings } from '../../support/stage/warnings.ts';
+import { makeProject } from '../../support/system/project-folder.ts';
+import { DatedTable } from './dated-table.ts';
+import { FORMAT_0_RELEASE, listDumps, nameOfRow, pathOfDump, readDump, writeDump } from './dump.ts';
+import { HOUR_MS, TABLE } from './feature.ts';
+import { FEATURES } from './features.ts';
+import { openDirectory } from './local-directory.ts';
+import { openFeatures, writeFeatures } from './scenes.ts';
+
+const RELEASES = listDumps().filter((release) => release !== FORMAT_0_RELEASE);
+const AT_ONCE = ['at once', 0] as const;
+const LATER = ['after six hours', 6 * HOUR_MS] as const;
+
+/**
+ * Rows that no call has to read again: the lock of a run that has ended, the marker of a
+ * transaction without a key, the session of an evicted holder, and a cache.
+ */
+const SPENT = /\/ (hold#once|run#\d+|cache)$|#transaction#[\w-]{16} |#session#evicted\//;
+
+const SLOW_MACHINE = { timeout: 120_000 };
+
+const library = await loadLibrary();
+const latest = readDump(LATEST_RELEASE);
+const table = await DatedTable.start(latest.dumpedAt);
+afterAll(() => table[Symbol.asyncDispose]());
+// Dead holders and failed runs are worth a warning.
+beforeEach(() => void captureWarnings());
+
+/** Lists the rows in a response of the table. */
+function rowsIn(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return [];
+  if ('pk' in value && 'sk' in value) return [nameOfRow(value as Attributes)];
+  return Object.values(value).flatMap(rowsIn);
+}
+
+describe.each(RELEASES)('the dump of %s', SLOW_MACHINE, (release) => {
+  const rows = readDump(release);
+  const items = rows.tables[TABLE] ?? [];
+  const isAtEitherEnd = release === RELEASES[0] || release === LATEST_RELEASE;
+
+  test.each<readonly [string, number]>(isAtEitherEnd ? [AT_ONCE, LATER] : [AT_ONCE])(
+    'has features that go on %s',
+    async (_, downMs) => {
+      const seen = new Set<string>();
+      const onResult = (result: object) => rowsIn(result).forEach(seen.add, seen);
+      expect(await openFeatures({ library, release, rows, downMs, onResult })).toEqual({});
+      const unread = items.map(nameOfRow).filter((row) => !seen.has(row) && !SPENT.test(row));
+      if (downMs === 0) expect(unread).toEqual([]);
+    },
+  );
+
+  test("has no row that an operator's tools can't read", async () => {
+    const name = `dump-${release}`;
+    await table.create(name, items);
+    await using holdfast = table.open(name);
+    const { unreadable, held, groups, documents, schedules } = await inspect(holdfast);
+    expect(unreadable).toEqual([]);
+    for (const list of [held, groups, documents, schedules]) expect(list.length).toBeGreaterThan(1);
+  });
+
+  test("has a local table's directory that opens", () =>
+    openDirectory(library, rows.files, join(makeProject({}), 'data')));
+});
+
+test("today's code writes a dump with every feature, which opens", SLOW_MACHINE, async () => {
+  const folder = makeProject({});
+  const release = 'today';
+  writeDump({ release, commit: '', files: {}, ...(await writeFeatures(library, release)) }, folder);
+  const rows = readDump(release, folder);
+  expect(Object.keys(rows.answers)).toEqual(Object.keys(FEATURES));
+  expect(await openFeatures({ library, release, rows })).toEqual({});
+});
+
+describe('controls', () => {
+  test('each feature fails without its rows', async () => {
+    const rows = { ...latest, tables: {} };
+    const errors = await openFeatures({ library, release: LATEST_RELEASE, rows });
+    // The rows of these two must mean the same as no row.
+    const passing = Object.keys(latest.answers).filter((name) => !(name in errors));
+    expect(passing).toEqual(['a released lock', 'a deleted job']);
+  });
+
+  test.each([
+    [
+      'stored-waiter-never-lapses',
+      '1.0.0-rc.1',
+      'a lock with more waiters than its queue has places',
+      /timed out|not acquired|within/,
+    ],
+    [
+      'stored-rollout-forgotten',
+      '1.0.0-rc.1',
+      'a rollout that follows an aborted one',
+      /'new' to be 'old'/,
+    ],
+    [
+      'stored-abort-forgotten',
+      '1.0.0-rc.2',
+      'a rollout that follows an aborted one',
+      /to match object/,
+    ],
+  ] as const)('the bug %s shows in the dump of %s', async (bug, release, name, violation) => {
+    const dump = readDump(release);
+    const rows = { ...dump, answers: { [name]: dump.answers[name] } };
+    const errors = await openFeatures({ library: await loadLibrary(bug), release, rows });
+    expectFound(bug, errors[name], violation);
+  });
+
+  test('a directory fails without its log of writes', async () => {
+    const files = Object.entries(latest.files).filter(([name]) => !name.endsWith('.log'));
+    const opening = openDirectory(
+      library,
+      Object.fromEntries(files),
+      join(makeProject({}), 'data'),
+    );
+    await expect(opening).rejects.toMatchObject({ code: 'table-missing' });
+  });
+
+  test('a dump can be neither rewritten nor edited', () => {
+    const folder = makeProject({});
+    writeDump(latest, folder);
+    expect(readDump(LATEST_RELEASE, folder)).toEqual(latest);
+    expect(() => writeDump(latest, folder)).toThrow('EEXIST');
+    const path = pathOfDump(LATEST_RELEASE, folder);
+    writeFileSync(path, readFileSync(path, 'utf8').replace('Zoë', 'Zoe'));
+    expect(() => readDump(LATEST_RELEASE, folder)).toThrow('has been edited');
+  });
+});

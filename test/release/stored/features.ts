@@ -1,0 +1,32 @@
+import type { Feature } from './feature.ts';
+import { CONFIG } from './features/config.ts';
+import { EXPORTS } from './features/exports.ts';
+import { GROUPS } from './features/groups.ts';
+import { HOLDS } from './features/holds.ts';
+import { MEETINGS } from './features/meetings.ts';
+import { NAMING } from './features/naming.ts';
+import { ONCE } from './features/once.ts';
+import { SCHEDULES } from './features/schedules.ts';
+import { SENTINEL } from './features/sentinel.ts';
+import { SHARING } from './features/sharing.ts';
+import { TRANSACTIONS } from './features/transactions.ts';
+
+/** Dumps know a feature by its name, so never rename or remove one. */
+export const FEATURES: Readonly<Record<string, Feature>> = {
+  ...HOLDS,
+  ...EXPORTS,
+  ...MEETINGS,
+  ...CONFIG,
+  ...GROUPS,
+  ...SENTINEL,
+  ...NAMING,
+  ...ONCE,
+  ...SCHEDULES,
+  ...SHARING,
+  ...TRANSACTIONS,
+};
+
+/** Returns the number of a candidate for 1.0.0, and `Infinity` for any later release. */
+export function candidateOf(release: string): number {
+  return Number(/^1\.0\.0-rc\.(\d+)$/.exec(release)?.[1] ?? Infinity);
+}

@@ -1,0 +1,57 @@
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join, resolve } from 'node:path';
+import { buildSync } from 'esbuild';
+import type { handler } from '../../../functions/garbage/handler.ts';
+import type { Library } from '../../mutation/load.ts';
+import { extract } from '../../support/git/commits.ts';
+import { FORMAT_0_RELEASE } from './dump.ts';
+
+/** The entry points that store something. */
+const ENTRY_POINT =
+  /^\.(\/(config|group|local|naming|once|rate-limit|recipes|schedule|sharing|transaction))?$/;
+
+/** Where releases have had `runtimeOf`, which the sentinel needs. */
+const RUNTIMES = ['core/runtime/runtime', 'runtime/runtime', 'hold/runtime', 'runtime'];
+
+/** An earlier release has today's types, but lacks what is newer. */
+export interface LoadedRelease extends Library {
+  readonly version: string;
+  /** The function reads its settings from the environment when it is loaded. */
+  loadGarbageFunction(): { readonly handler: typeof handler };
+}
+
+/**
+ * Bundles a commit's sources, which is much faster than its build, and returns their exports. The
+ * bundle is below `.build/`, so it finds this repository's peers.
+ */
+export function loadRelease(commit: string): LoadedRelease {
+  const folder = resolve('.build/dumps', commit);
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  extract(commit, ['package.json', 'lib', 'functions'], folder);
+  const { exports, version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+  const entryPoints = Object.entries<{ default: string }>(exports)
+    .filter(([name]) => ENTRY_POINT.test(name))
+    .map(([, paths]) => `export * from '${paths.default.replace(/dist\/(.*)\.js$/, '$1.ts')}';`);
+  const runtime = RUNTIMES.map((path) => `./lib/${path}.ts`).find((path) =>
+    existsSync(join(folder, path)),
+  );
+  const functions = [
+    `export { runtimeOf } from '${runtime}';`,
+    "export { partsOf, serve } from './functions/sentinel/serve.ts';",
+    "export const loadGarbageFunction = () => require('./functions/garbage/handler.ts');",
+  ];
+  const contents = [...entryPoints, ...(version === FORMAT_0_RELEASE ? [] : functions)].join('\n');
+  const outfile = join(folder, 'release.cjs');
+  buildSync({
+    stdin: { contents, resolveDir: folder },
+    outfile,
+    bundle: true,
+    packages: 'external',
+    platform: 'node',
+    target: 'node20',
+    logLevel: 'error',
+  });
+  return { ...createRequire(outfile)(outfile), version };
+}
