@@ -18,7 +18,6 @@ test.each<[string, string | Uint8Array]>([
   ['bom.json', `\uFEFF${CLEAN}`],
   ['powershell.json', Buffer.from(`\uFEFF${CLEAN}`, 'utf16le')],
   ['big-endian.json', Buffer.from(`\uFEFF${CLEAN}`, 'utf16le').swap16()],
-  ['no-mark.json', Buffer.from(CLEAN, 'utf16le')],
   ['comments.json', '// a\n{"city": "München 🥨", /* b */ "zones": [1.0, 25e-1,],}'],
   ['plain.YML', '---\r# a\rcity: München 🥨\rzones:\r  - 0x1\r  - 2.50\r---\r'],
   ['merged.yaml', '<<: [{city: München 🥨, zones: &one 1}, {city: Bonn}]\nzones: [*one, 2.5]'],
@@ -53,9 +52,10 @@ test.each<[string, string | Uint8Array, string]>([
   ['tiny.json', '{"a": 1e-400}', 'key a: 1e-400 would become 0'],
   ['huge.json', '{"a": 1e400}', 'key a: 1e400 is not a number'],
   ['nan.yaml', 'a: .nan', 'key a: .nan is not a number'],
-  ['windows.json', Buffer.from('{\n"a": "ü"\n}', 'latin1'), 'line 2: the text is not valid UTF-8'],
-  ['cut.json', Buffer.from('\uFEFF{}', 'utf16le').subarray(0, 5), 'not valid UTF-16LE'],
-  ['utf32.json', Buffer.from([0xff, 0xfe, 0, 0, 0x31, 0, 0, 0]), 'UTF-32'],
+  ['windows.json', Buffer.from('{\n"a": "ü"\n}', 'latin1'), 'save it as UTF-8'],
+  ['no-mark.json', Buffer.from('{}', 'utf16le'), 'save it as text in UTF-8'],
+  ['cut.json', Buffer.from('\uFEFF{}', 'utf16le').subarray(0, 5), 'not valid UTF-8 or UTF-16'],
+  ['utf32.json', Buffer.from([0xff, 0xfe, 0, 0, 0x31, 0, 0, 0]), 'another encoding'],
   ['null.json', 'null', 'is null'],
   ['null.yaml', '~', 'is null'],
   ['empty.json', '// nothing', 'is empty'],
@@ -72,7 +72,7 @@ test.each<[string, string | Uint8Array, string]>([
   ['glob.yaml', 'a: *.png', 'names no anchor'],
   ['merge.yaml', '<<: 1', 'only maps'],
   ['cycle.yaml', '&a [*a]', 'nested too deeply'],
-  ['pasted.yaml', 'a:\u00a01\nb: 2', 'a:<no-break space>1'],
+  ['pasted.yaml', 'a:\u00a01\nb: 2', 'has a no-break space'],
   ['deep.yaml', `${'- '.repeat(20_000)}a\nb`, 'nested too deeply'],
   ['deep.json', '['.repeat(100_000), 'nested too deeply'],
   // The line shows that the parser stopped at the limit.
@@ -123,27 +123,24 @@ test.each<[string, (levels: number) => string]>([
 });
 
 test.each([
-  ['app.env', '# settings\nPORT=8080\nDEBUG=false\n', 'a .env file'],
-  ['.env.production', 'port=8080', 'a .env file'],
-  ['the input', 'export PORT=8080\r\nGREETING="a: b"', 'a .env file'],
-  ['the input', '# settings\nPORT=8080', 'a .env file'],
-  ['app.toml', '# settings\ntitle = "a"\n[server]\nport = 1', 'TOML'],
-  ['settings', '[server] # main\nport = 1', 'TOML or an INI file'],
-  ['app.ini', '; settings\n[server]\nport=1', 'an INI file'],
-  ['app.properties', '! settings\nserver.port 8080', 'a properties file'],
-  ['the input', 'server.port=8080\nserver.host=a', 'a properties file, TOML, or a .env file'],
-])('%s with %j is refused as %s, in either format', (name, text, found) => {
-  const message = `${name} looks like ${found}, but only JSON and YAML are accepted`;
-  expect(() => readDocument(text, { name, format: 'json' })).toThrow(message);
-  expect(() => readDocument(text, { name, format: 'yaml' })).toThrow(message);
+  '# settings\nTOKEN=secret\nDEBUG=false\n',
+  'export TOKEN=secret\r\nGREETING="a: b"',
+  'secret',
+  '# settings\ntoken = "secret"\n[server]\nport = 1',
+  '[secret] # main\ntoken = "secret"',
+  '; settings\n[server]\ntoken=secret',
+  '! settings\nserver.token secret',
+])('%j is refused in either format, and is not quoted', (text) => {
+  for (const name of ['a.json', 'a.yaml']) {
+    expect(() => read(name, text)).toThrow(/^a\.\w+, line \d: (?!.*secret).*(JSON|YAML)/s);
+  }
 });
 
 test.each([
   ['app.env', '{"PORT": 1}', { PORT: 1 }],
   ['app.env', '"PORT=1"', 'PORT=1'],
-  ['.env.yaml', 'some text', 'some text'],
   ['block.yaml', '|\n  A=1\n  B=2', 'A=1\nB=2\n'],
-  ['line.yaml', 'host=db port=5432', 'host=db port=5432'],
+  ['line.yaml', '"host=db port=5432"', 'host=db port=5432'],
 ])('%s with %j is not taken for another format', (name, text, value) => {
   expect(read(name, text).value).toEqual(value);
 });

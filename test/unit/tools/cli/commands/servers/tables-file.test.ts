@@ -99,7 +99,7 @@ test.each<[string, unknown, string?]>([
   ['CloudFormation', { Resources: { Orders: { Properties: INPUT } } }],
   ['named *.yaml', 'photos: [id]'],
   ['into one list', 'a: [id]\n---\nb: [id]', 'tables.yaml'],
-  ['looks like TOML', 'photos = ["id"]', 'tables.toml'],
+  ['Only JSON and YAML', 'photos = ["id"]', 'tables.toml'],
   ['larger than 1 MB', ' '.repeat(2 ** 20 + 1), 'tables.yaml'],
 ])('--tables says "%s", and shows the expected shape', async (cause, content, name) => {
   const { message } = await read(content, name).catch((error) => error);
