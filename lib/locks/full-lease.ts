@@ -35,6 +35,6 @@ export async function withFullLease(queue: LocalQueue, hold: Hold): Promise<Hold
   });
   hold.throwIfEnded();
   if (proposal?.entry.token !== hold.grant.entry.token) return hold;
-  hold.spend().handedOn();
+  hold.state.endAsConverted().handedOn();
   return queue.receive({ ...proposal, kind: 'granted', request: { ...request, id } });
 }

@@ -15,16 +15,19 @@ export interface NestedWaiter {
 /**
  * Decides if a waiter may pass the queue, because another one there, such as a writer, waits for
  * its holds. Nothing shows if its caller awaits it. Readers that only start each other would starve
- * the writer, so each pass in a chain waits longer, until the reader before it has ended first.
+ * the writer, so each link of a chain waits longer, until the reader before it has ended first.
  *
- * @returns the number of passes in the chain, including this one, or `undefined` if it must wait
+ * @returns how often the chain has overtaken, including this time, or `undefined` if it must wait
  */
 export function planOvertaking(row: Row, waiter: NestedWaiter): number | undefined {
-  const own = waiter.own.map(({ latest }) => latest).filter(({ ended }) => ended === undefined);
+  const own = waiter.own
+    .map(({ state }) => state.latest)
+    .filter(({ ended }) => ended === undefined);
   const others = row.free + unitsOf(row.holders) - unitsOf(own);
   const isStuck = own.length > 0 && row.queue.some(({ units }) => units > others);
   if (!isStuck || row.free < waiter.units) return undefined;
-  const passes = Math.min(...own.map(({ grant }) => grant.passes));
-  const isDue = passes === 0 || waiter.waitedMs >= FIRST_WAIT_MS * 2 ** (passes - 1);
-  return isDue ? passes + 1 : undefined;
+  const timesOvertaking = Math.min(...own.map(({ grant }) => grant.timesOvertaking));
+  const isDue =
+    timesOvertaking === 0 || waiter.waitedMs >= FIRST_WAIT_MS * 2 ** (timesOvertaking - 1);
+  return isDue ? timesOvertaking + 1 : undefined;
 }

@@ -1,4 +1,4 @@
-import type { Answer, Failed, Outcome } from '../table/engine.ts';
+import type { Answer, EngineResult, Failed } from '../table/engine.ts';
 import { onAbort } from '../util/abort.ts';
 import type { Timer } from '../util/clock.ts';
 import { Pacer } from './pacer.ts';
@@ -21,7 +21,7 @@ interface Read<Result> extends LeaseHint {
 }
 
 /** Sends a read, and hedges it if it times out on a table that may only be slow. */
-export function sendRead<Result extends Outcome>(
+export function sendRead<Result extends EngineResult>(
   parts: RequestParts,
   read: Read<Result>,
 ): Promise<OrFailed<Result>> {
@@ -61,7 +61,7 @@ function isWanted({ scopes }: RequestParts, kind: ReadKind, { sent, scope }: Tim
  * The caller sees one request, which began before all copies. So a response never passes for
  * fresher than it is, and never answers a caller who has asked later.
  */
-class Hedge<Result extends Outcome> implements Extension<OrFailed<Result>> {
+class Hedge<Result extends EngineResult> implements Extension<OrFailed<Result>> {
   readonly #parts: RequestParts;
   readonly #read: Read<Result>;
   readonly #timeout: Timeout;

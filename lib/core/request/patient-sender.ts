@@ -10,7 +10,7 @@ const SLOWDOWN_MAX = 5;
 const PAUSES = [1, 3, 8];
 
 /** A request with a large response calls `onProgress` whenever a part of the response arrives. */
-type Request<Reply> = (signal: AbortSignal, onProgress: () => void) => Promise<Reply>;
+type SendWithProgress<Reply> = (signal: AbortSignal, onProgress: () => void) => Promise<Reply>;
 type Probe = (signal: AbortSignal) => Promise<unknown>;
 
 /**
@@ -36,7 +36,7 @@ export class PatientSender {
    * fails if the probe has no response either, and otherwise starts over with longer pauses. Slow
    * responses extend all these times.
    */
-  async send<Reply extends object>(request: Request<Reply>): Promise<Reply | Failed> {
+  async send<Reply extends object>(request: SendWithProgress<Reply>): Promise<Reply | Failed> {
     let timeoutMs = Math.max(SLOWEST_RESPONSE_MS, SLOWDOWN_MAX * this.#lastResponseMs);
     const beganMs = this.#clock.monotonicMs();
     const over = new AbortController();

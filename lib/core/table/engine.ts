@@ -149,7 +149,7 @@ export interface Answer {
 }
 
 /** Result of any request. */
-export type Outcome = Answer & { readonly failure?: Failure };
+export type EngineResult = Answer & { readonly failure?: Failure };
 
 /** The request had no effect. */
 export interface Failed {
@@ -172,10 +172,10 @@ export interface Refused {
 }
 
 /** Result of {@link Engine.get}. */
-export type GetResult = Answer & Sight;
+export type GetResult = Answer & ItemReadResult;
 
 /** One item in the result of a read. */
-export type Sight =
+export type ItemReadResult =
   { readonly kind: 'found'; readonly item: Attributes } | { readonly kind: 'missing' } | Failed;
 
 /** Result of {@link Engine.batchGet}. */
@@ -184,7 +184,7 @@ export type BatchGetResult = Answer &
     | {
         readonly kind: 'read';
         /** In the order of the keys. Single items fail if the table's capacity is exhausted. */
-        readonly items: readonly Sight[];
+        readonly items: readonly ItemReadResult[];
       }
     | Failed
   );

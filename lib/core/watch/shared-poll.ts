@@ -1,15 +1,16 @@
 import type { Runtime } from '../runtime/runtime.ts';
-import type { ItemAddress, Sight } from '../table/engine.ts';
+import type { ItemAddress, ItemReadResult } from '../table/engine.ts';
 import { CacheRow } from './cache-row.ts';
 
 /** Head rows, as they were at the table's time `at` or later. */
 interface Copy {
   readonly at: number;
-  readonly sights: readonly Sight[];
+  /** The name is stored in the cache row, which other releases read. */
+  readonly sights: readonly ItemReadResult[];
 }
 
 /** Result of reading a head. It may be up to `ageMs` older than the request. */
-export type DatedSight = Sight & { readonly ageMs?: number };
+export type DatedReadResult = ItemReadResult & { readonly ageMs?: number };
 
 /** A miss reads and writes the copy in vain, which costs as much as polling this many rows. */
 const MISS_COST = 11;
@@ -40,7 +41,10 @@ export class SharedPoll {
   }
 
   /** @param addresses in the same order in every process */
-  async read(addresses: readonly ItemAddress[], maxAgeMs: number): Promise<readonly DatedSight[]> {
+  async read(
+    addresses: readonly ItemAddress[],
+    maxAgeMs: number,
+  ): Promise<readonly DatedReadResult[]> {
     const { client } = this.#runtime;
     const { time } = client;
     const cache = this.#cacheOf(addresses);

@@ -31,7 +31,9 @@ export function webAdapter(
     const { ended, broken, send } = holdBack(response);
     const awaitReleases = async () => {
       await broken;
-      await Promise.all(InvocationHolds.ofCurrent(runtime).map((hold) => hold.whenReleased()));
+      await Promise.all(
+        InvocationHolds.ofCurrent(runtime).map((hold) => hold.state.whenReleased()),
+      );
     };
     const serve = holdfast.handler(() => {
       next();

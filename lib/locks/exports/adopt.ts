@@ -142,7 +142,7 @@ class Adoption implements FailedAdoption {
       call.signal.throwIfAborted();
       const hold = this.#queue.receive(granted);
       // Marks the grant, so that its release does not pass it on to another caller in this process.
-      if (this.#isRepeatable) hold.check();
+      if (this.#isRepeatable) hold.state.guardCondition();
       return hold;
     } catch (error) {
       this.#failed.add(this);

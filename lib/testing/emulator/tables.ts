@@ -9,9 +9,9 @@ import type {
   Get,
   GetResult,
   ItemAddress,
+  ItemReadResult,
   Query,
   QueryResult,
-  Sight,
   Statement,
   TransactGetResult,
   TransactionResult,
@@ -140,7 +140,7 @@ export class MemoryTables {
       });
       checkItems(places);
       let [units, bytes] = [0, 0];
-      const items = places.map((target): Sight => {
+      const items = places.map((target): ItemReadResult => {
         const { row } = target;
         bytes += row?.bytes ?? 0;
         // DynamoDB leaves what doesn't fit unprocessed, as it does with what it throttles.

@@ -2,7 +2,11 @@
 
 import { type Attributes, textOfAttributes } from '../../../lib/core/table/attribute.ts';
 import type { HttpRequest } from '../../../lib/core/table/dynamo/attempt.ts';
-import { type Request, type Sender, WIRE_NAMES } from '../../../lib/core/table/dynamo/request.ts';
+import {
+  type DynamoRequest,
+  type Sender,
+  WIRE_NAMES,
+} from '../../../lib/core/table/dynamo/request.ts';
 import type { Failure, WriteStatement } from '../../../lib/core/table/engine.ts';
 import { MemoryTables } from '../../../lib/testing/emulator/tables.ts';
 import { type Actor, type Network, serviceError } from './network.ts';
@@ -10,7 +14,7 @@ import { type Actor, type Network, serviceError } from './network.ts';
 export const TABLE = 'memory';
 
 /** What the stack's roles allow. A retry that needs more would fail only on AWS. */
-const PERMISSIONS: Readonly<Record<string, readonly Request['operation'][]>> = {
+const PERMISSIONS: Readonly<Record<string, readonly DynamoRequest['operation'][]>> = {
   garbage: ['scan', 'delete', 'update', 'put'],
   sentinel: ['get', 'query', 'update', 'delete'],
 };
@@ -53,7 +57,7 @@ export function senderOf(tables: MemoryTables, network: Network, actor: Actor): 
   };
 }
 
-function execute(tables: MemoryTables, kind: Request['operation'], input: Input): object {
+function execute(tables: MemoryTables, kind: DynamoRequest['operation'], input: Input): object {
   const { Key: key, Item: item } = input;
   if (kind === 'get') return { Item: tables.peek({ table: TABLE, key }) };
   if (kind === 'scan') return scan(tables, input);

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Outcome } from '../../../lib/core/table/engine.ts';
+import type { EngineResult } from '../../../lib/core/table/engine.ts';
 import { MemoryEngine } from '../../../lib/testing/emulator/engine.ts';
 import { wholeNumber } from '../../support/runner/whole-number.ts';
 import type { Item, Key, WriteRequest } from '../../support/tables/language.ts';
@@ -115,7 +115,7 @@ async function endingOf(store: PlainTable, key: Key, each: RandomCase): Promise<
 class NoResponse extends Error {}
 
 /** Throws if the connection failed. An engine's own error, also a 500, has a date. */
-function answered<Result extends Outcome>(result: Result): Result {
+function answered<Result extends EngineResult>(result: Result): Result {
   const { failure, dateMs } = result;
   if (failure?.retryable && dateMs === undefined) throw new NoResponse(failure.message);
   return result;

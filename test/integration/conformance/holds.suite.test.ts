@@ -134,12 +134,12 @@ describe.each(ENGINES)('a hold on $name', (engine) => {
     const [holds] = open('a');
     const hold = await new Lock(holds as Holds, pk).acquire();
     const item = { pk: { S: pk }, sk: { S: 'data' } };
-    const statements = [{ kind: 'put', table: TABLE, item } as const, hold.check()];
+    const statements = [{ kind: 'put', table: TABLE, item } as const, hold.state.guardCondition()];
     const write = () => engineOf(running()).transactWrite(statements);
     expect((await write()).kind).toBe('applied');
     await hold.release();
     expect((await write()).kind).toBe('cancelled');
-    expect(() => hold.check()).toThrow('it was released');
+    expect(() => hold.state.guardCondition()).toThrow('it was released');
   });
 
   test('can be of permits, whose number can change', async () => {

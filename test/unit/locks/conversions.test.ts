@@ -203,7 +203,7 @@ describe('after a failed conversion', () => {
           'downgrade' in hold ? hold.downgrade() : hold.tryUpgrade().then(never, () => hold),
         );
         await stage.clock.advance(20_000);
-        const { kind } = stage.tables.transactWrite([reading.check()]);
+        const { kind } = stage.tables.transactWrite([reading.state.guardCondition()]);
         return {
           guardsAgain: kind === 'applied',
           letsOthersRead: (await stage.run(lock.read.explain())).free === 63,

@@ -1,9 +1,9 @@
 import type { TableClient } from '../../request/client.ts';
 import { NO_TIME } from '../../request/retry-loop.ts';
 import { type CallLimits, tryTwice } from '../../request/second-try.ts';
-import type { Failure, Sight } from '../../table/engine.ts';
+import type { Failure, ItemReadResult } from '../../table/engine.ts';
 import { thinOut } from '../../util/thin-out.ts';
-import type { SessionSight } from '../decide.ts';
+import type { KnownSession } from '../decide.ts';
 import { endSession, type SessionRow, sessionRowOf } from './session-rows.ts';
 
 /** Beyond this, some are forgotten, and looked up again when needed. */
@@ -12,14 +12,14 @@ const KNOWN_MAX = 10_000;
 /** Last known states of other processes' sessions. */
 export class OtherSessions {
   readonly #client: TableClient;
-  readonly #known = new Map<string, SessionSight>();
+  readonly #known = new Map<string, KnownSession>();
   readonly #expiring = new Map<string, Promise<Failure | undefined>>();
 
   constructor(client: TableClient) {
     this.#client = client;
   }
 
-  get known(): ReadonlyMap<string, SessionSight> {
+  get known(): ReadonlyMap<string, KnownSession> {
     return this.#known;
   }
 
@@ -43,7 +43,7 @@ export class OtherSessions {
       for (const [at, id] of unasked.entries()) {
         void this.#share(
           id,
-          reading.then((sights) => this.#expire(id, sights[at])),
+          reading.then((results) => this.#expire(id, results[at])),
         );
       }
     }
@@ -56,12 +56,13 @@ export class OtherSessions {
     return expiring;
   }
 
-  /** @param sight the row from a batch, which DynamoDB may have left unprocessed */
-  async #expire(id: string, sight?: Sight): Promise<Failure | undefined> {
+  /** @param readResult the row from a batch, which DynamoDB may have left unprocessed */
+  async #expire(id: string, readResult?: ItemReadResult): Promise<Failure | undefined> {
     const { time } = this.#client;
     const address = this.#client.sessionAddressOf(id);
     // A read is cheap, and nearly always shows that the session is alive.
-    const seen = parseSight(sight) ?? (await this.#client.read(address, false, sessionRowOf));
+    const seen =
+      parseReadResult(readResult) ?? (await this.#client.read(address, false, sessionRowOf));
     if ('failure' in seen) return seen.failure;
     if (this.#note(id, seen.row)) return undefined;
     // An outdated read does no harm: the write checks again that the session has expired.
@@ -106,10 +107,12 @@ export class OtherSessions {
 }
 
 /** Returns `undefined` if the row needs a read of its own, which also reports an invalid row. */
-function parseSight(sight: Sight | undefined): { row: SessionRow | undefined } | undefined {
-  if (sight === undefined || sight.kind === 'failed') return undefined;
+function parseReadResult(
+  readResult: ItemReadResult | undefined,
+): { row: SessionRow | undefined } | undefined {
+  if (readResult === undefined || readResult.kind === 'failed') return undefined;
   try {
-    return { row: sight.kind === 'found' ? sessionRowOf(sight.item) : undefined };
+    return { row: readResult.kind === 'found' ? sessionRowOf(readResult.item) : undefined };
   } catch {
     return undefined;
   }

@@ -17,9 +17,9 @@ import type {
   BatchGetResult,
   Failure,
   ItemAddress,
+  ItemReadResult,
   Query,
   QueryResult,
-  Sight,
   Statement,
   TransactGetResult,
   TransactionResult,
@@ -53,7 +53,7 @@ export async function batchGet(
   const unread = new Set(
     UnprocessedKeys[table]?.Keys?.map((key) => textOfAttributes(key as Attributes)),
   );
-  const items = keys.map((key): Sight => {
+  const items = keys.map((key): ItemReadResult => {
     const text = textOfAttributes(key);
     const item = found.get(text);
     if (item !== undefined) return { kind: 'found', item: item as Attributes };

@@ -54,7 +54,7 @@ export const JOBS_MUTANTS = [
     name: 'job-kept-by-its-caller',
     realBug: 'a lock that arrives after its once was aborted is never released inside using()',
     file: 'lib/extras/jobs/job-hold.ts',
-    find: ' && this.callback.holds.includes(this)',
+    find: ' && callback.holds.includes(this)',
     replace: '',
   },
   {

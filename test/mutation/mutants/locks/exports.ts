@@ -131,7 +131,7 @@ export const LOCKS_EXPORTS_MUTANTS = [
     name: 'exporter-keeps-its-lease',
     realBug: 'a hold outlives its shorter export when the response is lost',
     file: 'lib/locks/exports/portable.ts',
-    find: 'hold.spend();',
+    find: 'hold.state.endAsConverted();',
     replace: '',
   },
   {

@@ -4,7 +4,7 @@ import {
   decide,
   HOLDERS_MAX,
   type Knowledge,
-  type SessionSight,
+  type KnownSession,
 } from '../../../../lib/core/hold/decide.ts';
 import { NO_HAND_OVER } from '../../../../lib/core/hold/row/presence.ts';
 import type { Holder, Row, Waiter } from '../../../../lib/core/hold/row/rows.ts';
@@ -19,7 +19,7 @@ function contender(more: Partial<Contender> = {}): Contender {
 }
 
 /** Knowledge at `NOW`, with an error of half a second. */
-function known(sessions: Readonly<Record<string, SessionSight>> = {}): Knowledge {
+function known(sessions: Readonly<Record<string, KnownSession>> = {}): Knowledge {
   return {
     time: { earliest: NOW - 500, latest: NOW + 500 },
     nowMs: 50_000,

@@ -49,7 +49,7 @@ guarantee(
     void tick();
     await stage.until(() => holds.length === 5);
     let depth = 0;
-    for (let each = holds[4]?.callback; each; each = each.outer) depth += 1;
+    for (let each = holds[4]?.state.callback; each; each = each.outer) depth += 1;
     return depth <= 4;
   },
 );

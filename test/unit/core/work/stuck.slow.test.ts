@@ -25,7 +25,7 @@ for (const kind of ['using', 'once'] as const) {
       const openTimers = watchTimers(clock);
       const references: WeakRef<object>[] = [];
       const work = (hold: Hold) => {
-        references.push(new WeakRef(hold), new WeakRef(hold.callback?.outer as object));
+        references.push(new WeakRef(hold), new WeakRef(hold.state.callback?.outer as object));
         return hang();
       };
       const options = { stuckAfterMs: 1_000 };

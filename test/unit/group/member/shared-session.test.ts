@@ -16,7 +16,7 @@ async function memberWithLock(library?: Library) {
 
 type Scene = Awaited<ReturnType<typeof memberWithLock>>;
 
-const abandon = ({ hold }: Scene) => hold.abandon();
+const abandon = ({ hold }: Scene) => hold.state.abandon();
 
 function jump({ a, hold }: Scene) {
   a.clock.stepWall(60_000);
