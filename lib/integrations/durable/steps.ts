@@ -37,7 +37,7 @@ export interface StoredError {
   readonly [field: string]: unknown;
 }
 
-export type Outcome<Value> = { readonly value: Value } | { readonly error: StoredError };
+export type StepOutcome<Value> = { readonly value: Value } | { readonly error: StoredError };
 
 /** Each retry is a billed operation, and usually an invocation. */
 const BACKOFF = { firstMs: 2_000, longestMs: 60_000 } as const;
@@ -59,9 +59,9 @@ export function runStep<Value>(
   client: TableClient,
   { name, retriesUntil }: { readonly name: string; readonly retriesUntil: number },
   work: () => Promise<Value>,
-): PromiseLike<Outcome<Value>> {
+): PromiseLike<StepOutcome<Value>> {
   const { clock } = client;
-  const attempt = async (): Promise<Outcome<Value>> => {
+  const attempt = async (): Promise<StepOutcome<Value>> => {
     try {
       return { value: await work() };
     } catch (error) {

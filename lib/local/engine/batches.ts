@@ -3,10 +3,10 @@ import { resolveTableName } from '../../core/table/table-name.ts';
 import { BATCH_BYTES_MAX } from '../../testing/emulator/limits.ts';
 import { checkTableName } from '../../testing/emulator/table-name.ts';
 import { reportCapacity, reportCollections } from './consumed.ts';
-import { Draft, shareAnItem } from './draft.ts';
+import { OperationDraft, shareAnItem } from './draft.ts';
 import type { Dynalite, Message } from './dynalite.ts';
-import { type Outcome, runOnItem } from './items.ts';
-import { parseRequest, type Request } from './request.ts';
+import { type OperationOutcome, runOnItem } from './items.ts';
+import { type ParsedRequest, parseRequest } from './request.ts';
 
 const READS_MAX = 100;
 const WRITES_MAX = 25;
@@ -14,18 +14,18 @@ const WRITES_MAX = 25;
 /** One item of a batch. `name` is its table as the input has it, which may be an ARN. */
 interface Part {
   readonly name: string;
-  readonly request: Request;
+  readonly request: ParsedRequest;
 }
 
 /** Returns the store that serves a request. */
-type SourceOf = (request: Request) => Dynalite;
+type SourceOf = (request: ParsedRequest) => Dynalite;
 
 /** Runs a `BatchGetItem`. What doesn't fit into the response is returned as unprocessed. */
 export async function readBatch(
   dynalite: Dynalite,
   given: Message,
   sourceOf: SourceOf,
-): Promise<Outcome> {
+): Promise<OperationOutcome> {
   const input = dynalite.checkShape('BatchGetItem', given);
   const tables = input.RequestItems as Record<string, Message & { Keys: Message[] }>;
   const wanted = listTables(tables).flatMap(([name, { Keys, ...options }]) =>
@@ -63,7 +63,7 @@ export async function readBatch(
 }
 
 /** Runs a `BatchWriteItem`. One invalid item refuses the whole batch. */
-export async function writeBatch(dynalite: Dynalite, given: Message): Promise<Outcome> {
+export async function writeBatch(dynalite: Dynalite, given: Message): Promise<OperationOutcome> {
   const input = dynalite.checkShape('BatchWriteItem', given);
   const tables = input.RequestItems as Record<string, Record<string, Message>[]>;
   const wanted = listTables(tables).flatMap(([name, writes]) => {
@@ -95,7 +95,7 @@ async function runParts(sourceOf: SourceOf, parts: readonly Part[]) {
   const results = [];
   for (const part of parts) {
     const dynalite = sourceOf(part.request);
-    const draft = new Draft(dynalite);
+    const draft = new OperationDraft(dynalite);
     results.push({ ...part, draft, output: await runOnItem(dynalite, draft, part.request) });
   }
   if (!shareAnItem(results.map(({ draft }) => draft))) return results;

@@ -31,7 +31,7 @@ export async function upgradeIndexes(dynalite: Dynalite): Promise<void> {
   if (writes.length > 0) await db.batch(writes);
 }
 
-export function shareAnItem(drafts: readonly Draft[]): boolean {
+export function shareAnItem(drafts: readonly OperationDraft[]): boolean {
   const keys = drafts.flatMap(({ items }) => [...items.keys()]);
   return new Set(keys).size < keys.length;
 }
@@ -40,7 +40,7 @@ export function shareAnItem(drafts: readonly Draft[]): boolean {
  * The effects of one operation. Reads go to dynalite's store, writes are only collected, so the
  * caller can store them together with others, or drop them.
  */
-export class Draft {
+export class OperationDraft {
   readonly writes: Write[] = [];
   /** Items that the operation read, as they were before it. */
   readonly items = new Map<string, Item | undefined>();

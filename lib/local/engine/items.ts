@@ -2,16 +2,16 @@ import { type Attributes, attributesBytes } from '../../core/table/attribute.ts'
 import { readUnits } from '../../testing/emulator/capacity.ts';
 import { holds } from '../../testing/emulator/condition.ts';
 import { checkTargets, updated } from '../../testing/emulator/update.ts';
-import type { Draft } from './draft.ts';
+import type { OperationDraft } from './draft.ts';
 import { type Dynalite, type Item, type Message, ServiceError } from './dynalite.ts';
 import { project } from './projection.ts';
-import type { Request } from './request.ts';
+import type { ParsedRequest } from './request.ts';
 import { checkItem, checkKey, checkScalarKeys, listKeyNames } from './schema.ts';
 import { decodeItem, encodeItem } from './wire.ts';
 
 /** The drafts to store together, and the response to send after that. */
-export interface Outcome {
-  readonly drafts: readonly Pick<Draft, 'writes' | 'items'>[];
+export interface OperationOutcome {
+  readonly drafts: readonly Pick<OperationDraft, 'writes' | 'items'>[];
   readonly output: Message;
 }
 
@@ -23,8 +23,8 @@ export interface Outcome {
  */
 export async function runOnItem(
   dynalite: Dynalite,
-  draft: Draft,
-  request: Request,
+  draft: OperationDraft,
+  request: ParsedRequest,
 ): Promise<Message> {
   const { operation, input, expressions } = request;
   const { scope, condition, update, targets, projection } = expressions;
@@ -63,7 +63,7 @@ export async function runOnItem(
 }
 
 function selectReturned(
-  { input, expressions: { targets, update } }: Request,
+  { input, expressions: { targets, update } }: ParsedRequest,
   before: Attributes | undefined,
   after: Attributes | undefined,
 ): Item | undefined {

@@ -1,6 +1,6 @@
 import type { Clock } from '../../core/util/clock.ts';
 import { type Dynalite, openDynalite, type Write } from './dynalite.ts';
-import type { Request } from './request.ts';
+import type { ParsedRequest } from './request.ts';
 
 /** The writes of this time stay in memory. */
 export const READ_LAG_MS_MAX = 60_000;
@@ -60,7 +60,7 @@ export class LaggingCopy {
   }
 
   /** Returns the copy's store if `request` is an eventually consistent read of a table that lags. */
-  sourceOf({ operation, input }: Request): Dynalite | undefined {
+  sourceOf({ operation, input }: ParsedRequest): Dynalite | undefined {
     const isEventual = READS.has(operation) && input.ConsistentRead !== true;
     return isEventual && input.TableName !== this.#lag.exceptTable ? this.#copy : undefined;
   }

@@ -4,11 +4,11 @@ import { readUnits } from '../../testing/emulator/capacity.ts';
 import { holds } from '../../testing/emulator/condition.ts';
 import { PAGE_BYTES_MAX } from '../../testing/emulator/limits.ts';
 import { reportCapacity } from './consumed.ts';
-import { Draft } from './draft.ts';
+import { OperationDraft } from './draft.ts';
 import type { Dynalite, Item, Message } from './dynalite.ts';
 import { listTestedPaths } from './expressions.ts';
 import { project } from './projection.ts';
-import type { Request } from './request.ts';
+import type { ParsedRequest } from './request.ts';
 import {
   checkKeyLengths,
   checkScalarKeys,
@@ -26,7 +26,7 @@ type KeyConditions = Readonly<Record<string, { AttributeValueList?: readonly Ite
  * Runs a `Query` or `Scan`. dynalite finds the range of items. The size of the page, its price,
  * the filter and the projection are computed here.
  */
-export async function readPage(dynalite: Dynalite, request: Request): Promise<Message> {
+export async function readPage(dynalite: Dynalite, request: ParsedRequest): Promise<Message> {
   const { operation, input, expressions } = request;
   const { scope, condition, projection } = expressions;
   const table = await dynalite.describe(input.TableName as string);
@@ -38,7 +38,7 @@ export async function readPage(dynalite: Dynalite, request: Request): Promise<Me
   const page = await dynalite.run(operation, range);
   const found = isPastLastHash(input) ? { Items: [], LastEvaluatedKey: undefined } : page;
 
-  const draft = new Draft(dynalite);
+  const draft = new OperationDraft(dynalite);
   const isConsistent = input.ConsistentRead === true;
   const scanned: Attributes[] = [];
   const matching: Attributes[] = [];
@@ -76,7 +76,7 @@ function isPastLastHash({ Segment = 0, TotalSegments = 1 }: Message): boolean {
   return (4_096 * Number(Segment)) / Number(TotalSegments) > 4_095;
 }
 
-function checkPaths(table: Schema, index: TableIndex | undefined, request: Request): void {
+function checkPaths(table: Schema, index: TableIndex | undefined, request: ParsedRequest): void {
   const { operation, input, expressions } = request;
   const tested = listTestedPaths(expressions);
   checkScalarKeys(table, [...(expressions.projection ?? []), ...tested]);
@@ -97,7 +97,11 @@ function checkPaths(table: Schema, index: TableIndex | undefined, request: Reque
 }
 
 /** A local index fetches the attributes that it lacks from the table. A global one can't. */
-function needsTable(table: Schema, index: TableIndex, { input, expressions }: Request): boolean {
+function needsTable(
+  table: Schema,
+  index: TableIndex,
+  { input, expressions }: ParsedRequest,
+): boolean {
   const projected = listProjected(table, index);
   if (projected === undefined) return false;
   const isLacking = (name: unknown) => !projected.includes(name as string);

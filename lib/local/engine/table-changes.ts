@@ -1,10 +1,13 @@
 import { yieldToEventLoop } from '../../core/util/event-loop.ts';
 import type { Database, Dynalite, Write } from './dynalite.ts';
-import type { Outcome } from './items.ts';
-import type { Request } from './request.ts';
+import type { OperationOutcome } from './items.ts';
+import type { ParsedRequest } from './request.ts';
 
 /** Runs a `CreateTable`, `UpdateTable` or `DeleteTable`, and collects the table's descriptions. */
-export async function changeTable(dynalite: Dynalite, request: Request): Promise<Outcome> {
+export async function changeTable(
+  dynalite: Dynalite,
+  request: ParsedRequest,
+): Promise<OperationOutcome> {
   const writes: Write[] = [];
   const tableDb: Database = {
     ...dynalite.store.tableDb,

@@ -1,5 +1,5 @@
 import type { Mapping } from './mapping.ts';
-import type { Outcome } from './outcome.ts';
+import type { DeliveryOutcome } from './outcome.ts';
 import type { BridgeRecord } from './stream-source.ts';
 
 /** Records for one invocation of the function. */
@@ -27,7 +27,7 @@ export interface Remainder {
 type Limits = Pick<Mapping, 'bisectsOnError' | 'retryAttempts'>;
 
 /** Decides what to retry after an invocation. Splitting a batch does not count as a retry. */
-export function afterAttempt(batch: Batch, outcome: Outcome, limits: Limits): Remainder {
+export function afterAttempt(batch: Batch, outcome: DeliveryOutcome, limits: Limits): Remainder {
   if (outcome.kind === 'done') return { again: [], discarded: undefined };
   const records = batch.records.slice(outcome.from);
   const isWhole = outcome.from === 0;

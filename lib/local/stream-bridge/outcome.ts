@@ -1,7 +1,7 @@
 import type { BridgeRecord } from './stream-source.ts';
 
 /** Outcome of one invocation. */
-export type Outcome =
+export type DeliveryOutcome =
   | { readonly kind: 'done' }
   /** Records before index `from` are handled, the others must be delivered again. */
   | { readonly kind: 'failed'; readonly from: number };
@@ -15,7 +15,7 @@ export function outcomeOf(
   response: unknown,
   batch: readonly BridgeRecord[],
   reportsItemFailures: boolean,
-): Outcome {
+): DeliveryOutcome {
   if (!reportsItemFailures || response === undefined || response === null || response === '') {
     return { kind: 'done' };
   }

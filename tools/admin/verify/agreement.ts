@@ -6,7 +6,7 @@ import { type Finding, failedWith, holds, isUnsupported } from './finding.ts';
 import type { Fixture } from './fixture.ts';
 
 /** A request to an engine, and its outcome. */
-export type Request = (engine: Engine) => Promise<object>;
+export type EngineProbe = (engine: Engine) => Promise<object>;
 
 /** Titles of the requests that a table may lack. */
 const TRANSACTIONAL = /transaction/;
@@ -93,7 +93,7 @@ class Partition {
   }: {
     readonly descending?: true;
     readonly after?: string;
-  } = {}): Request {
+  } = {}): EngineProbe {
     const where = 'pk = :pk AND begins_with(sk, :sk)';
     const values = { ':pk': { S: this.#pk }, ':sk': { S: 'c' } };
     const common = { table: this.#table, where, values, limit: 2, consistent: true };
@@ -101,7 +101,7 @@ class Partition {
     return (engine) => engine.query({ ...common, descending, after: position });
   }
 
-  together(token: string, ...statements: Statement[]): Request {
+  together(token: string, ...statements: Statement[]): EngineProbe {
     const own = `${this.#pk.slice(-20)}${token}`;
     return (engine) => engine.transactWrite(statements, { token: own });
   }
@@ -112,12 +112,12 @@ export function requestsTo(
   table: string,
   pk: string,
   ttl: Attribute,
-): Readonly<Record<string, Request>> {
+): Readonly<Record<string, EngineProbe>> {
   const rows = new Partition(table, pk, ttl);
-  const write = (statement: WriteStatement): Request => {
+  const write = (statement: WriteStatement): EngineProbe => {
     return (engine) => engine.write(statement);
   };
-  const get = (sk: string): Request => {
+  const get = (sk: string): EngineProbe => {
     return (engine) => engine.get({ ...rows.address(sk), consistent: true });
   };
   const one = { ':n': { N: '1' } };

@@ -4,7 +4,7 @@ import { standing } from '../../../lib/config/rollout/rollout.ts';
 import type { Head, ReaderReport } from '../../../lib/config/rows.ts';
 import { formatCommand } from '../../admin/format/shell-command.ts';
 import { jsonLines } from '../../admin/format/text.ts';
-import { type Draft, useDraft } from './drafts.ts';
+import { type UnpublishedEdit, useDraft } from './drafts.ts';
 import { Editor } from './editor.tsx';
 import { Json } from './json.tsx';
 import { useLive } from './live.ts';
@@ -96,7 +96,7 @@ function Origin({ entry: { version, publishedAt, by, note } }: { readonly entry:
 
 interface TextProps {
   readonly name: string;
-  readonly current: Draft['base'];
+  readonly current: UnpublishedEdit['base'];
   readonly refresh: () => Promise<void>;
 }
 

@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import type { Format } from '../../admin/document/read.ts';
 
 /** An edit that is not published yet. */
-export interface Draft {
+export interface UnpublishedEdit {
   /** Version that the edit started from. Publishing fails if another one has followed. */
   readonly base: { readonly version: number; readonly value: unknown };
   readonly text: string;
@@ -10,7 +10,7 @@ export interface Draft {
 }
 
 /** Drafts by document name. They outlive their view, so following a link loses nothing. */
-const drafts = new Map<string, Draft>();
+const drafts = new Map<string, UnpublishedEdit>();
 
 // Documents can hold secrets, so drafts are not stored. The browser asks before it drops them.
 addEventListener('beforeunload', (event) => {
@@ -22,9 +22,11 @@ export function hasDraft(name: string): boolean {
 }
 
 /** Returns the draft of a document, and a function that replaces or discards it. */
-export function useDraft(name: string): [Draft | undefined, (draft: Draft | undefined) => void] {
+export function useDraft(
+  name: string,
+): [UnpublishedEdit | undefined, (draft: UnpublishedEdit | undefined) => void] {
   const [draft, setDraft] = useState(drafts.get(name));
-  const update = (next: Draft | undefined) => {
+  const update = (next: UnpublishedEdit | undefined) => {
     if (next === undefined) drafts.delete(name);
     else drafts.set(name, next);
     setDraft(next);

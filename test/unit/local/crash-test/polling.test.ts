@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { Request } from '../../../../lib/local/crash-test/environment/endpoint.ts';
+import type { InterceptedRequest } from '../../../../lib/local/crash-test/environment/endpoint.ts';
 import { detectPolling, detectWaitForHold } from '../../../../lib/local/crash-test/polling.ts';
 import { summarize } from '../../../../lib/local/crash-test/summary.ts';
 
@@ -18,7 +18,7 @@ it.each([
     },
   );
   for (const step of steps.split(' ')) {
-    await respond({ operation: `${step}Item`, input: {} } as Request).catch(() => {});
+    await respond({ operation: `${step}Item`, input: {} } as InterceptedRequest).catch(() => {});
   }
   expect(polls).toBe(expected);
 });
@@ -44,7 +44,7 @@ it.each([
   for (const step of steps.split(' ')) {
     const operation = step === 'refused' ? 'UpdateItem' : 'GetItem';
     const input: object = { TableName: step === 'yours' ? 'data' : 'coordination' };
-    await respond({ operation, input } as Request).catch(() => {});
+    await respond({ operation, input } as InterceptedRequest).catch(() => {});
     nowMs += gapMs;
   }
   expect(isWaiting).toBe(expected);
