@@ -3,9 +3,9 @@ import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import {
   Balancer,
   type BalancerOptions,
-  ownersOf,
   type PickedMember,
 } from '../../../../lib/group/balancer/balancer.ts';
+import { ownersOf } from '../../../../lib/group/balancer/hashing.ts';
 import type { GroupMember } from '../../../../lib/group/index.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 import { member } from '../member.ts';
