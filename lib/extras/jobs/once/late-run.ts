@@ -5,9 +5,9 @@
 import { GRACE_MS, type Grant } from '../../../core/hold/grant/grant.ts';
 import type { Resource } from '../../../core/request/client.ts';
 import type { Runtime } from '../../../core/runtime/runtime.ts';
-import { escapeName } from '../../../core/util/escape.ts';
 import { warn } from '../../../core/util/warn.ts';
 import { recordClient } from '../records.ts';
+import { titleOfKey } from './once-lock.ts';
 import { putResult, type Result, resultOf } from './rows.ts';
 
 /**
@@ -35,7 +35,7 @@ export async function reopenCancellation(
   found: Result,
 ): Promise<void> {
   const message =
-    `once '${escapeName(resource.name)}': the function was still running when its key was ` +
+    `${titleOfKey(resource.name)}: the function was still running when its key was ` +
     'canceled. Call cancel() again to undo its work';
   warn('HOLDFAST_RAN_AFTER_CANCEL', message);
   const { client } = runtime;
