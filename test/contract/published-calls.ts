@@ -59,6 +59,8 @@ export function publishedCalls(): Map<string, Set<string>> {
       seen.add(declared);
       // Private members, and symbols such as `asyncDispose`, which stand for another call.
       if (/[#@]/.test(member.name) || isInternal(member)) continue;
+      // Only a transaction calls these. They are declared so that `tx` accepts their feature.
+      if (member.name === 'transactionSteps') continue;
       const name = `${ownerOf(declaration as ts.Node)}.${member.name}`;
       visitValue(name, checker.getTypeOfSymbol(member));
     }

@@ -7,13 +7,13 @@
  */
 import type { Attributes } from '../../../core/table/attribute.ts';
 import { decodeItem } from '../../../core/table/codec.ts';
+import { DAY_MS } from '../../../core/util/clock.ts';
 import type { DueAfter } from './cron.ts';
 import { isOpen, lastDue, mayGoOn } from './decide.ts';
 import type { DueRange, Run, Schedule } from './rows.ts';
 
 export const GAPS_PART = 'gaps';
 
-const DAY_MS = 86_400_000;
 const LISTED_MS = 30 * DAY_MS;
 /** For each reason. Keeps the row small if a frequent job skips a time before each run. */
 const RANGES_MAX = 200;

@@ -195,7 +195,7 @@ export const TRANSACTION_SCHEMA_MUTANTS = [
     realBug: 'a write through a wrapper of `tx` is not checked',
     file: 'lib/transaction/schema/checked-run.ts',
     find: 'if (draft === undefined) {',
-    replace: 'if (draft === undefined) return tx as Transaction;\n  if (draft === undefined) {',
+    replace: 'if (draft === undefined) return step();\n  if (draft === undefined) {',
   },
   {
     name: 'schema-message-quotes-values',

@@ -144,7 +144,10 @@ test.each<[string, (document: Config<Settings>, options: object) => unknown]>([
   ['delete', (document, options) => document.delete(options)],
   ['rollback', (document, options) => document.rollback(options)],
   ['abort', (document, options) => document.rollout.abort(options)],
-  ['a transaction', (document, options) => document.joining({}, options)],
+  [
+    'a transaction',
+    (document, options) => document.transactionSteps.publish({} as never, {}, options),
+  ],
 ])('%s refuses an `expectedVersion` that is undefined', async (_, call) => {
   const { admin } = begin();
   await expect(async () => call(admin, { expectedVersion: undefined })).rejects.toMatchObject({

@@ -35,8 +35,7 @@ export async function differences(
   const chain = chainOf(runtimeOf(holdfast), name);
   const head = await chain.freshHead();
   const read = async (number: number) => {
-    const version = number === 0 ? NOTHING : await chain.find(number, head);
-    if (version === undefined) throw chain.missing(number);
+    const version = number === 0 ? NOTHING : await chain.findOrThrow(number, head);
     return documentOf(version);
   };
   const changes = findChanges(...(await Promise.all([read(before), read(after)])));
