@@ -59,9 +59,8 @@ export class RunReporter {
     const times = first === last ? `at ${first}` : `from ${first} to ${last}`;
     const message =
       `schedule '${escapeName(this.#name)}' has skipped what was due ${times}, because no process ` +
-      'could run it, or an earlier run took too long. To make that up, follow `npx holdfast ' +
-      "schedule show <name>`. Pass catchUp: 'all' to run every due time, or 'last' to skip " +
-      'without this error';
+      "could run it, or an earlier run took too long. The job's status lists those times, and a " +
+      "retry runs them. Pass catchUp: 'all' to run every due time, or 'last' to skip without this error";
     onError(new HoldfastError('runs-skipped', message));
   }
 }
