@@ -9,7 +9,7 @@ import { runSeed } from '../run.ts';
 import { FAULTS } from './faults.ts';
 import { LONG_RUN_OPERATIONS } from './workload.ts';
 
-const SEEDS_MAX = 10;
+const SEEDS_MAX = 30;
 const RUN = { workload: 'transactions', operations: LONG_RUN_OPERATIONS };
 
 /** Examples. `test/unit/transaction` has a test for each planted bug. */
