@@ -48,9 +48,11 @@ afterAll(() => {
 });
 
 test('concurrent changes of an entity all count if they read through tx', async () => {
-  await Promise.all([1, 1, 1].map((rate) => addInterest(id, rate)));
+  await Promise.all(
+    ['may', 'june', 'july'].map((month) => addInterest(id, 1, `interest/${month}`)),
+  );
   expect(await stored()).toEqual({ id, balance: 800, version: 4 });
-  await expect(addInterest('nobody', 1)).rejects.toThrow('no such account');
+  await expect(addInterest('nobody', 1, 'interest/nobody')).rejects.toThrow('no such account');
 });
 
 test.each([
@@ -76,7 +78,7 @@ test("an application's optimistic lock notices only transactions that raise its 
   await bank.transact((tx) => tx.update('bank', Key, { set: { balance: 200 } }));
   await saveStale();
   expect(await stored()).toMatchObject({ balance: 5 });
-  await addInterest(id, 1);
+  await addInterest(id, 1, 'interest/august');
   await expect(saveStale()).rejects.toThrow(/conditional request failed/);
 });
 
@@ -90,7 +92,7 @@ test("refused gets the item that made an entity's condition false", async () => 
 test('a strict schema must allow _v', async () => {
   const read = async () => (await client.get({ TableName: 'bank', Key })).Item ?? {};
   const entries = v.entriesFromList(Object.keys(await read()), v.unknown());
-  await addInterest(id, 1);
+  await addInterest(id, 1, 'interest/september');
   expect(v.is(v.strictObject(entries), await read())).toBe(false);
   expect(v.is(v.strictObject({ ...entries, _v: v.optional(v.string()) }), await read())).toBe(true);
 });
@@ -122,8 +124,12 @@ promise<Recipe>(
     tables,
     controls: [
       {
-        find: 'await tx.get<{ balance: number }>(TableName, Key)',
-        replace: '(await bank.read([[TableName, Key]]))[0]',
+        find: `return bank.transact(async (tx) => {
+    const account = await tx.get<{ balance: number }>(TableName, Key);`,
+        replace: `const readBefore = bank.read([[TableName, Key]]);
+  readBefore.catch(() => {});
+  return bank.transact(async (tx) => {
+    const [account] = await readBefore;`,
         violation: 'update lost',
       },
       { find: ', { key }', replace: '', violation: 'paid twice' },
