@@ -35,3 +35,30 @@ describe('a key with keepMs, in a process of the latest release', () => {
     }
   });
 });
+
+describe.each([
+  ['today', 'the latest release'],
+  ['the latest release', 'today'],
+])('a key that is only an id, from a function of %s', (writer, reader) => {
+  const id = '0f8fad5b-d9cb-469f-a165-70867728950e';
+  const earlier: Library = load(RELEASED, '', '/transaction');
+
+  test(`is replayed by ${reader}, with its result and its fingerprint`, async () => {
+    const today = await loadLibrary();
+    const stage = new Stage(today, tables);
+    const call = (release: string, body: () => unknown, fingerprint: number) => {
+      const library = release === 'today' ? today : earlier;
+      const { holdfast } = stage.process(release, { library });
+      const bank = library.transactions(holdfast, { tables });
+      const handler = holdfast.handler(() => bank.transact(body, { key: id, fingerprint }));
+      const context = { functionName: 'credit', getRemainingTimeInMillis: () => 30_000 };
+      return stage.run(handler(undefined, context));
+    };
+    const value = { at: new Date(0), accounts: new Set(['ada']) };
+    await call(writer, () => value, 10);
+    expect(await call(reader, () => 'again', 10)).toMatchObject({ value, isReplay: true });
+    await expect(call(reader, () => 'again', 99)).rejects.toMatchObject({
+      code: 'fingerprint-mismatch',
+    });
+  });
+});
