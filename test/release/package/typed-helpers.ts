@@ -12,6 +12,8 @@ export const SCHEMA_TABLES = readFileSync('test/release/package/schema-tables-pr
 /** Helpers and fakes around a transaction, as users write them. */
 export const TRANSACTION_HELPERS = `
   import type { Hold } from 'holdfast';
+  import type { Config } from 'holdfast/config';
+  import type { Names, Sequence } from 'holdfast/naming';
   import type { Claims } from 'holdfast/recipes';
   import type { Changes, Transaction } from 'holdfast/transaction';
 
@@ -25,6 +27,23 @@ export const TRANSACTION_HELPERS = `
     { guard: (...given: unknown[]) => void seen.push(given) },
     { guard: (hold: object, which = { owner: '' }) => void seen.push(hold, which.owner) },
   ];
+
+  export async function joinAll(
+    tx: Transaction,
+    [numbers, users, claims, limit]: [Sequence, Names, Claims, Config<number>],
+  ) {
+    const number: number = await tx.next(numbers);
+    const owner: string = (await tx.claim(users, 'a', { owner: 'a' })).owner;
+    const isNew: boolean = (await tx.claim(claims, { owner, leaseMs: 1_000 })).isNew;
+    await tx.releaseName(users, 'a', { owner });
+    await tx.releaseClaim(claims, { owner });
+    await tx.publish(limit, number);
+    // @ts-expect-error
+    await tx.publish(limit, owner);
+    // @ts-expect-error
+    await tx.next(users);
+    return isNew;
+  }
 
   export function guardAll(tx: Transaction, hold: Hold, claims: Claims) {
     const parameters: Parameters<Transaction['guard']> = [hold];
