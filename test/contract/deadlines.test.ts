@@ -47,7 +47,7 @@ guarantee(
   { without: { 'late-call-gets-a-socket': 'failsThen' } },
   async (lib) => {
     const outcomes: Outcome[] = [];
-    for (const name of ['Holdable.using', 'Lock.tryAcquire', 'once', 'RateLimit.take']) {
+    for (const name of ['Holdable.using', 'Holdable.tryAcquire', 'once', 'RateLimit.take']) {
       outcomes.push(await callBehindCrowd(lib, SUBJECTS[name] as Subject, 'free'));
     }
     return {

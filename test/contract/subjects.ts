@@ -50,8 +50,7 @@ async function takeAllSlots(context: Context) {
 
 const LOCKS: Subjects = {
   'Lock.isHeld': on(lock, (it, options) => it.isHeld(options), TIMED),
-  'Lock.tryAcquire': on(lock, (it, options) => it.tryAcquire(options), TIMED),
-  'Holdable.tryAcquire': on(sides, (it, options) => it.read.tryAcquire(options), TIMED),
+  'Holdable.tryAcquire': on(lock, (it, options) => it.tryAcquire(options), TIMED),
   'Holdable.acquire': on(lock, (it, options) => it.acquire(options), LOCK),
   'Holdable.using': direct((c, options) => lock(c).using(c.work, options), LOCK),
   'Holdable.explain': on(lock, (it, options) => it.explain(options), TIMED),
@@ -136,6 +135,7 @@ const ELECTIONS: Subjects = {
   'Election.explain': on(election, (it, options) => it.explain(options), TIMED),
   'Election.end': on(election, (it, options) => it.end('nobody', options), TIMED),
   'Leadership.proclaim': on(term, (it, options, n) => it.proclaim(n, options), TIMED),
+  'Leadership.release': onEach(term, (it) => it.release(), QUIET),
   'Leadership.resign': onEach(term, (it) => it.resign(), QUIET),
   'Leadership.transferTo': onEach(
     term,

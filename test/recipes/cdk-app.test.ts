@@ -9,18 +9,17 @@ type Handler = (event: object) => Promise<unknown>;
 
 const tables = { data: ['id'] } as const;
 const CHECKOUT = ['handler', 'sales', 'data'];
-const UNGUARDED_READ = {
-  find: 'await tx.get(table, key)',
-  replace: '(await data.read([[table, key]]))[0]',
-};
-
 promise<Handler>(
   "the CDK app's seat has one buyer, whose retry succeeds after sales have closed",
   {
     names: CHECKOUT,
     tables,
     controls: [
-      { ...UNGUARDED_READ, violation: 'not exactly one buyer' },
+      {
+        find: 'await tx.get(table, key)',
+        replace: 'undefined',
+        violation: 'not exactly one buyer',
+      },
       { find: 'if (sale)', replace: 'if (sale && value.salesOpen)', violation: 'retry rejected' },
     ],
   },

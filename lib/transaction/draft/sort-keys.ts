@@ -47,6 +47,7 @@ function refusalOf({ table, key }: ItemAddress, cause: Error): HoldfastError {
     `transaction: the table '${escapeName(table)}' refuses '${escapeName(partitionKeyOf(key))}' ` +
     'as its whole key. If it has a sort key, name that too, in `tables` and in every keyedBy(). ' +
     cause.message;
-  const error = new HoldfastError('invalid-argument', message, { cause });
-  return Object.assign(error, { argument: 'tables' });
+  return Object.assign(new HoldfastError('invalid-argument', message, { cause }), {
+    argument: 'tables',
+  });
 }

@@ -42,7 +42,7 @@ procedure(
     // Plays docs/reference/holds.md, "Hand over a leadership".
     faults: {},
     slowMs: 10_000,
-    controls: [{ variation: 'transfers while it works', violation: 'two leaders work' }],
+    controls: [{ variation: 'returns during its step', violation: 'two leaders work' }],
   },
   async ({ world, person, varies }) => {
     let working = 0;
@@ -53,25 +53,18 @@ procedure(
       // After a transfer, `lead` doesn't campaign again.
       while (!isOver) {
         await election.lead(label, async (leadership) => {
-          let mayWork = true;
-          let transfer: Promise<unknown> = Promise.resolve();
           const work = (async () => {
-            while (mayWork && !isOver && !leadership.signal.aborted) {
+            while (!isOver && !leadership.signal.aborted) {
               working += 1;
               world.check(working === 1, 'two leaders work');
               await world.sleep(8_000);
               working -= 1;
             }
           })();
-          const transferTo = (next: string) => {
-            mayWork = false;
-            const stopped = varies('transfers while it works') ? Promise.resolve() : work;
-            transfer = stopped.then(() => leadership.transferTo(next));
-            return transfer;
-          };
-          leader = { label, transferTo };
-          await work;
-          await transfer;
+          leader = { label, transferTo: (next) => leadership.transferTo(next) };
+          await (varies('returns during its step')
+            ? Promise.race([work, leadership.whenEnded()])
+            : work);
         });
       }
     };

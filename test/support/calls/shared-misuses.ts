@@ -78,7 +78,7 @@ export const SHARED_MISUSES: readonly Misuse[] = [
   },
   {
     title: 'counting down a latch with an empty id',
-    error: ['invalid-argument', /id: expected a string of 1 to 64 characters/],
+    error: ['invalid-argument', /id: expected the id of the finished part, 1 to 64 characters/],
     given: async ({ a, run }) => {
       const shared = latch(a.holdfast, 'it', { count: 2 });
       await run(shared.countDown('one'));

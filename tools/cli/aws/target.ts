@@ -37,3 +37,9 @@ export function readAwsTarget(
     endpointUrl: endpointUrl ?? (isIgnored ? undefined : endpoint),
   };
 }
+
+/** Returns the Region that the SDK finds without an option or a variable, or '' if there is none. */
+export async function readRegionOfProfile(profile: string | undefined): Promise<string> {
+  const { DynamoDBClient } = await import('@aws-sdk/client-dynamodb');
+  return new DynamoDBClient({ ...(profile && { profile }) }).config.region().catch(() => '');
+}

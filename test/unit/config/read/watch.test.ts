@@ -192,7 +192,7 @@ describe('a watch', () => {
     expect(latest.events[1]).toMatchObject({ issues: [{ path: ['uploads'] }] });
   });
 
-  test('survives an outage, and ends with a permanent error', async () => {
+  test('survives an outage, and a denial of access', async () => {
     allowWarning('HOLDFAST_KEEPS_FAILING');
     const configs = new Configs();
     const [a, b] = await configs.stage.processes('a', 'b');
@@ -210,10 +210,10 @@ describe('a watch', () => {
     ]);
     b.failing = { reason: 'access-denied', retryable: false, message: 'no' };
     await configs.stage.advance(80_000);
-    expect([latest.error, all.error]).toMatchObject([
-      { code: 'access-denied' },
-      { code: 'access-denied' },
-    ]);
+    await configs.publishes(configs.of(a), 3);
+    b.failing = undefined;
+    await configs.stage.advance(80_000);
+    expect([latest.words.at(-1), all.words.at(-1)]).toEqual(['changed 3', 'changed 3']);
   });
 
   test('can start during an outage', async () => {

@@ -10,12 +10,14 @@ const { locks, readWriteLock, semaphore, slots } = library;
 
 test.each(Object.entries(WITH_CALLBACK))(
   '%s refuses a wrong or misspelled limit before any request',
-  async (_, call) => {
+  async (name, call) => {
     const stage = new Stage(library);
     const { holdfast, sent } = stage.process('own');
     const run = (options: object) => stage.run(call(library, holdfast, () => {}, options));
     const refusal = { code: 'invalid-argument', argument: 'stuckAfterMs' };
-    for (const stuckAfterMs of [0, -1, NaN, Infinity, 2 ** 31, '60000', null, false]) {
+    // Only a schedule has a limit by default, which `Infinity` turns off.
+    const endless = name === 'schedule' ? [] : [Infinity];
+    for (const stuckAfterMs of [0, -1, NaN, ...endless, 2 ** 31, '60000', null, false]) {
       await expect(run({ stuckAfterMs })).rejects.toMatchObject(refusal);
     }
     await expect(run({ stuckAfter: 1_000 })).rejects.toThrow("did you mean 'stuckAfterMs'?");

@@ -87,7 +87,7 @@ test('the warning about a leader that fails after its loss has the reason', asyn
     await connect();
   });
   await stage.run(leading);
-  expect(warnings).toEqual([expect.stringContaining(`runs again: ${REASON}`)]);
+  expect(warnings).toEqual([expect.stringContaining(`starts again: AggregateError: ${REASON}`)]);
 });
 
 test('a duplicate gets the reason of a plain object as its message', async () => {

@@ -65,7 +65,7 @@ test('the other commands do by an ARN what they do by the name', async () => {
   await end(
     contextOf(byArn, { terminal }),
     { kind: 'lock', name: 'door', id: undefined, immediate: true },
-    { yes: true },
+    { yes: true, all: true },
   );
   expect((await history(byArn, 'lock', 'door', 20)).data).toHaveLength(1);
   expect(terminal.takeErrors().filter((line) => !line.startsWith('So far: '))).toEqual([]);

@@ -95,7 +95,7 @@ afterEach(async () => {
 
 describe('on a strongly consistent table where one write in three has a conflict', () => {
   test('the table is accepted without a time to live', () => {
-    expect(table.missed).toEqual(['UpdateTimeToLive']);
+    expect(table.missed).toEqual([]);
   });
 
   test('the doctor finds no problem', async () => {
