@@ -1,6 +1,4 @@
-import type { Attributes } from '../table/attribute.ts';
-import type { ItemAddress, Query, WriteStatement } from '../table/engine.ts';
-import { paginate } from '../table/pages.ts';
+import type { ItemAddress, WriteStatement } from '../table/engine.ts';
 import type { Parser, Reply, TableClient } from './client.ts';
 import { NO_TIME, type Responded, RetryLoop, type RetryPolicy } from './retry-loop.ts';
 
@@ -14,20 +12,20 @@ export interface RetryingOptions extends RetryPolicy {
  * response, and throws `store-unavailable` if that takes longer than the policy allows.
  */
 export class RetryingClient {
-  readonly #client: TableClient;
+  readonly client: TableClient;
   readonly #name: string;
   readonly #options: RetryingOptions;
 
   /** @param name for error messages, such as `lock 'album/7'` */
   constructor(client: TableClient, name: string, options: RetryingOptions = {}) {
-    this.#client = client;
+    this.client = client;
     this.#name = name;
     this.#options = options;
   }
 
   /** Starts a loop with the same policy, for an operation that can also lose races. */
   loop(): RetryLoop {
-    return new RetryLoop(this.#client, this.#name, this.#options);
+    return new RetryLoop(this.client, this.#name, this.#options);
   }
 
   /** Repeats any request. Only for reads, and writes whose row shows their outcome. */
@@ -40,29 +38,19 @@ export class RetryingClient {
     parse: Parser<Row>,
     { consistent = true } = {},
   ): Promise<Row | undefined> {
-    return (await this.#sendForRow(() => this.#client.read(address, consistent, parse))).row;
+    return (await this.#sendForRow(() => this.client.read(address, consistent, parse))).row;
   }
 
   /** A retry may be refused because the first copy was applied, so the row must show its writer. */
   write<Row>(statement: WriteStatement, parse: Parser<Row>): Promise<Responded<Reply<Row>>> {
-    return this.#sendForRow(() => this.#client.write(statement, parse));
-  }
-
-  /** Reads all items of a partition whose sort keys start with `prefix`, consistently. */
-  async list(address: ItemAddress, prefix: string): Promise<readonly Attributes[]> {
-    return (await this.send(() => this.#client.list(address, prefix))).items;
-  }
-
-  /** Reads the pages of a query, each when the caller asks for it. */
-  pages(query: Query): AsyncIterable<{ readonly items: readonly Attributes[] }> {
-    return paginate((after) => this.send(() => this.#client.query({ ...query, after })));
+    return this.#sendForRow(() => this.client.write(statement, parse));
   }
 
   #sendForRow<Row>(request: () => Promise<Reply<Row>>): Promise<Responded<Reply<Row>>> {
     if (!this.#options.needsTime) return this.send(request);
     return this.send(async (): Promise<Reply<Row>> => {
       const reply = await request();
-      const isUsable = 'failure' in reply || this.#client.time.isKnown;
+      const isUsable = 'failure' in reply || this.client.time.isKnown;
       return isUsable ? reply : { kind: 'unknown', failure: NO_TIME };
     });
   }

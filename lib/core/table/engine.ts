@@ -139,6 +139,9 @@ export type CheckStatement = Conditional & {
   readonly condition: string;
 };
 
+/** The part of an {@link Engine} that reads and writes single items, which is all that a lock needs. */
+export type ItemEngine = Pick<Engine, 'get' | 'write'>;
+
 /** Part of a transaction. */
 export type Statement = WriteStatement | CheckStatement;
 

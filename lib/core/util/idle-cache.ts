@@ -32,6 +32,14 @@ export class IdleCache<Value> {
     return entry?.value;
   }
 
+  getOrCreate(key: string, create: () => Value): Value {
+    const known = this.get(key);
+    if (known !== undefined) return known;
+    const value = create();
+    this.set(key, value);
+    return value;
+  }
+
   set(key: string, value: Value): void {
     // Leaves room, or every new key would scan all values again, which takes quadratic time.
     const sweepAt = this.#idleMax + Math.floor(this.#idleMax / 16) + 2 * this.#busy;

@@ -1,3 +1,4 @@
+import { batchRead } from '../request/multi-item.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { ItemAddress, ItemReadResult } from '../table/engine.ts';
 import { CacheRow } from './cache-row.ts';
@@ -59,7 +60,7 @@ export class SharedPoll {
       }
     }
     this.#loss = Math.min(LOSS_MAX, this.#loss + MISS_COST);
-    const sights = await client.readTogether(addresses, false);
+    const sights = await batchRead(client, addresses, { consistent: false });
     if (now !== undefined && sights.every(({ kind }) => kind !== 'failed')) {
       // A process that knows the time less exactly must not replace a copy that others still use.
       const isBetter = copy === undefined || copy.at < now.earliest || copy.at > now.latest;

@@ -21,9 +21,9 @@ export async function reserveShard(
 ): Promise<Reservation> {
   const { rows } = permits.local;
   await permits.local.declare();
-  const sights = await rows.loadAll();
+  const readings = await rows.loadAll();
   const isOurs = ({ id }: { id: string }) => id === spec.id || id.endsWith(buildSuffix(spec.id));
-  const touched = sights.filter(({ row }) => row?.holders.some(isOurs));
+  const touched = readings.filter(({ row }) => row?.holders.some(isOurs));
   const reserveIn = async (shard: number) => ({
     ...(await reserve(permits.queue(shard, { leaseMs: holdMs }), spec)),
     shard,
@@ -32,7 +32,7 @@ export async function reserveShard(
     if (await findEarlier(held, spec.id)) return reserveIn(shard);
   }
   const free = await rows.findFree(
-    touched.length > 0 ? await rows.loadAll() : sights,
+    touched.length > 0 ? await rows.loadAll() : readings,
     permits.units,
   );
   while (free.length > 0) {
@@ -43,7 +43,7 @@ export async function reserveShard(
       if (!isHoldfastError(error, 'acquire-timeout')) throw error;
     }
   }
-  const [holder] = sights.flatMap(({ row }) => row?.holders ?? []);
+  const [holder] = readings.flatMap(({ row }) => row?.holders ?? []);
   throw new AcquireTimeoutError(rows.title, spec.timeoutMs, holder && labelOf(holder.id));
 }
 

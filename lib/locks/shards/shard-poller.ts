@@ -2,7 +2,7 @@ import { liveWaiters } from '../../core/hold/decide.ts';
 import { sleep } from '../../core/util/clock.ts';
 import { TRACING } from '../../core/util/tracing.ts';
 import type { QueuePlace } from './queue-place.ts';
-import type { ShardSet, ShardSight } from './shard-set.ts';
+import type { ShardReading, ShardSet } from './shard-set.ts';
 
 const PAUSE_MS = { first: 100, longest: 1_000 } as const;
 /** Even in a crowd, each process reads this many shards at a time, so it gets around to all. */
@@ -65,18 +65,18 @@ export class ShardPoller {
   async #look(sample: readonly number[]): Promise<{ others: number; hasFound: boolean }> {
     const own = new Set([...this.#waiters].map(({ shard }) => shard));
     const unwatched = sample.filter((shard) => !own.has(shard));
-    const { sights } = await this.#rows.read(unwatched, { consistent: false });
-    const found = await Promise.all(sights.map((sight) => this.#offerPermits(sight)));
-    for (const sight of sights) this.#offerQueue(sight);
-    const others = sights.flatMap(({ held, row }) =>
+    const { readings } = await this.#rows.read(unwatched, { consistent: false });
+    const found = await Promise.all(readings.map((reading) => this.#offerPermits(reading)));
+    for (const reading of readings) this.#offerQueue(reading);
+    const others = readings.flatMap(({ held, row }) =>
       row === undefined ? [] : liveWaiters(row, undefined, held.known.time),
     );
     return { others: others.length, hasFound: found.includes(true) };
   }
 
-  async #offerPermits(sight: ShardSight): Promise<boolean> {
-    const available = await this.#rows.countAvailable(sight);
-    const lead = { kind: 'free', shard: sight.shard } as const;
+  async #offerPermits(reading: ShardReading): Promise<boolean> {
+    const available = await this.#rows.countAvailable(reading);
+    const lead = { kind: 'free', shard: reading.shard } as const;
     let left = available;
     for (const waiter of this.#waiters) {
       if (left === 0) break;
@@ -86,7 +86,7 @@ export class ShardPoller {
   }
 
   /** Under overload no shard is ever free, so a waiter behind long holders has to change queues. */
-  #offerQueue({ shard, held, row }: ShardSight): void {
+  #offerQueue({ shard, held, row }: ShardReading): void {
     if (row === undefined || held.known.time.earliest - row.changedAt > RECENT_MS) return;
     for (const waiter of this.#waiters) {
       if (waiter.isStuck() && waiter.offer({ kind: 'moving', shard })) return;

@@ -5,7 +5,7 @@ export const ELECTION_MUTANTS = [
     name: 'observer-goes-back',
     realBug: 'a lagging replica shows the previous leader, and followers return to it',
     file: 'lib/election/observe.ts',
-    find: 'sight = await poll({ consistent: true });',
+    find: 'observed = await poll({ consistent: true });',
     replace: '',
   },
   {

@@ -1,7 +1,7 @@
 import type { TableClient } from '../../request/client.ts';
 import { NO_TIME } from '../../request/retry-loop.ts';
 import { type CallLimits, tryTwice } from '../../request/second-try.ts';
-import type { Failure, ItemReadResult } from '../../table/engine.ts';
+import type { Failure } from '../../table/engine.ts';
 import { thinOut } from '../../util/thin-out.ts';
 import type { KnownSession } from '../decide.ts';
 import { endSession, type SessionRow, sessionRowOf } from './session-rows.ts';
@@ -29,40 +29,31 @@ export class OtherSessions {
    * @param call a call that asks only once, and so gets a second try
    */
   expire(id: string, call?: CallLimits): Promise<Failure | undefined> {
-    const check = () => this.#expiring.get(id) ?? this.#share(id, this.#expire(id));
+    const check = () => this.#expiring.get(id) ?? this.shareCheck(id, this.check(id));
     return tryTwice(this.#client, call, check);
   }
 
-  /** Like {@link expire}, with one request for every 100 sessions that are alive. */
-  async expireAll(ids: readonly string[], call?: CallLimits): Promise<void> {
-    const client = this.#client;
-    const unasked = [...new Set(ids)].filter((id) => !this.#expiring.has(id));
-    if (unasked.length > 1) {
-      const addresses = unasked.map((id) => client.sessionAddressOf(id));
-      const reading = client.readTogether(addresses, false);
-      for (const [at, id] of unasked.entries()) {
-        void this.#share(
-          id,
-          reading.then((results) => this.#expire(id, results[at])),
-        );
-      }
-    }
-    await Promise.all(ids.map((id) => this.expire(id, call)));
+  /** True while a check of the session is under way, which {@link expire} would join. */
+  isChecking(id: string): boolean {
+    return this.#expiring.has(id);
   }
 
-  #share(id: string, work: Promise<Failure | undefined>): Promise<Failure | undefined> {
+  /** Makes {@link expire} wait for this check, instead of starting another. */
+  shareCheck(id: string, work: Promise<Failure | undefined>): Promise<Failure | undefined> {
     const expiring = work.finally(() => this.#expiring.delete(id));
     this.#expiring.set(id, expiring);
     return expiring;
   }
 
-  /** @param readResult the row from a batch, which DynamoDB may have left unprocessed */
-  async #expire(id: string, readResult?: ItemReadResult): Promise<Failure | undefined> {
+  /** @param fromBatch the row, if a batch has already read it */
+  async check(
+    id: string,
+    fromBatch?: { row: SessionRow | undefined },
+  ): Promise<Failure | undefined> {
     const { time } = this.#client;
     const address = this.#client.sessionAddressOf(id);
     // A read is cheap, and nearly always shows that the session is alive.
-    const seen =
-      parseReadResult(readResult) ?? (await this.#client.read(address, false, sessionRowOf));
+    const seen = fromBatch ?? (await this.#client.read(address, false, sessionRowOf));
     if ('failure' in seen) return seen.failure;
     if (this.#note(id, seen.row)) return undefined;
     // An outdated read does no harm: the write checks again that the session has expired.
@@ -103,17 +94,5 @@ export class OtherSessions {
     }
     this.#known.set(id, { kind: 'alive', expiresAt });
     return expiresAt > this.#client.time.forVerdict().earliest;
-  }
-}
-
-/** Returns `undefined` if the row needs a read of its own, which also reports an invalid row. */
-function parseReadResult(
-  readResult: ItemReadResult | undefined,
-): { row: SessionRow | undefined } | undefined {
-  if (readResult === undefined || readResult.kind === 'failed') return undefined;
-  try {
-    return { row: readResult.kind === 'found' ? sessionRowOf(readResult.item) : undefined };
-  } catch {
-    return undefined;
   }
 }

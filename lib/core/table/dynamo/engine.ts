@@ -1,15 +1,4 @@
 import type {
-  ConditionalCheckFailedException,
-  DeleteItemInput,
-  DescribeTableOutput,
-  GetItemInput,
-  GetItemOutput,
-  PutItemInput,
-  UpdateItemInput,
-  UpdateItemOutput,
-} from '@aws-sdk/client-dynamodb';
-import type { Attributes } from '../attribute.ts';
-import type {
   BatchGet,
   BatchGetResult,
   CallOptions,
@@ -26,11 +15,9 @@ import type {
   WriteResult,
   WriteStatement,
 } from '../engine.ts';
-import { abortedBeforeSending } from '../failure.ts';
 import type { SocketPool } from '../socket-pool.ts';
-import { type ConnectionOptions, DynamoConnection } from './connection.ts';
-import { failureOfRead, outcomeOfError } from './errors.ts';
-import { rawOf, shownItem } from './items.ts';
+import type { ConnectionOptions, DynamoConnection } from './connection.ts';
+import { DynamoItemEngine, notSent } from './item-engine.ts';
 import { batchGet, query, transactGet, transactWrite } from './multi-item.ts';
 
 /**
@@ -38,41 +25,31 @@ import { batchGet, query, transactGet, transactWrite } from './multi-item.ts';
  * opening a connection: a call ends with its response or its signal.
  */
 export class DynamoEngine implements Engine {
+  readonly #items: DynamoItemEngine;
   readonly #connection: DynamoConnection;
-  /** True once the service has shown an item that refused a write. Some emulators never do. */
-  #showsRefusingItem = false;
 
-  constructor(options: ConnectionOptions = {}) {
-    this.#connection = DynamoConnection.by(options);
+  /** @param source how to connect, or an engine for single items whose connection to share */
+  constructor(source: ConnectionOptions | DynamoItemEngine = {}) {
+    this.#items = 'write' in source ? source : new DynamoItemEngine(source);
+    this.#connection = this.#items.connection;
   }
 
   /** True if a mock of the SDK's client responds, which never tells the table's time. @internal */
   get isMocked(): boolean {
-    return this.#connection.isMocked;
+    return this.#items.isMocked;
   }
 
   /** @internal */
   get socketPool(): SocketPool | undefined {
-    return this.#connection.pool;
+    return this.#items.socketPool;
   }
 
-  async get(request: Get, { signal }: CallOptions = {}): Promise<GetResult> {
-    if (signal?.aborted === true) return notSent(signal);
-    const { table, key, consistent } = request;
-    const input: GetItemInput = {
-      ...this.#connection.common(table),
-      Key: rawOf(key),
-      ConsistentRead: consistent,
-    };
-    const exchange = { operation: 'get', table, input } as const;
-    const result = await this.#connection.exchange<GetItemOutput>(exchange, signal);
-    const { dateMs } = result;
-    if (result.kind === 'error') {
-      return { kind: 'failed', failure: failureOfRead({ ...result, table }), dateMs };
-    }
-    const { Item } = result.output;
-    if (Item === undefined) return { kind: 'missing', dateMs };
-    return { kind: 'found', item: Item as Attributes, dateMs };
+  get(request: Get, options?: CallOptions): Promise<GetResult> {
+    return this.#items.get(request, options);
+  }
+
+  write(statement: WriteStatement, options?: CallOptions): Promise<WriteResult> {
+    return this.#items.write(statement, options);
   }
 
   async batchGet(request: BatchGet, { signal }: CallOptions = {}): Promise<BatchGetResult> {
@@ -83,24 +60,6 @@ export class DynamoEngine implements Engine {
   async query(request: Query, { signal }: CallOptions = {}): Promise<QueryResult> {
     if (signal?.aborted === true) return notSent(signal);
     return query(this.#connection, request, signal);
-  }
-
-  async write(statement: WriteStatement, { signal }: CallOptions = {}): Promise<WriteResult> {
-    if (signal?.aborted === true) return notSent(signal);
-    const { kind: operation, table } = statement;
-    const exchange = { operation, table, input: this.#input(statement) };
-    const result = await this.#connection.exchange<UpdateItemOutput>(exchange, signal);
-    const { dateMs } = result;
-    if (result.kind === 'answered') {
-      const { Attributes: item } = result.output;
-      return item === undefined
-        ? { kind: 'applied', dateMs }
-        : { kind: 'applied', item: item as Attributes, dateMs };
-    }
-    const outcome = outcomeOfError({ ...result, table });
-    if (outcome.kind !== 'refused') return { ...outcome, dateMs };
-    const { Item } = result.error as ConditionalCheckFailedException;
-    return { ...(await this.#refusal(statement, shownItem(Item), signal)), dateMs };
   }
 
   async transactWrite(
@@ -126,87 +85,19 @@ export class DynamoEngine implements Engine {
     this.#connection.close();
   }
 
-  /** A single literal for all kinds, because assembling it from parts is several times slower. */
-  #input(statement: WriteStatement) {
-    const { kind, table, condition, names, values } = statement;
-    const isUpdate = kind === 'update';
-    return {
-      TableName: table,
-      Key: kind === 'put' ? undefined : rawOf(statement.key),
-      Item: kind === 'put' ? rawOf(statement.item) : undefined,
-      UpdateExpression: isUpdate ? statement.update : undefined,
-      ConditionExpression: condition,
-      ExpressionAttributeNames: names,
-      ExpressionAttributeValues: values && rawOf(values),
-      ReturnValues: isUpdate && statement.showsItem === true ? 'ALL_NEW' : undefined,
-      ReturnValuesOnConditionCheckFailure: 'ALL_OLD',
-      ReturnConsumedCapacity: this.#connection.measured().ReturnConsumedCapacity,
-    } as UpdateItemInput | PutItemInput | DeleteItemInput;
-  }
-
   #withItems(
     statements: readonly Statement[],
     reasons: readonly CancellationReason[],
     signal: AbortSignal | undefined,
   ): Promise<readonly CancellationReason[]> {
     // Must come first: a single item in the response saves reading all the others.
-    this.#showsRefusingItem ||= reasons.some((each) => each.kind === 'refused' && each.item);
+    if (reasons.some((each) => each.kind === 'refused' && each.item)) this.#items.noteShownItem();
     return Promise.all(
       reasons.map((reason, index) => {
         const statement = statements[index];
         if (reason.kind !== 'refused' || statement === undefined) return reason;
-        return this.#refusal(statement, reason.item, signal);
+        return this.#items.findRefusal(statement, reason.item, signal);
       }),
     );
   }
-
-  /**
-   * Finds the item that refused a write. If the response has none, the item does not exist, or
-   * this service never shows it. Until the service has shown one, a read decides. If that fails,
-   * the call fails: the write had no effect, but without the item, the caller could mistake its own
-   * earlier write for another process's.
-   */
-  async #refusal(
-    statement: Statement,
-    shown: Attributes | undefined,
-    signal: AbortSignal | undefined,
-  ): Promise<Refusal> {
-    if (shown !== undefined) this.#showsRefusingItem = true;
-    if (this.#showsRefusingItem) return { kind: 'refused', item: shown };
-    const key = await this.#keyOf(statement, signal);
-    if (key.kind === 'failed') {
-      if (key.failure.reason !== 'access-denied') return key;
-      // Only DynamoDB itself checks permissions, and it would have shown the item.
-      this.#showsRefusingItem = true;
-      return { kind: 'refused', item: undefined };
-    }
-    const address = { table: statement.table, key: key.attributes };
-    const read = await this.get({ ...address, consistent: true }, { signal });
-    if (read.kind === 'failed') return read;
-    return { kind: 'refused', item: read.kind === 'found' ? read.item : undefined };
-  }
-
-  /** Returns the key of a statement's item. A `put` has all attributes, so the service is asked. */
-  async #keyOf(
-    statement: Statement,
-    signal: AbortSignal | undefined,
-  ): Promise<Failed | { readonly kind: 'key'; readonly attributes: Attributes }> {
-    if (statement.kind !== 'put') return { kind: 'key', attributes: statement.key };
-    const { table, item } = statement;
-    const exchange = { operation: 'describe', table, input: { TableName: table } } as const;
-    const result = await this.#connection.exchange<DescribeTableOutput>(exchange, signal);
-    if (result.kind === 'error') {
-      return { kind: 'failed', failure: failureOfRead({ ...result, table }) };
-    }
-    const names = result.output.Table?.KeySchema?.map(({ AttributeName }) => AttributeName) ?? [];
-    const attributes = Object.entries(item).filter(([name]) => names.includes(name));
-    return { kind: 'key', attributes: Object.fromEntries(attributes) };
-  }
-}
-
-type Failed = Extract<CancellationReason, { readonly kind: 'failed' }>;
-type Refusal = Exclude<CancellationReason, { readonly kind: 'none' }>;
-
-function notSent(signal: AbortSignal): Failed {
-  return { kind: 'failed', failure: abortedBeforeSending(signal) };
 }

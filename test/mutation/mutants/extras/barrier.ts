@@ -26,8 +26,8 @@ export const BARRIER_MUTANTS = [
     name: 'barrier-gone-unheard',
     realBug: 'a party whose departure gets no response in time reports a timeout, but still counts',
     file: 'lib/extras/barrier/barrier-row.ts',
-    find: 'call.finish(inDoubt,',
-    replace: 'call.finish(() => call.expired.reason,',
+    find: 'learnOutcome(call, inDoubt,',
+    replace: 'learnOutcome(call, () => call.expired.reason,',
   },
   {
     name: 'barrier-gone-despite-errors',

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { batchRead } from '../../../../lib/core/request/multi-item.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import { SharedPoll } from '../../../../lib/core/watch/shared-poll.ts';
 import { LARGE_GROUP } from '../../../../lib/group/follow/snapshot-cache.ts';
@@ -149,7 +150,9 @@ test.each([
   );
   const shared = new SharedPoll(runtime);
   const poll = () =>
-    shared.isWorthTrying() ? shared.read(addresses, 3_000) : client.readTogether(addresses, false);
+    shared.isWorthTrying()
+      ? shared.read(addresses, 3_000)
+      : batchRead(client, addresses, { consistent: false });
   // One process sends the polls of all, so that it meets their average of hits and misses.
   const dollarsPerMonth = async () => {
     table.capacity.reset();

@@ -1,0 +1,87 @@
+import { Callback } from '../scope/callback.ts';
+import { type Ending, KINDS } from '../scope/kinds.ts';
+import type { Scopes } from '../scope/scopes.ts';
+import type { CallTie, StoppableCall } from '../scope/stoppable-call.ts';
+import { onAbort } from '../util/abort.ts';
+
+/** Does to one call what {@link KINDS} says of a handler's end, and takes a read through freezes. */
+export class InvocationTie implements CallTie {
+  readonly #call: StoppableCall;
+  readonly #scopes: Scopes;
+  readonly #ending: Ending;
+  readonly #isInCallback = Callback.around().length > 0;
+
+  constructor(call: StoppableCall, scopes: Scopes) {
+    this.#call = call;
+    this.#scopes = scopes;
+    this.#ending = KINDS[call.kind];
+    if (this.#ending.handlerEnd === 'lets it go on') this.#followFreezes();
+    else if (call.scope !== scopes.instance) this.#followInvocation();
+  }
+
+  /** Makes the handler wrapper await or withdraw this call, as the call's kind demands. */
+  enroll(work: Promise<unknown>): void {
+    const { scope } = this.#call;
+    if (scope === this.#scopes.instance) return;
+    const { handlerEnd } = this.#ending;
+    if (handlerEnd === 'is awaited') {
+      this.#call.onDispose(scope.trackCommit(work));
+    } else if (handlerEnd === 'settles') {
+      scope.track(new Promise<void>((resolve) => this.#call.onDispose(resolve)));
+    } else if (handlerEnd === 'withdraws' && !this.#isInCallback) {
+      // Stop the acquisition when the invocation exits. On Managed Instances, a handler's return
+      // stops no call, so the acquisition could get a hold that nobody would release.
+      const withdraw = async () => {
+        this.#call.stopFor(scope.endReason, 'handler');
+        await this.#call.awaitWithdrawal(work);
+      };
+      this.#call.onDispose(scope.onExit(withdraw));
+    }
+  }
+
+  #followInvocation(): void {
+    const { scope } = this.#call;
+    const { handlerEnd, goesOnInCallback } = this.#ending;
+    // On Managed Instances, a handler runs on after its deadline. Don't tie a write or an attempt
+    // that begins then to the expired invocation, which would stop the call at once.
+    const isForTableOnly = this.#call.kind === 'attempt' || this.#call.kind === 'write';
+    if (isForTableOnly && scope.remainingMs() === 0) return;
+    const onStopping = (reason: unknown) => {
+      const isSpared = this.#isInCallback && goesOnInCallback;
+      if (!isSpared && handlerEnd !== 'settles') return this.#call.stopFor(reason, 'handler');
+      // Let the call go on only while the wrapper waits. After that, Lambda may freeze the process
+      // in the middle of a request.
+      this.#call.stopWith(scope.abandoned, 'handler');
+      if (!isSpared) this.#call.limitToOneRequest();
+    };
+    this.#call.onDispose(onAbort([scope.stopping], onStopping));
+  }
+
+  /** Lets a read go on after its handler, because a stream or a later invocation may await it. */
+  #followFreezes(): void {
+    const scopes = this.#scopes;
+    // Watch for freezes from the start, because without the wrapper nothing signals the end of the
+    // handler. An unnoticed freeze would count against the read's timeout.
+    let stopWatching = this.#call.mayFreeze ? scopes.awakeClock.watch() : undefined;
+    this.#call.onDispose(() => stopWatching?.());
+    if (this.#call.scope === scopes.instance) return;
+    const leave = () => {
+      stopWatching ??= scopes.awakeClock.watch();
+      this.#call.moveTo(scopes.instance);
+    };
+    // Listen only to the latest invocation, or the read would keep every invocation in memory.
+    let stopFollowing = onAbort([this.#call.scope.stopping], leave);
+    // Give the read the deadline of each new invocation. Otherwise, in an outage, a later handler
+    // that awaits the read would time out without responding.
+    const enter = () => {
+      stopFollowing();
+      this.#call.moveTo(scopes.current);
+      stopFollowing = onAbort([this.#call.scope.stopping], leave);
+    };
+    scopes.thawListeners.add(enter);
+    this.#call.onDispose(() => {
+      scopes.thawListeners.delete(enter);
+      stopFollowing();
+    });
+  }
+}
