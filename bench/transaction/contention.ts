@@ -26,7 +26,7 @@ const byLibrary: Transfer = ({ shop }) => transferByLibrary(shop, ACCOUNTS);
 const byHand: Transfer = async ({ engine, clock, random }) => {
   for (let failures = 0; ; failures += 1) {
     if (await transferByHand(engine, ACCOUNTS, () => random.id())) return;
-    await sleep(clock, backoffMs(random, failures));
+    await sleep(clock, backoffMs(random, failures, { firstMs: 25, longestMs: 1_000 }));
   }
 };
 

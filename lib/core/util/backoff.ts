@@ -17,7 +17,7 @@ export interface Backoff {
 export function backoffMs(
   random: Random,
   retry: number,
-  { firstMs, longestMs, steadyRetries = 0 }: Backoff = { firstMs: 25, longestMs: 1_000 },
+  { firstMs, longestMs, steadyRetries = 0 }: Backoff,
 ): number {
   const doublings = Math.min(Math.max(0, retry - steadyRetries), 30);
   return random.fraction() * Math.min(longestMs, firstMs * 2 ** doublings);
