@@ -83,7 +83,7 @@ export const SCOPE_MUTANTS = [
     realBug: 'a read that a handler has left goes on with its retries in the next invocation',
     file: 'lib/core/lambda/invocation-tie.ts',
     find: 'if (call.scope !== scopes.instance) this.#followInvocation();',
-    replace: '',
+    replace: ';',
   },
   {
     name: 'acquisition-outlives-its-handler',
