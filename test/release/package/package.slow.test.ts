@@ -164,6 +164,8 @@ describe('the package', () => {
 
     // One file, as the README builds it, so what is imported on demand counts too.
     const bundle = Buffer.concat(outputFiles.map(({ contents }) => contents));
+    // Queries and transactions come only with the features that send them.
+    expect(bundle.toString()).not.toMatch(/KeyConditionExpression|TransactItems/);
     const bytes = gzipSync(bundle, { level: 9 }).length;
     console.log(`The core is ${bytes} bytes, minified and gzipped, without the AWS SDK.`);
     expect(bytes).toBeGreaterThan(1_000);

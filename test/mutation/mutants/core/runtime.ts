@@ -32,7 +32,7 @@ export const RUNTIME_MUTANTS = [
   {
     name: 'each-turn-sits-out-the-outage',
     realBug: 'in an outage, the last of 30 callers gets its error after three minutes',
-    file: 'lib/core/runtime/shared-calls.ts',
+    file: 'lib/core/runtime/call-turns.ts',
     find: 'if (failure?.retryable) this.#outage',
     replace: 'if (false) this.#outage',
   },
