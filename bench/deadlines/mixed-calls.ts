@@ -1,8 +1,8 @@
 import { SOCKETS } from '../../lib/core/table/dynamo/agent.ts';
 import type { Holdfast } from '../../lib/index.ts';
 import { SeededRandom, VirtualTable } from '../../lib/testing/index.ts';
-import type { Fleet } from '../../test/support/git/releases.ts';
 import { loadRelease } from '../../test/simulation/simulator/releases.ts';
+import type { Fleet } from '../../test/support/git/releases.ts';
 import { withSockets } from '../../test/support/stage/sockets.ts';
 import { atFullSize, atLeast, atMost, type Figure } from '../common/report.ts';
 

@@ -4,7 +4,7 @@ import { rateLimit } from '../../lib/api/rate-limit.ts';
 import { claims } from '../../lib/api/recipes.ts';
 import { schedule, scheduleControl } from '../../lib/api/schedule.ts';
 import { config } from '../../lib/config/index.ts';
-import { DAY_MS } from '../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../lib/core/util/durations.ts';
 import { group } from '../../lib/group/index.ts';
 import type { Holdfast } from '../../lib/index.ts';
 import { names } from '../../lib/naming/index.ts';

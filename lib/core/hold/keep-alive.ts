@@ -1,5 +1,6 @@
 import { aborted, abortReason, deriveAbort, isAborted } from '../util/abort.ts';
-import { type Clock, DAY_MS, type Timer } from '../util/clock.ts';
+import type { Clock, Timer } from '../util/clock.ts';
+import { DAY_MS } from '../util/durations.ts';
 import type { ClosedError, HoldEndedError } from '../util/errors.ts';
 import { checkKnown, checkSignal, type WaitOptions } from '../util/option-checks.ts';
 

@@ -91,11 +91,11 @@ export function describeDeclarations(consumer: () => Consumer): void {
         ...entries.map(buildHelpers),
       ];
       const files = Object.fromEntries(programs.map((text, index) => [`typed-${index}.mts`, text]));
-      // The control: the type of an internal member is not exported.
+      // The control: an internal member is not declared.
       files['internal.mts'] =
         "export const grantOf = (hold: import('holdfast').Hold) => hold.grant;";
       const errors = await consumer().compile(files, ['--declaration', '--skipLibCheck']);
-      expect(errors).toEqual([expect.stringMatching(/^internal\.mts.*cannot be named/)]);
+      expect(errors).toEqual([expect.stringMatching(/^internal\.mts.*'grant' does not exist/)]);
     });
 
     it('name the mistake in a call of a typed table, in a short error', async () => {

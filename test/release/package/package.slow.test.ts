@@ -101,16 +101,6 @@ describe('the package', () => {
     expect(await consumer.run(program)).toBe(expected);
   });
 
-  it('still exports rate limits, schedules and sharing from holdfast/once', async () => {
-    const program = `
-      import * as once from 'holdfast/once';
-      const homes = { rateLimit: 'rate-limit', schedule: 'schedule', quota: 'sharing' };
-      for (const [name, home] of Object.entries(homes)) {
-        console.log(typeof once[name], once[name] === (await import('holdfast/' + home))[name]);
-      }`;
-    expect(await consumer.run(program)).toBe('function true\n'.repeat(3));
-  });
-
   it('names its command as npm 12 demands, without a leading ./', () => {
     expect(consumer.packedFiles).toContain(manifest.bin.holdfast);
   });

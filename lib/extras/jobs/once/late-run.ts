@@ -7,8 +7,8 @@ import type { Resource } from '../../../core/request/client.ts';
 import type { Runtime } from '../../../core/runtime/runtime.ts';
 import { warn } from '../../../core/util/warn.ts';
 import { recordClient } from '../records.ts';
-import { titleOfKey } from './once-lock.ts';
 import { putResult, type Result, resultOf } from './rows.ts';
+import { titleOfKey } from './title.ts';
 
 /**
  * Waits for the end of a function that has just become stuck. True if the function has thrown after

@@ -7,7 +7,7 @@
  */
 import type { Attributes } from '../../../core/table/attribute.ts';
 import { decodeItem } from '../../../core/table/codec.ts';
-import { DAY_MS } from '../../../core/util/clock.ts';
+import { DAY_MS } from '../../../core/util/durations.ts';
 import type { DueAfter } from './cron.ts';
 import { isOpen, lastDue, mayGoOn } from './decide.ts';
 import type { DueRange, Run, Schedule } from './rows.ts';

@@ -5,7 +5,7 @@ import { garbageSettings } from '../../../../functions/settings.ts';
 import { claims } from '../../../../lib/api/recipes.ts';
 import type { WriteResult, WriteStatement } from '../../../../lib/core/table/engine.ts';
 import type { Value } from '../../../../lib/core/table/value.ts';
-import { DAY_MS } from '../../../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../../../lib/core/util/durations.ts';
 import { Holdfast } from '../../../../lib/index.ts';
 import { MemoryEngine } from '../../../../lib/testing/emulator/engine.ts';
 import { MemoryTables } from '../../../../lib/testing/emulator/tables.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { DAY_MS } from '../../../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../../../lib/core/util/durations.ts';
 import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { type TransactOptions, transactions } from '../../../../lib/transaction/index.ts';
 import { guarantee } from '../../../mutation/control.ts';

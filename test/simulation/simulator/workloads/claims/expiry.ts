@@ -1,4 +1,5 @@
-import { DAY_MS, sleep } from '../../../../../lib/core/util/clock.ts';
+import { sleep } from '../../../../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import type { Answer, Request } from '../../../checkers/claims/history.ts';
 import { claims } from '../../releases.ts';
 import type { Habits, Thread } from '../session.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { OnceCancelOptions } from '../../../../../lib/api/once.ts';
-import { DAY_MS } from '../../../../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { loadLibrary } from '../../../../mutation/load.ts';
 import { KEY, MONTH_MS } from './payments.ts';

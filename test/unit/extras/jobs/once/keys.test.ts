@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { once, onceControl } from '../../../../../lib/api/once.ts';
-import { DAY_MS } from '../../../../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import { isHoldfastError } from '../../../../../lib/index.ts';
 import { VirtualTable } from '../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../mutation/control.ts';

@@ -1,6 +1,6 @@
 import { beforeEach, expect, test } from 'vitest';
-import { DAY_MS } from '../../../../../lib/core/util/clock.ts';
 import { createDeferred } from '../../../../../lib/core/util/deferred.ts';
+import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../../mutation/load.ts';
 import { hang } from '../../../../support/features/callbacks.ts';

@@ -1,5 +1,5 @@
 import type { EarlierRun, OnceHold, OnceOptions } from '../../../../../lib/api/once.ts';
-import { DAY_MS } from '../../../../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import type { Library } from '../../../../mutation/load.ts';
 import type { Process, ProcessOptions } from '../../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../../support/stage/stage.ts';

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { DAY_MS, sleep } from '../../../../../lib/core/util/clock.ts';
+import { sleep } from '../../../../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../../mutation/load.ts';
 import { hang, LIMIT } from '../../../../support/features/callbacks.ts';

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
-import { DAY_MS, sleep } from '../../../../../lib/core/util/clock.ts';
+import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { createDeferred } from '../../../../../lib/core/util/deferred.ts';
+import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import type { Interceptor } from '../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { loadLibrary } from '../../../../mutation/load.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { ScheduleGap } from '../../../../../lib/api/schedule.ts';
-import { DAY_MS } from '../../../../../lib/core/util/clock.ts';
+import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import { copyHistory, parseGapRow } from '../../../../../lib/extras/jobs/schedule/gap-rows.ts';
 import type { Run } from '../../../../../lib/extras/jobs/schedule/rows.ts';
 import { guarantee } from '../../../../mutation/control.ts';
