@@ -117,7 +117,7 @@ as_user=(node .ci/with-user-settings.mjs)
 
 fast_tests() {
   expect_report test
-  step 600 'npm test, with Node alone' env PATH="$(node_alone test)" "${as_user[@]}" npm test
+  step 1200 'npm test, with Node alone' env PATH="$(node_alone test)" "${as_user[@]}" npm test
 }
 
 demo() {

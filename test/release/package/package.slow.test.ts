@@ -190,7 +190,7 @@ describe('the package', () => {
   });
 
   it.each([
-    ['typedTable', 'keyedBy', 'transactions', 'holdfast/transaction'],
+    ['typedTable', 'the table that is keyed by', 'transactions', 'holdfast/transaction'],
     ['onceControl', 'no run is on record', 'once', 'holdfast/once'],
   ])('adds %s only to a program that imports it', async (optional, itsText, usual, entry) => {
     const bundleOf = async (name: string) => {
