@@ -9,7 +9,9 @@ type Program = (holdfast: Holdfast) => unknown;
 
 const lib = await loadUnusedLibrary();
 const work = () => {};
+const later = Promise.resolve({ timeoutMs: 1_000 });
 const pool = (holdfast: Holdfast) => lib.semaphore(holdfast, 'it', { permits: 20 });
+const bank = (holdfast: Holdfast) => lib.transactions(holdfast, { tables: { items: ['id'] } });
 
 function call<Target>(target: Target, name: keyof Target, ...all: unknown[]): unknown {
   return Reflect.apply(target[name] as () => unknown, target, all);
@@ -25,6 +27,15 @@ test.each<[string, string, Program]>([
   ['readWriteLock(name, work)', '.write.using(', (h) => call(lib, 'readWriteLock', h, 'a', work)],
   ['semaphore(…, work)', '.using(', (h) => call(lib, 'semaphore', h, 'a', { permits: 2 }, work)],
   ['slots(…, work)', '.keep(work)', (h) => call(lib, 'slots', h, 'a', { size: 2 }, work)],
+  ['lock(kind, id)', 'no further argument', (h) => call(h, 'lock', 'order', 'a7')],
+  ['lock(kind, id, options)', 'no further', (h) => call(h, 'lock', 'order', 'a7', { leaseMs: 9 })],
+  ['lock(name, signal)', 'using()', (h) => call(h, 'lock', 'a', new AbortController().signal)],
+  ['locks(names, names)', 'no further argument', (h) => call(lib, 'locks', h, ['a'], ['b'])],
+  ['onceControl(kind, id)', 'no further', (h) => call(lib, 'onceControl', h, 'order', 'a7')],
+  ['once(key, work, promise)', 'await', (h) => call(lib, 'once', h, 'a', work, later)],
+  ['transact(work, promise)', 'await', (h) => call(bank(h), 'transact', work, later)],
+  ['using(work, promise)', 'await', (h) => call(pool(h), 'using', work, later)],
+  ['valueFor(user)', "user's id", (h) => call(lib.config(h, 'a'), 'valueFor', { id: 7 })],
   ['acquire(options, work)', 'using(', (h) => call(h.lock('a'), 'acquire', {}, work)],
   ['tryAcquire(options, work)', 'using(', (h) => call(lib.locks(h, ['a']), 'tryAcquire', {}, work)],
   ['acquire(work)', 'using(', (h) => call(pool(h), 'acquire', work)],
@@ -68,6 +79,13 @@ test('indexes, elements, results, and the context of a hook are valid', async (c
     names.map(lock);
     Array.from(names, lock);
     new Map([[8_080, 'a']]).forEach(lock);
+    new Map([['first', 'a']]).forEach(lock);
+    new Set(['a']).forEach(lock);
+    // As the `mapValues` of a library calls it.
+    call(holdfast, 'lock', 'a', 'first', { first: 'a' });
+    Array.from(names, lib.onceControl.bind(null, holdfast));
+    const limits = lib.config(holdfast, 'a', { fallback: 1 });
+    for (const id of [7, { toString: () => 'ada' }, undefined]) await call(limits, 'valueFor', id);
     const permits = pool(holdfast);
     await Promise.all([work, work, work].map((...all) => call(permits, 'using', ...all)));
     await Promise.all([7, work].map((...all) => call(permits, 'acquire', ...all)));

@@ -110,6 +110,7 @@ describe('a balancer', () => {
   test('picks members that were tried only if there are no others', () => {
     const { balancer } = new Scene(ABC);
     const [a, b, c] = ABC as [GroupMember, GroupMember, GroupMember];
+    expect(() => balancer.pick({ except: [a.id] as never })).toThrow(/^except: .*members/);
     expect(balancer.pick({ except: [a, b] }).member.id).toBe('c');
     expect(['a', 'b', 'c']).toContain(balancer.pick({ except: [a, b, c] }).member.id);
   });
