@@ -1,3 +1,4 @@
+import type { Attributes } from '../../core/table/attribute.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
 import { conflictOfSteps, nameOf } from '../errors.ts';
 import type { Change, ItemRow } from '../rows.ts';
@@ -9,6 +10,8 @@ import { needsRead } from './item.ts';
  */
 export class OutsideReads {
   readonly #names = new Set<string>();
+  /** What the first `read()` of each item has returned. */
+  readonly #found = new Map<string, Attributes | undefined>();
   /** Items that were written after such a read. */
   readonly #written = new Set<ItemRow>();
   /** Items that this run has also read through `tx`. In a group commit, `seen` may be another's. */
@@ -16,6 +19,21 @@ export class OutsideReads {
 
   noteRead(addresses: readonly ItemAddress[]): void {
     for (const address of addresses) this.#names.add(nameOf(address));
+  }
+
+  /** @param items by the names of their addresses */
+  noteFound(items: ReadonlyMap<string, Attributes | undefined>): void {
+    for (const [name, item] of items) if (!this.#found.has(name)) this.#found.set(name, item);
+  }
+
+  /**
+   * Serves a later read through `tx`. With a newer item, the commit would miss that the function has
+   * decided on an outdated one.
+   */
+  repeat(address: ItemAddress): Promise<Attributes | undefined> | undefined {
+    if (this.#found.size === 0) return undefined;
+    const name = nameOf(address);
+    return this.#found.has(name) ? Promise.resolve(this.#found.get(name)) : undefined;
   }
 
   noteWrite(row: ItemRow): void {

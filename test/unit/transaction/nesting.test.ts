@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { sleep } from '../../../lib/core/util/clock.ts';
 import { type Transaction, typedTable } from '../../../lib/transaction/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { endingOf } from '../../support/features/transactions.ts';
+import { endingOf, interrupted } from '../../support/features/transactions.ts';
 import { increment, key, open } from './shop.ts';
 
 type Body = (tx: Transaction) => unknown;
@@ -118,6 +118,40 @@ describe('a read() inside a callback', () => {
       return (endings as PromiseSettledResult<unknown>[]).some(
         ({ status }) => status === 'rejected',
       );
+    },
+  );
+
+  /** Checks the balance with `read()`, as a helper would, and then debits it through `tx`. */
+  const spendFrom =
+    (shop: ReturnType<typeof open>['shop']) =>
+    async (tx: Transaction, between: () => unknown = () => {}) => {
+      const [account] = await shop.read([['items', key]]);
+      if (account?.value !== 1) return;
+      await between();
+      const item = await tx.get('items', key);
+      tx.update('items', key, { set: { value: Number(item?.value) - 1 } });
+    };
+
+  guarantee(
+    'is checked by the commit if tx.get follows it',
+    { without: 'get-is-newer-than-nested-read' },
+    async (library) => {
+      const { stage, shop } = open(library);
+      const spend = spendFrom(shop);
+      const rival = () => shop.transact((tx) => spend(tx));
+      await stage.run(shop.transact(interrupted(rival, spend)));
+      return stage.storedValue('a') === '0';
+    },
+  );
+
+  guarantee(
+    'sees the earlier inputs of a group commit',
+    { without: 'nested-read-misses-earlier-input' },
+    async (library) => {
+      const { stage, shop } = open(library);
+      const spend = spendFrom(shop);
+      await stage.run(shop.transactAllSettled(['x', 'y', 'z'], (tx) => spend(tx), { key: String }));
+      return stage.storedValue('a') === '0';
     },
   );
 
