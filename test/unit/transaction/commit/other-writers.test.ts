@@ -241,6 +241,17 @@ test('a fence drops a copied version, and leaves one that the caller maintains',
   expect(hold.fence(own).UpdateExpression).not.toContain('REMOVE');
 });
 
+test('a fenced update is refused rather than erase a number in `_v`', async () => {
+  const stage = await given(new TransactionStage());
+  const [, hold] = await twoHolders(stage);
+  expect(await addTen(stage, 'value', hold)).toBe('applied');
+  stage.write(encodeItem({ ...key, _v: 3 }));
+  expect(await addTen(stage, 'value', hold)).toBe('refused');
+  expect(decodeItem(storedIn(stage) ?? {})).toEqual({ ...key, _v: 3 });
+  const forDocuments = hold.fence({ TableName: 'items', Key: key, UpdateExpression: 'SET a = b' });
+  expect(Object.values(forDocuments.ExpressionAttributeValues)).toEqual(['S', hold.token]);
+});
+
 test('a fence leaves `_v` alone in a table that transactions do not use', async () => {
   const [, hold] = await twoHolders(await given(new TransactionStage()));
   const Item = { ...key, _v: '2026-01-01T10:00' };
