@@ -9,7 +9,7 @@ import type { Attributes } from '../../../core/table/attribute.ts';
 import { decodeItem } from '../../../core/table/codec.ts';
 import { DAY_MS } from '../../../core/util/durations.ts';
 import type { DueAfter } from './cron.ts';
-import { isOpen, lastDue, mayGoOn } from './decide.ts';
+import { isInDoubt, isOpen, lastDue, mayGoOn } from './decide.ts';
 import type { DueRange, Run, Schedule } from './rows.ts';
 
 export const GAPS_PART = 'gaps';
@@ -25,8 +25,8 @@ export interface ScheduleGap extends DueRange {
   /** When the last of them was skipped or has failed. The gap is listed for 30 days from then. */
   readonly at: number;
   /**
-   * True if work may be done all the same, so a retry needs `force`: a run got stuck, used up its
-   * attempts, or is being retried, or the range sums up many gaps and the runs between them.
+   * True if work may be done all the same, so a retry needs `force`: a run got stuck, is in doubt, used
+   * up its attempts, or is being retried, or the range sums up many gaps and the runs between them.
    */
   readonly isUncertain?: true | undefined;
 }
@@ -124,7 +124,7 @@ function applyRun(
   const others = gaps.flatMap((gap) => without(gap, dueAt, dueAfter));
   const alone = { from: dueAt, to: dueAt };
   if (hasFailed(run)) {
-    const doubt = mayGoOn(run) && ({ isUncertain: true } as const);
+    const doubt = (mayGoOn(run) || isInDoubt(run)) && ({ isUncertain: true } as const);
     return [...others, { ...alone, reason: 'failed', at: endedAt, ...doubt }];
   }
   // A retry's success may never be copied, as when 1.0.0-rc.22 serves it and the next 20 runs.

@@ -1,7 +1,7 @@
 /** Decides which due times may run again, and says why the others may not. */
 
 import { escapeName } from '../../../core/util/escape.ts';
-import { firstDue, isOpen, mayGoOn, startedRuns } from './decide.ts';
+import { firstDue, isInDoubt, isOpen, mayGoOn, startedRuns } from './decide.ts';
 import { storedState } from './definition.ts';
 import { includes, type ScheduleGap } from './gap-rows.ts';
 import { type Control, type Definition, iso, type Run, type Schedule } from './rows.ts';
@@ -9,6 +9,7 @@ import { type Control, type Definition, iso, type Run, type Schedule } from './r
 const FORCE = 'use the option force (--force on the command line)';
 const AGAIN = 'add the option `again` (--again on the command line)';
 const UNCERTAIN = `its run has left the history, and may have done its work. If your own records show that it hasn't, ${FORCE}`;
+const IN_DOUBT = `that run is in doubt, and may have done its work. If your own records show that it hasn't, ${FORCE}`;
 
 /** The arguments of a call of `retry()`. */
 export interface Retry {
@@ -67,6 +68,7 @@ export function findRisk(
   const last = lastRun(schedule, dueAt);
   if (last?.outcome === 'succeeded') return again ? undefined : describeSuccess(last);
   if (force) return undefined;
+  if (last !== undefined && isInDoubt(last)) return IN_DOUBT;
   if (last !== undefined) return mayGoOn(last) ? describeGivenUp(last) : undefined;
   const around = gaps.filter((gap) => includes(gap, dueAt));
   if (around.length === 0) return describeUnrecorded(schedule);

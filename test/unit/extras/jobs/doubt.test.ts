@@ -185,6 +185,31 @@ guarantee(
   },
 );
 
+test('the retry of a scheduled run in doubt needs force, because its work may be done', async () => {
+  const stage = new Stage();
+  let runs = 0;
+  const mail = (hold: Hold) => {
+    runs += 1;
+    return runs === 1 ? stopEarly(hold) : 'sent';
+  };
+  const start = (label: string) => {
+    const { holdfast } = stage.process(label);
+    const job = today.schedule(holdfast, 'mail', '47 17 * * *', mail, { onError: () => {} });
+    return { holdfast, job };
+  };
+  const old = start('old');
+  await stage.until(() => runs === 1);
+  const { job } = start('new');
+  await stage.run(old.holdfast.close());
+  const { gaps } = await stage.run(job.status());
+  expect(gaps).toMatchObject([{ reason: 'failed', isUncertain: true }]);
+  const dueAt = Number(gaps[0]?.from);
+  await expect(stage.run(job.retry(dueAt))).rejects.toThrow(/in doubt.*--force/);
+  await stage.run(job.retry(dueAt, { force: true }));
+  await stage.advance(120_000);
+  expect(runs).toBe(2);
+});
+
 test("a scheduled function's history has a run in doubt as failed", async () => {
   const stage = new Stage();
   const { holdfast } = stage.process('function', { mode: 'lambda' });
