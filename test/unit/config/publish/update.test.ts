@@ -107,6 +107,18 @@ describe('an update', () => {
     expect(await refusalOf(admin.update((value) => ({ ...value, ...added })))).toMatch(outcome);
   });
 
+  const [plain, explained] = [{ block: 'a' }, { block: 'b', comment: 'a crawler' }];
+  test.each([
+    ['removes the first rule', [explained], /^$/],
+    ['puts a rule first', [{ block: 'c' }, plain, explained], /^$/],
+    ['puts a misspelled rule first', [{ blok: 'c' }, plain, explained], /: rules\.0\.blok: [^;]*$/],
+  ])('that %s is not blamed for the keys of the rules that move', async (_, rules, outcome) => {
+    const schema = z.object({ rules: z.array(z.object({ block: z.string().optional() })) });
+    const { stage, admin, refusalOf } = begin(asItIs, { schema });
+    await stage.run(admin.publish({ rules: [plain, explained] }));
+    expect(await refusalOf(admin.update(() => ({ rules })))).toMatch(outcome);
+  });
+
   guarantee(
     'refuses `undefined` for a stored setting',
     { without: 'update-drops-undefined' },
