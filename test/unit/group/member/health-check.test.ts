@@ -424,6 +424,12 @@ test('a membership says while it is unhealthy, also in an outage', async () => {
   expect(flags()).toEqual([false, false]);
 });
 
+test.each(['leave', 'close'])('a worker takes no more jobs after %s()', async (how) => {
+  const { stage, a, membership } = await startServer();
+  await stage.run<unknown>(how === 'leave' ? membership.leave() : a.holdfast.close());
+  expect([membership.isDraining, membership.isUnhealthy]).toEqual([true, false]);
+});
+
 guarantee(
   'a membership is draining from the call of drain(), also behind a change that is stuck',
   { without: { 'drain-told-after-the-write': 'isToldAtOnce' } },
