@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
+import { announceIfFull } from '../../../functions/sentinel/rollouts.ts';
+import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
 import { load, RELEASED } from './releases.ts';
@@ -49,6 +51,25 @@ describe('a document beside the latest release', () => {
     }
     expect(await stage.run(theirs.history())).toEqual(await stage.run(ours.history()));
     expect(editsOf()).toEqual([false, true, true, true, false]);
+  });
+
+  test('lets the earlier release read, pause, and abort a rollout that the sentinel has marked', async () => {
+    const stage = new Stage();
+    const { holdfast } = stage.process('today');
+    const [ours, theirs] = [today.config(holdfast, 'it'), theirsOn(stage)];
+    const read = () => stage.run(theirs.get({ maxAgeMs: 0 }));
+    const steps = [10, 100].map((percent) => ({ percent, forMs: 60_000 }));
+    await stage.run(ours.publish('old'));
+    await stage.run(ours.publish('new', { rollout: { steps } }));
+    await stage.advance(70_000);
+    const unmarked = stage.table.snapshot();
+    await stage.run(announceIfFull(runtimeOf(holdfast), 'it'));
+    expect(stage.table.snapshot()).not.toEqual(unmarked);
+    expect(await read()).toMatchObject({ value: 'new', stale: false });
+    await stage.run(theirs.rollout.pause());
+    expect(await stage.run(ours.rollout.status())).toMatchObject({ state: 'paused', percent: 100 });
+    await stage.run(theirs.rollout.abort());
+    expect(await read()).toMatchObject({ value: 'old', stale: false });
   });
 
   test('shows the earlier release two versions of one transaction, and our rejection', async () => {
