@@ -1,5 +1,12 @@
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
@@ -149,3 +156,18 @@ test.each(['commonjs', 'module'])(
     expect(output.errors).not.toContain('data:text');
   },
 );
+
+test("a TypeScript handler's computed import finds a package, and a file beside it", async () => {
+  const files = {
+    'package.json': { type: 'module' },
+    'src/handler.ts': `for (const name of ['plugin', './own.js']) console.log((await import(name)).default);
+    export function handler(): void {}`,
+    'src/own.js': "export default 'from the file';",
+    'node_modules/plugin/package.json': { exports: { import: './index.mjs' } },
+    'node_modules/plugin/index.mjs': "export default 'from the package';",
+  };
+  const source = join(makeProject(files, ['esbuild']), 'src');
+  const printed = await startDev([], ['--handler', join(source, 'handler.ts')]);
+  expect(printed).toMatch(/from the package\s+from the file/);
+  expect(readdirSync(source)).toEqual(['handler.ts', 'own.js']);
+});

@@ -12,7 +12,7 @@ const JAVASCRIPT = /\.[cm]?js$/;
 const INSTALLED_CODE = /[\\/]node_modules[\\/].*\.([cm]?js|node)$/;
 const USES_LOCATION = /__dirname|__filename|import\.meta/;
 
-/** Bundles a TypeScript module in memory. A new file beside it would restart a development server. */
+/** Bundles a TypeScript module in memory. */
 export async function bundleModule(
   esbuild: Esbuild,
   file: string,

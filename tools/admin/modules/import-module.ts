@@ -11,6 +11,9 @@ import { type Esbuild, findEsbuild, isTypeScript, needsEsbuild } from './typescr
 /** The exports of a module. Those of CommonJS are its `default`. */
 type Exports = Readonly<Record<string, unknown>>;
 
+/** An `import()` that esbuild can't resolve. Node resolves it from the place of the bundle. */
+const COMPUTED_IMPORT = /\bimport\((?!["'][^"']*["']\))/;
+
 /** Imports JavaScript as Node does, and TypeScript with the project's esbuild, if it has one. */
 export async function importModule(file: string): Promise<Exports> {
   if (!existsSync(file)) throw new Error('there is no such file');
@@ -36,8 +39,10 @@ export async function importModule(file: string): Promise<Exports> {
 
 async function importBundle(esbuild: Esbuild, file: string): Promise<Exports> {
   const code = await bundleModule(esbuild, file, 'esm');
+  // Only a computed import needs a file beside the source, which may restart a development server.
+  const folder = COMPUTED_IMPORT.test(code) ? dirname(file) : tmpdir();
   // Node ignores the source map of a `data:` URL, which only serves where nothing can be written.
-  const bundle = join(tmpdir(), `holdfast-${systemRandom.id()}.mjs`);
+  const bundle = join(folder, `.holdfast-${systemRandom.id()}.mjs`);
   try {
     writeFileSync(bundle, code, { flag: 'wx', mode: 0o600 });
   } catch {
