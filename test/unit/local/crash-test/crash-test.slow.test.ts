@@ -99,6 +99,7 @@ describe('a call to another AWS service', () => {
     const report = await reportOf(crash(`await put('a'); await new Promise((done) => ${call});`));
     expect(report).toContain(`A  calls ${service}`);
     expect(report).toContain(`lacks a stand-in for ${service}.`);
+    expect(report).not.toContain('Look for');
   });
 });
 
