@@ -285,7 +285,7 @@ describe('a block', async () => {
         () => usingDurably(context, lock, body, {} as never),
         () => usingDurably(context, lock, body, { leaseMs: 2 * DAY.leaseMs }),
         () => usingDurably(context, lock, body, { ...HOUR, timeoutMs: -1 }),
-        () => usingDurably(context, lock, body, { permits: 2 } as never),
+        () => usingDurably(context, lock, body, { ...HOUR, permits: 2 } as never),
         () =>
           usingDurably(
             context,

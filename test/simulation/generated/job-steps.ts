@@ -7,6 +7,9 @@ import { CRON, KEEP_MS, type Once, type Schedule } from './program.ts';
 import { withOptions } from './waits.ts';
 import type { Held, Scope } from './world.ts';
 
+/** The instances that run the job now. */
+const SCHEDULING = new WeakSet<object>();
+
 /** @param rows each may have only one run at a time */
 function takeJob({ world }: Scope, hold: Hold, call: Span, rows: readonly string[]): Held {
   const begin = (row: string) =>
@@ -82,6 +85,10 @@ export async function runSchedule({ overlap, ms, body }: Schedule, scope: Scope)
     }
   };
   const options = { overlap, leaseMs: host.actor.leaseMs, onError: () => {} };
+  // An instance refuses a second schedule with the same name.
+  if (SCHEDULING.has(holdfast)) return;
+  SCHEDULING.add(holdfast);
+  using _ = { [Symbol.dispose]: () => SCHEDULING.delete(holdfast) };
   const running = await world.calls.make({ name: 'schedule', span }, async () =>
     world.library.schedule(holdfast, 'job', CRON, callback, options),
   );

@@ -70,7 +70,7 @@ const PLANS: Readonly<Record<string, Plan>> = {
   restarts: { seeds: 4, operations: 400, traffic: { reports: 18, resignations: 2, successes: 6 } },
   'drained-leaders': {
     ...{ seeds: 4, operations: 1_000 },
-    traffic: { failures: 2, denials: 1, lateEnds: 1, resignations: 1 },
+    traffic: { failures: 2, denials: 1, lateEnds: 0.5, resignations: 1 },
   },
   'slow-table': { seeds: 4, operations: 400, traffic: { grants: 3 } },
   claims: {

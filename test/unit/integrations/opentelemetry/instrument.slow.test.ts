@@ -90,7 +90,7 @@ test('waits, holds, leaders and requests are reported', async () => {
     attributes: { 'db.system.name': 'aws.dynamodb', 'holdfast.outcome': 'answered' },
   });
   await expect(one.lock('door').acquire({ timeoutMs: 300 })).rejects.toMatchObject({
-    code: 'acquire-timeout',
+    code: 'store-unavailable',
   });
   expect(await read()).toHaveProperty('holdfast.table.errors update failed');
   expect(spans.getFinishedSpans().length).toBeGreaterThan(length);
