@@ -116,3 +116,26 @@ test('a callback that resigns too ends the wait of a resignation from outside', 
   expect(results).toEqual([{ outcome: 'released' }, { outcome: 'released' }]);
   expect(warnings).toEqual([]);
 });
+
+test('the step that a resignation from outside waits for can still guard its commit', async () => {
+  let guardOfLastStep: unknown;
+  const { stage, seen, leadership } = await lead(await loadLibrary(), async (own, { clock }) => {
+    await own.whenEnded();
+    await sleep(clock, 2_000);
+    guardOfLastStep = own.guard();
+    return 'committed';
+  });
+  const guard = leadership.guard();
+  await stage.run(leadership.resign());
+  await stage.advance(1_000);
+  expect(seen.end).toBe('committed');
+  expect(guardOfLastStep).toEqual(guard);
+  expect(() => leadership.guard()).toThrow(expect.objectContaining({ code: 'hold-ended' }));
+});
+
+test('a step that outlasts the wait of a resignation can no longer guard its commit', async () => {
+  allowWarning('HOLDFAST_STILL_RUNNING');
+  const { stage, leadership } = await lead(await loadLibrary(), () => new Promise(() => {}));
+  await stage.run(leadership.resign());
+  expect(() => leadership.guard()).toThrow(expect.objectContaining({ code: 'hold-ended' }));
+});
