@@ -120,7 +120,6 @@ procedure(
 procedure(
   'the advice of ids-exhausted gives a layout without timestamps new ids, and repeats none',
   {
-    // Plays docs/reference/naming.md, "When a layout has no timestamps left".
     // Plays docs/errors.md.
     faults: {},
     slowMs: 2_000,

@@ -15,9 +15,7 @@ import { TARBALL, withCandidate } from './candidate.ts';
 import { copyRepository, OFFLINE } from './readme.ts';
 
 const page = readFileSync('docs/cdk-app.md', 'utf8');
-const [checkoutPart = '', , vitestPart = ''] = page.split(
-  /^## (?:Add a subscriber|Test with Vitest instead)$/m,
-);
+const [checkoutPart = '', vitestPart = ''] = page.split(/^## Test with Vitest instead$/m);
 assert.doesNotMatch(checkoutPart, /subscriber|sentinel|fanOut|vitest/i);
 
 const blocks = codeBlocks(page);
