@@ -9,6 +9,10 @@ const DEPTH_MAX = 2;
 /** Other strings may be ids. */
 const isWord = (value: unknown) => typeof value === 'string' && /^[a-z-]+$/i.test(value);
 
+/** A hold has these objects, which its published type hides. */
+const isInternal = (name: string, field: unknown) =>
+  (name === 'grant' || name === 'state') && typeof field === 'object';
+
 export function describeError(error: unknown): string {
   if (error === REASON) return "signal's reason";
   const { code, name } = Object(error);
@@ -23,7 +27,7 @@ export function describeValue(value: unknown, depth = 0): string {
     return `[${value.map((each) => describeValue(each, depth + 1) || '_').join(' ')}]`;
   }
   const fields = Object.entries(value)
-    .filter(([name]) => !VOLATILE.test(name))
+    .filter(([name, field]) => !VOLATILE.test(name) && !isInternal(name, field))
     .map(([name, field]) => [name, describeValue(field, depth + 1)])
     .filter(([, text]) => text !== '')
     .map((field) => field.join(':'));

@@ -113,7 +113,7 @@ promise<Handler>(
     controls: [
       {
         find: "await tx.get('members', key)",
-        replace: "(await store.read([['members', key]]))[0]",
+        replace: 'undefined',
         violation: 'older event written last',
       },
     ],

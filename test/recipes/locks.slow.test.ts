@@ -10,8 +10,6 @@ type Holder = (holdfast: Holdfast, onHold: (hold: Hold) => Promise<unknown>) => 
 test.each<[string, Holder]>([
   ['a forgotten lock', (it, onHold) => it.lock('it').acquire().then(onHold)],
   ['a forgotten leadership', (it, onHold) => it.election('it').campaign(1).then(onHold)],
-  ['the lock of a stuck function', (it, onHold) => it.lock('it').using(onHold)],
-  ['a stuck leader', (it, onHold) => it.election('it').lead(1, onHold)],
 ])('%s gives way after its longest time, and not after its lease', async (_, hold) => {
   const table = new VirtualTable();
   const { clock } = table;

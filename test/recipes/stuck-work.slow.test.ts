@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { once } from '../../lib/api/once.ts';
 import { partitions } from '../../lib/api/sharing.ts';
 import { sleep } from '../../lib/core/util/clock.ts';
-import type { Hold, Holdfast } from '../../lib/index.ts';
+import type { Hold } from '../../lib/index.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
 import { captureWarnings } from '../support/stage/warnings.ts';
 import { promise, QUIET } from './promise.ts';
@@ -107,22 +107,25 @@ test('a stuck partition moves only if onError aborts the signal of its call', as
 });
 
 describe('lead', () => {
-  test.each<[string, string, (holdfast: Holdfast) => Promise<unknown>]>([
-    [
-      'the uncaught error of a stuck inner lock',
-      'hold-ended',
-      (holdfast) => holdfast.election('it').lead(1, () => holdfast.lock('it').using(hang, LIMIT)),
-    ],
-    [
-      'its own stuck leadership if it may not wait',
-      'acquire-timeout',
-      (holdfast) => holdfast.election('it').lead(1, hang, { ...LIMIT, timeoutMs: 0 }),
-    ],
-  ])('ends on %s', async (_, code, lead) => {
+  test('competes again after the uncaught error of a stuck inner lock', async () => {
     captureWarnings();
     const table = new VirtualTable();
-    const leading = lead(table.process('worker').holdfast);
-    await expect(table.clock.run(leading, 120_000)).rejects.toMatchObject({ code });
+    const { holdfast } = table.process('worker');
+    let terms = 0;
+    const work = () => (++terms === 1 ? holdfast.lock('it').using(hang, LIMIT) : 'done');
+    await expect(table.clock.run(holdfast.election('it').lead(1, work), 120_000)).resolves.toBe(
+      'done',
+    );
+  });
+
+  test('ends on its own stuck leadership if it may not wait', async () => {
+    captureWarnings();
+    const table = new VirtualTable();
+    const election = table.process('worker').holdfast.election('it');
+    const leading = election.lead(1, hang, { ...LIMIT, timeoutMs: 0 });
+    await expect(table.clock.run(leading, 120_000)).rejects.toMatchObject({
+      code: 'acquire-timeout',
+    });
   });
 
   test('goes on if its loop catches the error of an inner lock with the same limit', async () => {

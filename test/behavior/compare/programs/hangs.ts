@@ -7,7 +7,7 @@ import type { Dice } from '../dice.ts';
 import { type Program, program } from '../program.ts';
 import type { Process, World } from '../world.ts';
 
-const LIMITS = { since: '1.0.0-rc.18', spanMaxMs: 10_000, callsMax: 2 } as const;
+const LIMITS = { spanMaxMs: 10_000, callsMax: 2 } as const;
 
 /** What a callback does after it has stalled. */
 type Ending = 'succeeds' | 'throws' | 'hangs';

@@ -5,7 +5,7 @@ import type { Dice } from '../dice.ts';
 import { program } from '../program.ts';
 import type { Process, World } from '../world.ts';
 
-const LIMITS = { since: '1.0.0-rc.19', spanMaxMs: 10_000 } as const;
+const LIMITS = { spanMaxMs: 10_000 } as const;
 
 /** The preferred zone has a third member, so that a last attempt could stay in it. */
 const ZONES = { a1: 'a', a2: 'a', a3: 'a', b1: 'b', b2: 'b' };

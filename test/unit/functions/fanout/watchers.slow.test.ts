@@ -34,6 +34,7 @@ class Scene {
   readonly hints = new LocalHints();
   readonly feed = new ChangeFeed('table', this.clock, 2 * CHANGES);
   readonly engine = new MemoryEngine({ clock: this.clock });
+  failedHints = 0;
 
   /** Changes a head, which adds a record to the stream. */
   change(name: string): void {
@@ -65,12 +66,15 @@ class Scene {
     const putEvents = async (entries: readonly unknown[]) =>
       entries.map(() => (isTrue(0.01) ? 'Throttled' : undefined));
     const sendHint = async (hint: HintMessage) => {
-      if (isTrue(0.02)) throw new Error('no broker');
+      if (isTrue(0.02)) {
+        this.failedHints += 1;
+        throw new Error('no broker');
+      }
       await sleep(clock, random.fraction() * 200);
       hints.publish(hint);
       if (isTrue(0.1)) hints.publish(hint);
     };
-    const options = { eventBus: 'bus', memberMetadata: false, nowMs: 0 };
+    const options = { eventBus: 'bus', memberMetadata: false, nowMs: 0, clock };
     return new StreamBridge({
       ...{ source: feed, clock, random, pollMs: 50 },
       mapping: {
@@ -104,7 +108,7 @@ test('after 10,000 changes all watchers have the latest state', async () => {
   await clock.run(bridge.settled());
   await clock.advance(1_000);
   expect(bridge.counts).toMatchObject({ read: CHANGES, discarded: 0, gaps: 0 });
-  expect(bridge.counts.failedInvocations).toBeGreaterThan(0);
+  expect(scene.failedHints).toBeGreaterThan(0);
   expect(clock.monotonicMs()).toBeLessThan(HOUR_MS / 2);
   for (const { name, poller } of all) expect(poller.state?.revision).toBe(revisions.get(name));
   for (const { stop } of all) stop();

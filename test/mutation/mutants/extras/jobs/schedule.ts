@@ -301,8 +301,8 @@ export const JOBS_SCHEDULE_MUTANTS = [
     name: 'schedule-retry-of-any-time',
     realBug: 'a mistyped time runs with new idempotency keys',
     file: 'lib/extras/jobs/schedule/retryable.ts',
-    find: 'dueAfter(dueAt - 1) !== dueAt',
-    replace: 'false',
+    find: 'state.dueAfter(dueAt - 1) !== dueAt',
+    replace: 'dueAt < 0',
   },
   {
     name: 'schedule-retry-of-the-future',
