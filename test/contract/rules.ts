@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { isDeepStrictEqual } from 'node:util';
 import { readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { OUTAGE_MAX_MS } from '../../lib/core/request/retry-loop.ts';
 import { DEFAULT_REQUEST_TIMEOUT_MS as REQUEST_MS } from '../../lib/core/runtime/options.ts';
 import type { Failure } from '../../lib/core/table/engine.ts';
