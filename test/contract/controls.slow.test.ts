@@ -3,7 +3,7 @@ import { AssertionError } from 'node:assert';
 import { guarantee } from '../mutation/control.ts';
 import type { MutantName } from '../mutation/mutants.ts';
 import { checkValue, RULES } from './rules.ts';
-import type { Subject } from './subject.ts';
+import { on, type Subject } from './subject.ts';
 import { SUBJECTS } from './subjects.ts';
 
 const CONTROLS: Record<keyof typeof RULES, readonly [bug: MutantName, call: string]> = {
@@ -97,7 +97,11 @@ guarantee(
   { without: 'tries-repeat-together' },
   (lib) => {
     const { check } = RULES['ten times the callers cost about ten times the requests'];
-    return passes(check(lib, SUBJECTS['Holdable.tryAcquire'] as Subject));
+    const reader = on(
+      ({ holdfast }) => lib.readWriteLock(holdfast, 'it').read,
+      (it, options) => it.tryAcquire(options),
+    );
+    return passes(check(lib, reader));
   },
 );
 

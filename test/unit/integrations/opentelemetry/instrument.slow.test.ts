@@ -98,7 +98,7 @@ test('waits, holds, leaders and requests are reported', async () => {
   stop();
   const after = spans.getFinishedSpans().length;
   await expect(one.lock('gate').acquire({ timeoutMs: 300 })).rejects.toMatchObject({
-    code: 'acquire-timeout',
+    code: 'store-unavailable',
   });
   expect(spans.getFinishedSpans()).toHaveLength(after);
 });
