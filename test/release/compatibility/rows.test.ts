@@ -2,7 +2,18 @@ import { describe, expect, it } from 'vitest';
 import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
 import { load, RELEASED, TODAY } from './releases.ts';
 
-const ENTRIES = ['', '/config', '/group', '/naming', '/once', '/recipes', '/transaction'];
+const ENTRIES = [
+  '',
+  '/config',
+  '/group',
+  '/naming',
+  '/once',
+  '/rate-limit',
+  '/recipes',
+  '/schedule',
+  '/sharing',
+  '/transaction',
+];
 const HOUR_MS = 3_600_000;
 const BUSY = { code: 'export-busy' };
 const TABLES = { items: ['id'] } as const;
@@ -63,7 +74,9 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
     expect((await reader.holdfast.lock('a').tryAcquire()).acquired).toBe(true);
   },
   async 'exports that are used up'(writer, reader) {
-    const exported = await reader.exportHold(await reader.holdfast.lock('a').acquire());
+    const exported = await reader.exportHold(await reader.holdfast.lock('a').acquire(), {
+      leaseMs: HOUR_MS,
+    });
     const hold = await writer.adopt(writer.holdfast, exported);
     const again = reader.adopt(reader.holdfast, exported, { repeatable: true });
     await expect(again).rejects.toMatchObject({ code: 'export-stale' });
