@@ -1,6 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import { startLocalTable } from '../../../lib/local/index.ts';
 import { command, load, RELEASED, TODAY } from './releases.ts';
+import { UPGRADED_COMMANDS } from './upgrade-steps.ts';
 
 const local = await startLocalTable();
 afterAll(() => local.stop());
@@ -49,7 +50,8 @@ async function behaviorOf(folder: string, table: string): Promise<string[]> {
   await job.stop();
   const found: string[] = [];
   for (const line of SCRIPT) {
-    const words = ['--json', '--table', table, ...line.split(' ')];
+    const typed = (folder === TODAY && UPGRADED_COMMANDS[line]) || line;
+    const words = ['--json', '--table', table, ...typed.split(' ')];
     const { code, stdout } = await command(folder, local, words, /set/.test(line) ? '{"n":2}' : '');
     found.push(`${line} exits with ${code}`);
     if (stdout !== '') found.push(...fieldsOf(`${line} prints `, JSON.parse(stdout)));

@@ -16,6 +16,11 @@ export interface UpgradeStep {
 /** Name the changelog's step in a comment above its edits. Empty the list after a release. */
 export const UPGRADE_STEPS: readonly UpgradeStep[] = [];
 
+/** The commands that the changelog's steps change. Empty this too after a release. */
+export const UPGRADED_COMMANDS: Readonly<Record<string, string>> = {
+  'end lock held --yes': 'end lock held --yes --all',
+};
+
 /** Copies the manual and the example of a built release into `folder`, and applies the steps. */
 export function copyUpgraded(released: string, folder: string, steps = UPGRADE_STEPS): void {
   for (const path of ['README.md', 'docs', 'examples/serverless']) {
