@@ -441,7 +441,7 @@ export const SUBJECTS: Subjects = {
 /** The calls of the matrix that don't take both `timeoutMs` and `signal`, with the reason. */
 export const WITHOUT_LIMITS: Readonly<Record<string, RegExp>> = {
   'gives something back':
-    /\.(resign|downgrade|drain|stop)$|^(Hold|LocksHold)\.release$|^Membership\.leave$/,
+    /\.(resign|downgrade|drain|stop)$|^(Hold|LocksHold|Leadership)\.release$|^Membership\.leave$/,
   'goes on until its signal aborts': /\.(watch|observe)$|^partitions$/,
   'has those of its transaction': /^Transaction\./,
   'has the signature that node-cron calls': /^runCoordinator\./,
