@@ -15,7 +15,7 @@ import {
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
 import { GroupWorkload } from './workloads/group.ts';
 
-const SEEDS_MAX = 60;
+const SEEDS_MAX = 120;
 
 type Search = Pick<RunOptions, 'workload' | 'fleet' | 'adjustFaultProfile'>;
 
