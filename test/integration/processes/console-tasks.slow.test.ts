@@ -181,7 +181,7 @@ describe('editing in the console', { timeout: TIME_LIMIT_MS }, () => {
       await (await chooser).setFiles({ name, buffer, mimeType: 'text/plain' });
       await page.getByText(shown).waitFor();
     };
-    await load('a.json', Buffer.from('"ü"', 'latin1'), 'a.json, line 1: the text is not valid');
+    await load('a.json', Buffer.from('"ü"', 'latin1'), 'a.json is not valid UTF-8 or UTF-16');
     await load('a.json', Buffer.from('[1234567890123456789]'), 'would become');
     expect(await page.getByRole('button', { name: 'Publish' }).isDisabled()).toBe(true);
     await load('a.yml', Buffer.from('\uFEFFa: 1\r\na: ü', 'utf16le'), 'line 2, key a: duplicate');
