@@ -137,9 +137,11 @@ function releaseIfEmpty(attempt: Attempt): Promise<void> | undefined {
   const held = reserveHold(attempt);
   if (held === undefined) return undefined;
   const queue = { id: `${commit.id}/queue` };
-  return tx.get('items', queue).then(async (job) => {
+  const releasing = Promise.resolve(tx.get('items', queue)).then(async (job) => {
     if (job !== undefined) return;
-    await openShop(library, auditor).shop.transact((other) => other.put('items', queue));
+    // Without a key, the call would be refused as a part of the transaction around it.
+    const { shop } = openShop(library, auditor);
+    await shop.transact((other) => other.put('items', queue), { key: queue.id });
     commit.releases = held.hold;
     for (const tenure of held.tenures) {
       tenure.releasers.add(commit);
@@ -147,6 +149,9 @@ function releaseIfEmpty(attempt: Attempt): Promise<void> | undefined {
     }
     tx.release(held.hold as Hold);
   });
+  // If nothing awaits it, the release comes too late, and its error is the program's to handle.
+  attempt.scope.world.ownPromises.add(releasing);
+  return releasing;
 }
 
 /** Returns the innermost hold, unless the attempt has used it. `test/models` tries repeated steps. */
