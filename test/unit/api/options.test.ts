@@ -151,7 +151,11 @@ describe('a wrong argument sends no request, and its error names the value', () 
     ['campaign', (it) => it.election('a').campaign(wrong(10n)), 'got a value of type bigint'],
     ['campaign', (it) => it.election('a').campaign(wrong({ at: new Date(0) })), 'value.at: exp'],
     ['campaign', (it) => it.election('a').campaign(wrong([undefined])), 'value.0: expected'],
-    ['campaign', (it) => it.election('a').campaign(wrong(cyclic)), 'a JSON value, got'],
+    [
+      'campaign',
+      (it) => it.election('a').campaign(wrong(cyclic)),
+      'value: expected a JSON value of at most 100 levels',
+    ],
     ['campaign', (it) => it.election('a').campaign(letters(511)), 'at most 512 bytes of JSON'],
     ['campaign', (it) => it.election('a').campaign('a', { timeoutMs: -1 }), 'timeoutMs'],
     ['lead', (it) => it.election('a').lead('a', () => 1, { leaseMs: 1 }), 'leaseMs'],
