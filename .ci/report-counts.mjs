@@ -1,8 +1,11 @@
 /**
- * Prints "N passed, N failed" from vitest's JSON reports. Fails unless tests ran and all of them
- * passed: a missing report is a failure, too.
+ * Prints the causes of failures, and then "N passed, N failed", from vitest's JSON reports. Fails
+ * unless tests ran and all of them passed: a missing report is a failure, too.
  */
 import { existsSync, readFileSync } from 'node:fs';
+
+/** For each report. The log above has all of them. */
+const CAUSES_MAX = 10;
 
 let passed = 0;
 let failed = 0;
@@ -16,9 +19,9 @@ for (const path of process.argv.slice(2)) {
   passed += report.numPassedTests;
   failed += report.numFailedTests;
   if (!report.success || report.numPassedTests === 0) process.exitCode = 1;
-  for (const { status, assertionResults, name, message } of report.testResults) {
-    const isBroken = status === 'failed' && assertionResults.length === 0;
-    if (isBroken) console.log(`Did not load: ${name}\n${message}`);
+  if (existsSync(`${path}.causes`)) {
+    const causes = readFileSync(`${path}.causes`, 'utf8').split('\n').filter(Boolean);
+    for (const cause of causes.slice(0, CAUSES_MAX)) console.log(cause);
   }
 }
 console.log(`${passed} passed, ${failed} failed`);

@@ -46,7 +46,7 @@ finish() {
 
 # expect_report <name>: the build fails unless a later step writes this report of vitest.
 expect_report() {
-  rm -f ".build/$1-report.json"
+  rm -f ".build/$1-report.json"{,.causes}
   echo ".build/$1-report.json" >> "$reports"
 }
 
