@@ -2,11 +2,15 @@ import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { onTestFinished } from 'vitest';
+import { IS_SHORT_BUILD } from '../../../support/runner/short-build.ts';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
 /** Starts the browser that is installed on this machine. @throws if there is none */
 export async function startBrowser(): Promise<Browser> {
+  // Otherwise the file would pass wherever a browser happens to be installed.
+  if (IS_SHORT_BUILD)
+    throw new Error('`.ci/run` installs no browser: add this file to RELEASE_ONLY.');
   const executablePath = (process.env.PATH ?? '')
     .split(delimiter)
     .flatMap((folder) => NAMES.map((name) => join(folder, name)))
