@@ -41,13 +41,19 @@ export async function startWireServer(
   reply: (request: WireRequest) => WireResponse | Promise<WireResponse>,
 ): Promise<WireServer> {
   const requests: WireRequest[] = [];
-  const server = createServer(async (incoming, response) => {
+  const respond = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
     const request = await received(incoming, requests.length);
     requests.push(request);
     const chosen = await reply(request);
     if (chosen === 'cut') incoming.socket.destroy();
     else if (chosen !== 'silence') send(response, chosen);
-  });
+  };
+  const server = createServer((incoming, response) =>
+    respond(incoming, response).catch((error: unknown) => {
+      // A client can leave within a request, and a test's table can stop while one is passed on.
+      if (!incoming.socket.destroyed) throw error;
+    }),
+  );
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   return {
