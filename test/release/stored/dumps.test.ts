@@ -45,7 +45,7 @@ function rowsIn(value: unknown): string[] {
 describe.each(RELEASES)('the dump of %s', SLOW_MACHINE, (release) => {
   const rows = readDump(release);
   const items = rows.tables[TABLE] ?? [];
-  const isAtEitherEnd = release === RELEASES[0] || release === LATEST_RELEASE;
+  const isAtEitherEnd = release === RELEASES[0] || release === RELEASES.at(-1);
 
   test.each<readonly [string, number]>(isAtEitherEnd ? [AT_ONCE, LATER] : [AT_ONCE])(
     'has features that go on %s',
@@ -81,11 +81,12 @@ test("today's code writes a dump with every feature, which opens", SLOW_MACHINE,
 });
 
 describe('controls', () => {
-  test('each feature fails without its rows', async () => {
-    const rows = { ...latest, tables: {} };
-    const errors = await openFeatures({ library, release: LATEST_RELEASE, rows });
+  test('each feature fails without its rows', SLOW_MACHINE, async () => {
+    const release = 'today';
+    const rows = { ...(await writeFeatures(library, release)), tables: {} };
+    const errors = await openFeatures({ library, release, rows });
     // The rows of these two must mean the same as no row.
-    const passing = Object.keys(latest.answers).filter((name) => !(name in errors));
+    const passing = Object.keys(rows.answers).filter((name) => !(name in errors));
     expect(passing).toEqual(['a released lock', 'a deleted job']);
   });
 

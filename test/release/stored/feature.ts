@@ -63,6 +63,17 @@ export function hang(): Promise<never> {
   return new Promise(() => {});
 }
 
+/** Runs work in an invocation of a new environment of a Lambda function. */
+export function invoke<Result>(
+  { start }: Scene,
+  functionName: string,
+  work: (holdfast: Holdfast) => Promise<Result>,
+): Promise<Result> {
+  const { holdfast } = start(functionName, { mode: 'lambda' });
+  const context = { functionName, getRemainingTimeInMillis: () => 30_000 };
+  return holdfast.handler(() => work(holdfast))({}, context);
+}
+
 export function fail(): never {
   throw new RangeError('the bank is down');
 }

@@ -1,6 +1,8 @@
 import { expect } from 'vitest';
 import { z } from 'zod';
+import { chainOf } from '../../../../lib/config/chain.ts';
 import type { Config, HistoryEntry } from '../../../../lib/config/index.ts';
+import { findUndoneEdits } from '../../../../lib/config/publish/edits.ts';
 import { DAY_MS, feature, type Scene } from '../feature.ts';
 
 const HALF = { rollout: { steps: [{ percent: 50, forMs: 7 * DAY_MS }] } };
@@ -171,6 +173,21 @@ export const CONFIG = {
       const reports = (await document.readers()).map(({ label, state }) => `${label} ${state}`);
       expect(reports.sort()).toEqual(isFresh ? ['lax applied', 'strict rejected'] : []);
       expect((await document.publish(3)).version).toBe(3);
+    },
+  }),
+
+  'a document that was edited since its last file': feature({
+    since: 23,
+    async write({ library, start }) {
+      const switches = library.config(start('editor').holdfast, 'switches');
+      await switches.publish({ payouts: true, uploads: 1 });
+      await switches.update(() => ({ payouts: false, uploads: 1 }));
+    },
+    async open({ library, holdfast }) {
+      const chain = chainOf(library.runtimeOf(holdfast), 'switches');
+      const edited = await chain.findOrThrow(2, await chain.freshHead());
+      expect(findUndoneEdits(edited, { payouts: true, uploads: 2 })).toEqual([['payouts']]);
+      expect(findUndoneEdits(edited, { payouts: false, uploads: 2 })).toEqual([]);
     },
   }),
 };

@@ -1,7 +1,9 @@
 import { expect } from 'vitest';
-import { DAY_MS, fail, feature, hang, MINUTE_MS, outcomeOf } from '../feature.ts';
+import type { Hold } from '../../../../lib/index.ts';
+import { DAY_MS, fail, feature, hang, invoke, MINUTE_MS, outcomeOf } from '../feature.ts';
 
 const KEPT = { keepMs: 30 * DAY_MS };
+const EXACT = { at: new Date(1e12), tags: new Set(['a']) };
 const CANCELLATION = { result: 'gone', isCompleted: () => false, undoAfterMs: MINUTE_MS };
 
 export const ONCE = {
@@ -113,6 +115,51 @@ export const ONCE = {
         expect(await control.status()).toMatchObject({ cancellation: 'undone' });
       }
       expect(undone).toEqual(['payment/pending']);
+    },
+  }),
+
+  'a result of once that is no JSON': feature({
+    since: 23,
+    async write({ library, start }) {
+      await library.once(start('exact-once').holdfast, 'exact/7', () => EXACT);
+    },
+    async open({ library, holdfast }) {
+      expect(await library.once(holdfast, 'exact/7', fail)).toEqual(EXACT);
+    },
+  }),
+
+  'a run in doubt, and a dead run with a fingerprint': feature({
+    since: 23,
+    async write({ library, start, sleep }) {
+      const [closing, dying] = [start('closing'), start('dying-payer')];
+      const stopEarly = async (hold: Hold) => {
+        while (!hold.signal.aborted) await sleep(100);
+      };
+      const doubt = outcomeOf(library.once(closing.holdfast, 'doubt/7', stopEarly));
+      void library.once(dying.holdfast, 'dead/7', hang, { fingerprint: 1_200 });
+      await sleep(1_000);
+      dying.die();
+      await Promise.all([closing.holdfast.close(), doubt]);
+    },
+    async open({ library, holdfast }) {
+      expect(await outcomeOf(library.once(holdfast, 'doubt/7', fail))).toBe('run-in-doubt');
+      const pay = (fingerprint: number) =>
+        library.once(holdfast, 'dead/7', () => fingerprint, { fingerprint });
+      expect(await outcomeOf(pay(9_900))).toBe('fingerprint-mismatch');
+      expect(await pay(1_200)).toBe(1_200);
+    },
+  }),
+
+  "a function's key of once that is only an id": feature({
+    since: 23,
+    async write(writer) {
+      await invoke(writer, 'ship', (it) => writer.library.once(it, '4711', () => 'shipped'));
+    },
+    async open(reader) {
+      const repeatIn = (name: string) =>
+        invoke(reader, name, (it) => reader.library.once(it, '4711', fail));
+      expect(await repeatIn('ship')).toBe('shipped');
+      expect(await outcomeOf(repeatIn('mail'))).toBe('key-ambiguous');
     },
   }),
 };

@@ -6,6 +6,11 @@ const PERIOD_MS = 5 * MINUTE_MS;
 /** Covers four due times. The last is two minutes before the dump. */
 const leadMs = 4 * PERIOD_MS;
 const EVENT = { schedule: 'nightly', time: '2030-03-17T19:00:00Z' };
+const RULE_EVENT = {
+  'detail-type': 'Scheduled Event',
+  resources: ['arn:aws:events:us-east-1:123456789012:rule/hourly'],
+  time: EVENT.time,
+};
 const CONTEXT = { getRemainingTimeInMillis: () => 30_000 };
 
 /** Starts a process whose job is due every five minutes. Errors are part of the scenarios. */
@@ -137,6 +142,46 @@ export const SCHEDULES = {
       const history = await library.scheduleControl(holdfast, 'nightly').history();
       // 1.0.0-rc.2 has stored only the result.
       expect(history.some(({ by }) => by === 'function')).toBe(candidate > 2);
+    },
+  }),
+
+  'a job with a failed and two skipped runs': feature({
+    since: 23,
+    leadMs,
+    async write(writer) {
+      const { instance } = serve(writer, 'gappy', fail);
+      await writer.sleep(PERIOD_MS);
+      await instance.holdfast.close();
+      await writer.sleep(3 * PERIOD_MS - MINUTE_MS);
+      const { job } = serve(writer, 'gappy', () => {});
+      await writer.sleep(30_000);
+      await job.stop();
+      return (await job.status()).gaps;
+    },
+    async open(reader, gaps) {
+      expect(gaps).toMatchObject([{ reason: 'failed' }, { reason: 'skipped' }]);
+      // Long enough for the history to lose those runs.
+      const { job } = serve(reader, 'gappy', () => {});
+      await reader.sleep(25 * PERIOD_MS);
+      expect((await job.status()).gaps.slice(0, 2)).toEqual(gaps);
+    },
+  }),
+
+  'a target of a scheduled rule': feature({
+    since: 23,
+    async write({ library, start }) {
+      const handler = library.onSchedule(
+        start('target', { mode: 'lambda' }).holdfast,
+        () => 'sent',
+      );
+      await handler(RULE_EVENT, { ...CONTEXT, functionName: 'report' });
+    },
+    async open({ library, start, holdfast }) {
+      const handler = library.onSchedule(start('next', { mode: 'lambda' }).holdfast, () => 'again');
+      expect(await handler(RULE_EVENT, { ...CONTEXT, functionName: 'report' })).toBe('sent');
+      expect(await handler(RULE_EVENT, { ...CONTEXT, functionName: 'backup' })).toBe('again');
+      const history = await library.scheduleControl(holdfast, 'rule/hourly/report').history();
+      expect(history).toMatchObject([{ by: 'target' }]);
     },
   }),
 };

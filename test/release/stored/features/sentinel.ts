@@ -11,6 +11,19 @@ async function serve({ library, start }: Scene, message: SentinelMessage) {
   return { outcome: await library.serve(message, 1, parts), sent };
 }
 
+/** Serves a chain's messages, one each minute, and expects it to end. */
+async function followChain(reader: Scene, first: SentinelMessage): Promise<void> {
+  let message: SentinelMessage | undefined = first;
+  const outcomes: string[] = [];
+  while (message !== undefined && outcomes.length < 5) {
+    const { outcome, sent }: Awaited<ReturnType<typeof serve>> = await serve(reader, message);
+    outcomes.push(outcome);
+    [message] = sent;
+    await reader.sleep(MINUTE_MS);
+  }
+  expect(outcomes.join()).toMatch(/^(passed-on,)*ended$/);
+}
+
 export const SENTINEL = {
   "the sentinel's chain, with its message in the queue": feature({
     async write(writer) {
@@ -22,17 +35,26 @@ export const SENTINEL = {
       });
       return sent[0] as SentinelMessage;
     },
-    async open(reader, first) {
-      let message: SentinelMessage | undefined = first;
-      const outcomes: string[] = [];
-      while (message !== undefined && outcomes.length < 5) {
-        const { outcome, sent }: Awaited<ReturnType<typeof serve>> = await serve(reader, message);
-        outcomes.push(outcome);
-        [message] = sent;
-        await reader.sleep(MINUTE_MS);
-      }
-      // The chain ends once it has removed the killed member.
-      expect(outcomes.join()).toMatch(/^(passed-on,)*ended$/);
+    // The chain ends once it has removed the killed member.
+    open: followChain,
+  }),
+
+  "the sentinel's chain for a rollout": feature({
+    since: 23,
+    async write(writer) {
+      const document = writer.library.config(writer.start('staging').holdfast, 'staged');
+      await document.publish('old');
+      await document.publish('new', {
+        rollout: { steps: [{ percent: 50, forMs: 3 * MINUTE_MS }] },
+      });
+      const { sent } = await serve(writer, {
+        kind: 'start',
+        namespace: 'default',
+        document: 'staged',
+      });
+      return sent[0] as SentinelMessage;
     },
+    // The chain ends once the rollout has reached 100%.
+    open: followChain,
   }),
 };

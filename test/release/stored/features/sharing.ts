@@ -112,4 +112,22 @@ export const SHARING = {
       });
     },
   }),
+
+  'a quota whose processes have two limits': feature({
+    since: 23,
+    async write({ library, start, sleep, now }) {
+      await sleep(100_000);
+      for (const limit of [2, 20]) {
+        const options = { limit, perMs: MINUTE_MS };
+        void library.quota(start(`limit-${limit}`).holdfast, 'raised', options).use(2, hang);
+        await sleep(2_000);
+      }
+      return now() - 4_000;
+    },
+    async open({ library, holdfast, now }, usedAt) {
+      const quota = library.quota(holdfast, 'raised', { limit: 2, perMs: MINUTE_MS });
+      const servedAt = await quota.use(2, now, { timeoutMs: 5 * MINUTE_MS });
+      expect(servedAt - usedAt).toBeGreaterThanOrEqual(MINUTE_MS);
+    },
+  }),
 };

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { Transaction } from '../../../../lib/transaction/index.ts';
-import { DAY_MS, fail, feature, outcomeOf, TABLES } from '../feature.ts';
+import { DAY_MS, fail, feature, invoke, outcomeOf, TABLES } from '../feature.ts';
 
 const OPTIONS = { tables: TABLES };
 const EXACT = { at: new Date(1e12), tags: new Set(['a']) };
@@ -74,6 +74,24 @@ export const TRANSACTIONS = {
       await sleep(40 * DAY_MS);
       const shop = library.transactions(holdfast, OPTIONS);
       expect(await shop.transact(fail, { key: 'refund/7' })).toMatchObject({ isReplay: true });
+    },
+  }),
+
+  "a function's key of a transaction that is only an id": feature({
+    since: 23,
+    async write(writer) {
+      const book = (tx: Transaction) => tx.put('orders', { id: 'booked' });
+      await invoke(writer, 'book', (it) =>
+        writer.library.transactions(it, OPTIONS).transact(book, { key: '4712' }),
+      );
+    },
+    async open(reader) {
+      const repeatIn = (name: string) =>
+        invoke(reader, name, (it) =>
+          reader.library.transactions(it, OPTIONS).transact(fail, { key: '4712' }),
+        );
+      expect(await repeatIn('book')).toMatchObject({ isReplay: true });
+      expect(await outcomeOf(repeatIn('bill'))).toBe('key-ambiguous');
     },
   }),
 };
