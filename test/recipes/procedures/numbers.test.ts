@@ -90,7 +90,7 @@ const tables = { stock: ['sku'] };
 procedure(
   'correcting a count keeps the sales, and applies once',
   {
-    // Plays docs/reference/transactions.md, "Correct a count under a lock".
+    // Plays docs/transactions.md, "Under a lock".
     tables,
     faults: {},
     slowMs: 10_000,
