@@ -3,7 +3,7 @@ import type { Hold } from '../../../../lib/index.ts';
 import { DAY_MS, fail, feature, hang, invoke, MINUTE_MS, outcomeOf } from '../feature.ts';
 
 const KEPT = { keepMs: 30 * DAY_MS };
-const EXACT = { at: new Date(1e12), tags: new Set(['a']) };
+const EXACT = { at: new Date(1e12), tags: new Set(['a']), error: new Error('declined') };
 const CANCELLATION = { result: 'gone', isCompleted: () => false, undoAfterMs: MINUTE_MS };
 
 export const ONCE = {

@@ -35,10 +35,28 @@ describe('the result of once', () => {
   });
 
   test('keeps them beside the parts that JSON converts without a loss', async () => {
-    const error = Object.assign(new Error('declined'), { code: 51 });
-    const value = { tags: new Set([1]), retry() {}, list: [Symbol('a')], error };
-    const kept = { tags: new Set([1]), list: [undefined], error: { code: 51 } };
+    const tagged = { [Symbol.toStringTag]: 'Receipt', code: 51 };
+    const value = { tags: new Set([1]), retry() {}, list: [Symbol('a')], tagged };
+    const kept = { tags: new Set([1]), list: [undefined], tagged: { code: 51 } };
     expect(await bothCallers(value)).toStrictEqual([kept, kept]);
+  });
+
+  test.each([
+    [new RangeError('too much'), {}],
+    [Object.assign(new Error('declined'), { at: new Date(5) }), { at: new Date(5) }],
+    [new DOMException('too late', 'TimeoutError'), {}],
+  ])('keeps the name, the message and the fields of %s', async (error, fields) => {
+    const settled = await Promise.allSettled([Promise.reject(error)]);
+    for (const result of await bothCallers(settled)) {
+      const [{ reason }] = result as [PromiseRejectedResult];
+      expect(reason).toBeInstanceOf(Error);
+      expect([`${reason}`, { ...reason }]).toEqual([`${error}`, fields]);
+    }
+  });
+
+  test('keeps only what the toJSON of an error shows', async () => {
+    const error = Object.assign(new Error('secret'), { toJSON: () => ({ status: 401 }) });
+    expect(await bothCallers(error)).toStrictEqual([{ status: 401 }, { status: 401 }]);
   });
 
   test('is JSON for every caller if both forms are too large', async () => {
