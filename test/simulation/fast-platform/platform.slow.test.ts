@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { reportLooks } from '../../../lib/extras/jobs/doubt.ts';
 import { SeededRandom } from '../../../lib/testing/seeded-random.ts';
 import { runQuickJobs } from '../long-runs/quick-jobs.ts';
 import { WORKLOAD_NAMES, WORKLOADS } from '../simulator/catalogue.ts';
@@ -50,6 +51,18 @@ describe('replacements for platform classes', () => {
       const expected = heard(seed, AbortController, (signals) => AbortSignal.any(signals));
       expect(heard(seed, Abort, any), `seed ${seed}`).toEqual(expected);
     }
+  });
+
+  test('abort again without a look that a job would notice', () => {
+    const controller = new quick.AbortController();
+    controller.abort();
+    let looks = 0;
+    reportLooks(controller.signal as unknown as AbortSignal, () => {
+      looks += 1;
+    });
+    controller.abort();
+    expect(looks).toBe(0);
+    expect([controller.signal.aborted, looks]).toEqual([true, 1]);
   });
 
   test('keep values by object', () => {

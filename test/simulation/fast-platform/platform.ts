@@ -19,18 +19,27 @@ const EVENT = { type: 'abort' } as Event;
 
 /** Each request creates a signal. With Node's own class, that takes a third of the time. */
 class QuickSignal {
-  aborted = false;
-  reason: unknown = undefined;
+  // A job counts each read of the public members as its callback's, so the methods avoid them.
+  #aborted = false;
+  #reason: unknown = undefined;
   #first: Entry | undefined;
   readonly #dependents: QuickSignal[] = [];
 
   static any(signals: readonly QuickSignal[]): QuickSignal {
     const all = new QuickSignal();
     for (const signal of signals) {
-      if (signal.aborted) all.abort(signal.reason);
+      if (signal.#aborted) all.abort(signal.#reason);
       else signal.#dependents.push(all);
     }
     return all;
+  }
+
+  get aborted(): boolean {
+    return this.#aborted;
+  }
+
+  get reason(): unknown {
+    return this.#reason;
   }
 
   addEventListener(type: string, listener: Listener, options?: { readonly once?: boolean }): void {
@@ -53,16 +62,16 @@ class QuickSignal {
   }
 
   throwIfAborted(): void {
-    if (this.aborted) throw this.reason;
+    if (this.#aborted) throw this.#reason;
   }
 
   /** Needed by `setMaxListeners` of `node:events`. There is no maximum. */
   setMaxListeners(): void {}
 
   abort(reason: unknown): void {
-    if (this.aborted) return;
-    this.aborted = true;
-    this.reason =
+    if (this.#aborted) return;
+    this.#aborted = true;
+    this.#reason =
       reason === undefined ? new DOMException('This operation was aborted', 'AbortError') : reason;
     let entry = this.#first;
     while (entry !== undefined) {
@@ -73,7 +82,7 @@ class QuickSignal {
       }
       entry = next;
     }
-    for (const each of this.#dependents) each.abort(this.reason);
+    for (const each of this.#dependents) each.abort(this.#reason);
   }
 
   #remove(entry: Entry): void {
