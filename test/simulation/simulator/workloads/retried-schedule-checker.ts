@@ -101,9 +101,11 @@ export class RetriedScheduleChecker {
 
   #isEntitled({ dueAt, force, again }: RetryCall): boolean {
     const last = this.#latest.get(dueAt);
-    if (last === undefined || !this.#row?.runs.map(idOf).includes(idOf(last))) return force;
-    if (last.outcome === 'succeeded') return again;
-    return last.outcome === 'failed' || (hasEnded(last) && force);
+    // A skipped time needs no option. If its own run starts after all, `#onStart` reports that.
+    if (last === undefined) return true;
+    const isInHistory = this.#row?.runs.map(idOf).includes(idOf(last));
+    if (last.outcome === 'succeeded') return isInHistory ? again : force;
+    return last.outcome === 'failed' || ((hasEnded(last) || !isInHistory) && force);
   }
 
   #onStart(run: Run): void {

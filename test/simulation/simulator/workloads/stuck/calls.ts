@@ -19,6 +19,7 @@ type Call = (
 
 /** Time for which a thread takes part in something that has no end of its own. */
 const TURN_MS = 40_000;
+const SCHEDULING = new WeakSet<object>();
 
 /** The calls that take `stuckAfterMs`, each on a resource with one holder at a time. */
 export const CALLS = {
@@ -37,9 +38,13 @@ export const CALLS = {
     return partitions(holdfast, 'it', work, { ...options, count: 1, signal: stop.signal });
   },
   schedule: async ({ holdfast, client }, work, options) => {
+    // An instance can have a job only once, however many threads it has.
+    if (SCHEDULING.has(holdfast)) return sleep(client.clock, TURN_MS);
+    SCHEDULING.add(holdfast);
     const job = schedule(holdfast, 'it', '*/10 * * * * *', work, { ...options, onError() {} });
     await sleep(client.clock, TURN_MS);
     await job.stop();
+    SCHEDULING.delete(holdfast);
   },
 } satisfies Record<string, Call>;
 
