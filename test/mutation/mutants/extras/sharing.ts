@@ -170,6 +170,13 @@ export const SHARING_MUTANTS = [
     replace: '[] as Awaited<ReturnType<typeof findOtherLimits>>',
   },
   {
+    name: 'quota-turn-prolonged-by-each-call',
+    realBug: 'while several limits are in use, one process keeps its turn for minutes',
+    file: 'lib/extras/sharing/quota-seat.ts',
+    find: 'load.callers.first === this.#turn.caller',
+    replace: 'load.inUse === 0',
+  },
+  {
     name: 'other-limits-sought-once',
     realBug: 'a process that was evicted in an outage returns, and overlooks a new limit',
     file: 'lib/extras/sharing/quota-seats.ts',

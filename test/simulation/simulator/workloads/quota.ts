@@ -123,7 +123,9 @@ export class QuotaWorkload implements Workload {
     // The leases of crashed processes, then a turn of every process for each call. The calls of a
     // crowd are small, so its turns overlap.
     const turns = CALLS_AFTER_FAULTS * Math.min(10, this.clientNames.length);
-    const boundMs = 20_000 + 2 * perMs + turns * (TURN_MS + perMs);
+    // With several limits, a turn first waits for the turns in the other rows.
+    const turnMs = (this.#changesLimit ? 2 : 1) * (TURN_MS + perMs);
+    const boundMs = 20_000 + 2 * perMs + turns * turnMs;
     if (waiting.length === 0) this.#progress ??= passed(world.clients.length);
     else if (nowMs - this.#endingMs > boundMs) {
       const who = waiting.map(({ name }) => name).join(', ');
