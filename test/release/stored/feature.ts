@@ -63,6 +63,11 @@ export function hang(): Promise<never> {
   return new Promise(() => {});
 }
 
+/** Returns the context of a Lambda invocation. */
+export function contextOf(functionName: string) {
+  return { functionName, getRemainingTimeInMillis: () => 30_000 };
+}
+
 /** Runs work in an invocation of a new environment of a Lambda function. */
 export function invoke<Result>(
   { start }: Scene,
@@ -70,8 +75,7 @@ export function invoke<Result>(
   work: (holdfast: Holdfast) => Promise<Result>,
 ): Promise<Result> {
   const { holdfast } = start(functionName, { mode: 'lambda' });
-  const context = { functionName, getRemainingTimeInMillis: () => 30_000 };
-  return holdfast.handler(() => work(holdfast))({}, context);
+  return holdfast.handler(() => work(holdfast))({}, contextOf(functionName));
 }
 
 export function fail(): never {

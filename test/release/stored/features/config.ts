@@ -184,6 +184,7 @@ export const CONFIG = {
       await switches.update(() => ({ payouts: false, uploads: 1 }));
     },
     async open({ library, holdfast }) {
+      expect(await library.config(holdfast, 'switches').history()).toHaveLength(2);
       const chain = chainOf(library.runtimeOf(holdfast), 'switches');
       const edited = await chain.findOrThrow(2, await chain.freshHead());
       expect(findUndoneEdits(edited, { payouts: true, uploads: 2 })).toEqual([['payouts']]);

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { Job, Run, ScheduleOptions } from '../../../../lib/api/schedule.ts';
-import { fail, feature, hang, MINUTE_MS, type Reader, type Scene } from '../feature.ts';
+import { contextOf, fail, feature, hang, MINUTE_MS, type Reader, type Scene } from '../feature.ts';
 
 const PERIOD_MS = 5 * MINUTE_MS;
 /** Covers four due times. The last is two minutes before the dump. */
@@ -11,7 +11,7 @@ const RULE_EVENT = {
   resources: ['arn:aws:events:us-east-1:123456789012:rule/hourly'],
   time: EVENT.time,
 };
-const CONTEXT = { getRemainingTimeInMillis: () => 30_000 };
+const CONTEXT = contextOf('nightly');
 
 /** Starts a process whose job is due every five minutes. Errors are part of the scenarios. */
 function serve({ library, start }: Scene, name: string, job: Job, options?: ScheduleOptions) {
@@ -174,12 +174,12 @@ export const SCHEDULES = {
         start('target', { mode: 'lambda' }).holdfast,
         () => 'sent',
       );
-      await handler(RULE_EVENT, { ...CONTEXT, functionName: 'report' });
+      await handler(RULE_EVENT, contextOf('report'));
     },
     async open({ library, start, holdfast }) {
       const handler = library.onSchedule(start('next', { mode: 'lambda' }).holdfast, () => 'again');
-      expect(await handler(RULE_EVENT, { ...CONTEXT, functionName: 'report' })).toBe('sent');
-      expect(await handler(RULE_EVENT, { ...CONTEXT, functionName: 'backup' })).toBe('again');
+      expect(await handler(RULE_EVENT, contextOf('report'))).toBe('sent');
+      expect(await handler(RULE_EVENT, contextOf('backup'))).toBe('again');
       const history = await library.scheduleControl(holdfast, 'rule/hourly/report').history();
       expect(history).toMatchObject([{ by: 'target' }]);
     },

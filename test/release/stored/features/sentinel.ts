@@ -54,7 +54,12 @@ export const SENTINEL = {
       });
       return sent[0] as SentinelMessage;
     },
-    // The chain ends once the rollout has reached 100%.
-    open: followChain,
+    async open(reader, first) {
+      // The chain ends once the rollout has reached 100%.
+      await followChain(reader, first);
+      const document = reader.library.config(reader.holdfast, 'staged');
+      expect(await document.get()).toMatchObject({ value: 'new' });
+      expect(await document.history()).toHaveLength(2);
+    },
   }),
 };
