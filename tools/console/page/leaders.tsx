@@ -11,7 +11,7 @@ export function LeadersView({ overview: { held, at } }: { readonly overview: Ove
         <h1>Leaders</h1>
       </header>
       {elections.length === 0 ? (
-        <EmptyList code="await holdfast.election('indexer').lead('10.0.0.7:8080', work, { onError });">
+        <EmptyList code="await holdfast.election('indexer').lead('10.0.0.7:8080', work);">
           No active elections. To run in one:
         </EmptyList>
       ) : (
