@@ -57,7 +57,8 @@ let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'holdfast-builds-'));
   cpSync('.ci', join(folder, '.ci'), { recursive: true });
-  for (const path of [...STAND_INS, 'bench/lock.ts', 'scripts/run.mjs']) {
+  const tests = ['test/integration/new.slow.test.ts', 'test/simulation/new.slow.test.ts'];
+  for (const path of [...STAND_INS, ...tests, 'bench/lock.ts', 'scripts/run.mjs']) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), path.endsWith('.mjs') ? RUNNER : STAND_IN, { mode: 0o755 });
   }
@@ -166,6 +167,13 @@ describe('the release build', () => {
     expect(steps).toEqual([...new Set(steps)]);
     expect(rest).toMatchObject({ status: 0, shortFlags: [''], lastLine: '6 passed, 0 failed' });
     expect(rest.commandForFailed).toBeUndefined();
+  });
+
+  it('runs a new slow file on Node 20 too, unless it is a search', () => {
+    const [call] = build('.ci/release slow-node-20').calls;
+    expect(call).toMatch(
+      /^with-node 20 .* slow-sharing test\/integration\/new.slow.test.ts --output/,
+    );
   });
 
   it.each(['deploy', 'holds', 'brand-new'])(
