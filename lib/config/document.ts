@@ -1,4 +1,4 @@
-import { checkJson, isPlainObject } from '../core/table/value.ts';
+import { checkJson, isContainer } from '../core/table/value.ts';
 import { HoldfastError } from '../core/util/errors.ts';
 import { escapeName } from '../core/util/escape.ts';
 import { isRecord } from '../core/util/record.ts';
@@ -51,7 +51,7 @@ export function textOf(name: string, value: unknown): string {
  * stay as they are: a copy would lose their methods and private fields.
  */
 export function frozenCopy<Value>(value: Value, copies = new Map<unknown, unknown>()): Value {
-  if (!Array.isArray(value) && !isPlainObject(value)) return value;
+  if (!isContainer(value)) return value;
   if (copies.has(value)) return copies.get(value) as Value;
   const copy = (Array.isArray(value) ? [...value] : { ...value }) as Record<string, unknown>;
   copies.set(value, copy);
