@@ -141,7 +141,8 @@ describe('holdfast lock', { timeout: TIME_LIMIT_MS }, () => {
     const processes = (await firstLine(holder)).split(' ');
     const guard = execFileSync('pgrep', ['-P', `${holder.pid}`], { encoding: 'utf8' }).trim();
     execFileSync('kill', ['-s', signal.slice(3), `${holder.pid}`, ...(hasGuard ? [] : [guard])]);
-    const read = `kill -0 ${processes.join(' || kill -0 ')}`;
+    // A killed process stays listed as a zombie until init collects it, which can take seconds.
+    const read = `ps -o stat= -p ${processes.join()} | grep -q '^[^ZX]'`;
     const { code } = await run('lock', ...LEASE, name, '--', 'sh', '-c', read);
     holder.kill('SIGKILL');
     if (!hasGuard) execFileSync('kill', ['-KILL', ...processes]);
