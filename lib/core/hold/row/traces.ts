@@ -7,7 +7,7 @@ export type TraceChanges = Readonly<Record<string, PlainValue | undefined>>;
 /**
  * Declares that the row of a kind of hold keeps traces of its holders. The write that removes an
  * entry also leaves its trace, so the row has one of the two at every moment. The kind decides what
- * a trace is. A holder leaves its own through `Grant.releaseWithTrace`.
+ * a trace is. A holder leaves its own through `Grant.releaseStatement`.
  */
 export interface Traces {
   /** Time for which the row outlasts a holder that dies, if that is more than the usual week. */

@@ -3,18 +3,31 @@
  * has the only part of a cancellation that `once` itself needs: such a run lists the key again.
  */
 import { GRACE_MS, type Grant } from '../../../core/hold/grant/grant.ts';
-import type { Resource } from '../../../core/request/client.ts';
-import type { Runtime } from '../../../core/runtime/runtime.ts';
 import { warn } from '../../../core/util/warn.ts';
-import { recordClient } from '../records.ts';
-import { putResult, type Result, resultOf } from './rows.ts';
-import { titleOfKey } from './title.ts';
+import type { KeyRows } from './key-rows.ts';
+import type { KeyState } from './key-state.ts';
+import { trackRecord } from './late-records.ts';
+import type { Result } from './rows.ts';
+
+/** A stuck function that throws stores nothing, so only a read can show it a cancellation. */
+export async function checkLateThrow(
+  shared: KeyState,
+  grant: Grant,
+  running: unknown,
+): Promise<void> {
+  if (!(await throwsAfterLease(grant, running))) return;
+  const { rows } = shared;
+  const check = shared
+    .readAfterTake(rows.retrying({ stage: 'begun' }))
+    .then((result) => result?.cancellation && reopenCancellation(rows, result));
+  await trackRecord(rows.runtime, check);
+}
 
 /**
  * Waits for the end of a function that has just become stuck. True if the function has thrown after
  * its lease. Until then, its lock has kept `cancel()` out.
  */
-export async function throwsAfterLease(grant: Grant, running: unknown): Promise<boolean> {
+async function throwsAfterLease(grant: Grant, running: unknown): Promise<boolean> {
   const { time, clock } = grant.row.client;
   const leaseEnd = time.deadlineIn(grant.removableMs - GRACE_MS - clock.monotonicMs());
   try {
@@ -25,28 +38,24 @@ export async function throwsAfterLease(grant: Grant, running: unknown): Promise<
   }
 }
 
-/**
- * Takes a cancellation back to its first step, because `undo` may have missed the work of a late run.
- * Also writes a row that is at that step: the new token refuses a later step that is under way.
- */
-export async function reopenCancellation(
-  runtime: Runtime,
-  resource: Resource,
-  found: Result,
-): Promise<void> {
+/** Takes a cancellation back to its first step, because `undo` may have missed a late run's work. */
+export function reopenCancellation(rows: KeyRows, found: Result): Promise<void> {
   const message =
-    `${titleOfKey(resource.name)}: the function was still running when its key was ` +
-    'canceled. Call cancel() again to undo its work';
+    `${rows.title}: the function was still running when its key was canceled. ` +
+    'Call cancel() again to undo its work';
   warn('HOLDFAST_RAN_AFTER_CANCEL', message);
-  const { client } = runtime;
-  const address = client.addressOf(resource);
-  const table = recordClient(runtime, resource, { outlastsMs: 0 });
+  return trackRecord(rows.runtime, writeFirstStep(rows, found));
+}
+
+/** Also writes a row that is at that step: the new token refuses a later step that is under way. */
+async function writeFirstStep(rows: KeyRows, found: Result): Promise<void> {
+  const table = rows.retrying({ outlastsMs: 0 });
   const retry = table.loop();
   let seen: Result | undefined = found;
   while (seen?.cancellation) {
-    const put = putResult(address, { ...seen, cancellation: 'stored' }, seen, client.time.latest());
-    if ((await table.write(put, resultOf)).kind === 'applied') return;
+    const { kind } = await rows.write(table, { ...seen, cancellation: 'stored' }, seen);
+    if (kind === 'applied') return;
     await retry.refused();
-    seen = await table.read(address, resultOf);
+    seen = await rows.readAfterTake(table);
   }
 }

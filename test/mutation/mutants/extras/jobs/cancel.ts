@@ -41,7 +41,7 @@ export const JOBS_CANCEL_MUTANTS = [
     name: 'cancel-replaces-a-success',
     realBug: 'a retry that has just succeeded is refunded',
     file: 'lib/extras/jobs/once/cancel.ts',
-    find: "if (isSettled && result !== undefined && result.outcome.kind !== 'threw') return true;",
+    find: "if (isSettled && result?.state === 'succeeded') return true;",
     replace: '',
   },
   {
@@ -69,8 +69,8 @@ export const JOBS_CANCEL_MUTANTS = [
     name: 'cancel-shortens-the-record',
     realBug: 'a key that cancel() has spared leaves the list early',
     file: 'lib/extras/jobs/once/cancel.ts',
-    find: 'declareOnceLock(TRACE_MS_MAX)',
-    replace: 'declareOnceLock(0)',
+    find: 'traceMs: TRACE_MS_MAX',
+    replace: 'traceMs: 0',
   },
   {
     name: 'cancel-undoes-at-once',
@@ -120,7 +120,7 @@ export const JOBS_CANCEL_MUTANTS = [
     file: 'lib/extras/jobs/once/cancel.ts',
     find: "if (seen.cancellation === 'undone') return 'cancelled';",
     replace:
-      "if (seen.cancellation === 'undone') {\n await this.#given.undo(this.#given.key);\n return 'cancelled';\n}",
+      "if (seen.cancellation === 'undone') {\n await this.#given.undo(this.#rows.key);\n return 'cancelled';\n}",
   },
   {
     name: 'failed-undo-counts',
@@ -134,7 +134,7 @@ export const JOBS_CANCEL_MUTANTS = [
     realBug: 'an undo that was under way counts for a later charge',
     file: 'lib/extras/jobs/once/cancel.ts',
     find: "'undone' }, waiting, table)",
-    replace: "'undone' }, await this.#read(), table)",
+    replace: "'undone' }, await this.#rows.readAfterTake(this.#table), table)",
   },
   {
     name: 'forgotten-cancellation-begun-anew',
@@ -167,15 +167,15 @@ export const JOBS_CANCEL_MUTANTS = [
   {
     name: 'late-success-reopens-nothing',
     realBug: 'the charge of a late success stays',
-    file: 'lib/extras/jobs/once/once-call.ts',
-    find: 'if (seen?.cancellation) await this.#reopen(seen);',
+    file: 'lib/extras/jobs/once/run-recorder.ts',
+    find: 'if (seen?.cancellation) await reopenCancellation(rows, seen);',
     replace: '',
   },
   {
     name: 'interrupted-run-reopens-nothing',
     realBug: 'the charge of a paused run that throws stays',
-    file: 'lib/extras/jobs/once/once-call.ts',
-    find: 'this.#wasInterrupted = true;',
+    file: 'lib/extras/jobs/once/locked-runs.ts',
+    find: 'this.wasInterrupted = true;',
     replace: '',
   },
   {
@@ -196,23 +196,23 @@ export const JOBS_CANCEL_MUTANTS = [
     name: 'reopening-tried-once',
     realBug: "a step of cancel() refuses a late run's report for good",
     file: 'lib/extras/jobs/once/late-run.ts',
-    find: 'seen = await table.read(address, resultOf);',
+    find: 'seen = await rows.readAfterTake(table);',
     replace: 'return;',
   },
   {
     name: 'late-throw-untracked',
     realBug:
       'a shutdown keeps a stuck run from seeing its cancellation, and its charge is in no list',
-    file: 'lib/extras/jobs/once/once-call.ts',
-    find: 'trackRecord(this.#given.runtime, check)',
+    file: 'lib/extras/jobs/once/late-run.ts',
+    find: 'trackRecord(rows.runtime, check)',
     replace: 'check',
   },
   {
     name: 'reopening-untracked',
     realBug: 'a shutdown keeps a paused run from listing its canceled key again',
-    file: 'lib/extras/jobs/once/once-call.ts',
-    find: 'trackRecord(runtime, reopenCancellation(runtime, this.#resource, cancellation))',
-    replace: 'reopenCancellation(runtime, this.#resource, cancellation)',
+    file: 'lib/extras/jobs/once/late-run.ts',
+    find: 'trackRecord(rows.runtime, writeFirstStep(rows, found))',
+    replace: 'writeFirstStep(rows, found)',
   },
   {
     name: 'undo-record-untracked',

@@ -1,0 +1,67 @@
+import type { Hold } from '../../../core/hold/hold.ts';
+import { holdsOf } from '../../../core/holdable/holds.ts';
+import type { Call } from '../../../core/scope/call.ts';
+import { avoidSelfDeadlock } from '../../../core/work/own-holds.ts';
+import { JobRunner, type RunAttempt } from '../job-runner.ts';
+import type { KeyRows } from './key-rows.ts';
+import { declareOnceLock } from './once-lock.ts';
+
+interface KeyLockOptions {
+  /** Time for which a holder that dies stays on record. */
+  readonly traceMs: number;
+  /** Hash of the payload, which the trace of a dead holder keeps. */
+  readonly digest?: string | undefined;
+  readonly leaseMs?: number | undefined;
+  readonly firstPollMs: number;
+  /** Called with the label of the process that has the lock, before each wait for that process. */
+  readonly onWait: (label: string | undefined) => void;
+}
+
+/** @param liftTimeLimit ends the call's time limit for the rest of this attempt, and its release */
+type Body<Value> = (hold: Hold, liftTimeLimit: () => void) => Promise<Value>;
+
+/** The lock of a key, for one call of `once` or `cancel()`. */
+export class KeyLock {
+  readonly #call: Call;
+  readonly #options: KeyLockOptions;
+  readonly #runner: JobRunner;
+
+  constructor({ runtime, key }: KeyRows, call: Call, options: KeyLockOptions) {
+    const { traceMs, digest } = options;
+    const lock = { ...declareOnceLock(traceMs), name: key, value: digest };
+    this.#call = call;
+    this.#options = options;
+    this.#runner = new JobRunner(holdsOf(runtime), lock, call.expired);
+  }
+
+  /**
+   * Runs `body` under the lock, or waits for the lock's holder, until `conclude` returns a value.
+   * That holder has often done the work, so a wait doesn't end with the lock.
+   */
+  async repeat<Value, End>(
+    body: Body<Value>,
+    conclude: (attempt: RunAttempt<Value>) => Promise<End | undefined>,
+  ): Promise<End> {
+    const call = this.#call;
+    const { leaseMs, firstPollMs, onWait } = this.#options;
+    while (true) {
+      const liftTimeLimit = (): void => void call.untimed(Promise.allSettled([attempting]));
+      const run = (hold: Hold) => body(hold, liftTimeLimit);
+      const attempting = this.#runner.tryRun({ leaseMs }, run, call.signal);
+      const attempt = await attempting;
+      if (attempt.kind === 'busy') {
+        onWait(attempt.holder?.label);
+        await this.#runner.waitFor(attempt.holder?.token, firstPollMs);
+      }
+      const end = await conclude(attempt);
+      if (end !== undefined) return end;
+      call.expired.throwIfAborted();
+    }
+  }
+}
+
+/** True if the running code is inside a callback that has the key's lock, and so can't get it. */
+export function isUnderOwnLock({ lock }: KeyRows): boolean {
+  const isSame = (hold: Hold) => hold.grant.row === lock;
+  return !avoidSelfDeadlock(isSame, (own) => own.length === 0);
+}
