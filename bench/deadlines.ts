@@ -1,6 +1,6 @@
 /**
  * Measures a server whose calls have a `timeoutMs`, on a table that is too slow for its 50
- * connections. Runs in virtual time, beside 1.0.0-rc.22, in which a wait for a connection didn't count:
+ * connections. Runs in virtual time:
  *
  *   npm run bench -- deadlines            a minute of calls
  *   npm run bench -- deadlines --quick    a few seconds, to check that everything works

@@ -2,11 +2,9 @@ import { SOCKETS } from '../../lib/core/table/dynamo/agent.ts';
 import type { Holdfast } from '../../lib/index.ts';
 import { SeededRandom, VirtualTable } from '../../lib/testing/index.ts';
 import { loadRelease } from '../../test/simulation/simulator/releases.ts';
-import type { Fleet } from '../../test/support/git/releases.ts';
 import { withSockets } from '../../test/support/stage/sockets.ts';
 import { atFullSize, atLeast, atMost, type Figure } from '../common/report.ts';
 
-const BASELINE = '1.0.0-rc.22';
 const CALLS_PER_SECOND = 40;
 /** Each way, so that a request takes 0.7 s. */
 const LATENCY = { fromMs: 340, toMs: 360 };
@@ -37,8 +35,8 @@ interface Outcome {
   readonly isInTime: boolean;
 }
 
-async function serve(release: Fleet, seconds: number): Promise<readonly Outcome[]> {
-  const library = loadRelease(release);
+async function serve(seconds: number): Promise<readonly Outcome[]> {
+  const library = loadRelease('current');
   const table = new VirtualTable({ latency: LATENCY });
   const { clock, network, random } = table.connect();
   const engine = withSockets(network, SOCKETS);
@@ -74,13 +72,12 @@ export const mixedCalls = atFullSize({
   name: 'mixed-calls',
   async run(scale) {
     const seconds = scale === 'full' ? 60 : 5;
-    const [before, now] = [await serve(BASELINE, seconds), await serve('current', seconds)];
-    const gain = countInTime(now) / countInTime(before);
+    const now = await serve(seconds);
+    const all = countInTime(now);
     const byKind = Object.keys(CALLS).flatMap((kind): Figure[] => {
       // The queue is full by then, so the first seconds can't hide a kind that starves.
       const late = countInTime(now.slice(now.length / 2), kind);
       return [
-        { name: `${kind}: ${BASELINE}`, value: countInTime(before, kind), unit: 'in time' },
         { name: kind, value: countInTime(now, kind), unit: 'in time' },
         { name: `${kind}, second half`, value: late, unit: 'in time', target: atLeast(late, 100) },
       ];
@@ -90,11 +87,8 @@ export const mixedCalls = atFullSize({
       title: `${CALLS_PER_SECOND} mixed calls a second with timeoutMs: 3000, on a table that takes 0.7 s`,
       method: `${now.length} calls in virtual time. One is in time if it succeeds, and its work begins within 4 s`,
       figures: [
-        { name: `all: ${BASELINE}`, value: countInTime(before), unit: 'in time' },
-        { name: 'all', value: countInTime(now), unit: 'in time' },
-        { name: 'gain', value: gain, unit: 'times', target: atLeast(gain, 2.5) },
+        { name: 'all', value: all, unit: 'in time', target: atLeast(all, 1_500) },
         ...byKind,
-        { name: `longest wait: ${BASELINE}`, value: longestMs(before), unit: 'ms' },
         { name: 'longest wait', value: longest, unit: 'ms', target: atMost(longest, IN_TIME_MS) },
       ],
     };

@@ -27,7 +27,7 @@ describe('a document beside the latest release', () => {
     expect(await stage.run(theirs.history({ limit: 1_000 }))).toHaveLength(120);
   });
 
-  test('shows the earlier release every kind of edit, and takes its versions for files', async () => {
+  test('shows the earlier release every kind of edit, and sees its edits', async () => {
     const stage = new Stage();
     const ours = today.config<object>(stage.process('today').holdfast, 'it');
     const theirs = theirsOn(stage);
@@ -50,7 +50,7 @@ describe('a document beside the latest release', () => {
       expect(await stage.run(theirs.get({ maxAgeMs: 0 }))).toMatchObject({ value, version });
     }
     expect(await stage.run(theirs.history())).toEqual(await stage.run(ours.history()));
-    expect(editsOf()).toEqual([false, true, true, true, false]);
+    expect(editsOf()).toEqual([false, true, true, true, true]);
   });
 
   test('lets the earlier release read, pause, and abort a rollout that the sentinel has marked', async () => {

@@ -25,11 +25,11 @@ describe('the keys of once beside the latest release', () => {
   test.each([
     ['that release', earlier, today],
     ["today's code", today, earlier],
-  ])('a result of %s is replayed as JSON by the other', async (_, first, second) => {
+  ])('a result of %s is replayed with its types by the other', async (_, first, second) => {
     const { call } = open();
     await call(first, () => ({ at: new Date(0) }), { fingerprint: 1 }).end();
     const replay = await call(second, () => 'again', { fingerprint: 1 }).end();
-    expect(replay).toEqual({ at: '1970-01-01T00:00:00.000Z' });
+    expect(replay).toEqual({ at: new Date(0) });
     const other = await call(second, () => 'again', { fingerprint: 2 }).end();
     expect(other).toMatchObject({ code: 'fingerprint-mismatch' });
   });

@@ -17,9 +17,7 @@ export interface UpgradeStep {
 export const UPGRADE_STEPS: readonly UpgradeStep[] = [];
 
 /** The commands that the changelog's steps change. Empty this too after a release. */
-export const UPGRADED_COMMANDS: Readonly<Record<string, string>> = {
-  'end lock held --yes': 'end lock held --yes --all',
-};
+export const UPGRADED_COMMANDS: Readonly<Record<string, string>> = {};
 
 /** Copies the manual and the example of a built release into `folder`, and applies the steps. */
 export function copyUpgraded(released: string, folder: string, steps = UPGRADE_STEPS): void {
