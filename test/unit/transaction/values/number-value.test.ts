@@ -143,7 +143,6 @@ test('data that only looks like a stored NumberValue stays data', async () => {
 
 test('a stored NumberValue uses only types that every release decodes', () => {
   expect(encodeResult(long)).toEqual({
-    json: `{"value":"${LONG}"}`,
     exact: `{"value":"${LONG}","isNumberValue":["undefined",""]}`,
   });
 });

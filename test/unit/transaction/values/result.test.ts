@@ -8,7 +8,7 @@ import { captureWarnings } from '../../../support/stage/warnings.ts';
 import { key } from '../shop.ts';
 
 describe('the result under a key', () => {
-  test('is the same for every call, with plain JSON beside it', async () => {
+  test('is the same for every call, and has one stored form', async () => {
     const shop = new TransactionStage().client();
     const result = [
       new Set(['x']),
@@ -21,8 +21,8 @@ describe('the result under a key', () => {
     ];
     await shop.transact(() => result, { key: 'k' });
     expect((await shop.transact(() => 0, { key: 'k' })).value).toStrictEqual(result);
-    expect(encodeResult([new Date(0)]).json).toBe('["1970-01-01T00:00:00.000Z"]');
-    expect(encodeResult({ a: [1] })).toEqual({ json: '{"a":[1]}', exact: undefined });
+    expect(encodeResult([new Date(0)])).toEqual({ exact: '["Array",[["Date","0"]]]' });
+    expect(encodeResult({ a: [1] })).toEqual({ json: '{"a":[1]}' });
   });
 
   test('may be any data', () => {

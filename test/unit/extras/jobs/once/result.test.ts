@@ -20,7 +20,7 @@ class Money {
 }
 
 describe('the result of once', () => {
-  test('keeps the types that JSON lacks, and has plain JSON beside them', async () => {
+  test('keeps the types that JSON lacks, in one stored form', async () => {
     const value = {
       at: new Date(5),
       tags: new Set(['a']),
@@ -31,7 +31,7 @@ describe('the result of once', () => {
     expect(await bothCallers(value, it)).toEqual([value, value]);
     expect((await it.run(it.control.status({ content: true })))?.result).toEqual(value);
     const row = it.table.peek({ pk: `default#once#${KEY}`, sk: 'result' });
-    expect(row?.json).toBe(JSON.stringify(value));
+    expect([typeof row?.exact, row?.json]).toEqual(['string', undefined]);
   });
 
   test('keeps them beside the parts that JSON converts without a loss', async () => {
@@ -59,10 +59,35 @@ describe('the result of once', () => {
     expect(await bothCallers(error)).toStrictEqual([{ status: 401 }, { status: 401 }]);
   });
 
-  test('is JSON for every caller if both forms are too large', async () => {
-    const value = { at: new Date(0), text: 'x'.repeat(200_000) };
-    const json = { ...value, at: value.at.toISOString() };
-    expect(await bothCallers(value)).toEqual([json, json]);
+  test.each([
+    ['300 KB of JSON with a date', { at: new Date(0), text: 'x'.repeat(300 * 1_024 - 50) }],
+    ['a set of 8,000 ids', new Set(Array.from({ length: 8_000 }, (_, id) => `${id}`.padEnd(36)))],
+    ['the same member twice', Array(2).fill({ at: new Date(0), list: [1] })],
+  ])('keeps its types with %s', async (_, value) => {
+    expect(await bothCallers(value)).toStrictEqual([value, value]);
+  });
+
+  test('is not stored if its exact form is too large, although its JSON is small', async () => {
+    const error = { code: 'result-not-stored', message: expect.stringContaining('380 KB') };
+    expect(await bothCallers(new Set(['x'.repeat(380 * 1_024)]))).toMatchObject([error, error]);
+  });
+
+  test.each([
+    ['plain data', 1],
+    ['a date', new Date(0)],
+  ])('is refused in one walk if it is circular, with %s', async (_, first) => {
+    let walks = 0;
+    const rows = {
+      get count() {
+        walks += 1;
+        return 1;
+      },
+    };
+    const report = { first, rows, page: {} };
+    Object.assign(report.page, { report });
+    const error = { code: 'result-not-stored', message: expect.stringContaining('circular') };
+    expect(await bothCallers(report)).toMatchObject([error, error]);
+    expect(walks).toBe(1);
   });
 
   test.each([
