@@ -70,7 +70,7 @@ describe('a callback that returns nothing after the abort', () => {
     const { next } = await deployDuring(today, afterAbort(end));
     expect(next).toMatchObject({
       code: 'run-in-doubt',
-      message: expect.stringMatching(/forget\(\).*throw for unfinished work.*return a value/),
+      message: expect.stringMatching(/unfinished: true.*throw for unfinished work.*return a value/),
     });
   });
 
@@ -98,7 +98,7 @@ describe('a callback that returns nothing after the abort', () => {
 });
 
 describe('a key in doubt', () => {
-  test('shows that calls run nothing, and runs again after forget()', async () => {
+  test('shows that calls run nothing, and runs again once its unfinished run is forgotten', async () => {
     const { it } = await deployDuring(today, stopEarly);
     const doubt = { state: 'failed', errorName: 'RunInDoubtError', runsAgain: false };
     expect(await it.status()).toMatchObject(doubt);
