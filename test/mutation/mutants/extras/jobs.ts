@@ -276,4 +276,11 @@ export const JOBS_MUTANTS = [
     find: "if (recorded.state === 'in-doubt' && own.state === 'succeeded') return true;",
     replace: '',
   },
+  {
+    name: 'once-overtakes-without-a-deadline',
+    realBug: 'reads under a lock keep the takes of a batch from their sockets until they time out',
+    file: 'lib/extras/jobs/once/locked-runs.ts',
+    find: "call.hasDeadline ? 'finished' : 'begun'",
+    replace: "'finished'",
+  },
 ] as const satisfies readonly Mutant[];

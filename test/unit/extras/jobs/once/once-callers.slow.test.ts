@@ -192,3 +192,23 @@ guarantee(
     return !errors.some((error) => isHoldfastError(error));
   },
 );
+
+guarantee(
+  'a batch that does not wait succeeds beside a burst of reads',
+  { without: 'once-overtakes-without-a-deadline' },
+  async (library) => {
+    const stage = new Stage(library);
+    stage.travelMs = 100;
+    const { holdfast } = stage.process('batch', { sockets: 50 });
+    await stage.run(holdfast.lock('warm').using(() => {}));
+    const batch = Promise.allSettled(
+      Array.from({ length: 300 }, (_, n) =>
+        library.once(holdfast, `k/${n}`, () => 1, { timeoutMs: 0 }),
+      ),
+    );
+    await stage.advance(50);
+    const reads = Array.from({ length: 400 }, (_, n) => holdfast.lock(`other/${n}`).explain());
+    await stage.run(Promise.allSettled(reads));
+    return (await stage.run(batch)).every(({ status }) => status === 'fulfilled');
+  },
+);
