@@ -1,12 +1,11 @@
 import type { PlatformState } from '../core/scope/scopes.ts';
+import { withoutGeneratedEnd } from '../core/util/function-name.ts';
 import { host } from '../core/util/host.ts';
 import type { Random } from '../core/util/random.ts';
 
 /** Each holder and waiter has its label in the row, and the published costs assume this length. */
 const LENGTH_MAX = 24;
 const ID_LENGTH = 8;
-/** CloudFormation's random end of a name, with the CDK's hash before it. It looks like no word. */
-const GENERATED_END = /(?<=-.+?)([0-9A-F]{8})?-(?=\w*(\d|[A-Z]{2}))[A-Za-z0-9]{12,13}$/;
 
 /** Returns the label of an instance that was given none, or a function if the label can change. */
 export function defaultLabel(platform: PlatformState, random: Random): string | (() => string) {
@@ -30,7 +29,7 @@ export function defaultLabel(platform: PlatformState, random: Random): string | 
 function buildLabel(functionName: string, id: string): string {
   const end = `/${id.slice(0, ID_LENGTH)}${host.threadSuffix()}`;
   const room = LENGTH_MAX - end.length;
-  const name = functionName.replace(GENERATED_END, '');
+  const name = withoutGeneratedEnd(functionName);
   // Names start with what the functions of a stack share. Of a long last word, the start says most.
   const start = Math.max(0, Math.min(name.length - room, name.lastIndexOf('-') + 1));
   return name.slice(start, start + room).replace(/^-/, '') + end;

@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { once, onceControl } from '../../../../../lib/api/once.ts';
 import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import { isHoldfastError } from '../../../../../lib/index.ts';
@@ -64,6 +64,35 @@ test('a key that is only an id belongs to its function for a day', async () => {
   expect(await mail(`ship/${id}`)).toBe('ship');
   await table.clock.advance(DAY_MS + HOUR_MS);
   expect(await mail(id)).toBe('ship');
+});
+
+describe.each(['once', 'transact'])('a key of %s that is only an id', (call) => {
+  const PAY = 'Shop-Pay5A1B2C3D-k3XbQ9tLw2Zr';
+
+  test.each([
+    [PAY, 'Shop-Pay5A1B2C3D-Vn7cH4sYp8Qe', 'eu-central-1', true],
+    [PAY, 'ShopStandby-Pay5A1B2C3D-Vn7cH4sYp8Qe', 'eu-central-1', true],
+    ['pay-eu-west-1', 'pay-eu-central-1', 'eu-central-1', true],
+    [PAY, 'Shop-Ship9F8E7D6C-Vn7cH4sYp8Qe', 'eu-central-1', false],
+    ['shop-order-confirmation', 'shop-order-cancellation', 'eu-central-1', false],
+    [PAY, 'Loans-Pay5A1B2C3D-Vn7cH4sYp8Qe', 'eu-west-1', false],
+  ])('from %s in eu-west-1 is replayed by %s in %s: %s', async (first, second, there, isSame) => {
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const table = new VirtualTable();
+    const invoke = (name: string, region: string) => {
+      vi.stubEnv('AWS_REGION', region);
+      const deployed = table.function(name, ({ holdfast }) =>
+        holdfast.handler(async (key: string) => {
+          if (call === 'once') return once(holdfast, key, () => name);
+          const shop = today.transactions(holdfast, { tables: {} });
+          return (await shop.transact(() => name, { key })).value;
+        }),
+      );
+      return table.clock.run(deployed.invoke('4711').catch(({ code }) => code));
+    };
+    await invoke(first, 'eu-west-1');
+    expect(await invoke(second, there)).toBe(isSame ? first : 'key-ambiguous');
+  });
 });
 
 test('a fingerprint that is undefined is refused', async () => {
