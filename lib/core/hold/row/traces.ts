@@ -12,6 +12,8 @@ export type TraceChanges = Readonly<Record<string, PlainValue | undefined>>;
 export interface Traces {
   /** Time for which the row outlasts a holder that dies, if that is more than the usual week. */
   readonly keepMs: number;
+  /** True if a trace has closed the row, which then has no units until its kind opens it again. */
+  isClosed(row: Row): boolean;
   /** Returns the traces for a write that replaces `row`, and evicts or ends the holders `gone`. */
   leave(row: Row, gone: readonly Holder[], now: number): TraceChanges;
 }

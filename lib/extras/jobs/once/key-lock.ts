@@ -14,7 +14,7 @@ interface KeyLockOptions {
   readonly leaseMs?: number | undefined;
   readonly firstPollMs: number;
   /** Called with the label of the process that has the lock, before each wait for that process. */
-  readonly onWait: (label: string | undefined) => void;
+  readonly onWait: (label: string) => void;
 }
 
 /** @param liftTimeLimit ends the call's time limit for the rest of this attempt, and its release */
@@ -49,9 +49,10 @@ export class KeyLock {
       const run = (hold: Hold) => body(hold, liftTimeLimit);
       const attempting = this.#runner.tryRun({ leaseMs }, run, call.signal);
       const attempt = await attempting;
-      if (attempt.kind === 'busy') {
-        onWait(attempt.holder?.label);
-        await this.#runner.waitFor(attempt.holder?.token, firstPollMs);
+      // A result refuses the attempt without a holder, and the caller's next read shows that result.
+      if (attempt.kind === 'busy' && attempt.holder !== undefined) {
+        onWait(attempt.holder.label);
+        await this.#runner.waitFor(attempt.holder.token, firstPollMs);
       }
       const end = await conclude(attempt);
       if (end !== undefined) return end;

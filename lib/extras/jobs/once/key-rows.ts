@@ -2,14 +2,20 @@ import type { HeldRow } from '../../../core/hold/held-row.ts';
 import type { Row } from '../../../core/hold/row/rows.ts';
 import { holdsOf } from '../../../core/holdable/holds.ts';
 import type { Reply, Resource } from '../../../core/request/client.ts';
+import { listPartition } from '../../../core/request/multi-item.ts';
 import { NO_TIME, type Responded } from '../../../core/request/retry-loop.ts';
 import type { RetryingClient } from '../../../core/request/retrying-client.ts';
 import type { Runtime } from '../../../core/runtime/runtime.ts';
+import { stringOf } from '../../../core/table/attribute.ts';
 import type { ItemAddress } from '../../../core/table/engine.ts';
+import { holdSortKey } from '../../../core/table/schema.ts';
 import { type RecordOptions, recordClient } from '../records.ts';
 import { KIND } from './once-lock.ts';
 import { putResult, type Result, resultOf } from './rows.ts';
+import { breakSeal, findSeal } from './seal.ts';
 import { titleOfKey } from './title.ts';
+
+const RESULT = 'result';
 
 /** What a key's rows have shown. */
 export interface KeyRecord {
@@ -18,8 +24,8 @@ export interface KeyRecord {
 }
 
 /**
- * The two rows of a key of `once`: the lock under which its function runs, and its result. Only this
- * class knows where a result is.
+ * The rows of a key of `once`. One is the lock under which its function runs. The result is in a
+ * second row, or is a seal in the first (`seal.ts`). Only this class knows where a result is.
  */
 export class KeyRows {
   readonly runtime: Runtime;
@@ -34,7 +40,7 @@ export class KeyRows {
     this.key = key;
     this.title = titleOfKey(key);
     this.#lock = { kind: KIND, name: key };
-    this.#result = runtime.client.addressOf({ ...this.#lock, part: 'result' });
+    this.#result = runtime.client.addressOf({ ...this.#lock, part: RESULT });
   }
 
   get lock(): HeldRow {
@@ -46,39 +52,69 @@ export class KeyRows {
     return recordClient(this.runtime, this.#lock, options);
   }
 
-  /** Reads the result with one request, which isn't repeated. */
+  /** Reads the result once, from whichever row has it. A query costs less than a read of each. */
   async findResult(): Promise<Reply<Result>> {
     const { client } = this.runtime;
-    const reply = await client.read(this.#result, true, resultOf);
-    const isUsable = 'failure' in reply || client.time.isKnown;
-    return isUsable ? reply : { kind: 'failed', failure: NO_TIME };
+    const list = await listPartition(client, this.#result, '');
+    if ('failure' in list) return { kind: 'failed', failure: list.failure };
+    if (!client.time.isKnown) return { kind: 'failed', failure: NO_TIME };
+    const [lock, own] = [holdSortKey(KIND), RESULT].map((sortKey) =>
+      list.items.find(({ sk }) => stringOf(sk) === sortKey),
+    );
+    return { kind: 'read', row: findSeal(lock) ?? (own && resultOf(own)) };
   }
 
-  /** Reads the result for a caller that has taken the lock, even if it has lost that since. */
+  /** Reads the result for a caller that has taken the lock. No seal can follow that but its own. */
   readAfterTake(table: RetryingClient): Promise<Result | undefined> {
     return table.read(this.#result, resultOf);
   }
 
   /** Reads the result, and the lock without a dead holder. */
   async readLive(table: RetryingClient): Promise<KeyRecord> {
-    const [result, { row: lock }] = await Promise.all([
+    const [own, { row: lock }] = await Promise.all([
       table.read(this.#result, resultOf),
       table.send(() => this.lock.readLive(true)),
     ]);
-    return { lock, result };
+    return { lock, result: this.resultIn(lock) ?? own };
   }
 
   /**
    * Reads the lock, lets `readRun` find out about its holder, and then reads the result. A run that
    * ends between those reads shows its result.
    */
-  async readWithRun<Run>(
+  async readWithRun<Run extends { readonly state: string }>(
     table: RetryingClient,
     readRun: (lock: Row | undefined) => Promise<Run | undefined>,
   ): Promise<KeyRecord & { readonly run: Run | undefined }> {
-    const { row: lock } = await table.send(() => this.lock.read(true));
+    const readLock = async () => (await table.send(() => this.lock.read(true))).row;
+    const lock = await readLock();
     const run = await readRun(lock);
-    return { lock, run, result: await table.read(this.#result, resultOf) };
+    // A session also ends after its run has sealed the row, which only that row can show.
+    if (run?.state === 'died' && lock?.holders[0]?.session !== undefined) {
+      if ((await readLock())?.revision !== lock.revision) return this.readWithRun(table, readRun);
+    }
+    const result = this.resultIn(lock) ?? (await table.read(this.#result, resultOf));
+    return { lock, run, result };
+  }
+
+  /** Returns the result that the lock's row shows, if it shows one. */
+  resultIn(lock: Row | undefined): Result | undefined {
+    return findSeal(lock?.item);
+  }
+
+  /** Frees the lock of a result that is to be forgotten. Most results don't keep it. */
+  async unlock(result: Result | undefined, signal: AbortSignal): Promise<void> {
+    if (!result?.isSealed) return;
+    const { lock } = this;
+    const statement = breakSeal(lock.address, result, lock.client.time.latest());
+    await this.retrying({ signal, stage: 'begun' }).send(() => lock.write(statement));
+  }
+
+  /** True if a result keeps the lock although it has expired, so that a run needs {@link unlock}. */
+  blocksRuns(result: Result | undefined): boolean {
+    // Don't rest on a guess of the table's time, because nothing checks this verdict again.
+    const now = this.runtime.client.time.known()?.latest ?? 0;
+    return result?.isSealed === true && result.until <= now;
   }
 
   /** True if the key has a row. The lock's stays for a week after any run. */
