@@ -10,7 +10,7 @@ async function seal(it = new Payments(today, { keepMs: HOUR_MS })): Promise<Paym
   const { pk, sk, ttl, ...sealed } = Object(
     it.table.peek({ pk: `default#once#${KEY}`, sk: 'result' }),
   );
-  const item = { ...it.row, sealed, free: 0, ttl, keep: ttl };
+  const item = { ...Object(it.row), sealed, free: 0, ttl, keep: ttl };
   await it.run(it.table.write({ kind: 'put', item }));
   await it.expireResult();
   return it;
