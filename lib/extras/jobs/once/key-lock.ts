@@ -3,7 +3,7 @@ import { holdsOf } from '../../../core/holdable/holds.ts';
 import type { Call } from '../../../core/scope/call.ts';
 import { avoidSelfDeadlock } from '../../../core/work/own-holds.ts';
 import { JobRunner, type RunAttempt } from '../job-runner.ts';
-import type { KeyRows } from './key-rows.ts';
+import type { KeyStore } from './key-store.ts';
 import { declareOnceLock } from './once-lock.ts';
 
 interface KeyLockOptions {
@@ -26,7 +26,7 @@ export class KeyLock {
   readonly #options: KeyLockOptions;
   readonly #runner: JobRunner;
 
-  constructor({ runtime, key }: KeyRows, call: Call, options: KeyLockOptions) {
+  constructor({ runtime, key }: KeyStore, call: Call, options: KeyLockOptions) {
     const { traceMs, digest } = options;
     const lock = { ...declareOnceLock(traceMs), name: key, value: digest };
     this.#call = call;
@@ -62,7 +62,7 @@ export class KeyLock {
 }
 
 /** True if the running code is inside a callback that has the key's lock, and so can't get it. */
-export function isUnderOwnLock({ lock }: KeyRows): boolean {
+export function isUnderOwnLock({ lock }: KeyStore): boolean {
   const isSame = (hold: Hold) => hold.grant.row === lock;
   return !avoidSelfDeadlock(isSame, (own) => own.length === 0);
 }

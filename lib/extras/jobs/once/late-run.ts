@@ -4,8 +4,8 @@
  */
 import { GRACE_MS, type Grant } from '../../../core/hold/grant/grant.ts';
 import { warn } from '../../../core/util/warn.ts';
-import type { KeyRows } from './key-rows.ts';
 import type { KeyState } from './key-state.ts';
+import type { KeyStore } from './key-store.ts';
 import { trackRecord } from './late-records.ts';
 import type { Result } from './rows.ts';
 
@@ -16,11 +16,11 @@ export async function checkLateThrow(
   running: unknown,
 ): Promise<void> {
   if (!(await throwsAfterLease(grant, running))) return;
-  const { rows } = shared;
+  const { store } = shared;
   const check = shared
-    .readAfterTake(rows.retrying({ stage: 'begun' }))
-    .then((result) => result?.cancellation && reopenCancellation(rows, result));
-  await trackRecord(rows.runtime, check);
+    .readAfterTake(store.retrying({ stage: 'begun' }))
+    .then((result) => result?.cancellation && reopenCancellation(store, result));
+  await trackRecord(store.runtime, check);
 }
 
 /**
@@ -39,23 +39,23 @@ async function throwsAfterLease(grant: Grant, running: unknown): Promise<boolean
 }
 
 /** Takes a cancellation back to its first step, because `undo` may have missed a late run's work. */
-export function reopenCancellation(rows: KeyRows, found: Result): Promise<void> {
+export function reopenCancellation(store: KeyStore, found: Result): Promise<void> {
   const message =
-    `${rows.title}: the function was still running when its key was canceled. ` +
+    `${store.title}: the function was still running when its key was canceled. ` +
     'Call cancel() again to undo its work';
   warn('HOLDFAST_RAN_AFTER_CANCEL', message);
-  return trackRecord(rows.runtime, writeFirstStep(rows, found));
+  return trackRecord(store.runtime, writeFirstStep(store, found));
 }
 
 /** Also writes a row that is at that step: the new token refuses a later step that is under way. */
-async function writeFirstStep(rows: KeyRows, found: Result): Promise<void> {
-  const table = rows.retrying({ outlastsMs: 0 });
+async function writeFirstStep(store: KeyStore, found: Result): Promise<void> {
+  const table = store.retrying({ outlastsMs: 0 });
   const retry = table.loop();
   let seen: Result | undefined = found;
   while (seen?.cancellation) {
-    const { kind } = await rows.write(table, { ...seen, cancellation: 'stored' }, seen);
+    const { kind } = await store.write(table, { ...seen, cancellation: 'stored' }, seen);
     if (kind === 'applied') return;
     await retry.refused();
-    seen = await rows.readAfterTake(table);
+    seen = await store.readAfterTake(table);
   }
 }

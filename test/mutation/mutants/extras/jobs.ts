@@ -165,7 +165,7 @@ export const JOBS_MUTANTS = [
   {
     name: 'once-forgets-by-deleting',
     realBug: 'a result is forgotten by deleting its row, which a late copy creates again',
-    file: 'lib/extras/jobs/once/key-rows.ts',
+    file: 'lib/extras/jobs/once/key-store.ts',
     find: 'putResult(this.#result, own, seen, now)',
     replace:
       "own.state === 'forgotten' ? { kind: 'delete', ...this.#result } : putResult(this.#result, own, seen, now)",

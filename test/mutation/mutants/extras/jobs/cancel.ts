@@ -120,7 +120,7 @@ export const JOBS_CANCEL_MUTANTS = [
     file: 'lib/extras/jobs/once/cancel.ts',
     find: "if (seen.cancellation === 'undone') return 'cancelled';",
     replace:
-      "if (seen.cancellation === 'undone') {\n await this.#given.undo(this.#rows.key);\n return 'cancelled';\n}",
+      "if (seen.cancellation === 'undone') {\n await this.#given.undo(this.#store.key);\n return 'cancelled';\n}",
   },
   {
     name: 'failed-undo-counts',
@@ -134,7 +134,7 @@ export const JOBS_CANCEL_MUTANTS = [
     realBug: 'an undo that was under way counts for a later charge',
     file: 'lib/extras/jobs/once/cancel.ts',
     find: "'undone' }, waiting, table)",
-    replace: "'undone' }, await this.#rows.readAfterTake(this.#table), table)",
+    replace: "'undone' }, await this.#store.readAfterTake(this.#table), table)",
   },
   {
     name: 'forgotten-cancellation-begun-anew',
@@ -168,7 +168,7 @@ export const JOBS_CANCEL_MUTANTS = [
     name: 'late-success-reopens-nothing',
     realBug: 'the charge of a late success stays',
     file: 'lib/extras/jobs/once/run-recorder.ts',
-    find: 'if (seen?.cancellation) await reopenCancellation(rows, seen);',
+    find: 'if (seen?.cancellation) await reopenCancellation(store, seen);',
     replace: '',
   },
   {
@@ -196,7 +196,7 @@ export const JOBS_CANCEL_MUTANTS = [
     name: 'reopening-tried-once',
     realBug: "a step of cancel() refuses a late run's report for good",
     file: 'lib/extras/jobs/once/late-run.ts',
-    find: 'seen = await rows.readAfterTake(table);',
+    find: 'seen = await store.readAfterTake(table);',
     replace: 'return;',
   },
   {
@@ -204,15 +204,15 @@ export const JOBS_CANCEL_MUTANTS = [
     realBug:
       'a shutdown keeps a stuck run from seeing its cancellation, and its charge is in no list',
     file: 'lib/extras/jobs/once/late-run.ts',
-    find: 'trackRecord(rows.runtime, check)',
+    find: 'trackRecord(store.runtime, check)',
     replace: 'check',
   },
   {
     name: 'reopening-untracked',
     realBug: 'a shutdown keeps a paused run from listing its canceled key again',
     file: 'lib/extras/jobs/once/late-run.ts',
-    find: 'trackRecord(rows.runtime, writeFirstStep(rows, found))',
-    replace: 'writeFirstStep(rows, found)',
+    find: 'trackRecord(store.runtime, writeFirstStep(store, found))',
+    replace: 'writeFirstStep(store, found)',
   },
   {
     name: 'undo-record-untracked',

@@ -461,14 +461,14 @@ export const JOBS_SCHEDULE_MUTANTS = [
   {
     name: 'only-results-show-a-run',
     realBug: "a rerun pays twice once the failure's error has expired",
-    file: 'lib/extras/jobs/once/key-rows.ts',
+    file: 'lib/extras/jobs/once/key-store.ts',
     find: '[this.runtime.client.addressOf(this.#lock), this.#result]',
     replace: '[this.#result]',
   },
   {
     name: 'only-locks-show-a-run',
     realBug: "a rerun pays twice once the success's lock has expired",
-    file: 'lib/extras/jobs/once/key-rows.ts',
+    file: 'lib/extras/jobs/once/key-store.ts',
     find: '[this.runtime.client.addressOf(this.#lock), this.#result]',
     replace: '[this.runtime.client.addressOf(this.#lock)]',
   },

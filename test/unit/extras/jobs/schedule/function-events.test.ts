@@ -164,7 +164,7 @@ test('a run of a function reads its history once', async () => {
   await stage.run(
     handler({ schedule: ARN, time: SENT }, { getRemainingTimeInMillis: () => 9_000 }),
   );
-  expect(reads).toEqual([{ S: 'result' }, { S: 'function' }]);
+  expect(reads).toEqual([{ S: 'function' }]);
   const history = await stage.run(scheduleControl(stage.process('ada').holdfast, ARN).history());
   expect(history).toMatchObject([{ outcome: 'succeeded' }]);
 });

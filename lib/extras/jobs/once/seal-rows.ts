@@ -7,7 +7,7 @@
  *   it, and later runs use the result's row.
  *
  * So no result is ever on its way between the rows, and they may be read in any order. This file has
- * the format and the statements, and `key-rows.ts` sends them.
+ * the format and the statements, and `key-store.ts` sends them.
  */
 import { garbageAfter } from '../../../core/hold/row/statements.ts';
 import type { Attributes } from '../../../core/table/attribute.ts';
