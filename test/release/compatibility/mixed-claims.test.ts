@@ -175,7 +175,7 @@ describe('claims beside the stack and the tools of the latest release', {
     using scene = await prepare(table);
     await using old = new earlier.Holdfast({ table, clientConfig, closeTimeoutMs: 1 });
     await old.lock(NAME).acquire();
-    for (const line of ['ls', 'doctor', `show lock ${NAME}`, `end lock ${NAME} --yes`]) {
+    for (const line of ['ls', 'doctor', `show lock ${NAME}`, `end lock ${NAME} --yes --all`]) {
       const words = ['--json', '--table', table, ...line.split(' ')];
       const { code, stdout, stderr } = await command(RELEASED, local, words);
       expect(code, `${line}: ${stdout} ${stderr}`).toBe(0);

@@ -30,7 +30,7 @@ describe('a job that is shared with the latest release', () => {
     await job.deploy({ library });
     await job.retry(0);
     await job.until(25.5);
-    expect(await job.retry(0)).toContain('may have done its work');
+    expect(await job.retry(0)).toContain('the history has no such run');
     expect(job.countOf(0)).toBe(2);
   });
 });

@@ -30,7 +30,7 @@ describe('a key with keepMs, in a process of the latest release', () => {
       const { holdfast } = stage.process(label, { library: earlier });
       const old = earlier.transactions(holdfast, { tables });
       expect((await stage.run(old.outcome(key))) !== undefined).toBe(isKept);
-      const repeated = await stage.run(old.transact(credit, { key }));
+      const repeated = await stage.run(old.transact(credit, { key, keepMs: DAY_MS }));
       expect(repeated).toMatchObject({ value: 'credited', isReplay: isKept });
     }
   });
