@@ -40,7 +40,7 @@ const WAYS: readonly Way[] = [
   {
     name: 'once around transact, reads in turn',
     start: withHoldfast({ keyOf: 'once', reads: 'in turn' }),
-    targets: { first: { roundTrips: 9, writes: 12 } },
+    targets: { first: { roundTrips: 7, writes: 11 } },
   },
   { name: 'powertools around a transaction by hand', start: withPowertools },
 ];

@@ -5,6 +5,8 @@
 import { CLAIM_STEPS } from '../contract/claim-subjects.ts';
 import { type Context, on, type Subject } from '../contract/subject.ts';
 import { TABLES } from '../contract/subjects.ts';
+import { after } from './after.ts';
+import { ONCE_SUBJECTS } from './once-subjects.ts';
 
 const MONTH_MS = 30 * 86_400_000;
 
@@ -28,14 +30,6 @@ async function emptiedBucket(context: Context, perMs: number) {
   await bucket.tryTake('a', { units: 6_000 });
   await Promise.all(Array.from({ length: 20 }, () => bucket.tryTake('a')));
   return bucket;
-}
-
-/** A call that follows some preparation of the whole context. */
-function after(
-  prepare: (context: Context) => Promise<unknown>,
-  call: (context: Context) => Promise<unknown>,
-): Subject {
-  return on((context) => prepare(context).then(() => context), call);
 }
 
 export const EXPERIENCED: Readonly<Record<string, Subject>> = {
@@ -102,10 +96,7 @@ export const EXPERIENCED: Readonly<Record<string, Subject>> = {
         .claim('ada', { owner: 'caller' })
         .catch(({ code }) => code),
   ),
-  'once: a recorded result': after(
-    (c) => c.lib.once(c.other.holdfast, 'it', () => 1),
-    (c) => c.lib.once(c.holdfast, 'it', c.work),
-  ),
+  ...ONCE_SUBJECTS,
   'transact: a recorded key': after(
     (c) => shop(c.other).transact((tx) => tx.put('items', { id: 'a' }), { key: 'it' }),
     (c) => shop(c).transact((tx) => tx.put('items', { id: 'b' }), { key: 'it' }),

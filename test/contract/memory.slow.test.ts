@@ -58,6 +58,7 @@ const CONTROLS: readonly (readonly [MutantName, call: string, Style, Situation])
   ['left-member-watches-its-lease', 'Membership.leave', 'overlapping beginInvocation', 'free'],
   ['stopped-sweeper-keeps-an-error', 'Group.follow', 'service', 'free'],
   ['settled-work-is-kept', 'Holdable.using', 'service', 'free'],
+  ['early-take-keeps-its-request', 'once', 'service', 'free'],
   ['version-kept-as-promise', 'Config.get', 'handler', 'free'],
 ];
 

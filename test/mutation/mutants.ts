@@ -20,6 +20,7 @@ import { ELECTION_MUTANTS } from './mutants/election.ts';
 import { BARRIER_MUTANTS } from './mutants/extras/barrier.ts';
 import { JOBS_CANCEL_MUTANTS } from './mutants/extras/jobs/cancel.ts';
 import { JOBS_SCHEDULE_MUTANTS } from './mutants/extras/jobs/schedule.ts';
+import { JOBS_SEAL_MUTANTS } from './mutants/extras/jobs/seal.ts';
 import { JOBS_UNFINISHED_MUTANTS } from './mutants/extras/jobs/unfinished.ts';
 import { JOBS_MUTANTS } from './mutants/extras/jobs.ts';
 import { RATE_LIMIT_MUTANTS } from './mutants/extras/rate-limit.ts';
@@ -73,6 +74,7 @@ export const MUTANTS = [
   ...JOBS_MUTANTS,
   ...JOBS_CANCEL_MUTANTS,
   ...JOBS_SCHEDULE_MUTANTS,
+  ...JOBS_SEAL_MUTANTS,
   ...JOBS_UNFINISHED_MUTANTS,
   ...RATE_LIMIT_MUTANTS,
   ...SHARING_MUTANTS,

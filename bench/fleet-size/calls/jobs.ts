@@ -20,12 +20,22 @@ const takePartitions =
 export const jobs: Cases = {
   '`once()` that runs the function': (world) =>
     world.costOf(() => once(world.holdfast, 'a', () => 1)),
-  '`once()` that runs it again within a week': async (world) => {
+  '`once()` that runs it again, after a short `keepMs`': async (world) => {
     await once(world.process().holdfast, 'a', () => 1, { keepMs: 0 });
     return world.costOf(() => once(world.holdfast, 'a', () => 1));
   },
   '`once()` that finds a result': async (world) => {
     await once(world.process().holdfast, 'a', () => 1);
+    return world.costOf(() => once(world.holdfast, 'a', () => 1));
+  },
+  '`once()` that finds a result, just after a new key': async (world) => {
+    await once(world.process().holdfast, 'a', () => 1);
+    await once(world.holdfast, 'b', () => 1);
+    return world.costOf(() => once(world.holdfast, 'a', () => 1));
+  },
+  '`once()` that runs it again, after a first result has expired': async (world) => {
+    await once(world.process().holdfast, 'a', () => 1, { keepMs: 10_000 });
+    await world.sleep(15_000);
     return world.costOf(() => once(world.holdfast, 'a', () => 1));
   },
   '`partitions()`, until it has taken 2': takePartitions(2),

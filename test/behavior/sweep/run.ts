@@ -70,6 +70,8 @@ class Run {
       await context.sleep(END_OF_SECOND_MS);
       await this.#invoke(async () => {
         await process.holdfast.lock('earlier').explain();
+        // Only an answer teaches `once` to take early, and some pasts have none.
+        await context.lib.once(process.holdfast, 'earliest', ignore);
         if (this.#setting.isRehearsed) this.#start = await this.#setting.subject.open(context);
         await rehearse();
       });

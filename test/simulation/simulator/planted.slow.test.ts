@@ -141,6 +141,8 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['takeover-replaces-the-first-death', 'traces', 'erased-trace', ONCE],
   ['unstarted-run-traced', 'traces', 'false-trace', ONCE],
   ['earlier-run-untold', 'traces', 'untold', ONCE],
+  ['successor-seals', 'results', 'replaced', ONCE],
+  ['seal-needs-no-entry', 'results', 'replaced', ONCE],
   ['cancel-undoes-at-once', 'orders', 'lost-refund', CANCEL],
   ['cancel-asks-only-once', 'orders', 'completed-canceled', CANCEL],
   ['pending-cancellation-unlisted', 'orders', 'lost-refund', CANCEL],

@@ -64,7 +64,7 @@ const PLANS: Readonly<Record<string, Plan>> = {
   'changing-limit': { seeds: 4, operations: 600, traffic: { uses: 10 } },
   'sign-ups': { seeds: 3, operations: 600, facts: 10, traffic: { taken: 10 } },
   holdings: { seeds: 5, operations: 400, traffic: { grants: 20, adopted: 1, atOnce: 1 } },
-  once: { seeds: 4, operations: 600, traffic: { runs: 8, results: 30, unstored: 1 } },
+  once: { seeds: 4, operations: 600, traffic: { runs: 8, results: 30, unstored: 1, seals: 1 } },
   cancel: { seeds: 4, operations: 600, traffic: { charges: 5, refunds: 3, cancelled: 3 } },
   stuck: { seeds: 6, operations: 2_000, traffic: { grants: 15, stuck: 6, hangs: 2, wakes: 2 } },
   restarts: { seeds: 4, operations: 400, traffic: { reports: 18, resignations: 2, successes: 6 } },

@@ -242,7 +242,12 @@ guarantee(
     const stage = new Stage(library);
     const [first, second] = await stage.processes('first', 'second');
     let runs = 0;
-    const job = () => sleep(stage.clock, 40_000).then(() => (runs += 1));
+    // Too large for a seal, which the release would store in any case.
+    const job = async () => {
+      await sleep(stage.clock, 40_000);
+      runs += 1;
+      return 'x'.repeat(10_000);
+    };
     library.once(first.holdfast, 'it', job).catch(() => {});
     await stage.advance(CLOSES_AT_MS);
     void first.holdfast.close();

@@ -45,7 +45,7 @@ guarantee(
   { without: 'record-behind-newcomers' },
   async (lib) => {
     const table = new lib.VirtualTable({ latency });
-    table.capacity.capTable({ writeUnitsPerSecond: 15 });
+    table.capacity.capTable({ writeUnitsPerSecond: 10 });
     let runs = 0;
     const pay = table.function(
       'pay',

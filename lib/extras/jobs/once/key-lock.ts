@@ -1,3 +1,4 @@
+import type { Need } from '../../../core/hold/acquire/acquire.ts';
 import type { Hold } from '../../../core/hold/hold.ts';
 import { holdsOf } from '../../../core/holdable/holds.ts';
 import type { Call } from '../../../core/scope/call.ts';
@@ -32,6 +33,16 @@ export class KeyLock {
     this.#call = call;
     this.#options = options;
     this.#runner = new JobRunner(holdsOf(runtime), lock, call.expired);
+  }
+
+  /** Sends the first take of {@link repeat} now. Either that or {@link callOff} must follow. */
+  takeAhead(): void {
+    this.#runner.takeAhead({ leaseMs: this.#options.leaseMs }, this.#call.signal);
+  }
+
+  /** Withdraws the take of {@link takeAhead}, unless it was used. Never rejects. */
+  callOff(need: Exclude<Need, 'needed'>): Promise<void> {
+    return this.#runner.callOff(need);
   }
 
   /**

@@ -7,16 +7,69 @@
  *   it, and later runs use the result's row.
  *
  * So no result is ever on its way between the rows, and they may be read in any order. This file has
- * the format and the statements, and `key-store.ts` sends them.
+ * the rules and the statements, and `key-store.ts` sends them.
  */
+import type { Hold } from '../../../core/hold/hold.ts';
+import { HELD, wasCreatedWith } from '../../../core/hold/row/rows.ts';
 import { garbageAfter } from '../../../core/hold/row/statements.ts';
+import { timeOfToken } from '../../../core/hold/row/tokens.ts';
 import type { Attributes } from '../../../core/table/attribute.ts';
 import type { ItemAddress } from '../../../core/table/engine.ts';
 import { type UpdateStatement, updateOf, updateText } from '../../../core/table/statement.ts';
-import { type Result, resultOf } from './rows.ts';
+import { type Result, resultFields, resultOf, ttlOf } from './rows.ts';
 
 /** The attribute of the lock's row: a map with the attributes of a result's row. */
 export const SEALED = 'sealed';
+
+/**
+ * Keeps the row within 8 write units. A seal saves one unit at any size, but a take that it refuses
+ * is billed for the whole row. At this size, that evens out if one call in nine is a duplicate.
+ */
+const BYTES_MAX = 7 * 1_024;
+/** Callers that have waited for the run must get its result before a newcomer can erase that. */
+const KEEP_MS_MIN = 10_000;
+
+/** True if a run that has found no earlier result may store its own as a seal. */
+export function maySeal({ grant, token, state }: Hold, own: Result, keepMs: number): boolean {
+  if (own.state !== 'succeeded' || keepMs < KEEP_MS_MIN) return false;
+  // A stuck run has stored an error, which would come back after the seal.
+  if (grant.isStuck) return false;
+  // Calls that the function has left running still need the lock.
+  if (state.callback?.isExtended) return false;
+  // Any other run may have a predecessor that is still running, and will write the result's row.
+  if (!wasCreatedWith(grant.firstRow, token)) return false;
+  const { outcome } = own;
+  const text = outcome.kind === 'returned' ? (outcome.exact ?? outcome.json) : outcome.message;
+  return Buffer.byteLength(text ?? '') <= BYTES_MAX;
+}
+
+/**
+ * - `token = :token`: the run has had the lock ever since its take. A second copy finds no entry.
+ * - `free` stays 0: a release that knows no seals throws `count-mismatch` instead of running again.
+ * - `keep`: the withdrawal of another process's take must not change the row's TTL.
+ */
+const SEAL = updateText(
+  'SET #sealed = :result, revision = revision + :one, #ttl = :ttl, keep = :ttl, event = :event ' +
+    'REMOVE #held',
+  '#held.#token = :token',
+);
+
+/** Stores a result, and removes the entry `id` of its run. */
+export function releaseWithSeal(
+  lock: ItemAddress,
+  id: string,
+  own: Result,
+  now: number,
+): UpdateStatement {
+  const values = {
+    ':result': resultFields(own, now),
+    ':token': own.token,
+    ':ttl': ttlOf(own, Math.max(now, timeOfToken(own.token))),
+    ':one': 1,
+    ':event': 'released',
+  };
+  return updateOf(lock, SEAL, { '#held': HELD + id }, values);
+}
 
 /** Returns the result in a lock's row. */
 export function findSeal(lock: Attributes | undefined): Result | undefined {

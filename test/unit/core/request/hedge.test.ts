@@ -93,8 +93,8 @@ guarantee(
       ({ holdfast }) => holdfast.handler((id: string) => lib.once(holdfast, id, () => (runs += 1))),
       { timeoutMs: 5_800 },
     );
-    for (const id of ['a', 'b', 'c']) {
-      await expect(table.clock.run(api.invoke(id))).rejects.toThrow();
+    for (let delivery = 0; delivery < 3; delivery += 1) {
+      await expect(table.clock.run(api.invoke('a'))).rejects.toThrow();
       await table.clock.advance(PAUSE_MS);
     }
     return runs === 0;

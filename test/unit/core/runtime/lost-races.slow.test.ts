@@ -30,7 +30,8 @@ const RACES: Readonly<Record<string, Race>> = {
   },
   'the record of a run of once': {
     without: 'once-races-without-pause',
-    write: ({ once }, holdfast) => once(holdfast, 'it', () => 'done'),
+    // Too large for a seal, which has no rival.
+    write: ({ once }, holdfast) => once(holdfast, 'it', () => 'x'.repeat(10_000)),
     // Expired results of older runs, which the writer must replace.
     rival: (wins) => ({ token: wins, until: 0 }),
   },

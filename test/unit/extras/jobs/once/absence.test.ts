@@ -20,9 +20,10 @@ class KeyStage extends Stage {
   call({ holdfast, label }: Process, options = FOR_GOOD): Promise<string> {
     const work = () => {
       this.runs.push(label);
-      return label;
+      // Too large for a seal, which would refuse every later take.
+      return label.padEnd(10_000);
     };
-    return this.#once(holdfast, 'it', work, options);
+    return this.#once(holdfast, 'it', work, options).then((result) => result.trim());
   }
 
   /** Deletes the lock's row, or keeps what `keep` returns of it. */

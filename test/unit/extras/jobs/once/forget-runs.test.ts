@@ -6,7 +6,7 @@ import { guarantee } from '../../../../mutation/control.ts';
 import { loadLibrary } from '../../../../mutation/load.ts';
 import { nameOfCall, type RequestName } from '../../../../support/stage/request-name.ts';
 import type { Process } from '../../../../support/stage/simulated-process.ts';
-import { decline, HOUR_MS, KEY, Payments, untilAborted, type Work } from './payments.ts';
+import { decline, HOUR_MS, KEY, LARGE, Payments, untilAborted, type Work } from './payments.ts';
 
 const UNFINISHED = { unfinished: true };
 
@@ -53,7 +53,7 @@ guarantee(
       const stage = new Payments(library, { keepMs });
       const first = stage.process('first');
       first.isCutOff = (name) => name === 'released';
-      void stage.call(first, () => 'paid');
+      void stage.call(first, () => LARGE);
       await stage.advance(60_000);
       seen.push(await stage.run(stage.control.forget(UNFINISHED)), await stage.state());
     }
@@ -126,13 +126,16 @@ test('forget() leaves a running retry alone, which then stores its result', asyn
   expect(await stage.pay('third')).toBe(7);
 });
 
-test('forgetting a success takes two round trips', async () => {
+test.each([
+  ['a seal', 3, 'paid', ['read', 'read', 'released', 'other']],
+  ['any other success', 2, LARGE, ['read', 'read', 'other']],
+])('forgetting %s takes %i round trips', async (_, roundTrips, result, requests) => {
   const stage = new Payments(await loadLibrary());
-  await stage.pay('first');
+  await stage.run(stage.call(stage.process('first'), () => result));
   const beganMs = stage.clock.monotonicMs();
   expect(await stage.run(stage.control.forget())).toBe(true);
-  expect(stage.clock.monotonicMs() - beganMs).toBe(4 * stage.travelMs);
-  expect(stage.ledger.names('ada')).toEqual(['read', 'read', 'other']);
+  expect(stage.clock.monotonicMs() - beganMs).toBe(2 * roundTrips * stage.travelMs);
+  expect(stage.ledger.names('ada')).toEqual(requests);
 });
 
 guarantee(

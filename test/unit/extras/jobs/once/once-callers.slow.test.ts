@@ -6,6 +6,7 @@ import { slots } from '../../../../../lib/naming/index.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import type { Process } from '../../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../../support/stage/stage.ts';
+import { LARGE } from './payments.ts';
 
 /** Calls a function that returns `name`, and tells how and in which second the call ended. */
 function call(process: Process, name: string, lastsMs: number, options: OnceOptions = {}) {
@@ -80,7 +81,7 @@ describe('duplicates in one process', () => {
     await stage.run(
       Promise.all(Array.from({ length: 1_000 }, (_, i) => call(a, 'a', 9, options(i)))),
     );
-    expect(a.sent).toEqual(['read', 'taken', 'other', 'released']);
+    expect(a.sent).toEqual(['read', 'taken', 'released']);
   });
 });
 
@@ -203,7 +204,7 @@ guarantee(
     await stage.run(holdfast.lock('warm').using(() => {}));
     const batch = Promise.allSettled(
       Array.from({ length: 300 }, (_, n) =>
-        library.once(holdfast, `k/${n}`, () => 1, { timeoutMs: 0 }),
+        library.once(holdfast, `k/${n}`, () => LARGE, { timeoutMs: 0 }),
       ),
     );
     await stage.advance(50);

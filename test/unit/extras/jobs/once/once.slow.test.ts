@@ -4,6 +4,7 @@ import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import type { Process } from '../../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../../support/stage/stage.ts';
+import { LARGE } from './payments.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -30,11 +31,11 @@ describe('once', () => {
     expect(await stage.run(call(stage.process('e'), keep))).toBe('e');
   });
 
-  test('costs one read and three writes to run, and one read afterwards', async () => {
+  test('costs one read and two writes to run, and one read afterwards', async () => {
     const stage = new Stage();
     const a = stage.process('a');
     await stage.run(Promise.all([call(a), call(a)]));
-    expect(a.sent).toEqual(['read', 'taken', 'other', 'released']);
+    expect(a.sent).toEqual(['read', 'taken', 'released']);
     a.sent.length = 0;
     expect(await stage.run(call(a))).toBe('a');
     expect(a.sent).toEqual(['read']);
@@ -229,8 +230,8 @@ guarantee(
     b.next('taken', { kind: 'delay', byMs: 900 });
     const late = call(b, {}, library.once);
     await stage.advance(50);
-    const quick = library.once(a.holdfast, 'it', () => 'a');
-    return (await stage.run(Promise.all([quick, late])))[1] === 'a';
+    const quick = library.once(a.holdfast, 'it', () => LARGE);
+    return (await stage.run(Promise.all([quick, late])))[1] === LARGE;
   },
 );
 
@@ -268,8 +269,8 @@ guarantee(
     const stage = new Stage(library);
     const [a, b] = [stage.process('a'), stage.process('b')];
     a.next('other', { kind: 'delay', byMs: MINUTE_MS, losesAnswer: true });
-    void call(a, {}, library.once);
-    await stage.advance(1_500);
+    void library.once(a.holdfast, 'it', () => LARGE);
+    await stage.advance(500);
     a.die();
     if ((await stage.run(call(b, {}, library.once))) !== 'b') throw new Error('b has not run');
     await stage.advance(2 * MINUTE_MS);

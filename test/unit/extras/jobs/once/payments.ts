@@ -9,6 +9,9 @@ export const KEY = 'payment/7';
 export const MONTH_MS = 30 * DAY_MS;
 export const HOUR_MS = 3_600_000;
 
+/** A result that is too large for a seal, and so gets a row of its own. */
+export const LARGE = 'x'.repeat(10_000);
+
 export type Work = (hold: OnceHold) => unknown;
 
 /** Runs until its signal aborts, and then stops as the guide says. */
@@ -50,8 +53,12 @@ export class Payments extends Stage {
   }
 
   /** Deletes the result's row, as TTL does at some time after its expiry. */
-  async expireResult(): Promise<void> {
-    const key = { pk: `default#once#${KEY}`, sk: 'result' };
+  expireResult(): Promise<void> {
+    return this.deleteRow('result');
+  }
+
+  async deleteRow(sk: 'result' | 'hold#once'): Promise<void> {
+    const key = { pk: `default#once#${KEY}`, sk };
     await this.run(this.table.write({ kind: 'delete', key }));
   }
 

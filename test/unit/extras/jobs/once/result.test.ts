@@ -30,8 +30,8 @@ describe('the result of once', () => {
     const it = new Payments(today);
     expect(await bothCallers(value, it)).toEqual([value, value]);
     expect((await it.run(it.control.status({ content: true })))?.result).toEqual(value);
-    const row = it.table.peek({ pk: `default#once#${KEY}`, sk: 'result' });
-    expect([typeof row?.exact, row?.json]).toEqual(['string', undefined]);
+    const { exact, json } = Object(it.row?.sealed);
+    expect([typeof exact, json]).toEqual(['string', undefined]);
   });
 
   test('keeps them beside the parts that JSON converts without a loss', async () => {

@@ -6,7 +6,7 @@ import type { Interceptor } from '../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { loadLibrary } from '../../../../mutation/load.ts';
 import { nameOfCall } from '../../../../support/stage/request-name.ts';
-import { decline, HOUR_MS, MONTH_MS, Payments, untilAborted } from './payments.ts';
+import { decline, HOUR_MS, LARGE, MONTH_MS, Payments, untilAborted } from './payments.ts';
 
 guarantee(
   'an interrupted run has died, and the next run is told so',
@@ -251,10 +251,10 @@ guarantee(
     const duplicate = stage.call(second, decline);
     await stage.advance(7);
     second.clock.pause();
-    paid.resolve('paid');
+    paid.resolve(LARGE);
     await stage.advance(10_000);
     second.clock.resume('answers-first');
-    expect(await stage.run(duplicate)).toBe('paid');
+    expect(await stage.run(duplicate)).toBe(LARGE);
     await stage.advance(1_000);
     expect(stage.ledger.count('ending', 'second')).toBe(1);
     return stage.row?.died === undefined;
@@ -286,7 +286,7 @@ guarantee(
     await stage.begin('second');
     days.push(stage.ttlDays);
     const paid = new Payments(library, { keepMs: MONTH_MS });
-    await paid.pay('first');
+    await paid.run(paid.call(paid.ada, () => LARGE));
     return [...days, paid.ttlDays].join() === '30,30,30,7';
   },
 );
@@ -381,7 +381,7 @@ test('a run that is killed after it was bound is taken over when its session is 
 });
 
 test.each([undefined, MONTH_MS])(
-  'with keepMs %s, a run costs the same however it ends',
+  'with keepMs %s, only a stored error costs a run a third write',
   async (keepMs) => {
     const library = await loadLibrary();
     const bills = [];
@@ -390,8 +390,8 @@ test.each([undefined, MONTH_MS])(
       await stage[ending]('first');
       bills.push(stage.ledger.bill('first'));
     }
-    const whole = { requests: 4, readUnits: 1, writeUnits: 3 };
-    expect(bills).toEqual([whole, whole, { requests: 3, readUnits: 1, writeUnits: 2 }]);
+    const least = { requests: 3, readUnits: 1, writeUnits: 2 };
+    expect(bills).toEqual([least, { requests: 4, readUnits: 1, writeUnits: 3 }, least]);
   },
 );
 

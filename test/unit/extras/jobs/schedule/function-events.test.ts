@@ -64,7 +64,8 @@ guarantee(
   { without: 'only-locks-show-a-run' },
   async (library) => {
     const { runs, invoke, expire } = deploy(library);
-    await invoke(SENT, succeed);
+    // Too large for the lock's row.
+    await invoke(SENT, () => 'x'.repeat(10_000));
     await expire('hold#once');
     await invoke(REBUILT, succeed);
     return runs.length === 1;

@@ -123,3 +123,22 @@ test.each([
   const history = await stage.run(scheduleControl(holdfast, 'mail/nightly').history());
   expect(history).toMatchObject([{ outcome: 'succeeded' }]);
 });
+
+test('a warm function takes three round trips, and keeps the runs of another environment', async () => {
+  const { stage, status } = deploy();
+  const handlers = ['a', 'b'].map((label) => {
+    const { holdfast } = stage.process(label, { mode: 'lambda' });
+    return holdfast.handler(onSchedule(holdfast, () => 'done'));
+  });
+  const roundTrips = [];
+  for (const [minute, environment] of [0, 0, 1, 0, 1, 1].entries()) {
+    const event = { schedule: ARN, time: `2026-01-05T00:0${minute}:00Z` };
+    const beganMs = stage.clock.monotonicMs();
+    await stage.run(
+      Promise.resolve(handlers[environment]?.(event, { getRemainingTimeInMillis: () => 60_000 })),
+    );
+    roundTrips.push(Math.floor((stage.clock.monotonicMs() - beganMs) / (2 * stage.travelMs)));
+  }
+  expect(roundTrips).toEqual([5, 3, 5, 4, 4, 3]);
+  expect((await status()).runs).toMatchObject(Array(6).fill({ outcome: 'succeeded' }));
+});
