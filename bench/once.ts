@@ -1,11 +1,14 @@
 /**
- * Measures round trips and price of `once` beside Powertools' idempotency, in virtual time:
+ * Measures `once` beside Powertools' idempotency: round trips and price in virtual time, and the time
+ * of bundled functions in real time.
  *
  *   npm run bench -- once              all sections
- *   npm run bench -- once duplicate    one of them: first, duplicate or large
+ *   npm run bench -- once real-time    one of them. The names are in `once/sections.ts`
  *   npm run bench -- once --quick      takes seconds, to check that everything works
  */
 import { runBenchmark } from './common/run-benchmark.ts';
+import { realTime } from './once/real-time.ts';
 import { SECTIONS } from './once/sections.ts';
 
-await runBenchmark('once', SECTIONS);
+// Real time comes first, because the other sections give Powertools a virtual clock.
+await runBenchmark('once', [realTime, ...SECTIONS]);

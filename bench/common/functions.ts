@@ -39,3 +39,21 @@ export async function bundleFunction(
   });
   return outfile;
 }
+
+/** Runs a program with the environment of a function, and returns what it prints. */
+export async function runAsFunction(
+  command: readonly string[],
+  settings: Readonly<Record<string, string>>,
+): Promise<string> {
+  const env = {
+    AWS_LAMBDA_FUNCTION_NAME: 'first-lock',
+    AWS_REGION: 'eu-west-1',
+    AWS_ACCESS_KEY_ID: 'bench',
+    AWS_SECRET_ACCESS_KEY: 'bench',
+    AWS_SESSION_TOKEN: 'bench',
+    AWS_EC2_METADATA_DISABLED: 'true',
+    ...settings,
+  };
+  const { stdout } = await runOrThrow(process.execPath, command, { env });
+  return stdout;
+}

@@ -1,12 +1,14 @@
 import { priceOfUnits } from '../../lib/core/table/prices.ts';
 import { exactly, type Figure, type Section } from '../common/report.ts';
-import { MeteredWorld } from '../fleet-size/calls/metered-world.ts';
 import { MODEL, medianFigure, withSeeds } from '../fleet-size/world.ts';
+import { RoundTripWorld } from '../typical-function/round-trip-world.ts';
 import { holdfastHandler, powertoolsHandler, type StartHandler } from './handlers.ts';
 
 interface Calls {
   readonly title: string;
-  readonly isDuplicate: boolean;
+  readonly isDuplicate: (call: number) => boolean;
+  /** True if each call starts a new environment. */
+  readonly isCold?: true;
   readonly resultBytes: number;
   /** Holdfast's target. */
   readonly roundTrips: number;
@@ -14,19 +16,36 @@ interface Calls {
 
 /** Means of one call. */
 interface Cost {
-  readonly requests: number;
+  readonly roundTrips: number;
   readonly tookMs: number;
   readonly writes: number;
   readonly reads: number;
 }
 
-const ENVIRONMENTS = 5;
 const KEYS = 50;
 
+const FIRST = { title: 'A first call', isDuplicate: () => false, resultBytes: 100, roundTrips: 2 };
+const DUPLICATE = {
+  title: 'A duplicate',
+  isDuplicate: () => true,
+  resultBytes: 100,
+  roundTrips: 1,
+};
+const MIXED = {
+  ...FIRST,
+  title: 'One duplicate in ten calls',
+  isDuplicate: (call: number) => call % 10 === 5,
+};
+
 const CALLS: Readonly<Record<string, Calls>> = {
-  first: { title: 'A first call', isDuplicate: false, resultBytes: 100, roundTrips: 4 },
-  duplicate: { title: 'A duplicate', isDuplicate: true, resultBytes: 100, roundTrips: 1 },
-  large: { title: 'A large duplicate', isDuplicate: true, resultBytes: 10_000, roundTrips: 1 },
+  first: FIRST,
+  'first-medium': { ...FIRST, resultBytes: 4_000 },
+  'first-large': { ...FIRST, resultBytes: 100_000, roundTrips: 3 },
+  cold: { ...FIRST, title: 'A first call in a new environment', isCold: true, roundTrips: 3 },
+  mixed: MIXED,
+  'mixed-medium': { ...MIXED, resultBytes: 4_000 },
+  duplicate: DUPLICATE,
+  'duplicate-large': { ...DUPLICATE, resultBytes: 100_000 },
 };
 
 export const SECTIONS: readonly Section[] = Object.entries(CALLS).map(([name, calls]) => ({
@@ -37,7 +56,7 @@ export const SECTIONS: readonly Section[] = Object.entries(CALLS).map(([name, ca
     const ratios = ours.map((cost, at) => priceOfUnits(cost) / priceOfUnits(peers[at] as Cost));
     return {
       title: `${calls.title}, with a result of ${calls.resultBytes} bytes`,
-      method: `${MODEL}; ${KEYS} keys in ${ENVIRONMENTS} environments, cold starts included`,
+      method: `${MODEL}; ${KEYS} keys, one after another`,
       figures: [
         ...listFigures('holdfast', ours, calls.roundTrips),
         ...listFigures('powertools', peers),
@@ -52,8 +71,7 @@ function listFigures(library: string, costs: readonly Cost[], roundTrips?: numbe
   const target = roundTrips === undefined ? undefined : (it: number) => exactly(it, roundTrips);
   const dollars = costs.map((cost) => 1e6 * priceOfUnits(cost));
   return [
-    // Both libraries send one request after another.
-    medianFigure(`${library}: round trips`, all('requests'), '', target),
+    medianFigure(`${library}: round trips`, all('roundTrips'), '', target),
     medianFigure(`${library}: time`, all('tookMs'), 'ms'),
     medianFigure(`${library}: write units`, all('writes'), ''),
     medianFigure(`${library}: read units`, all('reads'), ''),
@@ -62,25 +80,35 @@ function listFigures(library: string, costs: readonly Cost[], roundTrips?: numbe
 }
 
 async function measure(start: StartHandler, calls: Calls, seed: number): Promise<Cost> {
-  const world = new MeteredWorld(seed);
+  const world = new RoundTripWorld(seed);
   const { clock } = world;
   let runs = 0;
   const work = () => {
     runs += 1;
     return 'x'.repeat(calls.resultBytes);
   };
-  const handlers = Array.from({ length: ENVIRONMENTS }, () => start(world, work));
+  const keys = Array.from({ length: KEYS }, (_, index) => `order/${index}`);
+  const [warm, other] = [start(world, work), start(world, work)];
+  const duplicates = keys.filter((_, index) => calls.isDuplicate(index));
+  for (const key of duplicates) await clock.run(other(key));
+  // The warm environment has last served what most of its calls are.
+  await clock.run(warm(calls.isDuplicate(0) ? 'order/0' : 'earlier'));
+  const earlierRuns = runs;
   let tookMs = 0;
+  let roundTrips = 0;
   const callAll = async () => {
     const beganMs = clock.monotonicMs();
-    for (let key = 0; key < KEYS; key += 1) await world.random.pick(handlers)(`order/${key}`);
+    world.roundTrips = 0;
+    for (const key of keys) await (calls.isCold ? start(world, work) : warm)(key);
     tookMs = clock.monotonicMs() - beganMs;
+    roundTrips = world.roundTrips;
   };
-  if (calls.isDuplicate) await clock.run(callAll());
-  const { requests, writeUnits, readUnits } = await clock.run(world.costOf(callAll));
-  if (runs !== KEYS) throw new Error(`${KEYS} keys ran ${runs} times`);
+  const { writeUnits, readUnits } = await clock.run(world.costOf(callAll));
+  const newKeys = KEYS - duplicates.length;
+  if (runs - earlierRuns !== newKeys)
+    throw new Error(`${newKeys} keys ran ${runs - earlierRuns} times`);
   return {
-    requests: requests / KEYS,
+    roundTrips: roundTrips / KEYS,
     tookMs: tookMs / KEYS,
     writes: writeUnits / KEYS,
     reads: readUnits / KEYS,

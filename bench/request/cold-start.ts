@@ -4,9 +4,13 @@ import { join } from 'node:path';
 import { build } from 'esbuild';
 import { Holdfast } from '../../lib/api/holdfast.ts';
 import { buildRelease, LATEST_RELEASE } from '../../test/support/git/releases.ts';
-import { runOrThrow } from '../../test/support/system/processes.ts';
 import { TABLE, WIRE_ENGINES, withEngine } from '../common/engines.ts';
-import { buildThisRelease, bundleFunction, SMALL_FUNCTION } from '../common/functions.ts';
+import {
+  buildThisRelease,
+  bundleFunction,
+  runAsFunction,
+  SMALL_FUNCTION,
+} from '../common/functions.ts';
 import { atMost, type Figure, type Section, timed } from '../common/report.ts';
 import { median, middleHalf, range } from '../common/statistics.ts';
 
@@ -168,17 +172,7 @@ async function bundleFirstLock(): Promise<string> {
   return outfile;
 }
 
-/** Runs a program with the environment of a function, and returns the number that it prints. */
+/** Returns the number that a program prints. */
 async function figureOf(command: readonly string[], settings: Readonly<Record<string, string>>) {
-  const env = {
-    AWS_LAMBDA_FUNCTION_NAME: 'first-lock',
-    AWS_REGION: 'eu-west-1',
-    AWS_ACCESS_KEY_ID: 'bench',
-    AWS_SECRET_ACCESS_KEY: 'bench',
-    AWS_SESSION_TOKEN: 'bench',
-    AWS_EC2_METADATA_DISABLED: 'true',
-    ...settings,
-  };
-  const { stdout } = await runOrThrow(process.execPath, command, { env });
-  return Number(stdout);
+  return Number(await runAsFunction(command, settings));
 }
