@@ -6,8 +6,8 @@
 import { conjunct } from '../../core/hold/fence.ts';
 import type { Attribute } from '../../core/table/attribute.ts';
 import type { ItemAddress, Statement } from '../../core/table/engine.ts';
-import type { Clause } from '../draft/misfits.ts';
 import { COMPARISONS_MAX, EXPRESSION_BYTES_MAX } from '../limits.ts';
+import type { Clause } from '../misuse/misfits.ts';
 import type { Update } from '../rows.ts';
 
 /** Values by attribute name. `undefined` stands for an attribute that is absent, or removed. */

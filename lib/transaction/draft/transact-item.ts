@@ -4,6 +4,7 @@ import { checkFieldNames, decodeItem, defined } from '../../core/table/codec.ts'
 import type { MarshallOptions } from '../../core/table/dynamo/client.ts';
 import type { ItemAddress, Statement } from '../../core/table/engine.ts';
 import { InvalidArgumentError } from '../../core/util/errors.ts';
+import { checkNothingDropped } from '../misuse/ignored-arguments.ts';
 import type { Tables } from '../tables.ts';
 import { encodeDocument } from '../values/document-values.ts';
 import { unlessEmpty } from './conditions.ts';
@@ -33,7 +34,6 @@ const REQUIRED = {
   ConditionCheck: ['TableName', 'Key', 'ConditionExpression'],
 } as const;
 const OPTIONAL = ['ConditionExpression', 'ExpressionAttributeNames', 'ExpressionAttributeValues'];
-const CONDITION_OR_CHANGE = /^(condition|expected|update|attributeUpdates|item$)/i;
 const ACTIONS = Object.keys(REQUIRED) as (keyof TransactItem)[];
 
 /** Converts an element of `TransactItems` to a statement. @throws `invalid-argument` */
@@ -86,15 +86,4 @@ export function parseTransactItem(
     ConditionCheck: { kind: 'check', ...common, key, condition },
   } as const;
   return { address: { table, key }, statement: statements[action] };
-}
-
-/**
- * Refuses a condition or a change under a name that the action doesn't have. Other fields pass,
- * because entity libraries add their own.
- */
-function checkNothingDropped(where: string, given: object, used: readonly string[]): void {
-  for (const [field, value] of Object.entries(given)) {
-    if (value === undefined || used.includes(field) || !CONDITION_OR_CHANGE.test(field)) continue;
-    throw new InvalidArgumentError(where, `only the fields ${used.join(', ')}`, field);
-  }
 }

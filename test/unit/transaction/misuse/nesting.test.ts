@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { sleep } from '../../../lib/core/util/clock.ts';
-import { type Transaction, typedTable } from '../../../lib/transaction/index.ts';
-import { guarantee } from '../../mutation/control.ts';
-import { endingOf, interrupted } from '../../support/features/transactions.ts';
-import { increment, key, open } from './shop.ts';
+import { sleep } from '../../../../lib/core/util/clock.ts';
+import { type Transaction, typedTable } from '../../../../lib/transaction/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import { endingOf, interrupted } from '../../../support/features/transactions.ts';
+import { increment, key, open } from '../shop.ts';
 
 type Body = (tx: Transaction) => unknown;
 

@@ -1,10 +1,10 @@
 import { describe, expect, test, vi } from 'vitest';
-import { sleep } from '../../../lib/core/util/clock.ts';
-import type { Transaction } from '../../../lib/transaction/index.ts';
-import { guarantee } from '../../mutation/control.ts';
-import type { Library } from '../../mutation/load.ts';
-import { endingOf, TransactionStage } from '../../support/features/transactions.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
+import { sleep } from '../../../../lib/core/util/clock.ts';
+import type { Transaction } from '../../../../lib/transaction/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import { endingOf, TransactionStage } from '../../../support/features/transactions.ts';
+import { captureWarnings } from '../../../support/stage/warnings.ts';
 
 /** A shop whose requests take 10 ms, with the item `a` and the name `taken`. */
 async function open(library?: Library) {

@@ -1,8 +1,7 @@
 import type { Attributes } from '../../core/table/attribute.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
 import { conflictOfSteps, nameOf } from '../errors.ts';
-import type { Change, ItemRow } from '../rows.ts';
-import { needsRead } from './item.ts';
+import { type Change, type ItemRow, needsRead } from '../rows.ts';
 
 /**
  * The items that a run's function has read with `read()`, which no commit checks. A write that

@@ -1,0 +1,138 @@
+import type { Guard } from '../../core/hold/guard.ts';
+import type { SharedHold } from '../../core/hold/hold.ts';
+import type { Joinable, JoiningStep, StepHost } from '../../core/runtime/joining.ts';
+import { InvalidArgumentError, isHoldfastError } from '../../core/util/errors.ts';
+import { checkNoMore } from '../misuse/ignored-arguments.ts';
+import type { TransactionDraft } from './draft.ts';
+import type { StepParts } from './step-parts.ts';
+import { parseTransactItem } from './transact-item.ts';
+
+const FOR_CLAIMS = '. For a claim, pass claims() to tx.guard or tx.releaseClaim';
+const ONE_HOLD = `a single hold. Of several locks, pass each \`hold.hold(name)\`${FOR_CLAIMS}`;
+
+/** The methods of `tx` that accept another feature, each with what the feature's step returns. */
+interface StepResults {
+  readonly next: JoiningStep<number>;
+  readonly claim: JoiningStep<unknown>;
+  readonly guard: JoiningStep<void>;
+  readonly releaseClaim: JoiningStep<boolean>;
+  readonly releaseName: JoiningStep<boolean>;
+  readonly publish: Promise<JoiningStep<number>>;
+}
+
+type OfferedSteps = {
+  readonly [Method in keyof StepResults]?: (
+    host: StepHost,
+    ...given: unknown[]
+  ) => StepResults[Method];
+};
+
+/** Adds the calls of `tx` on holds, sequences, names, claims and configurations to the draft. */
+export class FeatureSteps {
+  readonly #parts: StepParts;
+  readonly #draft: TransactionDraft;
+
+  constructor(parts: StepParts) {
+    this.#parts = parts;
+    this.#draft = parts.draft;
+  }
+
+  guard(hold: object, extra: unknown, more: unknown): void {
+    this.#guarding(() => {
+      const step = stepsOf(hold).guard?.(this.#parts, extra, more);
+      if (step !== undefined) {
+        // The function doesn't get the promise, so it can't catch the error and commit unguarded.
+        return void this.#join(() => step);
+      }
+      if (!has<{ guard(): Guard }>(hold, 'guard'))
+        throw new InvalidArgumentError('hold', ONE_HOLD, hold);
+      checkNoMore('guard', extra, 'one');
+      // The release of an earlier attempt has ended the hold in this process, but not in the table.
+      const stopped = this.#parts.releases.findStopped(hold)?.guard();
+      const { address, statement } = stopped
+        ? { address: stopped, statement: stopped }
+        : parseTransactItem(hold.guard(), this.#parts.tables);
+      this.#draft.guard(address, statement);
+    });
+  }
+
+  release(hold: SharedHold, extra: unknown): void {
+    this.#guarding(() => {
+      if (!has<SharedHold>(hold, 'transactionalRelease'))
+        throw new InvalidArgumentError('hold', ONE_HOLD, hold);
+      checkNoMore('release', extra, 'one');
+      this.#draft.release(hold.transactionalRelease());
+    });
+  }
+
+  next(sequence: object, extra: unknown): Promise<number> {
+    return this.#join(() => {
+      checkNoMore('next', extra, 'one');
+      return (
+        stepsOf(sequence).next?.(this.#parts) ??
+        refuse('sequence', 'the result of sequence()', sequence)
+      );
+    });
+  }
+
+  claim(target: object, first: unknown, options: unknown): Promise<unknown> {
+    return this.#join(() => {
+      try {
+        const step = stepsOf(target).claim?.(this.#parts, first, options);
+        return step ?? refuse('claims', 'claims() or names()', target);
+      } catch (error) {
+        // The function may catch `name-taken` and go on, but not the end of the hold in `under`.
+        if (isHoldfastError(error, 'hold-ended')) this.#parts.calls.fail(error);
+        throw error;
+      }
+    });
+  }
+
+  releaseClaim(claims: object, which: unknown, extra: unknown): Promise<boolean> {
+    return this.#join(() => {
+      const step = stepsOf(claims).releaseClaim?.(this.#parts, which, extra);
+      return step ?? refuse('claims', 'the result of claims()', claims);
+    });
+  }
+
+  releaseName(names: object, name: string, options: unknown): Promise<boolean> {
+    return this.#join(() => {
+      const step = stepsOf(names).releaseName?.(this.#parts, name, options);
+      return step ?? refuse('names', `names()${FOR_CLAIMS}`, names);
+    });
+  }
+
+  publish(document: object, value: unknown, options: unknown): Promise<number> {
+    return this.#parts.calls.track('write', async () => {
+      const step = await stepsOf(document).publish?.(this.#parts, value, options);
+      return this.#draft.join(step ?? refuse('document', 'the result of config()', document));
+    });
+  }
+
+  /** If the function caught the error of such a step, a former holder would commit unguarded. */
+  #guarding(step: () => void): void {
+    try {
+      this.#parts.calls.write(step);
+    } catch (error) {
+      this.#parts.calls.fail(error);
+      throw error;
+    }
+  }
+
+  #join<Value>(prepare: () => JoiningStep<Value>): Promise<Value> {
+    return this.#parts.calls.track('write', () => this.#draft.join(prepare()));
+  }
+}
+
+/** Has no steps if the argument is no feature that can join a transaction. */
+function stepsOf(given: unknown): OfferedSteps {
+  return (given as Joinable<OfferedSteps> | undefined)?.transactionSteps ?? {};
+}
+
+function refuse(argument: string, expected: string, given: unknown): never {
+  throw new InvalidArgumentError(argument, expected, given);
+}
+
+function has<Shape>(given: unknown, method: keyof Shape): given is Shape {
+  return typeof (given as Shape | undefined)?.[method] === 'function';
+}
