@@ -18,6 +18,8 @@ export interface Draft extends Data {
   /** `expression` if only DynamoDB knows the item. */
   readonly written: Map<string, 'value' | 'expression'>;
   readonly released: Set<number>;
+  /** Names whose last step was a claim by the owner who had them. */
+  readonly reclaimed: Set<string>;
   hasFalseCondition: boolean;
 }
 
@@ -89,6 +91,17 @@ const onItem = (id: string, n: number, note: unknown): Record<string, Omit<Step,
     },
     run: (tx) => tx.update('items', { id }, { add: { n } }),
   },
+  countExisting: {
+    // The read comes first, so that the step's error doesn't depend on what the run has read.
+    expect: (draft) => {
+      const item = read(draft, id);
+      if (item) write(draft, id, { ...item, n: Number(item.n ?? 0) + n });
+    },
+    run: async (tx) => {
+      if (await tx.get('items', { id }))
+        tx.update('items', { id }, { add: { n }, mustExist: true });
+    },
+  },
   unknownChange: {
     expect: () => fail('invalid-argument'),
     run: (tx) => tx.update('items', { id }, { set: { note }, increment: { n } } as never),
@@ -101,6 +114,9 @@ const onItem = (id: string, n: number, note: unknown): Record<string, Omit<Step,
     expect: (draft) => (read(draft, id) ? undefined : fail('check-failed')),
     run: (tx) => tx.check('items', { id }, (item) => item !== undefined),
   },
+});
+
+const onStatement = (id: string, n: number): Record<string, Omit<Step, 'text'>> => ({
   addPut: {
     expect: (draft) => write(draft, id, { id, n }),
     run: (tx) => tx.add({ Put: { TableName, Item: { id, n } } }),
@@ -152,15 +168,17 @@ const onItem = (id: string, n: number, note: unknown): Record<string, Omit<Step,
 const onOthers = (name: string, owner: string, n: number): Record<string, Omit<Step, 'text'>> => ({
   next: { expect: (draft) => ++draft.numbers, run: (tx, { numbers }) => tx.next(numbers) },
   claim: {
-    expect: ({ owners }) => {
+    expect: ({ owners, reclaimed }) => {
       if ((owners.get(name) ?? owner) !== owner) fail('name-taken');
+      if (owners.has(name)) reclaimed.add(name);
       owners.set(name, owner);
       return owner;
     },
     run: async (tx, { users }) => (await tx.claim(users, name.toUpperCase(), { owner })).owner,
   },
   releaseName: {
-    expect: ({ owners }) => owners.get(name) === owner && owners.delete(name),
+    expect: ({ owners, reclaimed }) =>
+      owners.get(name) === owner && (reclaimed.delete(name) || owners.delete(name)),
     run: (tx, { users }) => tx.releaseName(users, name, { owner }),
   },
   publish: {
@@ -198,7 +216,10 @@ function stepsOf<Given extends unknown[]>(
 
 const number = fc.constantFrom(0, -1, 2 ** 40);
 const note = fc.constantFrom<unknown>('', null, false, [], { _v: [0] });
-const itemStep = stepsOf(onItem, fc.tuple(fc.constantFrom(...IDS), number, note));
+const itemStep = stepsOf(
+  (id, n, note) => ({ ...onItem(id, n, note), ...onStatement(id, n) }),
+  fc.tuple(fc.constantFrom(...IDS), number, note),
+);
 const otherStep = stepsOf(
   onOthers,
   fc.tuple(fc.constantFrom(...NAMES), fc.constantFrom('x', 'y'), number),

@@ -54,10 +54,11 @@ async function predict(model: Model, call: Call): Promise<{ ending: unknown; rel
     ...structuredClone(model.data),
     written: new Map(),
     released: new Set(),
+    reclaimed: new Set(),
     hasFalseCondition: false,
   };
   const outcomes = await outcomesOf(call.steps, (step) => step.expect(draft));
-  const { written: _, released, hasFalseCondition, ...data } = draft;
+  const { written: _, reclaimed: __, released, hasFalseCondition, ...data } = draft;
   if (end === 'dies') return { ending: end, released: [] };
   if (end === 'throws') return { ending: end, released: [...released] };
   if (hasFalseCondition) return { ending: 'check-failed', released: [...released] };

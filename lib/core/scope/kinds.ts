@@ -20,7 +20,7 @@ export interface Ending {
    * waits until it knows its outcome.
    */
   readonly handlerEnd: 'lets it go on' | 'ends' | 'settles' | 'withdraws' | 'is awaited';
-  /** True if the handler's end spares it inside a function that still runs under a hold. */
+  /** True if `close()` and the handler's end spare it in a function that still runs under a hold. */
   readonly goesOnInCallback: boolean;
 }
 

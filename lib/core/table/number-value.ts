@@ -54,6 +54,11 @@ export class ReplayedNumber extends ExactNumber implements NumberValueLike {
     return BigInt(this.value);
   }
 
+  /** `+` takes a `NumberValue`, so it must not throw only for a repeated call. */
+  override [Symbol.toPrimitive](hint: string): number | string {
+    return hint === 'number' ? Number(this.value) : this.value;
+  }
+
   override valueOf(): string {
     return this.value;
   }

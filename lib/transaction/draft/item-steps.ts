@@ -60,7 +60,8 @@ export class ItemSteps {
       // Written at once, so that the calls after it build on it even if it is not awaited.
       this.#draft.put(row.address, encodeWritten('item', item), schema);
       const { change } = row;
-      if (this.#parts.assumesAbsence) noteRead(row, { item: undefined, isAssumed: true });
+      if (this.#parts.assumesAbsence && !row.mustExist)
+        noteRead(row, { item: undefined, isAssumed: true });
       try {
         if (needsRead(before)) await this.#draft.read(row);
         if (imageOf({ ...row, change: before }) === undefined) return;

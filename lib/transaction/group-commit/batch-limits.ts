@@ -42,6 +42,8 @@ export interface BatchMax extends BatchSize {
   readonly endsBeforeTimeout: boolean;
   /** True if the previous batch was committed early, because time was running out. */
   readonly isRemainder: boolean;
+  /** The previous batch of the call, which shows how far to read ahead. */
+  readonly last: Built | undefined;
 }
 
 /** What an attempt has run. */
@@ -50,6 +52,8 @@ export interface Built extends BatchSize {
   readonly durationsMs: readonly number[];
   /** True if the batch has ended before a function that {@link wouldOutlastCall}. */
   readonly hasEndedEarly: boolean;
+  /** True if inputs after the first have read items of their own. */
+  readonly hasOwnReads: boolean;
 }
 
 /**
@@ -63,6 +67,7 @@ export class BatchLimits {
   #hasCommitted = false;
   #hasRival = false;
   #isRemainder = false;
+  #last: Built | undefined;
 
   get max(): BatchMax {
     return {
@@ -72,20 +77,24 @@ export class BatchLimits {
       // commit would only make the rival discard its slow functions.
       endsBeforeTimeout: !(this.#hasCommitted && this.#hasRival),
       isRemainder: this.#isRemainder,
+      last: this.#last,
     };
   }
 
   /** Takes note of a commit that was applied. */
-  grow({ hasEndedEarly }: Built): void {
+  grow(built: Built): void {
+    this.#last = built;
     this.#inputs = Math.min(ITEMS_MAX, 2 * this.#inputs);
     this.#runningMs = Math.min(RUNNING_MS.most, Math.max(RUNNING_MS.least, 2 * this.#runningMs));
     this.#conflicts = 0;
     this.#hasCommitted = true;
-    this.#isRemainder = hasEndedEarly;
+    this.#isRemainder = built.hasEndedEarly;
   }
 
   /** Takes note of an attempt of this size that has ended in a conflict. */
-  shrink({ inputs, runningMs, durationsMs }: Built): void {
+  shrink(built: Built): void {
+    const { inputs, runningMs, durationsMs } = built;
+    this.#last = built;
     this.#conflicts += 1;
     this.#hasRival = true;
     this.#isRemainder = false;

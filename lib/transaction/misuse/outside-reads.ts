@@ -1,16 +1,25 @@
-import type { Attributes } from '../../core/table/attribute.ts';
+import { type Attributes, sameAttributes } from '../../core/table/attribute.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
 import { conflictOfSteps, nameOf } from '../errors.ts';
 import { type Change, type ItemRow, needsRead } from '../rows.ts';
+
+type Item = Attributes | undefined;
+
+/** Reads an item again through another instance, whose table may be another one of the same name. */
+export type ReadElsewhere = (address: ItemAddress) => Promise<Item>;
 
 /**
  * The items that a run's function has read with `read()`, which no commit checks. A write that
  * builds on such a read would overwrite whatever has changed since.
  */
 export class OutsideReads {
+  /** True if an item has changed between a `read()` of another instance and a read through `tx`. */
+  isOutdated = false;
   readonly #names = new Set<string>();
   /** What the first `read()` of each item has returned. */
   readonly #found = new Map<string, Attributes | undefined>();
+  /** The same for other instances. */
+  readonly #foundElsewhere = new Map<string, { item: Item; readAgain: ReadElsewhere }>();
   /** Items that were written after such a read. */
   readonly #written = new Set<ItemRow>();
   /** Items that this run has also read through `tx`. In a group commit, `seen` may be another's. */
@@ -21,8 +30,30 @@ export class OutsideReads {
   }
 
   /** @param items by the names of their addresses */
-  noteFound(items: ReadonlyMap<string, Attributes | undefined>): void {
-    for (const [name, item] of items) if (!this.#found.has(name)) this.#found.set(name, item);
+  noteFound(items: ReadonlyMap<string, Item>, readAgain?: ReadElsewhere): void {
+    for (const [name, item] of items) {
+      if (readAgain === undefined && !this.#found.has(name)) this.#found.set(name, item);
+      if (readAgain !== undefined && !this.#foundElsewhere.has(name))
+        this.#foundElsewhere.set(name, { item, readAgain });
+    }
+  }
+
+  has({ address }: ItemRow): boolean {
+    return this.#names.size > 0 && this.#names.has(nameOf(address));
+  }
+
+  /**
+   * Passes on a read through `tx`. If another instance has found a different item, only a second
+   * read through that instance tells another table from a change.
+   */
+  compare(address: ItemAddress, reading: Promise<Item>): Promise<Item> {
+    const other = this.#foundElsewhere.size > 0 && this.#foundElsewhere.get(nameOf(address));
+    if (!other) return reading;
+    return reading.then(async (item) => {
+      if (sameAttributes(item, other.item)) return item;
+      if (!sameAttributes(await other.readAgain(address), other.item)) this.isOutdated = true;
+      return item;
+    });
   }
 
   /**
@@ -36,7 +67,7 @@ export class OutsideReads {
   }
 
   noteWrite(row: ItemRow): void {
-    if (this.#names.size > 0 && this.#names.has(nameOf(row.address))) this.#written.add(row);
+    if (this.has(row)) this.#written.add(row);
   }
 
   /** @param change what the step builds on. After a put or a delete, it reads nothing */

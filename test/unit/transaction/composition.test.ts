@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { locks } from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
 import { names, sequence } from '../../../lib/naming/index.ts';
+import type { Transaction } from '../../../lib/transaction/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import {
   elsewhere,
@@ -295,3 +296,20 @@ test('numbers without gaps respect the start of their sequence', async () => {
   }
   expect(taken).toEqual([100, 101, 500]);
 });
+
+guarantee(
+  'a rename to the same name keeps the name',
+  { without: 'repeated-rename-frees-the-name' },
+  async (library) => {
+    const stage = new TransactionStage(library);
+    const holdfast = stage.holdfast();
+    const slugs = library.names(holdfast, 'slugs');
+    await stage.run(slugs.claim('acme', { owner: 'ada' }));
+    const rename = async (tx: Transaction) => {
+      await tx.claim(slugs, 'Acme', { owner: 'ada' });
+      await tx.releaseName(slugs, 'acme', { owner: 'ada' });
+    };
+    await stage.run(stage.client(undefined, holdfast).transact(rename));
+    return (await stage.run(slugs.resolve('acme')))?.name === 'Acme';
+  },
+);

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { sleep } from '../../../lib/core/util/clock.ts';
 import type { Transaction } from '../../../lib/transaction/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { busyWith, endingOf, TransactionStage } from '../../support/features/transactions.ts';
@@ -73,4 +74,31 @@ test('a transaction in Lambda gives up before the deadline', async () => {
     'transaction-timeout',
   );
   expect(stage.clock.monotonicMs()).toBeLessThan(3_000);
+});
+
+test('a callback that outlasts close() finishes its work, and close() does not wait for it', async () => {
+  const stage = new TransactionStage();
+  const holdfast = stage.holdfast();
+  const shop = stage.client(undefined, holdfast);
+  const { config, sequence } = stage.library;
+  await stage.run(config(stage.holdfast(), 'fees').publish(3));
+  const paying = holdfast.lock('pay').using(async () => {
+    await shop.transact(
+      async (tx) => {
+        await sleep(stage.clock, 15_000);
+        tx.put('items', { id: 'a', value: 1 });
+      },
+      { key: 'pay/1' },
+    );
+    return [
+      (await shop.outcome('pay/1')) !== undefined,
+      await sequence(holdfast, 'invoices').next(),
+      (await config(holdfast, 'fees').get()).value,
+    ];
+  });
+  await stage.advance(1_000);
+  await stage.run(holdfast.close());
+  expect(stage.storedValue('a')).toBeUndefined();
+  expect(await stage.run(endingOf(shop.transact(() => 1)))).toBe('closed');
+  expect(await stage.run(paying)).toEqual([true, 1, 3]);
 });

@@ -11,6 +11,7 @@ import type { Delays } from './faults.ts';
 import { Lists, type ListsOptions } from './lists.ts';
 import { Orders } from './orders.ts';
 import type { Client } from './process.ts';
+import { Rooms } from './rooms.ts';
 import { Sales } from './sales.ts';
 import { Stock } from './stock.ts';
 
@@ -45,6 +46,7 @@ export class Scenario {
   readonly #sales = new Sales();
   readonly #stock = new Stock();
   readonly #carts: Carts;
+  readonly #rooms: Rooms;
   readonly #steps = new Map<object, number>();
   #restsUntilMs = 0;
 
@@ -52,6 +54,7 @@ export class Scenario {
     this.#options = options;
     this.#lists = new Lists(options);
     this.#carts = new Carts(options.engine);
+    this.#rooms = new Rooms(options.engine);
   }
 
   open(client: Client): Promise<void> {
@@ -70,6 +73,7 @@ export class Scenario {
       this.#sales,
       this.#stock,
       this.#carts,
+      this.#rooms,
     ];
     const work = client.random.pick(works);
     this.#steps.set(work, (this.#steps.get(work) ?? 0) + 1);
@@ -100,6 +104,7 @@ export class Scenario {
       sales: this.#sales,
       stock: this.#stock,
       carts: this.#carts,
+      rooms: this.#rooms,
     };
     const results: CheckResult[] = [];
     for (const [name, work] of Object.entries(works)) {

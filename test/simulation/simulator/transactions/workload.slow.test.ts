@@ -18,6 +18,7 @@ const FOUND: readonly (readonly [bug: MutantName, violation: RegExp])[] = [
   ['transaction-reads-not-validated', /^accounts: violation: the accounts have/],
   ['transaction-values-not-compared', /^lists: violation: G/],
   ['absent-attributes-not-compared', /^carts: violation: .* although it was paid/],
+  ['stamp-accepts-a-written-version', /^rooms: violation: .* booked twice/],
   ['transaction-erases-fence', /^albums: violation: \d+ wrote the album after/],
   ['batch-has-one-marker', /^sales: violation: .* announced twice/],
   ['batch-keeps-writes-of-an-error', /^sales: violation: .* missing or declined/],

@@ -272,3 +272,41 @@ test('a transaction notices a new fence, even if the version stays', async () =>
   await stage.clock.run(stage.client().transact(deleteIfEmpty));
   expect(stage.storedValue('a')).toBe('1');
 });
+
+test.each([(item: PlainItem) => item, (item: PlainItem) => ({ ...item })])(
+  'absent names push no value that was read out of the condition (%#)',
+  async (view) => {
+    allowWarning('HOLDFAST_VALUES_NOT_COMPARED');
+    const stage = await given(new TransactionStage(), {
+      ...Object.fromEntries(Object.entries(WIDE).slice(0, 120)),
+      value: 0,
+    });
+    const look = interrupted(
+      () => addTen(stage, 'value'),
+      async (tx, pause) => {
+        const item = (await tx.get('items', key)) ?? {};
+        for (let index = 0; index < 32; index += 1) expect(item[`extra${index}`]).toBeUndefined();
+        await pause();
+        tx.put('items', { id: 'b', value: view(item).value });
+      },
+    );
+    await stage.run(stage.client().transact(look));
+    expect(stage.storedValue('b')).toBe('10');
+  },
+);
+
+test('the denial of a first version names its cause', async () => {
+  const stage = new TransactionStage();
+  stage.write(keyOf('a'));
+  const failure = { reason: 'access-denied', retryable: false, message: 'denied' } as const;
+  const shop = stage.client(async (call, serve) =>
+    statementsOf(call).some(({ kind }) => kind === 'update')
+      ? { kind: 'failed', failure }
+      : serve(),
+  );
+  const copy = async (tx: Transaction) =>
+    tx.put('items', { ...(await tx.get('items', key)), id: 'b' });
+  await expect(stage.run(shop.transact(copy))).rejects.toThrow(
+    'because the callback copies the item',
+  );
+});

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Changes, ExactNumber, type Transaction } from '../../../../lib/transaction/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
 import { keyOf, TransactionStage } from '../../../support/features/transactions.ts';
 
 const KEY = { id: 'a' };
@@ -68,37 +69,33 @@ function writeAfterRead(write: (tx: Transaction, account: Account) => void) {
   return stage.client().transact(async (tx) => write(tx, (await tx.get('items', KEY)) as Account));
 }
 
-test.each<[string, (tx: Transaction, account: Account) => void]>([
-  ['value', (tx, { value }) => tx.update('items', KEY, { set: { value: value + 5 } })],
-  ['value', (tx, { value }) => tx.put('items', { ...KEY, value: -0.5 + value })],
-  ['value', (tx, { value }) => setByExpression(tx, value + 5)],
-  ['after', (tx, { value }) => tx.insert('items', { id: 'entry', after: value + 5 })],
-  ['after', (tx, { value }) => tx.put('items', { id: 'entry', after: 0.5 + value + value })],
-  ['plain', (tx, { value }) => tx.update('items', KEY, { set: { plain: 1 + value } })],
-  [
-    'nested.list.0',
-    (tx, { nested }) => tx.put('items', { ...KEY, nested: { list: [nested.list[0] + 5] } }),
-  ],
-])('a sum that has become text is refused in %s (%#)', async (argument, write) => {
-  await expect(writeAfterRead(write)).rejects.toMatchObject({
-    argument,
+test('a sum with an exact number throws, instead of appending digits', async () => {
+  const deposit = writeAfterRead((tx, { value }) =>
+    tx.update('items', KEY, { set: { value: Math.round(value + 50) } }),
+  );
+  await expect(deposit).rejects.toMatchObject({
+    code: 'invalid-argument',
     message: expect.stringContaining('Number()'),
   });
 });
 
-test.each([
-  { value: LONG },
-  { value: `${LONG} EUR` },
-  { sortKey: `000${LONG}` },
-  { sortKey: `${LONG}-7` },
-  { replyId: `${LONG}.2` },
-  { replyId: `2.${LONG}` },
-  { replyId: `1.2.${LONG}.3` },
-  { range: `${LONG}.${LONG}` },
-  { value: `${LONG}.2` },
-])('an exact number may become the text %j', async (set) => {
-  await expect(writeAfterRead((tx) => tx.update('items', KEY, { set }))).resolves.toBeDefined();
-});
+guarantee(
+  'mustExist creates no item, and needs no read',
+  { without: 'must-exist-unchecked' },
+  async (library) => {
+    const stage = new TransactionStage(library);
+    stage.write(keyOf('a'));
+    const count = (tx: Transaction, id: string) =>
+      tx.update('items', { id }, { add: { value: 1 }, mustExist: true });
+    await stage.client().transact((tx) => count(tx, 'a'));
+    expect([stage.storedValue('a'), stage.capacity.bill().readUnits]).toEqual(['1', 0]);
+    const results = await stage.run(
+      stage.client().transactAllSettled(['gone', 'a'], count, { key: (id) => `count/${id}` }),
+    );
+    expect(stage.storedValue('a')).toBe('2');
+    return results[0]?.status === 'rejected' ? results[0].reason.code === 'check-failed' : false;
+  },
+);
 
 test('an added update keeps a version on an item that it has read', async () => {
   const stage = new TransactionStage();

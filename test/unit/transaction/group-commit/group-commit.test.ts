@@ -160,9 +160,16 @@ test('inputs that read items of their own fetch them side by side', async () => 
   const stage = new TransactionStage();
   const shop = stage.client((_, next) => sleep(stage.clock, 10).then(() => next()));
   await stage.run(
-    shop.transactAllSettled(range(40), (tx, id) => tx.get('items', { id: `${id}` }), byInput),
+    shop.transactAllSettled(range(99), (tx, id) => tx.get('items', { id: `${id}` }), byInput),
   );
-  expect(stage.clock.monotonicMs()).toBeLessThanOrEqual(70);
+  expect(stage.clock.monotonicMs()).toBe(60);
+});
+
+test('inputs that read a hot key run once each', async () => {
+  const { stage, shop } = setUp();
+  stage.write({ ...keyOf('stock'), value: { N: '500' } });
+  const results = await shop.transactAllSettled(range(250), sell, byInput);
+  expect(results).toMatchObject(range(250).map(() => ({ value: { attempts: 1 } })));
 });
 
 test('a timeout keeps the work of slow functions, and a second call does the rest', async () => {

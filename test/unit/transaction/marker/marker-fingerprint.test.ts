@@ -27,3 +27,20 @@ test('a fingerprint needs a key, and is not compared with a commit that had none
     isReplay: true,
   });
 });
+
+test('a date counts as its text, and the order of a set makes no difference', async () => {
+  const { shop, end } = open();
+  const call = (at: unknown, ...tags: unknown[]) =>
+    end(shop.transact(increment, { key: 'k', fingerprint: { at, tags: new Set(tags) } }));
+  await call(new Date(0), 1n, 'a');
+  expect(await call(new Date(0).toISOString(), 'a', 1n)).toMatchObject({ isReplay: true });
+  expect(await call(new Date(1), 1n, 'a')).toBe('fingerprint-mismatch');
+});
+
+test("a group commit's fingerprint must not return undefined", async () => {
+  const { shop, end } = open();
+  const options = { key: String, fingerprint: () => undefined };
+  expect(await end(shop.transactAllSettled(['k'], increment, options))).toMatchObject([
+    { reason: { argument: 'fingerprint' } },
+  ]);
+});

@@ -12,11 +12,10 @@ const takeFee: Body = (tx) => tx.update('items', { id: 'fees' }, { add: { value:
 
 describe('a transaction inside a callback', () => {
   guarantee(
-    'commits nothing if the callback awaits it, even if that catches its error',
+    'throws and commits nothing if the callback awaits it, and the callback may catch that',
     {
       without: {
         'nested-transaction-commits': 'innerWritesNothing',
-        'nested-refusal-can-be-caught': 'outerWritesNothing',
       },
     },
     async (library) => {
@@ -31,8 +30,8 @@ describe('a transaction inside a callback', () => {
       await stage.advance(5_000);
       return {
         innerWritesNothing: stage.storedValue('fees') === undefined,
-        outerWritesNothing: stage.storedValue('a') === '1',
-        bothSayWhatToDo: messages.filter((each) => each.includes('pass `tx`')).length === 2,
+        outerCommits: stage.storedValue('a') === '2',
+        saysWhatToDo: messages.filter((each) => each.includes('pass `tx`')).length === 1,
       };
     },
   );
@@ -73,6 +72,18 @@ describe('a transaction inside a callback', () => {
       return stage.storedValue('fees') === '3';
     },
   );
+
+  test("commits afterward, however long another of Holdfast's calls takes", async () => {
+    const { stage, shop, end } = open();
+    stage.travelMs = 400;
+    let fee: Promise<unknown> = Promise.resolve();
+    const checkout = async () => {
+      fee = endingOf(shop.transact(takeFee));
+      for (const id of 'abc') await shop.read([['items', { id }]]);
+    };
+    await end(shop.transact(checkout).finally(() => fee));
+    expect(stage.storedValue('fees')).toBe('3');
+  });
 
   test('obeys its own signal while it waits', async () => {
     const { stage, shop, end } = open();
@@ -154,6 +165,26 @@ describe('a read() inside a callback', () => {
       return stage.storedValue('a') === '0';
     },
   );
+
+  test("of another account's table doesn't answer tx.get", async () => {
+    const [source, target] = [open(), open()];
+    source.stage.remove('a');
+    const other = source.stage.client();
+    const copy = async (tx: Transaction) => {
+      await other.read([['items', key]]);
+      return (await tx.get('items', key))?.value;
+    };
+    expect(await target.stage.client().transact(copy, { maxAttempts: 1 })).toMatchObject({
+      value: 1,
+    });
+  });
+
+  test('of another instance on the same table is checked too', async () => {
+    const { stage, shop } = open();
+    const spend = spendFrom(stage.client());
+    await stage.run(shop.transact(interrupted(() => shop.transact((tx) => spend(tx)), spend)));
+    expect(stage.storedValue('a')).toBe('0');
+  });
 
   const schema = z.object({ id: z.string(), value: z.number() });
   const checked = typedTable('items', { schema }).keyedBy('id');

@@ -316,7 +316,7 @@ describe('a warning', () => {
   async function openAnew() {
     vi.resetModules();
     return {
-      ...(await open(await import('../../mutation/surface.ts'))),
+      ...(await open(await import('../../../mutation/surface.ts'))),
       warnings: captureWarnings(),
     };
   }

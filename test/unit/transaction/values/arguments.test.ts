@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Transaction } from '../../../../lib/transaction/index.ts';
 import { TransactionStage } from '../../../support/features/transactions.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
 import { key, open } from '../shop.ts';
 
 test.each<[string, (tx: Transaction, odd: object) => unknown]>([
@@ -18,7 +17,6 @@ test.each<[string, (tx: Transaction, odd: object) => unknown]>([
 });
 
 test('no part of an item is dropped silently', async () => {
-  const warnings = captureWarnings();
   class Account {
     readonly id = 'a';
     readonly #balance = 7;
@@ -29,6 +27,5 @@ test('no part of an item is dropped silently', async () => {
   const put = (item: object) =>
     new TransactionStage().client().transact((tx) => tx.put('items', item));
   await expect(put({ ...key, _v: 3 })).rejects.toThrow(/^item._v: /);
-  await put(new Account());
-  expect(warnings).toEqual([expect.stringContaining('Account: its private fields')]);
+  await expect(put(new Account())).rejects.toThrow('expected plain data');
 });
