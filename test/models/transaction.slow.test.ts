@@ -218,8 +218,24 @@ const restart = fc.nat(1).map(
   }),
 );
 
+/** Other code puts an item, which then has no version. */
+const putOutside = fc.constantFrom(...IDS).map(
+  (id): Command => ({
+    check: () => true,
+    async run(model, fleet) {
+      model.data.items.set(id, { id, n: 7 });
+      fleet.stage.tables.write({
+        kind: 'put',
+        table: 'items',
+        item: { id: { S: id }, n: { N: '7' } },
+      });
+    },
+    toString: () => `put ${id} outside`,
+  }),
+);
+
 function property(library: Library) {
-  const commands = fc.commands([transact, transact, transact, restart], {
+  const commands = fc.commands([transact, transact, transact, restart, putOutside], {
     maxCommands: 8,
     size: 'max',
   });
@@ -277,7 +293,7 @@ test('a group commit does what a loop of transactions does', async () => {
 
 test.each([
   ['batch-keeps-writes-of-an-error', 'differs in data'],
-  ['batch-shares-rows', 'differs in data'],
+  ['batch-shares-rows', 'differs in endings, data'],
   ['batch-reports-a-clash', 'differs in endings'],
 ] as const)('the loop of transactions finds the bug %s', async (mutant, violation) => {
   const options = { ...RUNS, endOnFailure: true };

@@ -8,6 +8,7 @@ import { Accounts } from './accounts.ts';
 import { Albums } from './albums.ts';
 import { Carts } from './carts.ts';
 import type { Delays } from './faults.ts';
+import { Invoices } from './invoices.ts';
 import { Lists, type ListsOptions } from './lists.ts';
 import { Orders } from './orders.ts';
 import type { Client } from './process.ts';
@@ -47,6 +48,7 @@ export class Scenario {
   readonly #stock = new Stock();
   readonly #carts: Carts;
   readonly #rooms: Rooms;
+  readonly #invoices: Invoices;
   readonly #steps = new Map<object, number>();
   #restsUntilMs = 0;
 
@@ -55,6 +57,7 @@ export class Scenario {
     this.#lists = new Lists(options);
     this.#carts = new Carts(options.engine);
     this.#rooms = new Rooms(options.engine);
+    this.#invoices = new Invoices(options.engine);
   }
 
   open(client: Client): Promise<void> {
@@ -74,6 +77,7 @@ export class Scenario {
       this.#stock,
       this.#carts,
       this.#rooms,
+      this.#invoices,
     ];
     const work = client.random.pick(works);
     this.#steps.set(work, (this.#steps.get(work) ?? 0) + 1);
@@ -105,6 +109,7 @@ export class Scenario {
       stock: this.#stock,
       carts: this.#carts,
       rooms: this.#rooms,
+      invoices: this.#invoices,
     };
     const results: CheckResult[] = [];
     for (const [name, work] of Object.entries(works)) {
