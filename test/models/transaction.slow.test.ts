@@ -262,7 +262,7 @@ function findDifference(error: unknown): string {
 }
 
 test.each([
-  ['transaction-drops-a-condition', 'differs in ending'],
+  ['transaction-drops-a-condition', 'differs in items'],
   ['transaction-releases-one-permit', 'differs in released'],
 ] as const)('the model of transactions finds the bug %s', async (mutant, violation) => {
   const options = { ...RUNS, endOnFailure: true };
