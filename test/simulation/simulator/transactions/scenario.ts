@@ -6,9 +6,9 @@ import { logUniform } from '../faults.ts';
 import type { CheckResult } from '../workload.ts';
 import { Accounts } from './accounts.ts';
 import { Albums } from './albums.ts';
+import { Bills } from './bills.ts';
 import { Carts } from './carts.ts';
 import type { Delays } from './faults.ts';
-import { Invoices } from './invoices.ts';
 import { Lists, type ListsOptions } from './lists.ts';
 import { Orders } from './orders.ts';
 import type { Client } from './process.ts';
@@ -48,7 +48,7 @@ export class Scenario {
   readonly #stock = new Stock();
   readonly #carts: Carts;
   readonly #rooms: Rooms;
-  readonly #invoices: Invoices;
+  readonly #bills: Bills;
   readonly #steps = new Map<object, number>();
   #restsUntilMs = 0;
 
@@ -57,7 +57,7 @@ export class Scenario {
     this.#lists = new Lists(options);
     this.#carts = new Carts(options.engine);
     this.#rooms = new Rooms(options.engine);
-    this.#invoices = new Invoices(options.engine);
+    this.#bills = new Bills(options.engine);
   }
 
   open(client: Client): Promise<void> {
@@ -77,7 +77,7 @@ export class Scenario {
       this.#stock,
       this.#carts,
       this.#rooms,
-      this.#invoices,
+      this.#bills,
     ];
     const work = client.random.pick(works);
     this.#steps.set(work, (this.#steps.get(work) ?? 0) + 1);
@@ -109,7 +109,7 @@ export class Scenario {
       stock: this.#stock,
       carts: this.#carts,
       rooms: this.#rooms,
-      invoices: this.#invoices,
+      bills: this.#bills,
     };
     const results: CheckResult[] = [];
     for (const [name, work] of Object.entries(works)) {

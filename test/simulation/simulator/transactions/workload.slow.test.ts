@@ -19,7 +19,7 @@ const FOUND: readonly (readonly [bug: MutantName, violation: RegExp])[] = [
   ['transaction-values-not-compared', /^lists: violation: G/],
   ['absent-attributes-not-compared', /^carts: violation: .* although it was paid/],
   ['stamp-accepts-a-written-version', /^rooms: violation: .* booked twice/],
-  ['copy-is-not-stamped', /^invoices: violation: .* although it was paid/],
+  ['copy-is-not-stamped', /^bills: violation: .* although it was paid/],
   ['transaction-erases-fence', /^albums: violation: \d+ wrote the album after/],
   ['batch-has-one-marker', /^sales: violation: .* announced twice/],
   ['batch-keeps-writes-of-an-error', /^sales: violation: .* missing or declined/],

@@ -6,11 +6,11 @@ import type { Transaction } from '../../../../lib/transaction/index.ts';
 import { type Client, ITEMS } from './process.ts';
 
 /**
- * Other code creates invoices, without a version. A transaction deletes one unless it is paid, and
+ * Other code creates bills, without a version. A transaction deletes one unless it is paid, and
  * looks for that in the item or in a copy. A payment only adds an attribute, through `tx.add` or a
- * fenced write, and leaves no version either. No paid invoice may vanish.
+ * fenced write, and leaves no version either. No paid bill may vanish.
  */
-export class Invoices {
+export class Bills {
   readonly #engine: Engine;
   readonly #paid: string[] = [];
   #count = 0;
@@ -20,10 +20,10 @@ export class Invoices {
     this.#engine = engine;
   }
 
-  /** Returns the number of transactions that deleted an invoice. */
+  /** Returns the number of transactions that deleted a bill. */
   async step(client: Client): Promise<number> {
     const { shop, clock, random } = client;
-    const key = { id: `invoice-${this.#count++}` };
+    const key = { id: `bill-${this.#count++}` };
     const item = encodeItem({ ...key, cents: 100 });
     await this.#engine.write({
       kind: 'put',
@@ -32,8 +32,8 @@ export class Invoices {
       condition: 'attribute_not_exists(id)',
     });
     const expire = async (tx: Transaction) => {
-      const invoice = await tx.get(ITEMS, key);
-      if (invoice === undefined || (random.chance(0.5) ? invoice : { ...invoice }).paid) return 0;
+      const bill = await tx.get(ITEMS, key);
+      if (bill === undefined || (random.chance(0.5) ? bill : { ...bill }).paid) return 0;
       await sleep(clock, random.between(0, 60));
       tx.delete(ITEMS, key);
       return 1;
@@ -46,8 +46,8 @@ export class Invoices {
   async problems({ shop }: Client): Promise<readonly string[]> {
     const problems: string[] = [];
     for (const id of this.#paid) {
-      const [invoice] = await shop.read([[ITEMS, { id }]]);
-      if (!invoice?.paid) problems.push(`${id} was deleted although it was paid`);
+      const [bill] = await shop.read([[ITEMS, { id }]]);
+      if (!bill?.paid) problems.push(`${id} was deleted although it was paid`);
     }
     return problems;
   }
