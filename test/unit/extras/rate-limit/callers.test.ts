@@ -66,3 +66,19 @@ describe('callers of a rate limit in one process', () => {
     expect(warnings.mock.calls).toMatchObject([{ 2: 'HOLDFAST_RATE_LIMIT_TOO_HIGH' }]);
   });
 });
+
+test.each(['tryTake', 'take', 'refund', 'peek', 'reset'] as const)(
+  '%s() refuses an undefined key, and shares a bucket only without any argument',
+  async (method) => {
+    const { clock, start } = setUp({ limit: 2, perMs: 60_000 });
+    const { limiter } = start();
+    const email = undefined as string | undefined;
+    // @ts-expect-error: the key may be missing
+    await expect(limiter[method](email)).rejects.toMatchObject({ argument: 'key' });
+    await clock.run(limiter.take(''));
+    const call: () => Promise<unknown> = limiter[method].bind(limiter, ...([] as never));
+    await clock.run(call());
+    const remaining = { tryTake: 0, take: 0, refund: 2, peek: 1, reset: 2 }[method];
+    expect(await clock.run(limiter.peek(''))).toMatchObject({ remaining });
+  },
+);
