@@ -465,6 +465,10 @@ export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
     'TypedTable.insert',
     'TypedTable.check',
   ],
+  'only wraps once or transact, and answers their errors with a status': [
+    'respondOnce',
+    'respondInTransaction',
+  ],
   'only passes on the calls of a document': [
     'HoldfastProvider.initialize',
     'HoldfastProvider.onClose',

@@ -32,6 +32,7 @@ import { FUNCTIONS_MUTANTS } from './mutants/functions.ts';
 import { GROUP_RETRIES_MUTANTS } from './mutants/group/retries.ts';
 import { GROUP_MUTANTS } from './mutants/group.ts';
 import { DURABLE_MUTANTS } from './mutants/integrations/durable.ts';
+import { HTTP_MUTANTS } from './mutants/integrations/http.ts';
 import { MQTT_MUTANTS } from './mutants/integrations/mqtt.ts';
 import { LOCAL_STREAM_BRIDGE_MUTANTS } from './mutants/local/stream-bridge.ts';
 import { LOCAL_MUTANTS } from './mutants/local.ts';
@@ -85,6 +86,7 @@ export const MUTANTS = [
   ...GROUP_MUTANTS,
   ...GROUP_RETRIES_MUTANTS,
   ...DURABLE_MUTANTS,
+  ...HTTP_MUTANTS,
   ...MQTT_MUTANTS,
   ...LOCAL_MUTANTS,
   ...LOCAL_STREAM_BRIDGE_MUTANTS,

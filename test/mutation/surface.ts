@@ -34,6 +34,7 @@ export * as groupRows from '../../lib/group/rows.ts';
 export * as groupSnapshot from '../../lib/group/snapshot.ts';
 export * from '../../lib/index.ts';
 export { usingDurably } from '../../lib/integrations/durable/index.ts';
+export * from '../../lib/integrations/http/index.ts';
 export { MqttHints } from '../../lib/integrations/mqtt/index.ts';
 export { HoldfastProvider } from '../../lib/integrations/openfeature/index.ts';
 export { asInvocation } from '../../lib/integrations/web-adapter/index.ts';

@@ -1,3 +1,7 @@
+import * as batchProcessing from '@aws-lambda-powertools/batch';
+import { expect, test } from 'vitest';
+import { VirtualTable } from '../../lib/testing/index.ts';
+import { findRecipe } from './load.ts';
 import { promise, QUIET } from './promise.ts';
 import type { World } from './world.ts';
 
@@ -38,32 +42,37 @@ promise<Handler<object, { statusCode: number; body?: string }>>(
     names: ['handler', 'charge'],
     controls: [
       {
-        find: 'payment, key,',
-        replace: 'payment, undefined,',
+        find: 'event.body, key,',
+        replace: 'event.body, undefined,',
         violation: 'not exactly one effect',
       },
       {
-        find: 'once(holdfast, key,',
-        replace: 'once(holdfast, id,',
+        find: '{ caller }',
+        replace: "{ caller: 'all', fingerprint: null }",
         violation: 'wrong response',
       },
-      { find: 'fingerprint: payment, ', replace: '', violation: 'reused key accepted' },
+      {
+        find: '{ caller }',
+        replace: '{ caller, fingerprint: null }',
+        violation: 'reused key accepted',
+      },
     ],
   },
   async (world, recipe) => {
     const provider = new Provider(world);
-    const invoke = world.functions(({ holdfast, sleep }) =>
-      recipe({ holdfast, charge: provider.client(sleep) }),
-    );
+    const invoke = world.functions(({ holdfast, sleep }) => {
+      const charge = (body: string, key: string) => provider.client(sleep)(JSON.parse(body), key);
+      return recipe({ holdfast, charge });
+    });
     // All users choose the same key.
     const pay = (sub: string, order: string) =>
       world.deliver(async () => {
         const response = await invoke({
           headers: { 'idempotency-key': '1' },
-          requestContext: { authorizer: { jwt: { claims: { sub } } } },
+          requestContext: { http: { method: 'POST' }, authorizer: { jwt: { claims: { sub } } } },
           body: JSON.stringify({ order }),
         });
-        if (response.statusCode === 409) throw new Error('in progress');
+        if ([409, 503].includes(response.statusCode)) throw new Error('to be repeated');
         if (response.statusCode === 201) provider.done.add(order);
         return response;
       });
@@ -83,38 +92,24 @@ promise<Handler<object, { statusCode: number; body?: string }>>(
   },
 );
 
-promise<Handler<object, { statusCode: number }>>(
-  'only a duplicate gets 409, and not a request whose charge times out on a lock of its own',
-  {
-    names: ['handler', 'charge'],
-    faults: {},
-    controls: [{ find: 'if (hasRun) throw error;', replace: '', violation: 'a failure is hidden' }],
-  },
-  async (world, recipe) => {
-    await world.observer().lock('account').acquire();
-    const request = (label: string) => {
-      const { holdfast } = world.process(label);
-      const charge = () => holdfast.lock('account').acquire({ timeoutMs: 5_000 });
-      const event = {
-        headers: { 'idempotency-key': '1' },
-        requestContext: { authorizer: { jwt: { claims: { sub: 'ada' } } } },
-        body: '{}',
-      };
-      const context = { getRemainingTimeInMillis: () => 60_000 };
-      return recipe({ holdfast, charge })(event, context as never).then(
-        ({ statusCode }) => statusCode,
-        ({ code }) => code,
-      );
-    };
-    const first = request('first');
-    await world.sleep(500);
-    world.check((await request('duplicate')) === 409, 'a duplicate fails');
-    const waiting = world.sleep(1_500).then(() => request('waiting duplicate'));
-    world.check((await first) === 'acquire-timeout', 'a failure is hidden');
-    // The manual says that a duplicate gets the code of the run that it has waited for.
-    world.check((await waiting) === 409, 'a waiting duplicate runs');
-  },
-);
+test("Powertools' batch processor ships a parcel once, and reports a reused id", async () => {
+  const table = new VirtualTable();
+  const { holdfast } = table.process('worker');
+  const shipped: unknown[] = [];
+  const handler = findRecipe<Handler<object, object>>(['handler', 'handleRecord'])(
+    { holdfast, deliver: async (parcel: unknown) => shipped.push(parcel) },
+    { '@aws-lambda-powertools/batch': batchProcessing },
+  );
+  const send = (...parcels: object[]) => {
+    const Records = parcels.map((it, at) => ({ messageId: `m${at}`, body: JSON.stringify(it) }));
+    const context = { getRemainingTimeInMillis: () => 30_000 };
+    return table.clock.run(handler({ Records }, context as never));
+  };
+  expect(await send({ id: 1 }, { id: 2 })).toEqual({ batchItemFailures: [] });
+  const failed = [{ itemIdentifier: 'm1' }];
+  expect(await send({ id: 1 }, { id: 2, to: 'bob' })).toEqual({ batchItemFailures: failed });
+  expect(shipped).toEqual([{ id: 1 }, { id: 2 }]);
+});
 
 promise<Handler<object, { batchItemFailures: { itemIdentifier: string }[] }>>(
   'no SQS message is lost, and none is repeated after it was reported as done',

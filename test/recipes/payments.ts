@@ -70,8 +70,10 @@ export class Payments {
       markPaid: (order: string) => request('markPaid', () => this.paid.add(`payment/${order}`)),
       isCompleted: (key: string) => this.paid.has(key),
       undo: (key: string) => request('undo', () => this.#undo(key)),
-      charge: async ({ cents }: { cents: number }, key: string, signal: AbortSignal) =>
-        respond(await provider.charge(key, cents, signal)),
+      charge: async (body: string | { cents: number }, key: string, signal: AbortSignal) => {
+        const { cents } = typeof body === 'string' ? JSON.parse(body) : body;
+        return respond(await provider.charge(key, cents, signal));
+      },
       findCharge: async (key: string, signal: AbortSignal) => {
         const found = await provider.find(key, signal);
         return found && respond(found);

@@ -6,7 +6,7 @@ import { describeProgram } from './program.ts';
 import { readDeclarations } from './source.ts';
 import { startTables } from './tables.ts';
 
-const { stack } = await startTables();
+const { stack, put, scan } = await startTables({ stock: ['sku'] });
 const path = 'docs/idempotency.md';
 const KEY = 'payment/7';
 
@@ -21,29 +21,54 @@ function applyOnce({ key, request }: { key: string; request: unknown }): unknown
 const APPLY_ONCE = "(request, key, signal) => callService('applyOnce', { key, request }, signal)";
 
 describeProgram<{ statusCode: number }>(stack, 'the HTTP handler that charges a card once', {
-  source: readDeclarations({ path, has: 'let hasRun' }, { charge: APPLY_ONCE }),
+  source: readDeclarations(
+    { path, has: 'respondOnce(' },
+    { charge: APPLY_ONCE.replace('{ key, request }', '{ key, request: JSON.parse(request) }') },
+  ),
   services: { applyOnce },
   events: [
     {
       headers: { 'idempotency-key': 'k1' },
-      requestContext: { authorizer: { jwt: { claims: { sub: 'ada' } } } },
+      requestContext: { http: { method: 'POST' }, authorizer: { jwt: { claims: { sub: 'ada' } } } },
       body: '{"cents":1200}',
     },
   ],
   // On a busy machine, a duplicate can keep the key for longer than the handler's two seconds.
-  shouldRetry: ({ statusCode }) => statusCode === 409,
+  shouldRetry: ({ statusCode }) => statusCode === 409 || statusCode === 503,
   setup: () => effects.clear(),
   check(responses) {
     expect([...effects.values()], 'one charge').toEqual([{ cents: 1_200 }]);
-    expect(responses).toEqual([{ statusCode: 201, body: '{"cents":1200}' }]);
+    expect(responses).toMatchObject([{ statusCode: 201, body: '{"cents":1200}' }]);
   },
   controls: [
     {
       title: "if the provider doesn't get the key",
-      find: 'charge(payment, key,',
-      replace: 'charge(payment, crypto.randomUUID(),',
+      find: 'charge(event.body, key,',
+      replace: 'charge(event.body, crypto.randomUUID(),',
       fault: 'kill-before',
       violation: 'one charge',
+    },
+  ],
+});
+
+describeProgram<number>(stack, 'the HTTP handler that sells in a transaction', {
+  source: `${readDeclarations({ path: 'docs/http.md', has: 'function orderTea' })}
+    export const handler = async ({ headers }) =>
+      (await orderTea(new Request('http://127.0.0.1', { method: 'POST', headers }), 'ada')).status;`,
+  events: [{ headers: { 'idempotency-key': 'k1' } }],
+  shouldRetry: (status) => status === 503,
+  setup: () => put('stock', { sku: 'tea', left: 5 }),
+  async check(statuses) {
+    expect(await scan('stock'), 'one sale').toMatchObject([{ left: 4 }]);
+    expect(statuses).toEqual([201]);
+  },
+  controls: [
+    {
+      title: 'if a retry has another key',
+      find: 'caller: userId',
+      replace: 'caller: crypto.randomUUID()',
+      fault: 'kill-after',
+      violation: 'one sale',
     },
   ],
 });

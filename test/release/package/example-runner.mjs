@@ -66,7 +66,7 @@ const event = {
   id: 'event-1',
   headers: { 'idempotency-key': '1' },
   requestContext: {
-    http: { sourceIp: 'client' },
+    http: { method: 'POST', sourceIp: 'client' },
     authorizer: { jwt: { claims: { sub: 'ada' } }, iam: { userId: 'ada' } },
   },
   Records: [{ messageId: '1', body: '{}' }],

@@ -1,0 +1,125 @@
+import { describe, expect, test } from 'vitest';
+import type { RespondOptions } from '../../../../lib/integrations/http/index.ts';
+import type { Transaction } from '../../../../lib/transaction/index.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
+import { counting, post, postRequest, setUp } from './set-up.ts';
+
+const TEA = { id: 'tea' };
+
+function openShop(library?: Library) {
+  const world = setUp('respondInTransaction', library);
+  const countSold = async () =>
+    (await world.clock.run(world.api.shop.read([['shop', TEA]])))[0]?.sold ?? 0;
+  return { ...world, countSold };
+}
+
+async function sell(tx: Transaction, count = 1): Promise<number> {
+  const sold = Number((await tx.get('shop', TEA))?.sold ?? 0) + count;
+  tx.put('shop', { ...TEA, sold });
+  return sold;
+}
+
+describe('respondInTransaction', () => {
+  guarantee(
+    'commits no write with a response of 400 or more',
+    { without: 'http-error-response-commits' },
+    async (library) => {
+      const { send, countSold } = openShop(library);
+      for (const statusCode of [400, 402, 409, 500, 303, 303]) {
+        await send(post(`k${statusCode}`), (tx) => sell(tx).then(() => ({ statusCode })));
+      }
+      return (await countSold()) === 1;
+    },
+  );
+
+  guarantee(
+    'lets no late copy of a refused request succeed',
+    { without: 'http-refusal-not-stored' },
+    async (library) => {
+      const { send, countSold } = openShop(library);
+      await send(post('k'), counting(402));
+      await send(post('k'), (tx) => sell(tx).then(counting()));
+      return (await countSold()) === 0;
+    },
+  );
+
+  test('commits nothing if the work returns no response', async () => {
+    const { send, countSold } = openShop();
+    const sending = send(postRequest('k'), sell as never);
+    await expect(sending).rejects.toMatchObject({ argument: 'work' });
+    expect(await countSold()).toBe(0);
+  });
+
+  test('lets two copies race, and gives the loser the response of the winner', async () => {
+    const { clock, start, countSold } = openShop();
+    const racing = ['a', 'b'].map((name) =>
+      start(name).respond(post('k'), async (tx) => {
+        await sell(tx);
+        return { statusCode: 201, body: name, cookies: ['a=1'] };
+      }),
+    );
+    const responses = await clock.run(Promise.all(racing));
+    expect(new Set(responses.map(({ body }) => body)).size).toBe(1);
+    const marks = responses.map((it) => it.headers['idempotent-replayed'] ?? it.cookies?.[0]);
+    expect(marks.toSorted()).toEqual(['a=1', 'true']);
+    expect(await countSold()).toBe(1);
+  });
+
+  test('sets the cookie, and no mark, after the response to its commit was lost', async () => {
+    const { api, send } = openShop();
+    api.network.onNext({ kind: 'lose-answer' }, ({ operation }) => operation === 'transactWrite');
+    const work = (tx: Transaction) => sell(tx).then(() => ({ statusCode: 201, cookies: ['a=1'] }));
+    const { cookies, headers } = await send(post('k'), work);
+    expect([cookies, headers]).toEqual([['a=1'], {}]);
+  });
+
+  test('answers 503 to endless conflicts', async () => {
+    allowWarning('HOLDFAST_ANSWERED_503');
+    const { start, send } = openShop();
+    const rival = start('rival').shop;
+    let rivals = 0;
+    const work = async (tx: Transaction) => {
+      await sell(tx);
+      await rival.transact((other) => sell(other, 5), { key: `rival/${++rivals}` });
+      return { statusCode: 201 };
+    };
+    expect((await send(post('k'), work, { timeoutMs: 3_000 })).statusCode).toBe(503);
+  });
+
+  guarantee(
+    'lets work read its Request again after a conflict',
+    { without: { 'http-body-read-once': 'json', 'http-body-kept-only-for-digest': 'withOption' } },
+    async (library) => {
+      type Read = (request: Request) => Promise<unknown>;
+      const survives = async (read: Read, options?: Partial<RespondOptions>) => {
+        const { clock, start, countSold } = openShop(library);
+        let runs = 0;
+        const racing = ['a', 'b', 'c'].map((name) => {
+          const request = postRequest(name, '2');
+          const work = async (tx: Transaction) => {
+            runs += 1;
+            return Response.json(await sell(tx, Number(await read(request))));
+          };
+          return start(name).respond(request, work, options);
+        });
+        await clock.run(Promise.allSettled(racing));
+        expect(runs).toBeGreaterThan(3);
+        return (await countSold()) === 6;
+      };
+      return {
+        json: await survives((request) => request.json()),
+        stream: await survives((request) => new Response(request.body).text()),
+        withOption: await survives((request) => request.text(), { fingerprint: 1 }),
+      };
+    },
+  );
+
+  test('changes nothing in a Request whose work runs once', async () => {
+    const request = postRequest('k', 'text');
+    const before = Reflect.ownKeys(request);
+    const response = await openShop().send(request, async () => new Response(await request.text()));
+    expect([await response.text(), Reflect.ownKeys(request)]).toEqual(['text', before]);
+  });
+});

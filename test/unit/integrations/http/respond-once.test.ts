@@ -1,0 +1,123 @@
+import { describe, expect, expectTypeOf, test } from 'vitest';
+import { type OnceHold, once, onceControl } from '../../../../lib/api/once.ts';
+import { type HttpResult, respondOnce } from '../../../../lib/integrations/http/index.ts';
+import { buildKey } from '../../../../lib/integrations/http/key.ts';
+import { guarantee } from '../../../mutation/control.ts';
+import type { Library } from '../../../mutation/load.ts';
+import { allowWarning } from '../../../support/stage/warnings.ts';
+import { counting, post, postRequest, setUp } from './set-up.ts';
+
+const ADA = { caller: 'ada' };
+const KEY = `${buildKey('ada', 'k')}`;
+
+/** Sends a duplicate to another server while the first request runs, and returns both answers. */
+async function overlap(durationMs: number, end: () => HttpResult, library?: Library) {
+  const { clock, api, start, wait } = setUp('respondOnce', library);
+  const first = api.respond(post('k'), () => wait(durationMs).then(end)).catch((error) => error);
+  const second = wait(200).then(() => start('other').respond(post('k'), expect.unreachable));
+  return clock.run(Promise.all([first, second.catch((error) => error)]));
+}
+
+describe('a duplicate of a running request', () => {
+  test('gets the first response if that comes within two seconds', async () => {
+    const [, second] = await overlap(1_000, counting());
+    expect(second).toMatchObject({ body: 'run 1', headers: { 'idempotent-replayed': 'true' } });
+  });
+
+  test('gets 409 after two seconds', async () => {
+    const [first, second] = await overlap(10_000, counting());
+    expect(first.statusCode).toBe(201);
+    expect(second).toMatchObject({ statusCode: 409, headers: { 'retry-after': '1' } });
+  });
+
+  guarantee(
+    "gets 503 if the first request fails, and not that request's error",
+    { without: 'http-duplicate-gets-work-error' },
+    async (library) => {
+      const fail = () => {
+        throw new library.HoldfastError('fingerprint-mismatch', 'of another key');
+      };
+      const [, afterThrow] = await overlap(500, fail, library);
+      const [, afterStatus] = await overlap(500, counting(401), library);
+      return [afterThrow, afterStatus].every(({ statusCode }) => statusCode === 503);
+    },
+  );
+});
+
+describe('respondOnce', () => {
+  test('gives each run the same key, and tells it of a run that answered 500', async () => {
+    const { clock, api } = setUp('respondOnce');
+    const seen: unknown[] = [];
+    const work = (hold: OnceHold, key: string) => {
+      seen.push([key, hold.earlierRun?.errorName]);
+      return { statusCode: 500 };
+    };
+    for (const _ of [1, 2]) await clock.run(respondOnce(api.holdfast, post('k'), work, ADA));
+    expect(seen).toEqual([
+      [KEY, undefined],
+      [KEY, 'Status500'],
+    ]);
+  });
+
+  test('answers 503 to a stuck callback', async () => {
+    allowWarning(/503|stuck/);
+    const { clock, api } = setUp('respondOnce');
+    const hang = () => new Promise<never>(() => {});
+    const answering = respondOnce(api.holdfast, post('k'), hang, { ...ADA, stuckAfterMs: 5_000 });
+    expect((await clock.run(answering)).statusCode).toBe(503);
+  });
+
+  test.each<[string, () => unknown]>([
+    ['nothing', () => undefined],
+    ['data without a status', () => ({ id: 7 })],
+    ['a status that is none', () => ({ statusCode: 0 })],
+    ['a body that is no JSON', () => ({ statusCode: 200, body: { id: 7n } })],
+    ['the res of Express', () => ({ statusCode: 200, headersSent: true })],
+  ])('throws if the work returns %s, and never runs it again', async (_, work) => {
+    const { send } = setUp('respondOnce');
+    await expect(send(postRequest('k'), work as never)).rejects.toMatchObject({ argument: 'work' });
+    expect((await send(postRequest('k'), expect.unreachable)).status).toBe(500);
+  });
+
+  guarantee(
+    "doesn't count work as done that has stopped at its signal without a response",
+    { without: 'http-stopped-work-is-done' },
+    async (library) => {
+      allowWarning(/503|aborted/);
+      const { clock, api, wait } = setUp('respondOnce', library);
+      const stopsEarly = async ({ signal }: OnceHold) => {
+        api.network.isolate();
+        while (!signal.aborted) await wait(1_000);
+        api.network.heal();
+      };
+      const answering = library.respondOnce(api.holdfast, post('k'), stopsEarly as never, ADA);
+      await clock.run(answering.catch(() => undefined));
+      await clock.advance(60_000);
+      return (await api.send(post('k'), counting())).statusCode === 201;
+    },
+  );
+
+  test.each([
+    [{ statusCode: 402, body: 'refunded' }, 402],
+    ['gone', 410],
+  ])('answers a key that an operator has canceled with %o', async (result, status) => {
+    const { clock, api, send } = setUp('respondOnce');
+    await send(post('k'), counting(500));
+    const options = { result, isCompleted: () => false, undo() {}, undoAfterMs: 0 };
+    await clock.run(onceControl(api.holdfast, KEY).cancel(options));
+    expect((await send(post('k'), expect.unreachable)).statusCode).toBe(status);
+  });
+});
+
+test('a plain once refuses a Response, in its types and with advice', async () => {
+  const { clock, api } = setUp('respondOnce');
+  const storing = once(api.holdfast, 'pay/7', () => new Response('paid'));
+  expectTypeOf(storing).not.toExtend<PromiseLike<unknown>>();
+  await expect(clock.run(storing as never)).rejects.toThrow('use respondOnce');
+  // These lie nearest to it, and must still compile.
+  const generic = <Value>(load: () => Promise<Value>): Promise<Value> =>
+    once(api.holdfast, 'load/7', load);
+  const literal: Promise<{ kind: 'paid' }> = once(api.holdfast, 'pay/8', () => ({ kind: 'paid' }));
+  const all = Promise.all([generic(async () => 1), literal]);
+  expect(await clock.run(all)).toEqual([1, { kind: 'paid' }]);
+});
