@@ -95,9 +95,9 @@ promise<Handler<object, { statusCode: number; body?: string }>>(
 test("Powertools' batch processor ships a parcel once, and reports a reused id", async () => {
   const table = new VirtualTable();
   const { holdfast } = table.process('worker');
-  const shipped: unknown[] = [];
+  const shipped: number[] = [];
   const handler = findRecipe<Handler<object, object>>(['handler', 'handleRecord'])(
-    { holdfast, deliver: async (parcel: unknown) => shipped.push(parcel) },
+    { holdfast, deliver: async ({ id }: { id: number }) => shipped.push(id) },
     { '@aws-lambda-powertools/batch': batchProcessing },
   );
   const send = (...parcels: object[]) => {
@@ -108,7 +108,7 @@ test("Powertools' batch processor ships a parcel once, and reports a reused id",
   expect(await send({ id: 1 }, { id: 2 })).toEqual({ batchItemFailures: [] });
   const failed = [{ itemIdentifier: 'm1' }];
   expect(await send({ id: 1 }, { id: 2, to: 'bob' })).toEqual({ batchItemFailures: failed });
-  expect(shipped).toEqual([{ id: 1 }, { id: 2 }]);
+  expect(shipped.toSorted()).toEqual([1, 2]);
 });
 
 promise<Handler<object, { batchItemFailures: { itemIdentifier: string }[] }>>(

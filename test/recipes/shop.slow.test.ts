@@ -55,7 +55,7 @@ async function deploy(settings: object, edit?: Edit) {
     table.clock.run(
       orders.invoke({
         headers: { 'idempotency-key': 'a' },
-        requestContext: { authorizer: { iam: { userId: 'ada' } } },
+        requestContext: { http: { method: 'POST' }, authorizer: { iam: { userId: 'ada' } } },
         body: JSON.stringify({ seats }),
       }),
     );
@@ -102,6 +102,6 @@ test('a request that is repeated after two weeks gets its first order', async ()
     return JSON.parse((await order(2)).body).number;
   };
   expect(await laterNumber()).toBe(1);
-  const find = 'fingerprint: body.output';
+  const find = 'caller: customer';
   expect(await laterNumber({ find, replace: `${find}, keepMs: 86_400_000` })).toBe(2);
 });

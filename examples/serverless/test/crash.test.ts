@@ -24,7 +24,7 @@ test('the last seats are sold once and queued, whatever fails', { timeout: 600_0
     env: { DATA_TABLE: 'data', QUEUE_URL: `${queue.url}/placed`, AWS_ENDPOINT_URL_SQS: queue.url },
     events: ['ada', 'bob'].map((userId) => ({
       headers: { 'idempotency-key': 'a' },
-      requestContext: { authorizer: { iam: { userId } } },
+      requestContext: { http: { method: 'POST' }, authorizer: { iam: { userId } } },
       body: JSON.stringify({ seats: 2 }),
     })),
     async setup() {

@@ -10,6 +10,7 @@ import { DeployedStack } from '../deploy/deployed-stack.ts';
 import { ADMINISTRATOR, type Gateway } from '../deploy/gateway.ts';
 import { loopbackEnvironment } from '../deploy/project.ts';
 import { describeAlarms, getMetricStatistics } from './cloudwatch.ts';
+import { serveFunctionUrl, type UrlResult } from './function-url.ts';
 
 /** More than the SDK's attempts at one request. */
 const THROTTLED_INVOCATIONS = 4;
@@ -37,6 +38,11 @@ export class LoopbackAccount implements AsyncDisposable {
   readonly #folder: string;
   readonly #onOpen: (stack: DeployedStack) => void;
   readonly #server = createServer((request, response) => {
+    const invoke = async (name: string, event: object) => {
+      this.#stack ??= this.#open();
+      return (await this.#stack).functionAt(name).invoke<UrlResult>(event);
+    };
+    if (serveFunctionUrl(request, response, invoke)) return;
     // A fault of the runner ends the check at once. The program would wait for minutes.
     void this.#serve(request).then(({ status = 200, headers, body }) =>
       response.writeHead(status, headers).end(JSON.stringify(body)),

@@ -24,7 +24,7 @@ export async function runShop(stack: DeployedStack): Promise<void> {
     const { statusCode } = await orders.invoke<{ statusCode: number }>({
       headers: { 'idempotency-key': key },
       body: JSON.stringify({ seats }),
-      requestContext: { authorizer: { iam: { userId } } },
+      requestContext: { http: { method: 'POST' }, authorizer: { iam: { userId } } },
     });
     return statusCode;
   };

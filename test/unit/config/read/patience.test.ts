@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { ConfigOptions, GetOptions } from '../../../../lib/config/index.ts';
+import type { GetOptions } from '../../../../lib/config/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
 import * as surface from '../../../mutation/surface.ts';
@@ -11,7 +11,7 @@ const FALLBACK = { fallback: { renderer: 'none' } };
 /** A function that opens and reads a published document in each invocation. */
 async function deploy(
   timeoutMs: number,
-  options: ConfigOptions<unknown>,
+  options: Partial<typeof FALLBACK>,
   library: Library = surface,
 ) {
   const table = new library.VirtualTable();

@@ -76,8 +76,7 @@ test.each(['tryTake', 'take', 'refund', 'peek', 'reset'] as const)(
     // @ts-expect-error: the key may be missing
     await expect(limiter[method](email)).rejects.toMatchObject({ argument: 'key' });
     await clock.run(limiter.take(''));
-    const call: () => Promise<unknown> = limiter[method].bind(limiter, ...([] as never));
-    await clock.run(call());
+    await clock.run<unknown>(limiter[method]());
     const remaining = { tryTake: 0, take: 0, refund: 2, peek: 1, reset: 2 }[method];
     expect(await clock.run(limiter.peek(''))).toMatchObject({ remaining });
   },

@@ -3,7 +3,7 @@ import { guarantee } from '../../../mutation/control.ts';
 import { loadUnusedLibrary } from '../../../mutation/load.ts';
 import * as surface from '../../../mutation/surface.ts';
 import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
-import { counting, post, setUp, TABLES, WAYS } from './set-up.ts';
+import { counting, mustNotRun, post, setUp, TABLES, WAYS } from './set-up.ts';
 
 const UNAVAILABLE = { statusCode: 503, headers: { 'retry-after': '1' } };
 
@@ -78,13 +78,13 @@ describe.each(WAYS)('%s', (way) => {
     const warnings = captureWarnings();
     const { api, send } = setUp(way, await loadUnusedLibrary());
     api.network.onEvery({ kind: 'reject', reason: 'unavailable' });
-    for (const key of ['a', 'b', 'c']) await send(post(key), expect.unreachable);
+    for (const key of ['a', 'b', 'c']) await send(post(key), mustNotRun);
     expect(warnings.filter((text) => text.startsWith('answered with 503'))).toHaveLength(1);
   });
 
   test('throws if a permission is missing, which no retry repairs', async () => {
     const { api, send } = setUp(way);
-    api.network.onEvery({ kind: 'reject', reason: 'access-denied' });
+    api.network.onEvery({ kind: 'reject', reason: 'access-denied' as never });
     await expect(send(post('k'), counting())).rejects.toMatchObject({ code: 'access-denied' });
   });
 

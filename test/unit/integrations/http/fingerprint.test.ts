@@ -6,7 +6,7 @@ import { buildKey } from '../../../../lib/integrations/http/key.ts';
 import { readRequest } from '../../../../lib/integrations/http/request.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { propertySeed } from '../../../support/runner/seed.ts';
-import { counting, post, postRequest, setUp, WAYS } from './set-up.ts';
+import { counting, mustNotRun, post, postRequest, setUp, WAYS } from './set-up.ts';
 
 const JSON_BODY = '{"to":9007199254740992,"from":9007199254740993,"note":{"a":"é","b":1}}';
 const digest = (body: unknown) => fingerprintOf(readRequest(post('k', body)), undefined);
@@ -79,7 +79,7 @@ describe.each(WAYS)('under a used key, %s', (way) => {
     const { send } = setUp(way);
     const request = postRequest('k', '{}');
     const fingerprint = await request.json();
-    await expect(send(request, expect.unreachable)).rejects.toThrow('option `fingerprint`');
+    await expect(send(request, mustNotRun)).rejects.toThrow('option `fingerprint`');
     expect((await send(request, counting(), { fingerprint })).status).toBe(201);
   });
 });
@@ -133,6 +133,6 @@ describe('what is stored', () => {
     const options = { fingerprint: await digest('{}') };
     await clock.run(once(api.holdfast, `${buildKey('ada', 'k')}`, () => stored, options));
     const headers = { a: '1', 'idempotent-replayed': 'true' };
-    expect(await send(post('k'), expect.unreachable)).toEqual({ ...stored, headers });
+    expect(await send(post('k'), mustNotRun)).toEqual({ ...stored, headers });
   });
 });

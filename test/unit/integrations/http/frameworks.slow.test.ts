@@ -32,12 +32,12 @@ type Client = (init: RequestInit, path: string) => Promise<Response> | Response;
 type App = (respond: Respond, pay: (order: Order) => Response) => Promise<Client> | Client;
 
 const BYTES = Uint8Array.of(0xff, 0, 0x80);
-const QUIET = { debug() {}, error() {}, warn() {} };
+const QUIET = { debug() {}, info() {}, error() {}, warn() {} };
 
 function open(way: Way): { respond: Respond; holdfast: Holdfast } {
   const engine = new MemoryEngine({ tables: { memory: ['pk', 'sk'], ...TABLES } });
   const holdfast = new Holdfast({ engine });
-  onTestFinished(() => holdfast.close());
+  onTestFinished(async () => void (await holdfast.close()));
   const shop = transactions(holdfast, { tables: TABLES });
   const respond: Respond = (request, work, caller) =>
     way === 'respondOnce'

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { respondInTransaction, respondOnce } from '../../../../lib/integrations/http/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
-import { counting, post, setUp, WAYS } from './set-up.ts';
+import { counting, mustNotRun, post, setUp, WAYS } from './set-up.ts';
 
 const INVALID = { code: 'invalid-argument' };
 
@@ -30,7 +30,7 @@ describe.each(WAYS)('the key of %s', (way) => {
     const texts = ['', ' ', 'undefined', 'acme/undefined', 'undefined-7', 'null', 'acme/null'];
     const more = ['user-null', 'acme#NaN', 'acme/', '["acme",null]', '[object Promise]'];
     for (const caller of [undefined, null, 7, ...texts, ...more]) {
-      const sending = send(post('k'), expect.unreachable, { caller: caller as string });
+      const sending = send(post('k'), mustNotRun, { caller: caller as string });
       await expect(sending, `${caller}`).rejects.toMatchObject({ ...INVALID, argument: 'caller' });
     }
   });
@@ -59,7 +59,7 @@ describe.each(WAYS)('the key of %s', (way) => {
     const missing = [undefined, '', '""', '" "', 'undefined', '"null"', '[object Object]'];
     const bad = ['z'.repeat(256), 'zzz\r\nzzz: 1', 'zzz,zzz', '"zzz", "zzz"', '"zzz', 'zzz€'];
     for (const key of [...missing, ...bad]) {
-      const response = await send(post(key), expect.unreachable);
+      const response = await send(post(key), mustNotRun);
       expect(response.headers, key).toEqual({ 'content-type': 'application/problem+json' });
       expect([response.statusCode, JSON.parse(response.body).status]).toEqual([400, 400]);
       expect(response.body).not.toContain('zzz');
@@ -80,13 +80,13 @@ describe.each(WAYS)('the key of %s', (way) => {
 
   test.each(['GET', 'HEAD', 'OPTIONS'])('is refused for %s', async (method) => {
     const event = { ...post('k'), requestContext: { http: { method } } };
-    await expect(setUp(way).send(event, expect.unreachable)).rejects.toMatchObject(INVALID);
+    await expect(setUp(way).send(event, mustNotRun)).rejects.toMatchObject(INVALID);
   });
 
   test.each([{ keepMS: 1 }, { requireKey: 'no' }, { fingerprint: undefined }, { keepMs: -1 }])(
     'runs no work with the options %o',
     async (options) => {
-      const sending = setUp(way).send(post('k'), expect.unreachable, options as object);
+      const sending = setUp(way).send(post('k'), mustNotRun, options as object);
       await expect(sending).rejects.toMatchObject(INVALID);
     },
   );

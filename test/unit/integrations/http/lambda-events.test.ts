@@ -2,7 +2,7 @@ import type { ALBResult, APIGatewayProxyResult, APIGatewayProxyResultV2 } from '
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import type { ResponseTo } from '../../../../lib/integrations/http/index.ts';
 import { BALANCER, BALANCER_WITH_LISTS, FUNCTION_URL, HTTP_API, REST_API } from './events.ts';
-import { counting, setUp, WAYS } from './set-up.ts';
+import { counting, mustNotRun, setUp, WAYS } from './set-up.ts';
 
 const COOKIES = ['a=1; Expires=Wed, 01 Jan 2031 00:00:00 GMT', 'b=2'] as const;
 const headers = { 'content-type': 'text/csv', vary: 'a, b' };
@@ -30,7 +30,7 @@ describe.each([
     const { send } = setUp(way);
     expect(await send(event, work)).toEqual({ ...SENT, ...own });
     const encoded = { ...event, body: btoa('{ "cents": 5 }'), isBase64Encoded: true };
-    const retry = await send(encoded, expect.unreachable);
+    const retry = await send(encoded, mustNotRun);
     expect(retry).toMatchObject({ ...SENT, headers: { 'idempotent-replayed': 'true' } });
     expect(JSON.stringify(retry)).not.toContain('b=2');
   });
@@ -42,7 +42,7 @@ describe.each([
     const query =
       'rawQueryString' in event ? queries : { multiValueQueryStringParameters: { to: ['3', '2'] } };
     for (const change of [{ body: '{"cents":6}' }, { path: '/x', rawPath: '/x' }, query]) {
-      expect((await send({ ...event, ...change }, expect.unreachable)).statusCode).toBe(422);
+      expect((await send({ ...event, ...change }, mustNotRun)).statusCode).toBe(422);
     }
   });
 });
@@ -60,7 +60,7 @@ test('a REST API gets 400 without headers, and with the key twice', async () => 
     { headers: null, multiValueHeaders: null },
     { multiValueHeaders: { 'Idempotency-Key': ['a', 'k'] } },
   ]) {
-    expect((await send({ ...REST_API, ...change }, expect.unreachable)).statusCode).toBe(400);
+    expect((await send({ ...REST_API, ...change }, mustNotRun)).statusCode).toBe(400);
   }
 });
 

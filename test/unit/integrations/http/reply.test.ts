@@ -4,7 +4,7 @@ import type { HttpResult } from '../../../../lib/integrations/http/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { loadUnusedLibrary } from '../../../mutation/load.ts';
 import { captureWarnings } from '../../../support/stage/warnings.ts';
-import { counting, post, postRequest, setUp, WAYS } from './set-up.ts';
+import { counting, mustNotRun, post, postRequest, setUp, WAYS } from './set-up.ts';
 
 const BYTES = Uint8Array.of(0xff, 0xfe, 0, 0x80);
 
@@ -17,7 +17,7 @@ describe.each(WAYS)('a retry of %s', (way) => {
       ...first,
       isBase64Encoded: false,
     });
-    const retry = await start('other').send(post('k'), expect.unreachable);
+    const retry = await start('other').send(post('k'), mustNotRun);
     expect(retry).toMatchObject({ ...first, headers: { 'idempotent-replayed': 'true' } });
     expect(retry.headers.Location).toBe('/orders/1');
     await clock.advance(10 * 86_400_000);
@@ -83,7 +83,7 @@ describe.each(WAYS)('a retry of %s', (way) => {
     ["Node's stream", () => ({ statusCode: 200, body: Readable.from([Buffer.from(BYTES)]) })],
   ])('gets the exact bytes of %s', async (_, work) => {
     const { send } = setUp(way);
-    for (const each of [work, expect.unreachable]) {
+    for (const each of [work, mustNotRun]) {
       const response = await send(postRequest('k'), each);
       expect(new Uint8Array(await response.arrayBuffer())).toEqual(BYTES);
     }
@@ -105,7 +105,7 @@ describe.each(WAYS)('a retry of %s', (way) => {
     expect([await sizeOf('fits', 307_000), await sizeOf('fits', 0)]).toEqual([307_000, 307_000]);
     expect(warnings).toEqual([]);
     expect(await sizeOf('k', 308_000)).toBe(308_000);
-    const { statusCode, body } = await send(post('k'), expect.unreachable);
+    const { statusCode, body } = await send(post('k'), mustNotRun);
     expect([statusCode, body]).toEqual([500, expect.stringContaining('has been carried out')]);
     expect(warnings).toEqual([expect.stringContaining('exceeds 300 KB')]);
   });

@@ -5,7 +5,7 @@ import { buildKey } from '../../../../lib/integrations/http/key.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
-import { counting, post, postRequest, setUp } from './set-up.ts';
+import { counting, mustNotRun, post, postRequest, setUp } from './set-up.ts';
 
 const ADA = { caller: 'ada' };
 const KEY = `${buildKey('ada', 'k')}`;
@@ -14,7 +14,7 @@ const KEY = `${buildKey('ada', 'k')}`;
 async function overlap(durationMs: number, end: () => HttpResult, library?: Library) {
   const { clock, api, start, wait } = setUp('respondOnce', library);
   const first = api.respond(post('k'), () => wait(durationMs).then(end)).catch((error) => error);
-  const second = wait(200).then(() => start('other').respond(post('k'), expect.unreachable));
+  const second = wait(200).then(() => start('other').respond(post('k'), mustNotRun));
   return clock.run(Promise.all([first, second.catch((error) => error)]));
 }
 
@@ -76,7 +76,7 @@ describe('respondOnce', () => {
   ])('throws if the work returns %s, and never runs it again', async (_, work) => {
     const { send } = setUp('respondOnce');
     await expect(send(postRequest('k'), work as never)).rejects.toMatchObject({ argument: 'work' });
-    expect((await send(postRequest('k'), expect.unreachable)).status).toBe(500);
+    expect((await send(postRequest('k'), mustNotRun)).status).toBe(500);
   });
 
   guarantee(
@@ -105,7 +105,7 @@ describe('respondOnce', () => {
     await send(post('k'), counting(500));
     const options = { result, isCompleted: () => false, undo() {}, undoAfterMs: 0 };
     await clock.run(onceControl(api.holdfast, KEY).cancel(options));
-    expect((await send(post('k'), expect.unreachable)).statusCode).toBe(status);
+    expect((await send(post('k'), mustNotRun)).statusCode).toBe(status);
   });
 });
 

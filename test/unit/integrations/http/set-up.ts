@@ -55,3 +55,7 @@ export function counting(statusCode = 201): () => HttpResult {
   let runs = 0;
   return () => ({ statusCode, body: `run ${++runs}` });
 }
+
+export function mustNotRun(): never {
+  throw new Error('the work has run');
+}
