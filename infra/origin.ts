@@ -1,11 +1,12 @@
 /** Keeps the events of several tables on one bus apart. */
 
-import { Stack, Token, TokenComparison } from 'aws-cdk-lib';
+import { Stack, Token } from 'aws-cdk-lib';
 import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import type { IEventBus, Rule } from 'aws-cdk-lib/aws-events';
 import type { Construct } from 'constructs';
 import { eventPattern, type PatternOptions } from '../functions/index.ts';
 import { listGrantedNamespaces } from './granted-namespaces.ts';
+import { differ } from './location.ts';
 import type { Bus } from './props.ts';
 
 /** Buses that the app has passed to a construct. Another construct may have created them. */
@@ -30,12 +31,10 @@ export function originOf(construct: Construct, eventBus: Bus | undefined): strin
   while (stack.nestedStackParent !== undefined) stack = stack.nestedStackParent;
   const name = Token.isUnresolved(stack.stackName) ? stack.artifactId : stack.stackName;
   const path = construct.node.scopes.slice(stack.node.scopes.length).map(({ node }) => node.id);
-  // Stacks of other accounts and Regions, which may send to the same bus, can have the same name.
+  // Stacks of other accounts, which may send to the same bus, can have the same name.
   const { env } = Object(eventBus) as Partial<IEventBus>;
-  const places = (['account', 'region'] as const).filter(
-    (part) => env && Token.compareStrings(env[part], stack[part]) === TokenComparison.DIFFERENT,
-  );
-  return [...places.map((part) => stack[part]), name, ...path].join('/');
+  const isForeign = differ(env?.account, stack.account);
+  return [...(isForeign ? [stack.account] : []), name, ...path].join('/');
 }
 
 /** Notes that other tables may send to this bus. */

@@ -1,6 +1,7 @@
-import { Annotations, type Environment, Stack, Token } from 'aws-cdk-lib';
+import { Annotations, Stack } from 'aws-cdk-lib';
 import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import { Construct } from 'constructs';
+import { differ, locationOf } from './location.ts';
 
 /**
  * Adds an info message if a connected program is outside the table's account or regions. A warning
@@ -14,7 +15,7 @@ export function noteForeignTable(
   if (!Construct.isConstruct(program)) return;
   const stack = program.node.scopes.findLast(Stack.isStack);
   if (stack === undefined) return;
-  const { account, region } = locationOf(table);
+  const { account, region } = locationOf(table.tableArn, table);
   const regions = [region, ...replicas];
   const note = (granted: string, own: string, remedy: string): void =>
     Annotations.of(program).addInfoV2(
@@ -31,16 +32,4 @@ export function noteForeignTable(
     const remedy = `give Holdfast clientConfig: { region: '${region}' }`;
     note(regions.join(' and '), `region, ${stack.region}`, remedy);
   }
-}
-
-/** Prefers the ARN, because the `env` of an imported `Table` is that of the importing stack. */
-function locationOf({ tableArn, env }: ITableV2): Environment {
-  const [, region, account] = /:dynamodb:([\w-]+):(\d+):/.exec(tableArn) ?? [];
-  return region && account ? { region, account } : { ...env };
-}
-
-/** False if either value is unknown until deployment. */
-function differ(ofTable: string | undefined, ofProgram: string): boolean {
-  if (ofTable === undefined || [ofTable, ofProgram].some(Token.isUnresolved)) return false;
-  return ofTable !== ofProgram;
 }

@@ -96,7 +96,6 @@ function describeOtherPlaces(): void {
     test.each([
       ['eu-west-1:111111111111', own, []],
       ['eu-west-1:222222222222', own, ['is in account 222222222222, but']],
-      ['eu-west-2:111111111111', own, ['is in region eu-west-2, but']],
       ['eu-west-1:222222222222', {}, ['say so in its env']],
     ])('that subscribes to a bus in %s from %j is refused: %j', (place, env, errors) => {
       const stack = new Stack(createApp(), 'Shop', { env });
@@ -105,6 +104,15 @@ function describeOtherPlaces(): void {
       new Holdfast(stack, 'Holdfast', { fanOut }).subscribe(functionIn(stack, 'Subscriber'));
       const found = stack.node.findAll().flatMap(({ node }) => node.validate());
       expect(found).toEqual(errors.map((text) => expect.stringContaining(text)));
+    });
+
+    test('that subscribes from another Region than that of the bus is refused', () => {
+      const app = createApp();
+      const data = new Stack(app, 'Data', { env: { ...own, region: 'eu-west-2' } });
+      const stack = new Stack(app, 'Shop', { env: own });
+      new Holdfast(data, 'Holdfast', { fanOut: true }).subscribe(functionIn(stack, 'Subscriber'));
+      const found = stack.node.findAll().flatMap(({ node }) => node.validate());
+      expect(found).toEqual([expect.stringContaining('is in region eu-west-2, but')]);
     });
   });
 }

@@ -52,6 +52,8 @@ const PROGRAMS = {
 const HEALTHY: Readonly<Record<string, Build>> = {
   'the same namespace': (stack, holdfast) =>
     holdfast.connect(PROGRAMS.function(stack, STAGING), { namespace: 'staging' }),
+  'the default namespace by its name': (stack, holdfast) =>
+    holdfast.connect(PROGRAMS.function(stack, { HOLDFAST_NAMESPACE: 'default' })),
   "the table's reference": (stack, holdfast) =>
     holdfast.connect(PROGRAMS.function(stack, { HOLDFAST_TABLE: holdfast.table.tableName })),
   "the table's name": (stack, holdfast) =>
@@ -63,7 +65,7 @@ const HEALTHY: Readonly<Record<string, Build>> = {
   },
   'an acknowledged change': (stack, holdfast) => {
     const work = PROGRAMS.function(stack, STAGING);
-    holdfast.connect(work);
+    holdfast.connect(work, { namespace: 'test' });
     Annotations.of(work).acknowledgeInfo('holdfast:replacedVariable');
   },
 };
@@ -85,14 +87,20 @@ export function describeVariables(): void {
     test.each(Object.entries(PROGRAMS))('are replaced with a message in a %s', (_, create) => {
       const { infos, template } = synthesize((stack, holdfast) => {
         const program = create(stack, { ...STAGING, HOLDFAST_TABLE: 'other' });
-        holdfast.connect(program);
-        holdfast.connect(program);
+        holdfast.connect(program, { namespace: 'test' });
+        holdfast.connect(program, { namespace: 'test' });
       });
       expect(infos).toEqual([
         expect.stringMatching(/replaces .*HOLDFAST_TABLE \('other'\).*fromTable/),
         expect.stringMatching(/replaces .*HOLDFAST_NAMESPACE \('staging'\).*option namespace/),
       ]);
       expect(template).not.toContain('staging');
+    });
+
+    test.each(Object.entries(PROGRAMS))('keep a %s of staging out of the default', (_, create) => {
+      expect(() =>
+        synthesize((stack, holdfast) => holdfast.connect(create(stack, STAGING))),
+      ).toThrow(/replaces .*HOLDFAST_NAMESPACE \('staging'\).*\('default'\).*option namespace/);
     });
 
     test.each(['function', 'container'] as const)('get a message if a %s changes them', (kind) => {
@@ -119,10 +127,9 @@ export function describeVariables(): void {
 
     test('are not resolved for the message', () => {
       const HOLDFAST_NAMESPACE = Lazy.string({ produce: () => expect.unreachable() });
-      const { infos } = synthesize((stack, holdfast) =>
-        holdfast.connect(PROGRAMS.function(stack, { HOLDFAST_NAMESPACE })),
-      );
-      expect(infos).toEqual([expect.stringContaining('HOLDFAST_NAMESPACE with')]);
+      const build: Build = (stack, holdfast) =>
+        holdfast.connect(PROGRAMS.function(stack, { HOLDFAST_NAMESPACE }));
+      expect(() => synthesize(build)).toThrow('HOLDFAST_NAMESPACE with');
     });
 
     test.each(Object.entries(HEALTHY))('get no message for %s', (_, build) => {
