@@ -14,8 +14,8 @@ export class MissedOverlaps {
     const [index] = [...this.#hasOverlapped].find(([, hasOverlapped]) => !hasOverlapped) ?? [];
     if (index === undefined) return undefined;
     return (
-      `events[${index}] never overlapped with another invocation, because it takes over two ` +
-      'seconds before its first request to DynamoDB. Shorten that time in the test.'
+      `events[${index}] never overlapped with another invocation, because it takes too ` +
+      'long before its first request to DynamoDB. Shorten that time in the test.'
     );
   }
 }

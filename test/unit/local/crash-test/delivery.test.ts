@@ -48,14 +48,28 @@ describe("a crash test's sender", () => {
     const batchAt = (nowMs: number, ids = 'ab') =>
       JSON.stringify({ Records: [...ids].map((id) => ({ messageId: `${id}${nowMs}` })) });
     const delivery = new Delivery(0, async (nowMs) => batchAt(nowMs), POLICY);
-    expect(await delivery.beginAttempt(1)).toBe(batchAt(1));
+    expect(await delivery.beginAttempt(1)).toMatchObject({ json: batchAt(1) });
     await delivery.finishAttempt({ kind: 'died', how: 'is killed' });
-    expect(await delivery.beginAttempt(2)).toBe(batchAt(2));
+    expect(await delivery.beginAttempt(2)).toMatchObject({ json: batchAt(2) });
     // A duplicate must not replace the event of the attempt that is running.
-    expect(await delivery.jsonAt(3)).toBe(batchAt(3));
+    expect(await delivery.duplicateAt(3)).toMatchObject({ json: batchAt(3) });
     await delivery.finishAttempt(returned({ batchItemFailures: [{ itemIdentifier: 'b2' }] }));
-    expect(await delivery.beginAttempt(4)).toBe(batchAt(2, 'b'));
+    expect(await delivery.beginAttempt(4)).toMatchObject({ json: batchAt(2, 'b') });
     expect(delivery.successes).toEqual([false, true]);
+  });
+
+  it.each([
+    [{ 'detail-type': 'Order placed' }, [0, 0, 0, 3, 3]],
+    [{ Records: [{ eventSource: 'aws:sqs' }] }, [0, 1, 2, 3, 4]],
+  ])('gives the attempts of %j the request ids of the attempts %j', async (event, expected) => {
+    const delivery = new Delivery(0, JSON.stringify(event), { retryDelaysMs: [1, 2, 3, 4] });
+    const ids: string[] = [];
+    while (delivery.isPending) {
+      ids.push((await delivery.beginAttempt(0)).awsRequestId);
+      expect(ids).not.toContain((await delivery.duplicateAt(0)).awsRequestId);
+      await delivery.finishAttempt({ kind: 'died', how: 'is killed' });
+    }
+    expect(ids.map((id) => ids.indexOf(id))).toEqual(expected);
   });
 
   it("names an event's function in its error", async () => {

@@ -54,7 +54,19 @@ describe('work that only a retry does', () => {
   });
 });
 
-describe("a stream's batch", () => {
+it("Lambda's own retry has the request id of the attempt that was killed", async () => {
+  const { crash, get } = await startRig();
+  const handler = `await put(context.awsRequestId, IF_NEW).catch(() => put('same id'));`;
+  const seen: boolean[] = [];
+  const check = async () => seen.push(Boolean(await get('same id')));
+  await crash(handler, { events: [{ 'detail-type': 'Order placed' }], check });
+  expect(seen).toEqual([false, true]);
+});
+
+describe.each([
+  ['a stream', STREAM],
+  ['a queue', { Records: [{ eventSource: 'aws:sqs' }] }],
+])('the batch of %s', (_, batch) => {
   const whileClaimed = (reaction: string) => `
     const isFree = await put('claim', {
       Item: { ...key('claim'), ends: { N: String(Date.now() + 30_000) } },
@@ -75,11 +87,11 @@ describe("a stream's batch", () => {
   }
 
   it('is retried at once, which finds a handler that skips what is claimed', async () => {
-    expect(await reportOf(testClaim('return', STREAM))).toContain('`check` returned false');
+    expect(await reportOf(testClaim('return', batch))).toContain('`check` returned false');
     expect(await testClaim('return', {})).toEqual({ runs: 2 });
   });
 
   it('is retried later too, so a handler that throws passes', async () => {
-    expect(await testClaim(`throw new Error('busy')`, STREAM)).toEqual({ runs: 2 });
+    expect(await testClaim(`throw new Error('busy')`, batch)).toEqual({ runs: 2 });
   });
 });

@@ -1,6 +1,7 @@
 /** For each fault, a handler with a bug that only this fault shows. `CORRECT` turns the bugs off. */
 import { randomUUID } from 'node:crypto';
 import { appendFileSync } from 'node:fs';
+import { setTimeout } from 'node:timers/promises';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
 import { once } from '../../../../lib/api/once.ts';
@@ -90,3 +91,15 @@ export const joinTeam = holdfast.handler((member: string) =>
     await table.put(isCorrect ? hold.fence(input) : input);
   }),
 );
+
+/** Is correct as long as it keeps its lock, whose lease is shorter than a rival's work. */
+export const countAfterWork = holdfast.handler(async ({ workMs }: { readonly workMs: number }) => {
+  await setTimeout(workMs);
+  await holdfast
+    .lock('count')
+    .using(
+      async () =>
+        table.put({ TableName, Item: { id: 'count', n: ((await get('count'))?.n ?? 0) + 1 } }),
+      { leaseMs: 5_000 },
+    );
+});

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { build } from 'esbuild';
 import { makeProject } from '../../../support/system/project-folder.ts';
 import { startRig } from './rig.ts';
@@ -51,16 +51,21 @@ async function bundleHandlers(): Promise<string> {
   return outputFiles[0]?.text ?? '';
 }
 
+/** Saves the bundle of the samples, and returns its path. */
+export async function saveSamples(): Promise<string> {
+  bundled ??= await bundleHandlers();
+  return join(makeProject({ 'handlers.cjs': bundled }), 'handlers.cjs');
+}
+
 /** Runs a crash test of a sample, with the real SDK and the library in its bundle. */
 export async function crashSample(
   { handler, events = ['a'], isRight }: Sample,
   { faults, isCorrect }: { faults: string[]; isCorrect: boolean },
 ) {
-  bundled ??= await bundleHandlers();
-  const folder = makeProject({ 'handlers.cjs': bundled });
-  const CALLS = join(folder, 'calls');
+  const file = await saveSamples();
+  const CALLS = join(dirname(file), 'calls');
   const { stack, get } = await startRig();
-  return stack.crashTest(join(folder, 'handlers.cjs'), {
+  return stack.crashTest(file, {
     ...{ handler, events, faults },
     env: { CALLS, CORRECT: `${isCorrect}` },
     setup: () => writeFileSync(CALLS, ''),

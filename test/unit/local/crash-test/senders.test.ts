@@ -7,7 +7,7 @@ import {
 } from '../../../../lib/local/crash-test/senders.ts';
 
 const ASYNCHRONOUS = [1, 2];
-const STREAM = [0, 1, 5, 30];
+const AT_ONCE = [0, 1, 5, 30];
 const USUAL = [1, 5, 30];
 
 it.each([
@@ -18,12 +18,13 @@ it.each([
   [{ awslogs: { data: '' } }, ASYNCHRONOUS, true],
   [{ alarmArn: 'arn:aws:cloudwatch:eu-west-1:1:alarm:errors' }, ASYNCHRONOUS, true],
   [{ schedule: 'arn:aws:scheduler:eu-west-1:1:schedule/default/report' }, ASYNCHRONOUS, true],
-  [{ Records: [{ eventSource: 'aws:dynamodb' }] }, STREAM, true],
-  [{ Records: [{ eventSource: 'aws:kinesis' }] }, STREAM, true],
-  [{ eventSource: 'aws:kafka', records: {} }, STREAM, true],
-  [{ eventSource: 'SelfManagedKafka', records: {} }, STREAM, true],
-  [{ Records: [{ eventSource: 'aws:sqs' }] }, USUAL, true],
-  [{ eventSource: 'aws:rmq' }, USUAL, true],
+  [{ Records: [{ eventSource: 'aws:dynamodb' }] }, AT_ONCE, true],
+  [{ Records: [{ eventSource: 'aws:kinesis' }] }, AT_ONCE, true],
+  [{ eventSource: 'aws:kafka', records: {} }, AT_ONCE, true],
+  [{ eventSource: 'SelfManagedKafka', records: {} }, AT_ONCE, true],
+  [{ Records: [{ eventSource: 'aws:sqs' }] }, AT_ONCE, true],
+  [{ eventSource: 'aws:rmq' }, AT_ONCE, true],
+  [{ eventSource: 'aws:mq' }, AT_ONCE, true],
   [{ schedule: 'weekly' }, USUAL, false],
   [null, USUAL, false],
 ])(

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { captureWarnings } from '../../../support/stage/warnings.ts';
 import { reportOf, startRig } from './rig.ts';
+import { saveSamples } from './samples.ts';
 
 type Rig = Awaited<ReturnType<typeof startRig>>;
 
@@ -95,18 +96,43 @@ describe('a loop of default reads', () => {
   });
 });
 
-it('an overlap that never takes place gets a warning, and one that does finds the bug', async () => {
-  const { crash, get } = await startRig();
-  const warnings = captureWarnings();
-  const after = (ms: number) =>
-    crash(`if (event) await sleep(${ms}); if (!(await get('count'))) ${COUNT}`, {
-      events: [0, 1],
-      faults: ['overlap data UpdateItem #1 events[0]'],
-      check: async () => (await get('count'))?.n === 1,
+describe('a slow rival', () => {
+  const overlap = { events: [0, 1], faults: ['overlap data UpdateItem #1 events[0]'] };
+
+  it.each([
+    ['before', 'await sleep(2_500);'],
+    ['after', `await get('settings'); await sleep(2_500);`],
+  ])('that works %s its first request overlaps, which finds the bug', async (_, work) => {
+    const { crash, get } = await startRig();
+    const check = async () => (await get('count'))?.n === 1;
+    const handler = `if (event) { ${work} } if (!(await get('count'))) ${COUNT}`;
+    expect(await reportOf(crash(handler, { ...overlap, check }))).toContain(
+      'the later events run just before',
+    );
+  });
+
+  it('gets a warning if it is slower than without a fault, and so never overlaps', async () => {
+    const { crash } = await startRig();
+    const warnings = captureWarnings();
+    let runs = 0;
+    const events = [0, () => (runs > 2 ? 4_000 : 0)];
+    const handler = `await sleep(event); if (!(await get('count'))) ${COUNT}`;
+    await crash(handler, { ...overlap, events, setup: () => ++runs });
+    expect(warnings).toEqual([expect.stringContaining('events[1] never overlapped')]);
+  });
+
+  it('costs the paused invocation no lease', async () => {
+    const { stack, get } = await startRig();
+    const test = stack.crashTest(await saveSamples(), {
+      ...overlap,
+      handler: 'countAfterWork',
+      events: [{ workMs: 0 }, { workMs: 6_000 }],
+      faults: ['overlap data PutItem #1 events[0]'],
+      retryDelaysMs: [],
+      check: async () => (await get('count'))?.n === 2,
     });
-  await after(2_500);
-  expect(warnings).toEqual([expect.stringContaining('events[1] never overlapped')]);
-  expect(await reportOf(after(0))).toContain('the later events run just before');
+    expect(await test).toEqual({ runs: 3 });
+  });
 });
 
 describe('a claim that blocks the retries of its event', () => {
