@@ -6,7 +6,7 @@ import { stringifyThrown } from '../../../../lib/core/util/reason.ts';
 import type { ProxyConnections } from '../../aws/proxy.ts';
 import { HIDDEN_SECONDS, type Message, type Services } from './resend.ts';
 
-/** Any wait makes SQS ask all its servers, so that an empty response means an empty queue. */
+/** Any wait makes SQS ask all its servers, so that a false empty response is rare. */
 const WAIT_SECONDS = 2;
 /** Most messages in one request to SQS. */
 const BATCH = 10;
@@ -52,8 +52,7 @@ export async function openServices(
       ] as const;
       const asking = sqs.getQueueAttributes({ QueueUrl, AttributeNames: [...names] });
       const { Attributes } = await ofQueue(asking);
-      const [visible = 0, hidden = 0] = names.map((name) => Number(Attributes?.[name] ?? 0));
-      return { visible, hidden };
+      return names.reduce((sum, name) => sum + Number(Attributes?.[name] ?? 0), 0);
     },
     async receive() {
       const { Messages = [] } = await ofQueue(

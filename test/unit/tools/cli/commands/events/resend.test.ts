@@ -45,6 +45,21 @@ async function resendUntil(queue: FailureQueue, signal: AbortSignal) {
   return await resend(services, { ...options, signal });
 }
 
+/** Each request for messages seems to take 20 seconds, and gets none if `isEmpty` says so. */
+async function resendSlowly(queue: FailureQueue, isEmpty: () => boolean) {
+  using services = await openServices(queue.url, { proxy: undefined, warn: () => {} });
+  const clock = new VirtualClock();
+  const receive = async () => {
+    await clock.advance(20_000);
+    return isEmpty() ? [] : services.receive();
+  };
+  const options = { bus: undefined, deleteLost: false, clock, onProgress: () => {} };
+  return await resend(
+    { ...services, receive },
+    { ...options, signal: new AbortController().signal },
+  );
+}
+
 test('sends every dropped event once, with its time, and shows its progress', async () => {
   using queue = await queueAfter(245);
   expect(await run(queue)).toEqual({
@@ -108,6 +123,26 @@ test('waits for the notes that a killed run has left hidden', async () => {
   };
   expect((await run(queue)).exitCode).toBe(0);
   expect(queue.names).toEqual(namesOf(20));
+});
+
+test('goes on after empty responses, also late in a long run', async () => {
+  using queue = await queueAfter(300);
+  const responses = ['empty', 'full', 'full', 'empty', 'empty'];
+  expect(await resendSlowly(queue, () => responses.shift() === 'empty')).toMatchObject({
+    sent: 300,
+    isComplete: true,
+  });
+});
+
+test('does not report success while the queue counts notes that it never hands out', async () => {
+  using queue = await queueAfter(3);
+  expect(await resendSlowly(queue, () => true)).toMatchObject({ sent: 0, isComplete: false });
+});
+
+test('ends when another run has taken the notes that it has counted', async () => {
+  using queue = await queueAfter(3);
+  queue.onRequest = (operation) => void (operation === 'ReceiveMessage' && queue.messages.pop());
+  expect((await run(queue)).exitCode).toBe(0);
 });
 
 test('says which changes are lost for good, and deletes their notes only on request', async () => {
