@@ -48,6 +48,15 @@ test.each<[string, CronDialect?]>([
   expect(() => start(cron, dialect)).not.toThrow();
 });
 
+test.each([
+  ['@every 2w', 'units of @every are h, m and s'],
+  ['@every 14d', "'@every 336h'"],
+  ['@every 5 minutes', 'units of @every are h, m and s'],
+  ['rate(2 weeks)', "units of rate() are minutes, hours and days, as in 'rate(14 days)'"],
+])('the interval %s is refused with the units', (cron, advice) => {
+  expect(() => start(cron)).toThrow(advice);
+});
+
 test('a stored step that is too long keeps its times', () => {
   const dueAfter = dueTimesOf('sync', timingOf('*/90 * * * *'));
   expect([dueAfter(0), dueAfter(3_600_000)]).toEqual([3_600_000, 7_200_000]);

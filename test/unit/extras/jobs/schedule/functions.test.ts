@@ -54,6 +54,15 @@ test('a function that crashes is failing after its deadline, until a retry succe
   expect(await status()).toMatchObject({ state: 'ok', runs: [{ attempt: 1 }, { attempt: 2 }] });
 });
 
+test("the time 1970 of SAM's sample event is a due time like any other", async () => {
+  const { stage, run, status } = deploy();
+  await run(0, fail);
+  await stage.advance(60_000);
+  await run(0, () => 1);
+  const runs = [1, 2].map((attempt) => ({ dueAt: 0, attempt }));
+  expect(await status()).toMatchObject({ state: 'ok', runs });
+});
+
 test('overlapping invocations are all recorded, and the last to end counts', async () => {
   const { stage, start, status } = deploy();
   const slow = start(1, () => sleep(stage.clock, 9_000).then(fail)).invoke();
