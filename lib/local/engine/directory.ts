@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { InvalidArgumentError } from '../../core/util/errors.ts';
 import { escapeName } from '../../core/util/escape.ts';
 
-/** The store touches none of these, and a repository or a mounted volume may need them. */
-const IGNORED = /^(\..*|lost\+found)$/;
+const SUBFOLDER = 'holdfast-store';
+/** The store touches no dot file, and a file manager may add one. */
+const IGNORED = /^\./;
 /** What a first start has written before `CURRENT`, if it was killed or the disk was full. */
 const FIRST_FILES = /^(LOCK|LOG|LOG\.old|MANIFEST-000001|000001\.dbtmp)$/;
 /** The store replays and then deletes each file of this form, such as `20261231.log`. */
@@ -15,34 +16,46 @@ const JOURNAL = /^\d+\.log$/;
 const RECORD_TYPE = { offset: 6, max: 4 };
 
 /**
- * Calls `open` if the directory is missing, is empty, or holds a store.
+ * Returns the folder that has the store of `directory`, or will get it. The store deletes files with
+ * names like its own, so it gets a subfolder. Releases up to 1.0.0-rc.23 stored in `directory` itself.
+ */
+export function storeFolderOf(directory: string): string {
+  return hasStore(listNames(directory)) ? directory : join(directory, SUBFOLDER);
+}
+
+/**
+ * Calls `open` with the store's folder, if that is missing, is empty, or holds a store.
  *
- * @throws InvalidArgumentError if it has other files and no store
+ * @throws InvalidArgumentError if that folder has other files and no store
  */
 export async function openInDirectory<Store>(
   directory: string,
-  open: () => Promise<Store>,
+  open: (folder: string) => Promise<Store>,
 ): Promise<Store> {
-  const names = listNames(directory).filter((name) => !IGNORED.test(name));
-  const hasStore = names.includes('CURRENT') && names.some((name) => /^MANIFEST-\d+$/.test(name));
+  const folder = storeFolderOf(directory);
+  const names = listNames(folder).filter((name) => !IGNORED.test(name));
   const other = names.find((name) => !(names.includes('LOCK') && FIRST_FILES.test(name)));
-  if (!hasStore && other !== undefined) {
+  if (!hasStore(names) && other !== undefined) {
     const message =
-      `'${escapeName(directory)}' has other files, such as '${escapeName(other)}', which the ` +
+      `'${escapeName(folder)}' has other files, such as '${escapeName(other)}', which the ` +
       'local table could delete: choose a new or empty folder for its data';
     throw new InvalidArgumentError('directory', 'an empty folder', directory, message);
   }
   // Only opening looks for journals, so a user's logs beside a store step aside until then.
   const logs = names
     .filter((name) => JOURNAL.test(name))
-    .map((name) => join(directory, name))
+    .map((name) => join(folder, name))
     .filter((path) => isText(path) && !existsSync(`${path}.kept`));
   for (const path of logs) renameSync(path, `${path}.kept`);
   try {
-    return await open();
+    return await open(folder);
   } finally {
     for (const path of logs) renameSync(`${path}.kept`, path);
   }
+}
+
+function hasStore(names: readonly string[]): boolean {
+  return names.includes('CURRENT') && names.some((name) => /^MANIFEST-\d+$/.test(name));
 }
 
 function listNames(directory: string): readonly string[] {

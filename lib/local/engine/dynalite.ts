@@ -115,7 +115,7 @@ const LEGACY_PARAMETERS = [
  * Opens the store in `directory`, or an empty one in memory.
  *
  * @throws HoldfastError `peer-missing` when dynalite 4 is not installed; InvalidArgumentError
- *   for a directory with other files
+ *   if the store's folder has other files
  */
 export async function openDynalite(directory: string | undefined): Promise<Dynalite> {
   // Its private modules differ between major versions.
@@ -130,8 +130,8 @@ export async function openDynalite(directory: string | undefined): Promise<Dynal
   for (const name of OPERATIONS) operations.set(name, await loadOperation(name));
   // By default, dynalite takes half a second to create, change or delete a table.
   const delays = { createTableMs: 0, deleteTableMs: 0, updateTableMs: 0 };
-  const open = async () => {
-    const created: DynaliteStore = databases.create({ ...delays, path: directory });
+  const open = async (path?: string) => {
+    const created: DynaliteStore = databases.create({ ...delays, path });
     await created.db.open();
     return created;
   };

@@ -29,8 +29,15 @@ export const LOCAL_MUTANTS = [
     name: 'local-store-among-other-files',
     realBug: "the store opens in a folder of the user's, and replaces files there",
     file: 'lib/local/engine/directory.ts',
-    find: '!hasStore && other !== undefined',
+    find: '!hasStore(names) && other !== undefined',
     replace: 'false && other !== undefined',
+  },
+  {
+    name: 'local-store-without-subfolder',
+    realBug: "a new store shares the user's folder, and deletes a log there when it compacts",
+    file: 'lib/local/engine/directory.ts',
+    find: 'directory : join(directory, SUBFOLDER)',
+    replace: 'directory : directory',
   },
   {
     name: 'local-store-replays-logs',

@@ -20,7 +20,7 @@ export interface Contents {
   /** By feature, what the release has told its callers. */
   readonly answers: Readonly<Record<string, unknown>>;
   readonly tables: Readonly<Record<string, readonly Attributes[]>>;
-  /** The directory of a local table, by the names of its files. */
+  /** The directory of a local table, by the paths of its files. */
   readonly files: Readonly<Record<string, Uint8Array>>;
 }
 

@@ -1,6 +1,6 @@
 /** The directory of a local table, as `holdfast dev --data` leaves it when it is killed. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join, sep } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { expect } from 'vitest';
 import { sweepGarbage } from '../../../functions/garbage/sweep.ts';
@@ -64,14 +64,20 @@ export async function writeDirectory(
     AWS_SECRET_ACCESS_KEY: clientConfig.credentials.secretAccessKey,
   });
   await release.loadGarbageFunction().handler({}, { getRemainingTimeInMillis: () => 60_000 });
-  const names = readdirSync(directory).filter((name) => !TRANSIENT.test(name));
-  return Object.fromEntries(names.map((name) => [name, readFileSync(join(directory, name))]));
+  const paths = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter(
+    (path) => statSync(join(directory, path)).isFile() && !TRANSIENT.test(basename(path)),
+  );
+  return Object.fromEntries(
+    paths.map((path) => [path.replaceAll(sep, '/'), readFileSync(join(directory, path))]),
+  );
 }
 
 /** Restores the files into a new directory, and lets today's local table go on with them. */
 export async function openDirectory(library: Library, files: Contents['files'], directory: string) {
-  mkdirSync(directory);
-  for (const [name, bytes] of Object.entries(files)) writeFileSync(join(directory, name), bytes);
+  for (const [path, bytes] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true });
+    writeFileSync(join(directory, path), bytes);
+  }
   await using local = await library.startLocalTable({ directory });
   await using holdfast = new library.Holdfast({ table: TABLE, clientConfig: local.clientConfig });
   await local.changes(TABLE);

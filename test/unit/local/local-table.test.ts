@@ -72,9 +72,12 @@ describe('the local table', () => {
   it('says what to do about a damaged directory', async () => {
     const directory = join(folder, 'damaged');
     await (await startLocalTable({ directory })).stop();
-    const manifest = readdirSync(directory).find((file) => file.startsWith('MANIFEST')) ?? '';
-    writeFileSync(join(directory, manifest), 'nothing');
-    await expect(startLocalTable({ directory })).rejects.toThrow('delete it to start over');
+    const store = join(directory, 'holdfast-store');
+    const manifest = readdirSync(store).find((file) => file.startsWith('MANIFEST')) ?? '';
+    writeFileSync(join(store, manifest), 'nothing');
+    await expect(startLocalTable({ directory })).rejects.toThrow(
+      `'${store}' is damaged, delete it to start over`,
+    );
   });
 
   it('says how to connect if the port or the directory is in use', async () => {
