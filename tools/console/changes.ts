@@ -1,3 +1,4 @@
+import { outcomeOf } from '../admin/format/schedules.ts';
 import { type MemberStatus, statusOf } from '../admin/member-status.ts';
 import {
   CLAIMS,
@@ -25,6 +26,8 @@ export interface Change {
     /** A holder is gone, and the scans don't show why. */
     | 'gone'
     | 'awaited'
+    /** A waiter has stopped checking in. */
+    | 'silent'
     | 'appeared'
     | 'ended'
     | 'joined'
@@ -112,10 +115,12 @@ function heldChanges(scans: Scans): Change[] {
       ({ id }) => id,
     );
     const [, joined] = differenceOf(old?.waiting, now?.waiting, (label) => label);
+    const [, silent] = differenceOf(old?.deadWaiters, now?.deadWaiters, (label) => label);
     return [
       ...moves,
       ...lapsed.map(({ label }): Change => ({ ...resource, event: 'lapsed', from: label })),
       ...joined.map((label): Change => ({ ...resource, event: 'awaited', to: label })),
+      ...silent.map((label): Change => ({ ...resource, event: 'silent', from: label })),
     ];
   });
 }
@@ -143,16 +148,16 @@ function runChanges(before: Overview, after: Overview): Change[] {
     const [, changed] = differenceOf(
       old?.runs,
       now?.runs,
-      ({ token, outcome }) => `${token} ${outcome}`,
+      (run) => `${run.token} ${outcomeOf(run)}`,
     );
     const { name = '' } = now ?? {};
     return changed.map(
-      ({ by, outcome }): Change => ({
+      (run): Change => ({
         kind: 'schedule',
         name,
         event: 'run',
-        from: by,
-        to: outcome,
+        from: run.by,
+        to: outcomeOf(run),
       }),
     );
   });
@@ -164,7 +169,8 @@ function memberChanges({ before, after, readBy }: Scans): Change[] {
     const [missing, joined] = differenceOf(old?.members, now?.members, ({ id }) => id);
     const [, lapsed] = differenceOf(old?.dead, now?.dead, ({ incarnation }) => incarnation);
     const [gone] = differenceOf(missing, lapsed, ({ id }) => id);
-    const explain = ({ endsAt }: MemberView) => (endsAt > readBy ? 'left' : 'absent');
+    const explain = ({ endsAt }: Pick<MemberView, 'endsAt'>) =>
+      endsAt > readBy ? 'left' : 'absent';
     const statuses = new Map(old?.members.map((member) => [member.id, statusOf(member)]));
     const changed = (now?.members ?? []).filter(
       (member) => statuses.has(member.id) && statuses.get(member.id) !== statusOf(member),

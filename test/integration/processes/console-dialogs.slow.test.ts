@@ -62,6 +62,30 @@ describe('a dialog of the console', { timeout: TIME_LIMIT_MS }, () => {
     expect(await limits.rollout.status()).toMatchObject({ state: 'paused' });
   });
 
+  it('keeps an unknown outcome unknown, also when it is opened again', async () => {
+    const { limits, page } = await openRollout();
+    await limits.rollout.pause();
+    await page.getByText('paused', { exact: true }).waitFor();
+    const { dialog, confirm } = await openDialog(page, 'Finish');
+    // The page learns nothing more, so the dialog stays.
+    await page.route('**/document?*', (route) => route.abort());
+    await page.route('**/steer', (route) => route.fetch().then(() => route.abort()), { times: 1 });
+    await confirm();
+    await dialog.getByText('It is unknown whether the change was made').waitFor();
+    expect(await limits.rollout.status()).toMatchObject({ state: 'finished' });
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
+    await openDialog(page, 'Finish');
+    await limits.publish(3);
+    await confirm();
+    await dialog.getByText('still unknown whether an earlier attempt').waitFor();
+    expect(await dialog.textContent()).not.toContain('Nothing was changed');
+    await page.unrouteAll();
+    await page
+      .getByRole('status')
+      .getByText('The state has changed. It is still unknown')
+      .waitFor();
+  });
+
   it('does not run a job that a colleague has paused', async () => {
     const { colleague, open } = await startScene(browser);
     await abandonSchedule(colleague, 'report');

@@ -2,13 +2,14 @@
 
 import { rolloutChangedBy, rolloutState } from '../../../lib/config/rollout/rollout-machine.ts';
 import type { Head } from '../../../lib/config/rows.ts';
-import type { Row } from '../../../lib/core/hold/row/rows.ts';
+import { CHECK_IN_MS } from '../../../lib/core/hold/row/presence.ts';
+import type { Row, Waiter } from '../../../lib/core/hold/row/rows.ts';
 import { type SessionRow, sessionRowOf } from '../../../lib/core/hold/session/session-rows.ts';
 import { statusOf } from '../../../lib/core/holdable/holdable.ts';
 import { type Attributes, stringOf } from '../../../lib/core/table/attribute.ts';
 import { decodeItem } from '../../../lib/core/table/codec.ts';
 import { holdSortKey, MEMBER } from '../../../lib/core/table/schema.ts';
-import { type MemberRow, membersOf } from '../../../lib/group/rows.ts';
+import { hasExpired, type MemberRow, membersOf } from '../../../lib/group/rows.ts';
 import type {
   DocumentView,
   GroupView,
@@ -34,14 +35,29 @@ export function rateLimitName(name: string): string {
   return name.slice(0, end - Number(name.slice(end + 1)) - 1);
 }
 
-/** @param ends end of each session by its id; a missing session has ended */
+/** A living waiter is late for a check-in by at most a poll, a request, and the clock's error. */
+const WAITER_SILENT_MS_MAX = CHECK_IN_MS + 10_000;
+/** The row of a member that has died stays for 15 minutes. */
+const REMOVED_MEMBER_SHOWN_MS = 10 * 60_000;
+
+/** What is known about a held resource besides its row. */
+interface Circumstances {
+  /** End of each session by its id. A missing session has ended. */
+  readonly ends: ReadonlyMap<string, number>;
+  readonly moreWaiting: number;
+  /** Time by which waiters count as dead. */
+  readonly at: number;
+}
+
 export function heldResource(
   { kind, name, sortKey }: Pick<Place, 'kind' | 'name' | 'sortKey'>,
   row: Row,
-  ends: ReadonlyMap<string, number>,
-  moreWaiting: number,
+  { ends, moreWaiting, at }: Circumstances,
 ): HeldResource {
-  const { free, holders, waiting } = statusOf(row);
+  const isDead = ({ presence }: Waiter) => presence.seenAt + WAITER_SILENT_MS_MAX < at;
+  const living = row.queue.filter((waiter) => !isDead(waiter));
+  const { free, holders, waiting } = statusOf({ ...row, queue: living });
+  const deadWaiters = statusOf({ ...row, queue: row.queue.filter(isDead) }).waiting;
   return {
     kind,
     name,
@@ -53,6 +69,7 @@ export function heldResource(
       value: row.holders[index]?.value,
     })),
     waiting,
+    ...(deadWaiters.length > 0 && { deadWaiters }),
     ...(moreWaiting > 0 && { moreWaiting }),
   };
 }
@@ -97,10 +114,18 @@ export function sessionOf({ name, sortKey, item }: Place): Omit<SessionView, 'ho
 export function groupView(name: string, rows: readonly MemberRow[], at: number): GroupView {
   const ends = new Map(rows.map((row) => [row.member, endOf(row)]));
   const all = membersOf(rows).map((member) => ({ ...member, endsAt: ends.get(member) ?? 0 }));
+  const removed = rows
+    .filter((row) => hasExpired(row) && at < (row.endedAt ?? 0) + REMOVED_MEMBER_SHOWN_MS)
+    .map((row) => ({
+      ...row.member,
+      id: row.id,
+      incarnation: row.incarnation,
+      endsAt: endOf(row),
+    }));
   return {
     name,
     members: all.filter(({ endsAt }) => endsAt >= at),
-    dead: all.filter(({ endsAt }) => endsAt < at),
+    dead: [...all.filter(({ endsAt }) => endsAt < at), ...removed],
   };
 }
 

@@ -3,8 +3,7 @@ import type { HistoryEntry } from '../../../lib/config/index.ts';
 import { standing } from '../../../lib/config/rollout/rollout.ts';
 import type { Head, ReaderReport } from '../../../lib/config/rows.ts';
 import { formatCommand } from '../../admin/format/shell-command.ts';
-import { jsonLines } from '../../admin/format/text.ts';
-import { type UnpublishedEdit, useDraft } from './drafts.ts';
+import { setDraft, startDraft, type UnpublishedEdit, useDraft } from './drafts.ts';
 import { Editor } from './editor.tsx';
 import { Json } from './json.tsx';
 import { useLive } from './live.ts';
@@ -72,7 +71,7 @@ function Published({ name, head, readers, refresh }: PublishedProps) {
       <Failure failure={failure} />
       <RolloutPanel name={name} head={head} refresh={refresh} />
       <Readers readers={readers} />
-      <Text name={name} current={current} refresh={refresh} />
+      <Text name={name} head={head} current={current} refresh={refresh} />
       <History
         name={name}
         history={history}
@@ -96,23 +95,19 @@ function Origin({ entry: { version, publishedAt, by, note } }: { readonly entry:
 
 interface TextProps {
   readonly name: string;
+  readonly head: Head;
   readonly current: UnpublishedEdit['base'];
   readonly refresh: () => Promise<void>;
 }
 
 /** The current version, to read or edit. */
-function Text({ name, current, refresh }: TextProps) {
-  const [draft, setDraft] = useDraft(name);
+function Text({ name, head, current, refresh }: TextProps) {
+  const draft = useDraft(name);
   const { canWrite } = useOperator();
   const { version, value } = current;
-  const edit = () =>
-    setDraft({ base: current, text: jsonLines(value ?? {}).join('\n'), format: 'json' });
+  const edit = () => setDraft(name, startDraft(current));
   if (draft !== undefined) {
-    const close = () => {
-      setDraft(undefined);
-      void refresh();
-    };
-    return <Editor name={name} version={version} draft={draft} update={setDraft} close={close} />;
+    return <Editor name={name} head={head} current={current} draft={draft} refresh={refresh} />;
   }
   return (
     <section>

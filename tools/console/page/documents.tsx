@@ -2,7 +2,7 @@ import { formatCommand } from '../../admin/format/shell-command.ts';
 import type { DocumentView, Overview } from '../../admin/scan/overview.ts';
 import { hasDraft } from './drafts.ts';
 import { Name, Since, Table } from './parts.tsx';
-import { stateOf } from './rollout.tsx';
+import { nameOfVersion, stateOf } from './rollout.tsx';
 import { linkTo } from './route.ts';
 import { useTime } from './time.ts';
 import { EmptyList } from './whereabouts.tsx';
@@ -53,6 +53,9 @@ function DocumentRow({ document }: { readonly document: DocumentView }) {
         {isDeleted && <span class="badge">deleted</span>}
         {state !== undefined && (
           <span class={`badge ${state === 'aborted' ? 'bad' : 'waits'}`}>{state}</span>
+        )}
+        {rollout?.state === 'aborted' && (
+          <small>{nameOfVersion(rollout.from.version)} is in effect</small>
         )}
       </td>
       <td>

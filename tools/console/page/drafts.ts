@@ -1,5 +1,6 @@
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useState } from 'preact/hooks';
 import type { Format } from '../../admin/document/read.ts';
+import { jsonLines } from '../../admin/format/text.ts';
 
 /** An edit that is not published yet. */
 export interface UnpublishedEdit {
@@ -11,6 +12,8 @@ export interface UnpublishedEdit {
 
 /** Drafts by document name. They outlive their view, so following a link loses nothing. */
 const drafts = new Map<string, UnpublishedEdit>();
+/** A publication can end after the user has left its view and opened it again. */
+const redraws = new Set<() => void>();
 
 // Documents can hold secrets, so drafts are not stored. The browser asks before it drops them.
 addEventListener('beforeunload', (event) => {
@@ -21,15 +24,39 @@ export function hasDraft(name: string): boolean {
   return drafts.has(name);
 }
 
-/** Returns the draft of a document, and a function that replaces or discards it. */
-export function useDraft(
-  name: string,
-): [UnpublishedEdit | undefined, (draft: UnpublishedEdit | undefined) => void] {
-  const [draft, setDraft] = useState(drafts.get(name));
-  const update = (next: UnpublishedEdit | undefined) => {
-    if (next === undefined) drafts.delete(name);
-    else drafts.set(name, next);
-    setDraft(next);
-  };
-  return [draft, update];
+export function startDraft(base: UnpublishedEdit['base']): UnpublishedEdit {
+  return { base, text: jsonLines(base.value ?? {}).join('\n'), format: 'json' };
+}
+
+/** Asks before a step that loses the text of a draft, unless the user hasn't changed that. */
+export function mayDiscard({ base, text }: UnpublishedEdit): boolean {
+  return text === startDraft(base).text || confirm('Discard your changes to this document?');
+}
+
+/** Replaces or discards the draft of a document. */
+export function setDraft(name: string, draft: UnpublishedEdit | undefined): void {
+  if (draft === undefined) drafts.delete(name);
+  else drafts.set(name, draft);
+  for (const redraw of redraws) redraw();
+}
+
+/**
+ * Ends a draft whose `text` has become the version `published`. What the user has typed during the
+ * publication stays, as an edit of that version.
+ */
+export function settleDraft(name: string, text: string, published: UnpublishedEdit['base']): void {
+  const draft = drafts.get(name);
+  const hasMore = draft !== undefined && draft.text !== text;
+  setDraft(name, hasMore ? { ...draft, base: published } : undefined);
+}
+
+export function useDraft(name: string): UnpublishedEdit | undefined {
+  const [, draw] = useState<UnpublishedEdit>();
+  useLayoutEffect(() => {
+    const redraw = () => draw(drafts.get(name));
+    redraw();
+    redraws.add(redraw);
+    return () => void redraws.delete(redraw);
+  }, [name]);
+  return drafts.get(name);
 }

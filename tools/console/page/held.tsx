@@ -168,7 +168,10 @@ function HeldRow({ resource, at }: { readonly resource: HeldResource; readonly a
         )}
       </td>
       <td class="wide">{holder !== undefined && <HeldFor holder={holder} at={at} />}</td>
-      <td>{waiterCount(resource) > 0 && <Waiting resource={resource} />}</td>
+      <td>
+        {waiterCount(resource) > 0 && <Waiting resource={resource} />}
+        {resource.deadWaiters && <small>{resource.deadWaiters.length} dead</small>}
+      </td>
     </tr>
   );
 }

@@ -1,7 +1,7 @@
 import { describeBucket, RESET_EFFECT, SEVERAL_BUCKETS } from '../../admin/format/rate-limits.ts';
 import type { BucketView } from '../../admin/rate-limits.ts';
 import type { RowCount } from '../../admin/scan/overview.ts';
-import { Action } from './action.tsx';
+import { Action, type Attempt, describeNoChange, type Fields } from './action.tsx';
 import { mutate } from './client.ts';
 import { useLive } from './live.ts';
 import { Lookup, RowCounts } from './lookup.tsx';
@@ -110,9 +110,9 @@ function Reset({ target: { name, key }, refresh }: ResetProps) {
     const operands = ['rate-limit', name, ...(key === '' ? [] : [key])];
     return <ByCommand label="Reset" command="reset" operands={operands} />;
   }
-  const reset = async () => {
+  const reset = async (_: Fields, attempt: Attempt) => {
     const isReset = await mutate('reset', { name, key });
-    notify(isReset ? `Reset. ${RESET_EFFECT}` : 'Nothing changed: its bucket is full.');
+    notify(isReset ? `Reset. ${RESET_EFFECT}` : describeNoChange('its bucket is full', attempt));
     await refresh();
   };
   const question = (

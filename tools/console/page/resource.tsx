@@ -19,7 +19,7 @@ import { OnceLookup, OnceOutcome } from './once.tsx';
 import { useOperator } from './operator.ts';
 import { ByCommand, Empty, Failure, Moment, Name, Since } from './parts.tsx';
 import { linkTo } from './route.ts';
-import { tableTime } from './time.ts';
+import { useTime } from './time.ts';
 
 /** Short, because each poll reads only a few rows. */
 const POLL_MS = 2_000;
@@ -78,8 +78,9 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
   );
 }
 
-function WaitQueue({ resource: { waiting, moreWaiting } }: { readonly resource: HeldResource }) {
-  if (waiting.length === 0 && !moreWaiting) return null;
+function WaitQueue({ resource }: { readonly resource: HeldResource }) {
+  const { waiting, moreWaiting, deadWaiters = [] } = resource;
+  if (waiting.length + deadWaiters.length === 0 && !moreWaiting) return null;
   return (
     <section>
       <h2>Waiting, in order</h2>
@@ -87,6 +88,11 @@ function WaitQueue({ resource: { waiting, moreWaiting } }: { readonly resource: 
         {waiting.map((label, index) => (
           <li key={`${label} ${index}`}>
             <Name text={label} />
+          </li>
+        ))}
+        {deadWaiters.map((label, index) => (
+          <li key={`dead ${label} ${index}`} class="dead">
+            <Name text={label} /> <span class="badge bad">dead</span>
           </li>
         ))}
       </ol>
@@ -146,6 +152,7 @@ function Holder({
         {holder.isEnding && <span class="badge waits">ending</span>}
         {canWrite && <EndHold resource={resource} holder={holder} refresh={refresh} />}
       </div>
+      {holder.isEnding && !hasDied && <RemainingLease endsAt={endsAt} />}
       <dl>
         <dt>Since</dt>
         <dd>
@@ -196,16 +203,27 @@ function Holder({
   );
 }
 
-function EndHold({ resource, holder: { id, label, endsAt }, refresh }: HolderProps) {
+/** Stands beside its holder, so that the advice can't be taken for advice about the next one. */
+function RemainingLease({ endsAt }: Pick<HolderView, 'endsAt'>) {
+  const { canWrite } = useOperator();
+  const lease = useTime((now) => describeRemainingLease(endsAt, now));
+  return (
+    <p class="warning" role="status" aria-live="off">
+      {END_OUTCOMES.ending} {lease}
+      {canWrite && ' To free it now, release it again, and end it immediately.'}
+    </p>
+  );
+}
+
+function EndHold({ resource, holder: { id, label }, refresh }: HolderProps) {
   const { rescan, notify } = useOperator();
   const risk = describeEndRisk(resource.kind);
   const end = async (fields: Fields) => {
     const immediate = fields.immediate !== undefined;
     const outcome = await mutate('end', { ...resource, id, immediate });
     const told = `Told ${printable(label)} to release it. ${END_OUTCOMES[outcome]}`;
-    const advice = 'To free it now, release it again, and end it immediately.';
-    const lease = describeRemainingLease(endsAt, tableTime());
-    notify(outcome === 'ending' ? `${told} ${lease} ${advice}` : told);
+    // While the hold is ending, its entry on the page says so.
+    notify(outcome === 'ending' ? '' : told);
     void rescan();
     await refresh();
   };

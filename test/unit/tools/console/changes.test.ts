@@ -138,6 +138,18 @@ it('never says that a dead member has left', () => {
   expect(changes(living, { at: 22_000 })).toMatchObject([{ event: 'absent', from: 'a' }]);
 });
 
+it('reports a dead run and a dead waiter once', () => {
+  const run = (fields: object) => ({
+    schedules: [{ name: 'nightly', runs: [{ token: 1, ...fields }] }],
+  });
+  const dead = run({ outcome: 'running', isDead: true });
+  expect(changes(run({ outcome: 'running' }), dead)).toMatchObject([{ event: 'run', to: 'died' }]);
+  expect(changes(dead, run({ outcome: 'died' }))).toEqual([]);
+  const silent = { held: [{ ...lock, holders: [holder], waiting: [], deadWaiters: ['b'] }] };
+  expect(changes(heldBy(holder), silent)).toMatchObject([{ event: 'silent', from: 'b' }]);
+  expect(changes(silent, silent)).toEqual([]);
+});
+
 it('reports neither an aborted rollout nor a deletion as a publication', () => {
   const next = (fields: object) => ({ documents: [{ name: 'limits', version: 2, ...fields }] });
   const aborted = next({ rolloutState: { state: 'aborted' } });

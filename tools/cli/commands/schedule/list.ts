@@ -1,4 +1,4 @@
-import { healthOf } from '../../../admin/format/schedules.ts';
+import { healthOf, outcomeOf } from '../../../admin/format/schedules.ts';
 import { columns, relativeTime } from '../../../admin/format/text.ts';
 import type { Overview } from '../../../admin/scan/overview.ts';
 import type { Context } from '../../context.ts';
@@ -15,7 +15,7 @@ function formatSchedules({ schedules, at }: Overview): CommandResult {
     const { name, scheduleArn, timeZone = '-', nextDueAt, runs } = status;
     const cron = status.cron ?? (scheduleArn === undefined ? '-' : 'EventBridge');
     const run = runs.at(-1);
-    const last = run ? [relativeTime(run.startedAt, at), run.outcome, run.by] : ['-', '-', '-'];
+    const last = run ? [relativeTime(run.startedAt, at), outcomeOf(run), run.by] : ['-', '-', '-'];
     const due = nextDueAt === undefined ? '-' : relativeTime(nextDueAt, at);
     return [healthOf(status), cron, timeZone, due, ...last, name];
   });

@@ -1,0 +1,94 @@
+/** What the console shows of processes that stop without a word. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Browser } from 'playwright-core';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { schedule } from '../../../lib/api/schedule.ts';
+import { group } from '../../../lib/group/index.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import { inspect } from '../../../tools/admin/inspect.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
+import { runWords } from '../../support/system/command-line.ts';
+import { startBrowser } from './support/browser.ts';
+import { openDialog, startScene } from './support/console-scene.ts';
+
+const TIME_LIMIT_MS = 120_000;
+
+let browser: Browser;
+beforeAll(async () => {
+  browser = await startBrowser();
+  return () => browser.close();
+});
+
+const AFTER_A_LEASE = { timeout: 60_000 };
+
+describe('the console after a death', { timeout: TIME_LIMIT_MS }, () => {
+  it('shows the members that a follower has removed between two scans', async () => {
+    const { colleague, join, open } = await startScene(browser);
+    const { holdfast: victim, breakLine } = await join('victim');
+    await group(victim, 'resizers').join({ id: 'r-1', leaseMs: 5_000 });
+    const leaver = await group(colleague, 'resizers').join({ id: 'r-2' });
+    const page = await open('groups');
+    await page.getByRole('heading', { name: 'resizers 2 members' }).waitFor();
+    await page.route('**/look?*', (route) => route.abort());
+    breakLine(() => 'cut');
+    await leaver.leave();
+    await group(colleague, 'resizers', { sweepMs: 1_000 }).follow();
+    const readDead = async () => (await inspect(colleague)).groups[0]?.dead;
+    // The follower's removal erases the member's details.
+    await expect
+      .poll(readDead, { ...AFTER_A_LEASE, interval: 500 })
+      .toEqual([{ id: 'r-1', incarnation: expect.any(String), endsAt: expect.any(Number) }]);
+    await page.unrouteAll();
+    await page.getByRole('heading', { name: 'resizers 0 members, 1 dead' }).waitFor();
+    await page.getByRole('row', { name: 'r-1 dead' }).waitFor();
+    await page.getByRole('link', { name: 'Changes' }).click();
+    await page.getByText('r-1 is dead: its lease in group resizers is over').waitFor();
+  });
+
+  it('tells the current lease of a frozen holder, until that holder is gone', async () => {
+    allowWarning('HOLDFAST_HOLD_LOST');
+    allowWarning('HOLDFAST_STILL_RUNNING');
+    const { colleague, join, open } = await startScene(browser);
+    const { holdfast: victim, breakLine } = await join('victim');
+    await victim.lock('deploy').acquire({ leaseMs: 12_000 });
+    const page = await open('held/lock/deploy');
+    const { confirm } = await openDialog(page, 'Release');
+    await delay(13_000);
+    breakLine(() => 'cut');
+    await confirm();
+    await page.getByText(/still held.* for [1-9]\d* s more.*immediately/).waitFor();
+    await colleague.lock('deploy').acquire();
+    await page.getByText('colleague has held it').waitFor();
+    expect(await page.locator('body').textContent()).not.toMatch(/still held|immediately|Told/);
+  });
+
+  it('shows a run and a waiter as dead, and their living twins as alive', async () => {
+    allowWarning('HOLDFAST_HOLD_LOST');
+    allowWarning('HOLDFAST_STILL_RUNNING');
+    const { local, colleague, join, open } = await startScene(browser);
+    const { holdfast: victim, breakLine } = await join('victim');
+    const options = { onError: () => {} };
+    const hang = () => new Promise(() => {});
+    let runs = 0;
+    schedule(victim, 'report', '* * * * * *', () => (++runs === 1 ? 'ok' : hang()), options);
+    schedule(colleague, 'backup', '* * * * * *', hang, options);
+    await colleague.lock('deploy').acquire();
+    for (const waiter of [victim, (await join('patient')).holdfast])
+      waiter.lock('deploy').acquire({ timeoutMs: TIME_LIMIT_MS }).catch(String);
+    const [job, lock] = [await open('schedule/report'), await open('held/lock/deploy')];
+    await job.getByRole('cell', { name: /^running/ }).waitFor();
+    await job.getByRole('cell').getByText('ok', { exact: true }).waitFor();
+    await lock.locator('ol.rail').getByText('victim').waitFor();
+    breakLine(() => 'cut');
+
+    await job.getByRole('cell', { name: /^died.*its lease is over/ }).waitFor(AFTER_A_LEASE);
+    await lock.locator('ol.rail').getByText('dead').waitFor(AFTER_A_LEASE);
+    expect(await lock.locator('ol.rail li').allTextContents()).toEqual(['patient', 'victim dead']);
+    const openTable = async () =>
+      new Holdfast({ table: 'coordination', clientConfig: local.clientConfig });
+    const { stdout } = await runWords(['ls', 'schedule'], { open: openTable });
+    expect(stdout).toMatch(
+      /^running .* running +colleague +backup\ndied .* died +victim +report$/m,
+    );
+  });
+});
