@@ -7,6 +7,8 @@ export interface UnpublishedEdit {
   /** Version that the edit started from. Publishing fails if another one has followed. */
   readonly base: { readonly version: number; readonly value: unknown };
   readonly text: string;
+  /** The text as it is stored in a version or a file. Only a text that differs can be lost. */
+  readonly storedText: string;
   readonly format: Format;
 }
 
@@ -25,12 +27,13 @@ export function hasDraft(name: string): boolean {
 }
 
 export function startDraft(base: UnpublishedEdit['base']): UnpublishedEdit {
-  return { base, text: jsonLines(base.value ?? {}).join('\n'), format: 'json' };
+  const text = jsonLines(base.value ?? {}).join('\n');
+  return { base, text, storedText: text, format: 'json' };
 }
 
 /** Asks before a step that loses the text of a draft, unless the user hasn't changed that. */
-export function mayDiscard({ base, text }: UnpublishedEdit): boolean {
-  return text === startDraft(base).text || confirm('Discard your changes to this document?');
+export function mayDiscard({ text, storedText }: UnpublishedEdit): boolean {
+  return text === storedText || confirm('Discard your changes to this document?');
 }
 
 /** Replaces or discards the draft of a document. */
@@ -47,7 +50,7 @@ export function setDraft(name: string, draft: UnpublishedEdit | undefined): void
 export function settleDraft(name: string, text: string, published: UnpublishedEdit['base']): void {
   const draft = drafts.get(name);
   const hasMore = draft !== undefined && draft.text !== text;
-  setDraft(name, hasMore ? { ...draft, base: published } : undefined);
+  setDraft(name, hasMore ? { ...draft, base: published, storedText: text } : undefined);
 }
 
 export function useDraft(name: string): UnpublishedEdit | undefined {
