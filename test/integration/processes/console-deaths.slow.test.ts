@@ -59,7 +59,7 @@ describe('the console after a death', { timeout: TIME_LIMIT_MS }, () => {
     await page.getByText(/still held.* for [1-9]\d* s more.*immediately/).waitFor();
     await colleague.lock('deploy').acquire();
     await page.getByText('colleague has held it').waitFor();
-    expect(await page.locator('body').textContent()).not.toMatch(/still held|immediately|Told/);
+    expect(await page.locator('body').textContent()).not.toMatch(/still held|immediately/);
   });
 
   it('shows a run and a waiter as dead, and their living twins as alive', async () => {

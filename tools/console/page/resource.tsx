@@ -221,9 +221,9 @@ function EndHold({ resource, holder: { id, label }, refresh }: HolderProps) {
   const end = async (fields: Fields) => {
     const immediate = fields.immediate !== undefined;
     const outcome = await mutate('end', { ...resource, id, immediate });
-    const told = `Told ${printable(label)} to release it. ${END_OUTCOMES[outcome]}`;
-    // While the hold is ending, its entry on the page says so.
-    notify(outcome === 'ending' ? '' : told);
+    const told = `Told ${printable(label)} to release it.`;
+    // While the hold is ending, its entry on the page says the rest.
+    notify(outcome === 'ending' ? told : `${told} ${END_OUTCOMES[outcome]}`);
     void rescan();
     await refresh();
   };
