@@ -21,7 +21,7 @@ export class PreciseTimer {
 
   #pump(): void {
     const nowMs = performance.now();
-    for (let next = this.#waiting[0]; next !== undefined && next.dueMs <= nowMs; ) {
+    for (let next = this.#waiting[0]; next !== undefined && next.dueMs <= nowMs;) {
       this.#waiting.shift();
       next.resolve();
       next = this.#waiting[0];

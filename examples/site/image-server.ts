@@ -99,7 +99,7 @@ async function makeThumbnails(leadership: Leadership): Promise<void> {
   const { term, signal } = leadership;
   log('leading', 'leads, and makes the thumbnails', { term });
   const [before] = await site.read([['site', { id: 'thumbnails' }]], { signal });
-  for (let next = Number(before?.upTo ?? 0) + 1; !signal.aborted; ) {
+  for (let next = Number(before?.upTo ?? 0) + 1; !signal.aborted;) {
     // Also without a new photo, because a leader that has nothing to do is not stuck.
     leadership.reportProgress();
     const [photo] = await site.read([['site', { id: `photo/${next}` }]], { signal });

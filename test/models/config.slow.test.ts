@@ -1,7 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
+import { checkProperty } from '../support/runner/check-property.ts';
 import { propertySeed } from '../support/runner/seed.ts';
 import { ConfigFleet, FALLBACK, type Member, POLL_MS } from './config-fleet.ts';
 import { BAD, type Change, ConfigModel } from './config-model.ts';
@@ -209,7 +210,7 @@ function agreesWithModel(library: Library) {
     maxCommands: 20,
     size: 'max',
   });
-  return fc.asyncProperty(settings, settings, commands, async (first, second, steps) => {
+  return fc.property(settings, settings, commands, async (first, second, steps) => {
     const [model, fleet] = [new ConfigModel(), new ConfigFleet(library)];
     await fleet.start(0, first);
     await fleet.start(1, second);
@@ -231,6 +232,6 @@ test.each([
   ['convergence-outlives-a-rollback', 'the convergence'],
 ] as const)('the model of a document finds the bug %s', async (bug, violation) => {
   const property = agreesWithModel(await loadLibrary(bug));
-  const { errorInstance } = await fc.check(property, { ...RUNS, endOnFailure: true });
+  const { errorInstance } = await checkProperty(property, { ...RUNS, endOnFailure: true });
   expectFound(bug, errorInstance, violation);
 });

@@ -1,5 +1,5 @@
 /** With slow functions and other writers, group commit must commit whatever a loop commits. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sleep } from '../../lib/core/util/clock.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
@@ -7,6 +7,7 @@ import type { Transaction } from '../../lib/transaction/index.ts';
 import { expectFound, guarantee } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
 import { endingOf } from '../support/features/transactions.ts';
+import { checkProperty } from '../support/runner/check-property.ts';
 import { propertySeed } from '../support/runner/seed.ts';
 
 const tables = { stock: ['id'] };
@@ -105,7 +106,7 @@ const worlds = fc
   });
 
 function property(library: Library) {
-  return fc.asyncProperty(worlds, async (world) => {
+  return fc.property(worlds, async (world) => {
     const { loop, group } = await compare(library, world, 3 * world.intervalMs + 5_000);
     expect(group).toEqual(loop);
   });
@@ -115,7 +116,7 @@ const RUNS = { seed: 1, numRuns: 30, endOnFailure: true };
 
 test('beside other writers, a group of slow functions commits what a loop commits', async () => {
   const library = await loadLibrary();
-  const agrees = fc.asyncProperty(worlds, async (world) => {
+  const agrees = fc.property(worlds, async (world) => {
     const loop = await sellAll(library, world, 'loop', AMPLE_MS);
     const group = await sellAll(library, world, 'group', AMPLE_MS);
     expect(loop.result.numbers).toHaveLength(world.sales.length);
@@ -132,7 +133,7 @@ test('beside other writers, a typical group is at most a few times slower than a
 
 test('the loop beside other writers finds the bug batch-keeps-a-slow-function', async () => {
   const library = await loadLibrary('batch-keeps-a-slow-function');
-  const { errorInstance } = await fc.check(property(library), RUNS);
+  const { errorInstance } = await checkProperty(property(library), RUNS);
   expectFound('batch-keeps-a-slow-function', errorInstance, /AssertionError.*to deeply equal/);
 });
 

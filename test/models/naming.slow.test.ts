@@ -1,8 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { NamedEntry, Slot } from '../../lib/naming/index.ts';
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
+import { checkProperty } from '../support/runner/check-property.ts';
 import { propertySeed } from '../support/runner/seed.ts';
 import type { Process } from '../support/stage/simulated-process.ts';
 import { Stage } from '../support/stage/stage.ts';
@@ -166,10 +167,10 @@ const COMMANDS = [
 async function findDifference(library: Library, options: fc.Parameters<unknown> = {}) {
   captureWarnings();
   const programs = fc.commands(COMMANDS, { maxCommands: 40, size: 'max' });
-  const property = fc.asyncProperty(programs, (commands) =>
+  const property = fc.property(programs, (commands) =>
     fc.asyncModelRun(() => ({ model: new NamingModel(), real: new Fleet(library) }), commands),
   );
-  const result = await fc.check(property, { seed: 1, numRuns: 60, ...options } as never);
+  const result = await checkProperty(property, { seed: 1, numRuns: 60, ...options } as never);
   return result.failed ? `${result.counterexample}\n${result.errorInstance}` : undefined;
 }
 

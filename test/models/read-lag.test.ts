@@ -1,11 +1,12 @@
 /** Compares the reads of a local engine that lags with a model that keeps every write and its time. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Message } from '../../lib/local/engine/dynalite.ts';
 import type { LocalEngine } from '../../lib/local/engine/local-engine.ts';
 import { VirtualClock } from '../../lib/testing/index.ts';
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
+import { checkProperty } from '../support/runner/check-property.ts';
 import { propertySeed } from '../support/runner/seed.ts';
 
 const LAG_MS = 1_000;
@@ -187,7 +188,7 @@ const steps = fc.oneof(
 );
 
 function readsFollowThePast(library: Library) {
-  return fc.asyncProperty(fc.array(steps, { maxLength: 30, size: 'max' }), async (all) => {
+  return fc.property(fc.array(steps, { maxLength: 30, size: 'max' }), async (all) => {
     const clock = new VirtualClock();
     const engine = await library.LocalEngine.open(undefined, clock);
     const send = (operation: string, input: Message) =>
@@ -215,6 +216,6 @@ test.each([
   ['lag-spares-batches', /a batch/],
 ] as const)('the model of the past finds the bug %s', async (bug, violation) => {
   const property = readsFollowThePast(await loadLibrary(bug));
-  const { errorInstance } = await fc.check(property, { seed: 1, endOnFailure: true });
+  const { errorInstance } = await checkProperty(property, { seed: 1, endOnFailure: true });
   expectFound(bug, errorInstance, violation);
 });

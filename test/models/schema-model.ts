@@ -1,5 +1,5 @@
 /** Steps on items with a schema, and a model of them that knows the defaults beforehand. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 export const IDS = ['a', 'b'] as const;
 /** High enough that no default breaks the rule by itself, which would hide it from an `add`. */

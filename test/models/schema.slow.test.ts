@@ -1,6 +1,6 @@
 /** Generated steps on a table with a schema must do what they do to a plain model. */
 import { type } from 'arktype';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as v from 'valibot';
 import { expect, test } from 'vitest';
 import { z } from 'zod';
@@ -8,6 +8,7 @@ import type { StandardSchema, Transaction } from '../../lib/transaction/index.ts
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
 import { endingOf, TransactionStage } from '../support/features/transactions.ts';
+import { checkProperty } from '../support/runner/check-property.ts';
 import { propertySeed } from '../support/runner/seed.ts';
 import { IDS, type Item, predict, type Step, stepLists, TOTAL_MAX } from './schema-model.ts';
 
@@ -75,7 +76,7 @@ function property(library: Library, name: string) {
     return outcomes;
   }
 
-  return fc.asyncProperty(calls, async (all) => {
+  return fc.property(calls, async (all) => {
     const stage = new TransactionStage(library);
     const shop = stage.client();
     const model = new Map<string, Item>();
@@ -113,6 +114,9 @@ test.each([
   'schema-forgets-its-item',
 ] as const)('the model of schemas finds the bug %s', async (mutant) => {
   const options = { seed: 1, numRuns: 300, endOnFailure: true };
-  const { errorInstance } = await fc.check(property(await loadLibrary(mutant), 'zod'), options);
+  const { errorInstance } = await checkProperty(
+    property(await loadLibrary(mutant), 'zod'),
+    options,
+  );
   expectFound(mutant, errorInstance ?? undefined, /AssertionError: (endings|stored items)/);
 });

@@ -1,5 +1,5 @@
 /** The steps of a transaction, each beside what it does to a plain model. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Hold, SharedHold } from '../../lib/index.ts';
 import type { Transaction } from '../../lib/transaction/index.ts';
 import type { Library } from '../mutation/load.ts';

@@ -1,12 +1,13 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Transaction } from '../../lib/transaction/index.ts';
 /** Generated transactions on a healthy table must do what their steps do to a plain model. */
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
 import { endingOf } from '../support/features/transactions.ts';
+import { checkProperty } from '../support/runner/check-property.ts';
 import { propertySeed } from '../support/runner/seed.ts';
 import { Stage } from '../support/stage/stage.ts';
 import { type Data, type Draft, IDS, NAMES, type Step, steps } from './transaction-steps.ts';
@@ -239,7 +240,7 @@ function property(library: Library) {
     maxCommands: 8,
     size: 'max',
   });
-  return fc.asyncProperty(commands, (all) => {
+  return fc.property(commands, (all) => {
     const data = { items: new Map(), owners: new Map(), numbers: 0, versions: [] };
     const model: Model = { data, results: new Map() };
     return fc.asyncModelRun(() => ({ model, real: new Fleet(library) }), all);
@@ -266,7 +267,7 @@ test.each([
   ['transaction-releases-one-permit', 'differs in released'],
 ] as const)('the model of transactions finds the bug %s', async (mutant, violation) => {
   const options = { ...RUNS, endOnFailure: true };
-  const { errorInstance } = await fc.check(property(await loadLibrary(mutant)), options);
+  const { errorInstance } = await checkProperty(property(await loadLibrary(mutant)), options);
   expectFound(mutant, findDifference(errorInstance), violation);
 });
 
@@ -278,9 +279,9 @@ function groupProperty(library: Library) {
     throws: fc.constantFrom(false, false, false, true),
   });
   const inputs = fc.array(input, { maxLength: 10, size: 'max' });
-  return fc.asyncProperty(inputs, inputs, async (...calls) => {
+  return fc.property(inputs, inputs, async (first, second) => {
     const [grouped, looped] = [new Fleet(library), new Fleet(library)];
-    for (const all of calls) {
+    for (const all of [first, second]) {
       const expected = await looped.stage.run(looped.transactAll(all, 'loop'));
       expect(await grouped.stage.run(grouped.transactAll(all, 'group'))).toEqual(expected);
     }
@@ -297,6 +298,6 @@ test.each([
   ['batch-reports-a-clash', 'differs in endings'],
 ] as const)('the loop of transactions finds the bug %s', async (mutant, violation) => {
   const options = { ...RUNS, endOnFailure: true };
-  const { errorInstance } = await fc.check(groupProperty(await loadLibrary(mutant)), options);
+  const { errorInstance } = await checkProperty(groupProperty(await loadLibrary(mutant)), options);
   expectFound(mutant, findDifference(errorInstance), violation);
 });

@@ -30,7 +30,7 @@ const STABLE_ROUNDS = 3;
 export async function collectUntilStable(references: readonly WeakRef<object>[]): Promise<void> {
   let kept = references.length;
   // The count can only fall, so the loop ends.
-  for (let stable = 0; stable < STABLE_ROUNDS && kept > 0; ) {
+  for (let stable = 0; stable < STABLE_ROUNDS && kept > 0;) {
     await collectGarbage();
     const before = kept;
     kept = references.filter((reference) => reference.deref() !== undefined).length;

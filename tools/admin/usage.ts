@@ -51,7 +51,7 @@ export async function usageOf(holdfast: Holdfast, minutes: number): Promise<read
   const startMs = (Math.floor(nowMs / MINUTE_MS) - minutes + 1) * MINUTE_MS;
   const units = { read: new Map<number, number>(), write: new Map<number, number>() };
   const retry = runtime.retrying(`usage of table '${table}'`);
-  for (let NextToken: string | undefined; ; ) {
+  for (let NextToken: string | undefined; ;) {
     const input = {
       StartTime: startMs / 1_000,
       EndTime: Math.ceil(nowMs / 1_000),

@@ -1,7 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { EngineResult } from '../../../lib/core/table/engine.ts';
 import { MemoryEngine } from '../../../lib/testing/emulator/engine.ts';
+import { checkProperty } from '../../support/runner/check-property.ts';
 import { wholeNumber } from '../../support/runner/whole-number.ts';
 import type { Item, Key, WriteRequest } from '../../support/tables/language.ts';
 import { PlainTable, type WriteResult } from '../../support/tables/plain-table.ts';
@@ -55,7 +56,7 @@ for (const engine of ENGINES.filter(({ name }) => name !== 'memory')) {
     test('disagree if known deviations are included', async (context) => {
       if (engine.unavailable !== undefined) context.skip(engine.unavailable);
       const property = agreement(new PlainTable(running().open(), TABLE), randomCase, () => {});
-      const { errorInstance } = await fc.check(property, {
+      const { errorInstance } = await checkProperty(property, {
         seed: 1,
         numRuns: 200,
         endOnFailure: true,
@@ -71,7 +72,7 @@ function agreement(
   cases: fc.Arbitrary<RandomCase>,
   onEnding: (kind: Ending['kind']) => void,
 ) {
-  return fc.asyncProperty(fc.noBias(fc.array(cases, BATCH)), async (batch) => {
+  return fc.property(fc.noBias(fc.array(cases, BATCH)), async (batch) => {
     const agree = async (each: RandomCase, attempt = 1): Promise<void> => {
       const key = freshKey();
       const expected = await endingOf(new PlainTable(new MemoryEngine(), 'memory'), key, each);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Value, ValueMap } from '../../../lib/core/table/value.ts';
 import {
   type Comparison,

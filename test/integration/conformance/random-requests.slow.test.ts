@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Message } from '../../../lib/local/engine/dynalite.ts';
 import { wholeNumber } from '../../support/runner/whole-number.ts';
@@ -45,7 +45,7 @@ test(`the embedded table and dynoxide agree on ${RUNS} random requests`, TIMEOUT
   const { unavailable } = find('dynoxide');
   if (unavailable !== undefined) ctx.skip(unavailable);
   const outcomes = new Set<string>();
-  const agreement = fc.asyncProperty(randomRequest, async (request) => {
+  const agreement = fc.property(randomRequest, async (request) => {
     const ours = await play(embedded(), request);
     outcomes.add(typeof ours.output === 'string' ? ours.output : 'done');
     expect(ours).toEqual(await play(dynoxide(), request));

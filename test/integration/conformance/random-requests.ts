@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Item, Message } from '../../../lib/local/engine/dynalite.ts';
 
 /** Random requests as they go over the wire, with every type, function and clause. */

@@ -6,7 +6,7 @@ import {
   TransactWriteItemsCommand,
   type TransactWriteItemsCommandInput,
 } from '@aws-sdk/client-dynamodb';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { wholeNumber } from '../../support/runner/whole-number.ts';
 import { ENGINES, freshKey, TABLE, useEngine } from './engines.ts';
@@ -113,7 +113,7 @@ describe('the embedded table and dynoxide', () => {
     const sequence = fc.array(transaction, { minLength: 20, maxLength: 40 });
     const count = () => [...tally.values()].reduce((sum, each) => sum + each, 0);
     for (let seed = 1; count() < TRANSACTIONS_MIN; seed += 1) {
-      await fc.assert(fc.asyncProperty(sequence, play), { numRuns: 5, seed });
+      await fc.assert(fc.property(sequence, play), { numRuns: 5, seed });
     }
     for (const client of clients) client.destroy();
     console.info('responses:', tally);

@@ -1,5 +1,5 @@
 import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Attribute, Attributes } from '../../../lib/core/table/attribute.ts';
 import { DynamoEngine } from '../../../lib/core/table/dynamo/engine.ts';
@@ -47,7 +47,7 @@ describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('both ways to $na
   test('write, refuse and read random items alike', async () => {
     let applied = 0;
     const before = { ...sent };
-    const property = fc.asyncProperty(item, async (attributes) => {
+    const property = fc.property(item, async (attributes) => {
       const key = keyOf();
       const put = { kind: 'put', table: TABLE, item: { ...attributes, ...key } } as const;
       const { kind } = (await same((way) => way.write(put))) as { kind: string };

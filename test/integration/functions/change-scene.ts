@@ -66,7 +66,7 @@ export class ChangeScene {
     const putEvents = async (entries: readonly EventEntry[]) =>
       entries.map((entry) => (random.chance(0.2) ? 'Throttled' : void sent.push(entry)));
     const options = { eventBus: 'bus', memberMetadata: false, nowMs: 0 };
-    for (let at = 0; at < records.length; ) {
+    for (let at = 0; at < records.length;) {
       const batch = records.slice(at, at + random.integer(1, batchMax));
       const { response } = await this.#library.fanOut(batch, { putEvents }, options);
       const [failure] = response.batchItemFailures;

@@ -94,7 +94,7 @@ export async function deliver(
     },
   };
 
-  for (let at = 0; at < records.length; ) {
+  for (let at = 0; at < records.length;) {
     const batch = records.slice(at, at + random.integer(1, random.pick([4, 20, 100])));
     const madeMs = (batch[0]?.dynamodb?.ApproximateCreationDateTime ?? 0) * 1_000;
     const nowMs = madeMs + (random.chance(0.3) ? TEN_MINUTES_MS : 0);

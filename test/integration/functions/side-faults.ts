@@ -42,7 +42,7 @@ export async function* checkSideFaults(
   const clock = new VirtualClock({ settles: 'microtasks' });
   const memory = new library.FanOutMemory();
   const options = { eventBus: 'bus', memberMetadata: false, nowMs: 0, clock, memory };
-  for (let at = 0; at < records.length && deliveries <= OUTAGE_DELIVERIES; ) {
+  for (let at = 0; at < records.length && deliveries <= OUTAGE_DELIVERIES;) {
     const batch = records.slice(at, at + random.integer(1, random.pick([4, 20, 100])));
     const { response } = await clock.run(library.fanOut(batch, sinks, options));
     if (!isBrokerDown && missingHints.size > 0) yield 'a refused hint is not sent again';

@@ -1,4 +1,5 @@
-import fc, { type Arbitrary } from 'fast-check';
+import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 import { kind, record } from './generate.ts';
 import { type Body, type Program, READS, type Resource, type Step, VARIANTS } from './program.ts';
 

@@ -78,7 +78,7 @@ async function takeAll(world: World, resource: Resource, timeoutMs: number): Pro
   if (resource !== 'slot') return acquire();
   const endMs = verdict.nowMs + timeoutMs;
   // Slots have no queue to wait in.
-  for (let taken = 0; taken < SLOTS; ) {
+  for (let taken = 0; taken < SLOTS;) {
     try {
       await acquire();
       taken += 1;

@@ -1,5 +1,7 @@
-import fc, { type Arbitrary } from 'fast-check';
+import type { Arbitrary } from 'fast-check';
+import * as fc from 'fast-check';
 import type { Library } from '../../mutation/load.ts';
+import { checkProperty } from '../../support/runner/check-property.ts';
 import { addAll } from '../simulator/tally.ts';
 import { carelessPrograms } from './generate.ts';
 import { carefulPrograms } from './generate-careful.ts';
@@ -53,7 +55,7 @@ export async function search(
   arbitraries.set(theme, arbitrary);
   const reached = {};
   let finding: Finding | undefined;
-  const property = fc.asyncProperty(arbitrary, async (program) => {
+  const property = fc.property(arbitrary, async (program) => {
     const verdict = await runProgram(library, program, check);
     const { violation } = verdict;
     if (finding === undefined) addAll(reached, verdict.reached);
@@ -62,7 +64,10 @@ export async function search(
     finding = { ...violation, program, text };
     return false;
   });
-  const { failed, numRuns, errorInstance } = await fc.check(property, { seed, numRuns: count });
+  const { failed, numRuns, errorInstance } = await checkProperty(property, {
+    seed,
+    numRuns: count,
+  });
   if (failed && finding === undefined) throw errorInstance;
   return { programs: numRuns, reached, finding };
 }

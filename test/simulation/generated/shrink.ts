@@ -1,4 +1,5 @@
-import fc, { type Arbitrary, type Random, type Stream, type Value } from 'fast-check';
+import type { Arbitrary, Random, Value } from 'fast-check';
+import * as fc from 'fast-check';
 import type { Actor, Body, Program, Step } from './program.ts';
 
 /**
@@ -21,9 +22,9 @@ export class ShrinkingPrograms extends fc.Arbitrary<Program> {
     return false;
   }
 
-  shrink(program: Program): Stream<Value<Program>> {
+  shrink(program: Program): IteratorObject<Value<Program>> {
     const lists = smallerLists(program.actors, smallerActors);
-    return fc.stream(lists).map((actors) => new fc.Value({ ...program, actors }, undefined));
+    return lists.map((actors) => new fc.Value({ ...program, actors }, undefined));
   }
 }
 

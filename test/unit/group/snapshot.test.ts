@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import type { Log, Snapshot } from '../../../lib/group/snapshot.ts';
 import { guarantee } from '../../mutation/control.ts';
@@ -52,9 +52,10 @@ function play({ groupSnapshot: { deltasUpTo } }: Library, steps: readonly Rebuil
 guarantee(
   'a replayed log gives the members of its snapshot, however inexact the dates of its deltas are',
   { without: 'group-log-with-a-gap' },
-  (library) => {
+  async (library) => {
     let longReplays = 0;
-    const isExact = fc.sample(rebuilds, { seed: 1, numRuns: 500 }).map((steps) => {
+    const samples = await fc.sample(rebuilds, { seed: 1, numRuns: 500 });
+    const isExact = samples.map((steps) => {
       const stored = play(library, steps);
       return stored.every((log, last) =>
         stored.slice(0, last).every((known, first) => {

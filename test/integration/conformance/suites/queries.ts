@@ -133,7 +133,7 @@ async function fill({ key, given }: StoreFixture, names: readonly string[]): Pro
 async function sorted(fixture: StoreFixture, options: QueryOptions = {}): Promise<string[]> {
   const query = { ...options, pk: fixture.key.pk, consistent: true };
   const found: string[] = [];
-  for (let page = await read(fixture.store, query); ; ) {
+  for (let page = await read(fixture.store, query); ;) {
     expect(page.items.length).toBeLessThanOrEqual(options.limit ?? Number.POSITIVE_INFINITY);
     found.push(...page.items.map(({ sk }) => String(sk)));
     if (page.next === undefined) return found;

@@ -1,6 +1,7 @@
 import { Readable, type Writable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import middy from '@middy/core';
+import { executionModeStreamifyResponse } from '@middy/core/StreamifyResponse';
 import { Holdfast } from 'holdfast';
 
 declare const awslambda: { streamifyResponse<Handler>(handler: Handler): Handler };
@@ -20,7 +21,8 @@ async function stream(event: { name: string }, response: Writable): Promise<void
 const SHAPES = {
   inside: () => awslambda.streamifyResponse(holdfast.handler(stream)),
   outside: () => holdfast.handler(awslambda.streamifyResponse(stream)),
-  'outside Middy': () => holdfast.handler(middy(respond, { streamifyResponse: true })),
+  'outside Middy': () =>
+    holdfast.handler(middy(respond, { executionMode: executionModeStreamifyResponse })),
 };
 
 export const handler: unknown = SHAPES[process.env.SHAPE as keyof typeof SHAPES]();

@@ -72,7 +72,7 @@ export class Lists {
     const attempt = this.#history.begin(call);
     const value = this.#append(attempt, list);
     const homes = [...homesOf(list, random)];
-    for (let id = homes.pop(); id !== undefined; ) {
+    for (let id = homes.pop(); id !== undefined;) {
       const key = { id: { S: id } };
       const result = await engine.write({ ...this.#appendOutside(value, random), key });
       if (result.kind === 'applied') return this.#history.commit(call, attempt);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { snapshot, snapshotOptions } from '../../../../lib/core/table/snapshot.ts';
 import { propertySeed } from '../../../support/runner/seed.ts';
@@ -11,14 +11,14 @@ function erase(value: unknown): void {
   }
 }
 
-test('a snapshot keeps any JSON value while the original is erased', () => {
+test('a snapshot keeps any JSON value while the original is erased', async () => {
   const keeps = fc.property(fc.json(), (text) => {
     const original = JSON.parse(text);
     const copy = snapshot(original);
     erase(original);
     expect(JSON.stringify(copy)).toBe(JSON.stringify(JSON.parse(text)));
   });
-  fc.assert(keeps, { seed: propertySeed(), examples: [['{"__proto__":{"a":[1]}}']] });
+  await fc.assert(keeps, { seed: propertySeed(), examples: [['{"__proto__":{"a":[1]}}']] });
 });
 
 test('a snapshot keeps bytes, undefined fields, a missing prototype, and a cycle', () => {

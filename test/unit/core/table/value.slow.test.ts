@@ -1,5 +1,5 @@
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeItem, encodeArgument, encodeItem } from '../../../../lib/core/table/codec.ts';
 import { checkJson } from '../../../../lib/core/table/value.ts';
@@ -17,7 +17,7 @@ class Account {
 }
 
 describe("users' values", () => {
-  it('survive a round trip, whatever their names, except one that is refused', () => {
+  it('survive a round trip, whatever their names, except one that is refused', async () => {
     const name = fc.oneof(fc.constant('__proto__'), fc.string({ minLength: 1 }));
     const { item } = fc.letrec<{ value: unknown; item: object }>((tie) => ({
       value: fc.oneof(
@@ -45,10 +45,10 @@ describe("users' values", () => {
       // Rows that already have such a field are read and written whole.
       expect(decodeItem(encodeItem({ given }))).toEqual({ given });
     };
-    fc.assert(fc.property(item, survives), SEEDED);
+    await fc.assert(fc.property(item, survives), SEEDED);
   });
 
-  it('are refused with their path and type, wherever they hide', () => {
+  it('are refused with their path and type, wherever they hide', async () => {
     const bad = fc.constantFrom<[unknown, string]>(
       [new Date(0), 'an instance of Date'],
       [new Map([[1, 2]]), 'an instance of Map'],
@@ -63,7 +63,7 @@ describe("users' values", () => {
       expect(() => roundTrip(item)).toThrow(message);
       expect(() => checkJson('item', item)).toThrow(message);
     };
-    fc.assert(fc.property(bad, paths, isRefused), SEEDED);
+    await fc.assert(fc.property(bad, paths, isRefused), SEEDED);
   });
 
   it('may come from another realm', () => {

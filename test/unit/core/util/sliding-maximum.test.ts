@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SlidingMaximum } from '../../../../lib/core/util/sliding-maximum.ts';
 import { propertySeed } from '../../../support/runner/seed.ts';
@@ -20,8 +20,8 @@ describe('a sliding maximum', () => {
     expect(maximum.maximum(WINDOW_MS + 1)).toBeUndefined();
   });
 
-  it('is always the largest value in the window', () => {
-    fc.assert(
+  it('is always the largest value in the window', async () => {
+    await fc.assert(
       fc.property(pushes, (steps) => {
         const sliding = new SlidingMaximum(WINDOW_MS, steps.length);
         const seen: { atMs: number; value: number }[] = [];
@@ -38,8 +38,8 @@ describe('a sliding maximum', () => {
     );
   });
 
-  it('never exceeds the true maximum when it can keep only a few entries', () => {
-    fc.assert(
+  it('never exceeds the true maximum when it can keep only a few entries', async () => {
+    await fc.assert(
       fc.property(pushes, (steps) => {
         const sliding = new SlidingMaximum(WINDOW_MS, 2);
         const unbounded = new SlidingMaximum(WINDOW_MS, steps.length);

@@ -37,7 +37,7 @@ class Scene {
   }
 
   fail(id: string, times: number): void {
-    for (let left = times; left > 0; ) {
+    for (let left = times; left > 0;) {
       const pick = this.balancer.pick();
       if (pick.member.id !== id) pick.done();
       else {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { once } from '../../../../lib/api/once.ts';
 import { fingerprintOf } from '../../../../lib/integrations/http/fingerprint.ts';
@@ -103,7 +103,7 @@ test('no body that a client can send is an error, or equal to another', async ()
 
 test('JSON has the same fingerprint in any format, and another with other content', () =>
   fc.assert(
-    fc.asyncProperty(fc.array(fc.jsonValue()), fc.nat(), async (value, added) => {
+    fc.property(fc.array(fc.jsonValue()), fc.nat(), async (value, added) => {
       const compact = await digest(JSON.stringify(value));
       expect(await digest(JSON.stringify(value, undefined, 2))).toEqual(compact);
       expect(await digest(JSON.stringify([...value, added]))).not.toEqual(compact);

@@ -1,5 +1,5 @@
 import { SignatureV4 } from '@smithy/signature-v4';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { signedAddress } from '../../../../lib/integrations/mqtt/signed-address.ts';
 import { propertySeed } from '../../../support/runner/seed.ts';
@@ -25,7 +25,7 @@ async function queryOfSdk(credentials: typeof keys) {
 
 describe('a signed address', () => {
   test('is signed as the SDK signs it', async () => {
-    const property = fc.asyncProperty(fc.string(), async (accessKeyId) => {
+    const property = fc.property(fc.string(), async (accessKeyId) => {
       const credentials = { ...keys, accessKeyId };
       const address = new URL(signedAddress({ host, region, credentials }, nowMs));
       expect(address.origin).toBe(`wss://${host}`);

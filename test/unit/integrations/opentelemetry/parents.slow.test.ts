@@ -8,10 +8,10 @@ import {
   trace,
 } from '@opentelemetry/api';
 import {
-  BasicTracerProvider,
   InMemorySpanExporter,
   SimpleSpanProcessor,
-} from '@opentelemetry/sdk-trace-base';
+  TracerProvider,
+} from '@opentelemetry/sdk-trace';
 import { expect, onTestFinished, test } from 'vitest';
 import { semaphore } from '../../../../lib/api/recipes.ts';
 import { config } from '../../../../lib/config/index.ts';
@@ -41,7 +41,7 @@ async function setUp() {
   const spans = new InMemorySpanExporter();
   context.setGlobalContextManager(createContextManager());
   trace.setGlobalTracerProvider(
-    new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(spans)] }),
+    new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter: spans })] }),
   );
   const stop = instrument();
   onTestFinished(async () => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { decodeResult, encodeResult } from '../../../../lib/core/table/result.ts';
 import { ExactNumber, type Transaction } from '../../../../lib/transaction/index.ts';
@@ -25,7 +25,7 @@ describe('the result under a key', () => {
     expect(encodeResult({ a: [1] })).toEqual({ json: '{"a":[1]}' });
   });
 
-  test('may be any data', () => {
+  test('may be any data', async () => {
     const data = fc.anything({
       withDate: true,
       withMap: true,
@@ -34,7 +34,7 @@ describe('the result under a key', () => {
     });
     const survives = (value: unknown) =>
       void expect(decodeResult(encodeResult(value))).toEqual(value);
-    fc.assert(fc.property(data, survives), { seed: propertySeed(31), numRuns: 300 });
+    await fc.assert(fc.property(data, survives), { seed: propertySeed(31), numRuns: 300 });
   });
 
   test('may be an entity, whose data a repeated call returns', async () => {

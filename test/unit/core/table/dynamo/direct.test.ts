@@ -4,7 +4,7 @@ import { Agent, createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { DynamoDBClient, type DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { SignatureV4 } from '@smithy/signature-v4';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { Attempt, type HttpRequest } from '../../../../../lib/core/table/dynamo/attempt.ts';
 import { DirectRequests } from '../../../../../lib/core/table/dynamo/direct.ts';
@@ -90,7 +90,7 @@ test.each([undefined, '', 'a+token/='])(
       },
     });
     await engine.get(read);
-    const property = fc.asyncProperty(fc.string(), async (text) => {
+    const property = fc.property(fc.string(), async (text) => {
       const S = `${text}\u{1F600}`;
       expect(await engine.write({ ...insert, item: { id: { S } } })).toEqual({ kind: 'applied' });
     });
@@ -104,7 +104,7 @@ test("any path and any header value are signed as the SDK's signer does", async 
   const paths = textOf(...`//..a~!*'():@+=,;&$é `, '%20', '%2F').map((path) => `/${path}`);
   const values = textOf(...'  \t\n\u00a0a+/=');
   const scope = { region: 'eu-west-1', service: 'dynamodb' };
-  const property = fc.asyncProperty(paths, values, values, async (path, host, sessionToken) => {
+  const property = fc.property(paths, values, values, async (path, host, sessionToken) => {
     const credentials = { accessKeyId: 'id', secretAccessKey: 'secret', sessionToken };
     const address = { method: 'POST', protocol: 'https:', hostname: 'table', path };
     const route = { ...scope, request: { ...address, headers: { host } } as HttpRequest };

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import {
@@ -25,7 +25,7 @@ test.each<[string, string | Uint8Array]>([
   expect(read(name, input)).toEqual({ value: JSON.parse(CLEAN), warnings: [] });
 });
 
-test('any JSON value is read back from JSON and from YAML', () => {
+test('any JSON value is read back from JSON and from YAML', async () => {
   const stringUnit = fc.constantFrom(...'a1 ü🥨\u2028\r\n\0"\\/*#:-');
   const readsBack = fc.property(fc.jsonValue({ stringUnit }), (member) => {
     const text = JSON.stringify({ member });
@@ -33,7 +33,7 @@ test('any JSON value is read back from JSON and from YAML', () => {
     expect(read('a.json', text)).toEqual(expected);
     expect(read('a.yaml', stringify(expected.value))).toEqual(expected);
   });
-  fc.assert(readsBack, { seed: 1, numRuns: 100 });
+  await fc.assert(readsBack, { seed: 1, numRuns: 100 });
 });
 
 test('text in YAML stays text, and keys stay as they were written', () => {
