@@ -128,7 +128,7 @@ slow_tests() {
   expect_report slow
   # These tests start hundreds of processes, which compile the same SDK, CDK, and compiler.
   NODE_COMPILE_CACHE=$PWD/.build/compile-cache \
-    step 3000 'npm run test:slow, on Node 24' .ci/with-node-24 npm run test:slow
+    step 3000 'npm run test:slow' npm run test:slow
 }
 
 # check <name> [seconds]: runs a file of .ci/checks.

@@ -13,14 +13,12 @@ updates:
       # A newer Biome may format differently. Run `npm run format` on its branch, and commit.
       biome:
         patterns: ["@biomejs/*"]
-      # We keep Node 20. When an update of the SDK drops it, close that pull request, and add both
-      # patterns to `ignore`.
       aws-sdk:
         patterns: ["@aws-sdk/*", "@smithy/*"]
       packages:
         patterns: ["*"]
         exclude-patterns: ["@biomejs/*", "@aws-sdk/*", "@smithy/*"]
-    # Several next majors need a newer Node than ours: see contributing/decisions/dependencies.md.
+    # A major version needs changes of ours: see contributing/decisions/dependencies.md.
     ignore:
       - dependency-name: "*"
         update-types: ["version-update:semver-major"]

@@ -5,8 +5,8 @@ import { HoldfastError } from '../lib/core/util/errors.ts';
 export const OLDEST_PEERS = { 'aws-cdk-lib': '2.232.1', constructs: '10.4.2' } as const;
 
 /**
- * An older CDK would silently ignore properties, such as the table's backups. The functions' runtime
- * is the newest thing that the construct needs.
+ * An older CDK would silently ignore properties, such as the table's backups. The CDK doesn't
+ * export its version, but got this constant at about the oldest one that the construct needs.
  *
  * @throws `peer-missing`
  */

@@ -29,7 +29,7 @@ export async function bundle(entry, options = {}) {
     bundle: true,
     packages: 'external',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     format: 'esm',
     sourcemap: sourcemap && 'inline',
     write: false,

@@ -32,7 +32,7 @@ body:
     id: versions
     attributes:
       label: Versions
-      placeholder: holdfast 1.0.0, Node 24.1, @aws-sdk/client-dynamodb 3.1164
+      placeholder: holdfast 1.0.0, Node 26.15, @aws-sdk/client-dynamodb 3.1200
     validations:
       required: true
   - type: textarea

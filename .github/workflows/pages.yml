@@ -29,7 +29,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: 24
+          node-version: 26
           # Nothing that an earlier build has left behind gets into the site.
           package-manager-cache: false
       # A tag that can't publish the package doesn't replace the site either.

@@ -60,6 +60,6 @@ export async function startCold(stack: LocalStack, { handler }: Workload): Promi
   const program = `require(${JSON.stringify(BUNDLE)})
     .${handler}(String(Math.random()), { getRemainingTimeInMillis: () => 30_000 })
     .then(() => process.exit());`;
-  const env = { ...stack.env, AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' };
+  const { env } = stack;
   await once(new Worker(program, { eval: true, env }), 'exit');
 }

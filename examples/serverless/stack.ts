@@ -21,7 +21,7 @@ const coordination = new Holdfast(stack, 'Coordination', { ...parts, ...temporar
 function createFunction(name: string): NodejsFunction {
   const fn = new NodejsFunction(stack, name, {
     entry: `src/${name}.ts`,
-    runtime: Runtime.NODEJS_24_X,
+    runtime: Runtime.NODEJS_26_X,
     memorySize: 512,
     timeout: Duration.seconds(30),
     environment: { DATA_TABLE: table.tableName, QUEUE_URL: queue.queueUrl },

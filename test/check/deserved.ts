@@ -112,15 +112,6 @@ export const ROWS: readonly Row[] = [
     parts: [],
     slowTests: ['long-runs/commands'],
   },
-  {
-    subject: "code that depends on Node's version",
-    files: anyOf(
-      'lib/core/util/(caller-frames|event-loop|real-timers)\\.',
-      'tools/cli/commands/servers/load-',
-    ),
-    perhaps: PACKAGE,
-    parts: ['slow-node-20', 'test-node-24', 'test-node-26'],
-  },
 ];
 
 /** Finds the rows that apply to changed files, and the others that may apply. */

@@ -89,7 +89,7 @@ export async function bundlePlanted(
 
 /** Compiles a module so that a crash in it ends the process. */
 async function exitingOnCrash(source: string): Promise<string> {
-  const { code } = await transform(source, { loader: 'ts', target: 'node20' });
+  const { code } = await transform(source, { loader: 'ts', target: 'node26' });
   const crashes = JSON.stringify(resolve('test/mutation/crashes.ts'));
   return `import { exitIfCrash } from ${crashes};\n${await reportThrows(code, 'exitIfCrash')}`;
 }

@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import express, { type Request, type Response } from 'express';
 import type { Options, RateLimitRequestHandler } from 'express-rate-limit';
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { Holdfast } from '../../lib/index.ts';
 import { MemoryEngine } from '../../lib/testing/index.ts';
 import { Stage } from '../support/stage/stage.ts';
@@ -16,9 +16,7 @@ type Create = (
   options: Partial<Options>,
 ) => RateLimitRequestHandler;
 const names = ['sharedLimiter'];
-/** One for all processes: on Node 20, each further one slows down every promise of later tests. */
 const storage = new AsyncLocalStorage();
-afterAll(() => storage.disable());
 const sharedLimiter = findRecipe<Create>(names)({ request: storage });
 const WINDOW_MS = 900_000;
 

@@ -110,7 +110,7 @@ function compile(text: string, name: string, provided: readonly string[]): strin
   };
   include(name);
   const source = [...statements.filter((each) => needed.has(each)), `export default ${name};`];
-  return transformSync(source.join('\n'), { loader: 'ts', format: 'cjs', target: 'node20' }).code;
+  return transformSync(source.join('\n'), { loader: 'ts', format: 'cjs', target: 'node26' }).code;
 }
 
 export function nameOf(statement: string): string | undefined {

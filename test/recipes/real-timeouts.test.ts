@@ -50,7 +50,7 @@ describe('a call that never gets an answer', () => {
     expect(await lose({ find, replace: '' })).toMatch(/no answer/);
   });
 
-  // Node 24.16 lets a signal of AbortSignal.any without a listener forget a collected source.
+  // Node 26.8 lets a signal of AbortSignal.any without a listener forget a collected source.
   test('sees the abort of withTimeout if it reads its signal only later', async () => {
     const poll: Work = async (either) => {
       await sleep(20);
@@ -58,13 +58,6 @@ describe('a call that never gets an answer', () => {
       return either.reason;
     };
     expect(await withTimeout()(signal, 1, poll)).toEqual(new Error('no answer within 1 ms'));
-  });
-
-  test("loses rc.16's timeout inside AbortSignal.any", async (context) => {
-    if (!process.version.startsWith('v20.'))
-      context.skip('the manual names this fault only for Node 20');
-    const start = () => call(AbortSignal.any([signal, AbortSignal.timeout(LIMIT_MS)]));
-    expect(await afterLimit(start)).toBe('waiting');
   });
 });
 

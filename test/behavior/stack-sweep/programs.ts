@@ -50,7 +50,7 @@ export async function compile(root: string, bug?: MutantName): Promise<Start> {
     write: false,
     format: 'esm',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     define: { 'process.env': 'machine.env', 'Date.now': 'wallMs' },
     plugins: [PACKAGES, ...(bug === undefined ? [] : [planting(bug)])],
     logLevel: 'error',

@@ -145,7 +145,7 @@ test('worker threads have labels of their own, which a handover can name', LIMIT
 const HONO_APP = `
   import { Holdfast } from 'holdfast';
   import { Hono } from 'hono';
-  import { handle } from 'hono/aws-lambda';
+  import { handle } from '@hono/aws-lambda';
 
   const holdfast = new Holdfast();
   const app = new Hono();

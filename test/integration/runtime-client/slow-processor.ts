@@ -2,9 +2,9 @@
  * Takes a first lock with the processor of a small function, under AWS's runtime client and over TLS:
  *
  *   .ci/install-lambda-runtime
- *   .ci/with-node-24 node scripts/run.mjs test/integration/runtime-client/slow-processor.ts
+ *   node scripts/run.mjs test/integration/runtime-client/slow-processor.ts
  *
- * The function runs on the same Node as this program. Try Node 20 too, whose TLS starts more slowly.
+ * The function runs on the same Node as this program.
  */
 import { randomUUID } from 'node:crypto';
 import { atMost, exactly, type Figure, type Section, timed } from '../../../bench/common/report.ts';
@@ -35,7 +35,7 @@ const firstLock = (memoryMb: number): Section => ({
     const table = await startTlsTable(local.endpoint, createCertificate(TASKS));
     const variables = {
       ...table.variables,
-      // With an extra certificate, Node 20 parses its roots at its start, and hides what they cost.
+      // With an extra certificate, Node may parse its roots at its start, and hide what they cost.
       NODE_EXTRA_CA_CERTS: undefined,
       NODE_TLS_REJECT_UNAUTHORIZED: '0',
       NODE_OPTIONS: `${table.variables.NODE_OPTIONS} --use-bundled-ca --no-warnings`,

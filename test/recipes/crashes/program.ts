@@ -66,8 +66,7 @@ export function describeProgram<Result>(
       const warnings = captureWarnings();
       const { retryDelaysMs, faults } = limit ?? {};
       await run(retryDelaysMs ? { retryDelaysMs } : { skip: faults });
-      // On Node 20, the SDK's first client warns of that version.
-      expect(warnings.filter((text) => !text.startsWith('NodeVersionSupport'))).toEqual([]);
+      expect(warnings).toEqual([]);
     });
 
     if (survivesLateWrites) test('survives a late write', () => run({ faults: ['late-write'] }));

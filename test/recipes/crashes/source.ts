@@ -39,7 +39,7 @@ export async function bundle(contents: string, folder = '.'): Promise<string> {
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     tsconfig: 'tsconfig.json',
     // Each run has cold starts, so the bundle has only the parts of the SDK that it uses.
     mainFields: ['module', 'main'],

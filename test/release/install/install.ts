@@ -1,7 +1,7 @@
 /**
  * Installs the package as users do, and takes a lock in each kind of project:
  *
- *   node scripts/run.mjs test/release/install/install.ts [--only-newest-sdks]
+ *   node scripts/run.mjs test/release/install/install.ts [--only-newest-sdk]
  *
  * Covers each version, package manager, runtime and format, but not every combination.
  */
@@ -20,10 +20,10 @@ import { newestFor, type Published } from './newest-sdk.ts';
 import { followReadme } from './readme.ts';
 
 const SDK = '@aws-sdk/client-dynamodb';
-const SDK_VERSIONS = ['3.568.0', '3.893.0', '3.1000.0', '3.1164.0', '3.1189.0'];
+const SDK_VERSIONS = ['3.568.0', '3.893.0', '3.1000.0', '3.1164.0', '3.1200.0'];
 const PINNED_SDK = `${SDK}@${SDK_VERSIONS.at(-1)}`;
-const NODE_VERSIONS = ['20.19.0', '22.24.0', '24.24.0'];
-const NODE_TYPES = '@types/node@20.19.25';
+const NODE_VERSIONS = ['26.0.0', '26.15.1'];
+const NODE_TYPES = '@types/node@26.6.13';
 const STRICTLY = '--strict --noEmit --target es2020 --lib es2020 --types node'.split(' ');
 /** Without the first option, npm may only warn about conflicting peers. */
 const NPM_OPTIONS = ['--strict-peer-deps', '--prefer-offline', '--ignore-scripts'];
@@ -31,7 +31,7 @@ const PLATFORM = `${process.platform}-${process.arch}`;
 /** Entries that need an optional peer for their types. */
 const WITH_PEERS = /infra|mqtt|openfeature|opentelemetry/;
 
-const { values } = parseArgs({ options: { 'only-newest-sdks': { type: 'boolean' } } });
+const { values } = parseArgs({ options: { 'only-newest-sdk': { type: 'boolean' } } });
 const esm = readFileSync('test/release/install/program.mjs', 'utf8');
 const cjs = esm.replace(/^import (.+) from (.+);$/gm, 'const $1 = require($2);');
 
@@ -111,18 +111,15 @@ async function withSdk(version: string, node: string, npm: string): Promise<void
   await lockByNode(node, folder);
 }
 
-/** Like {@link withSdk}, and npm also refuses a package that doesn't support that Node. */
-async function withNewestSdk(major: string, published: readonly Published[]): Promise<void> {
-  const ask = ['node', '--print', 'JSON.stringify([process.execPath, process.versions.node])'];
-  const { stdout } = await runOrThrow('.ci/with-node', [major, ...ask]);
-  const [node, version]: [string, string] = JSON.parse(stdout.trim().split('\n').at(-1) ?? '');
+/** Like {@link withSdk}, and npm also refuses a package that doesn't support this Node. */
+async function withNewestSdk(published: readonly Published[]): Promise<void> {
+  const version = process.versions.node;
   const sdk = `${SDK}@${newestFor(version, published)}`;
   console.log(`Node ${version} gets ${sdk}`);
   const folder = makeProject();
-  const path = `PATH=${pathWith(node)}`;
   const options = ['--engine-strict', '--strict-peer-deps', '--ignore-scripts'];
-  await execute(folder, 'env', path, 'npm', 'install', ...options, tarball, sdk);
-  await lockByNode(node, folder);
+  await execute(folder, 'npm', 'install', ...options, tarball, sdk);
+  await lockByNode(process.execPath, folder);
 }
 
 /** @param npm the command that runs npm */
@@ -135,7 +132,6 @@ async function withGit(...npm: readonly string[]): Promise<void> {
   await lockByNode(process.execPath, folder);
 }
 
-/** npm 12 doesn't run on Node 20, so it gets the newest Node. */
 async function withGitAndNpm12(node: string): Promise<void> {
   const path = `PATH=${pathWith(node)}`;
   await withGit(path, node, await fetchProgram('npm@12.2.3', 'bin/npm-cli.js'));
@@ -279,7 +275,7 @@ async function check(title: string, work: Promise<void>): Promise<void> {
   }
 }
 
-async function checkNewestSdks(): Promise<void> {
+async function checkNewestSdk(): Promise<void> {
   const range = `${SDK}@${manifest.peerDependencies[SDK]}`;
   const { stdout } = await runOrThrow('npm', [
     'view',
@@ -289,16 +285,12 @@ async function checkNewestSdks(): Promise<void> {
     'engines',
     'deprecated',
   ]);
-  for (const version of NODE_VERSIONS) {
-    const major = version.replace(/\..*/, '');
-    await check(`the newest SDK for Node ${major}`, withNewestSdk(major, JSON.parse(stdout)));
-  }
+  await check('the newest SDK', withNewestSdk(JSON.parse(stdout)));
 }
 
 async function checkProjects(): Promise<void> {
   const [project, npm, bun, deno, ...nodes] = await Promise.all([
     installByNpm(tarball, PINNED_SDK, 'typescript@5.9.3', NODE_TYPES),
-    // The machine's own npm may be 12, which doesn't run on Node 20.
     fetchProgram('npm@11.13.0', 'bin/npm-cli.js'),
     fetchRuntime(`@oven/bun-${PLATFORM.replace('arm', 'aarch')}@1.4.5`, 'bin/bun'),
     fetchRuntime(`@deno/${PLATFORM}${process.platform === 'linux' ? '-glibc' : ''}@2.9.6`, 'deno'),
@@ -336,7 +328,7 @@ async function checkProjects(): Promise<void> {
   ]);
 }
 
-await checkNewestSdks();
-if (!values['only-newest-sdks']) await checkProjects();
+await checkNewestSdk();
+if (!values['only-newest-sdk']) await checkProjects();
 await local.stop();
 rmSync(root, { recursive: true });

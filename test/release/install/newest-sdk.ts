@@ -15,7 +15,7 @@ export interface Published {
 }
 
 /**
- * Returns the newest release that supports a version of Node, such as `20.19.0`.
+ * Returns the newest release that supports a version of Node, such as `26.0.0`.
  *
  * @throws Error if there is none
  */

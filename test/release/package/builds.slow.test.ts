@@ -19,7 +19,7 @@ import { RELEASE_ONLY } from '../../support/runner/short-build.ts';
 const CHECKS = [...readdirSync('.ci/checks'), 'brand-new'];
 const STAND_INS = [
   ...['npm', 'program', 'mosquitto', 'chromium', 'zsh', 'fish'].map((name) => `bin/${name}`),
-  ...['with-node', 'install-moto', 'install-lambda-runtime'].map((name) => `.ci/${name}`),
+  ...['install-moto', 'install-lambda-runtime'].map((name) => `.ci/${name}`),
   ...CHECKS.map((name) => `.ci/checks/${name}`),
 ];
 
@@ -39,9 +39,6 @@ case $call in
   "$SILENT") exit ;;
   'npm test') report=test ;;
   *test:slow) report=slow ;;
-  'with-node 20'*) report=slow-node-20 ;;
-  'with-node 24'*'project alone'*) report=test-node-24 ;;
-  'with-node 26'*) report=test-node-26 ;;
   compatibility) report=compatibility ;;
 esac
 echo '{"success":true,"numPassedTests":1,"numFailedTests":0,"testResults":[]}' > ".build/$report-report.json"
@@ -57,8 +54,7 @@ let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'holdfast-builds-'));
   cpSync('.ci', join(folder, '.ci'), { recursive: true });
-  const tests = ['test/integration/new.slow.test.ts', 'test/simulation/new.slow.test.ts'];
-  for (const path of [...STAND_INS, ...tests, 'bench/lock.ts', 'scripts/run.mjs']) {
+  for (const path of [...STAND_INS, 'bench/lock.ts', 'scripts/run.mjs']) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), path.endsWith('.mjs') ? RUNNER : STAND_IN, { mode: 0o755 });
   }
@@ -99,9 +95,9 @@ function changeRelease(text: string, replacement: string): void {
   writeFileSync(path, readFileSync(path, 'utf8').replace(text, replacement));
 }
 
-const SLOW = 'with-node 24 npm run test:slow';
+const SLOW = 'npm run test:slow';
 const PACK = 'program test/release/package/pack-dist.ts';
-const BENCH = 'with-node 24 npm run --silent bench --';
+const BENCH = 'npm run --silent bench --';
 const IN_FULL = ['lock contention', 'lock burst', 'under-load stock'].map((it) => `${BENCH} ${it}`);
 const SHORT_STEPS = ['npm test', 'npm start', PACK, SLOW, 'compatibility', 'planted'];
 
@@ -161,19 +157,12 @@ describe('the short build', () => {
 describe('the release build', () => {
   it('runs every step of the short build and every check once, and leaves no file out', () => {
     const { calls, ...rest } = build('.ci/release', { HOLDFAST_SHORT_BUILD: 'true' });
-    const bench = 'with-node 24 npm run bench -- lock --quick';
+    const bench = 'npm run bench -- lock --quick';
     expect(calls).toEqual(expect.arrayContaining([...SHORT_STEPS, ...CHECKS, bench, ...IN_FULL]));
-    const steps = calls.filter((call) => !/ (--list|true)$/.test(call));
+    const steps = calls.filter((call) => !call.endsWith(' --list'));
     expect(steps).toEqual([...new Set(steps)]);
-    expect(rest).toMatchObject({ status: 0, shortFlags: [''], lastLine: '6 passed, 0 failed' });
+    expect(rest).toMatchObject({ status: 0, shortFlags: [''], lastLine: '3 passed, 0 failed' });
     expect(rest.commandForFailed).toBeUndefined();
-  });
-
-  it('runs a new slow file on Node 20 too, unless it is a search', () => {
-    const [call] = build('.ci/release slow-node-20').calls;
-    expect(call).toMatch(
-      /^with-node 20 .* slow-sharing test\/integration\/new.slow.test.ts --output/,
-    );
   });
 
   it.each(['deploy', 'holds', 'brand-new'])(
@@ -209,16 +198,6 @@ describe('the release build', () => {
     expect(build('.ci/release holds proof', { FAIL: 'holds' })).toMatchObject({ status: 1, calls });
   });
 
-  it.each([24, 26])('runs the fast tests on Node %i, and demands their report', (version) => {
-    const command = `.ci/release test-node-${version}`;
-    const { status, calls } = build(command);
-    const fastTests = expect.stringMatching(
-      new RegExp(`^with-node ${version} .* --project alone --project sharing `),
-    );
-    expect({ status, calls }).toEqual({ status: 0, calls: [fastTests] });
-    expect(build(command, { SILENT: calls[0] ?? '' }).status).toBe(1);
-  });
-
   it('runs the tests whose reports the check of planted bugs reads', () => {
     const { calls } = build('.ci/release planted');
     expect(calls).toEqual(['npm test', SLOW, 'compatibility', 'planted']);
@@ -250,7 +229,7 @@ describe('the release build', () => {
       const { calls } = build('.ci/release');
       return calls
         .slice(calls.findIndex((call) => call.startsWith(BENCH)))
-        .filter((call) => !call.startsWith(BENCH) && !/^(sweep|.* true)$/.test(call));
+        .filter((call) => !call.startsWith(BENCH) && call !== 'sweep');
     };
     expect(besideBenchmarks()).toEqual([]);
     changeRelease('side_by_side testing preparing', 'side_by_side testing full_size');
@@ -259,7 +238,7 @@ describe('the release build', () => {
 
   it('lists its parts', () => {
     const { output, calls } = build('.ci/release --list');
-    expect(output.split('\n')).toEqual(expect.arrayContaining(['slow-node-20', ...CHECKS]));
+    expect(output.split('\n')).toEqual(expect.arrayContaining(['slow', ...CHECKS]));
     expect(calls).toEqual([]);
   });
 

@@ -121,15 +121,15 @@ async function createTables(
   client.destroy();
 }
 
-/** The example as a module for Node 20, with tables and a console of its own. */
+/** The example as a module, with tables and a console of its own. */
 async function runnable({ name, text, language }: Example, index: number): Promise<string> {
   // Others may be using the port that readers are told.
   const program = text.replace(TABLE, `$1${index}`).replace('port: 8000', 'port: 0');
   const start = `const console = consoleOf(${JSON.stringify(name)});`;
-  // Node 20 knows neither types nor `await using`, so what is called JavaScript has none.
+  // What is called JavaScript must run as it is.
   if (language === 'js') return `${start}${program}`;
   const tsconfigRaw = { compilerOptions: { experimentalDecorators: true } };
-  const { code } = await transform(program, { loader: 'ts', target: 'node20', tsconfigRaw });
+  const { code } = await transform(program, { loader: 'ts', target: 'node26', tsconfigRaw });
   return `${start}${code}`;
 }
 

@@ -50,7 +50,7 @@ export function loadRelease(commit: string): LoadedRelease {
     bundle: true,
     packages: 'external',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'error',
   });
   return { ...createRequire(outfile)(outfile), version };

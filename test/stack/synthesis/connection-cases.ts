@@ -29,7 +29,7 @@ export function functionIn(
   return new LambdaFunction(stack, id, {
     code,
     handler: 'index.handler',
-    runtime: Runtime.NODEJS_24_X,
+    runtime: Runtime.NODEJS_26_X,
     memorySize: 256,
     ...options,
   });
@@ -77,7 +77,7 @@ function describeOtherPlaces(): void {
       const app = createApp();
       const [data, site] = [new Stack(app, 'Data'), new Stack(app, 'Site')];
       const server = new WebFunction(site, 'Server', {
-        runtime: WebFunctionRuntime.NODEJS_24_X,
+        runtime: WebFunctionRuntime.NODEJS_26_X,
         code: WebFunctionCode.fromBucket(Bucket.fromBucketName(site, 'Code', 'code'), 'server.zip'),
         defaultEndpointAuth: WebFunctionAuthType.IAM_AUTH,
         environment: { OWN: 'kept' },

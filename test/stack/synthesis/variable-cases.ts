@@ -21,7 +21,7 @@ type Build = (stack: Stack, holdfast: Holdfast) => unknown;
 
 const STAGING = { HOLDFAST_NAMESPACE: 'staging' };
 const FUNCTION = {
-  runtime: Runtime.NODEJS_24_X,
+  runtime: Runtime.NODEJS_26_X,
   handler: 'index.handler',
   code: Code.fromInline('// empty'),
   memorySize: 256,
@@ -39,7 +39,7 @@ const PROGRAMS = {
     }),
   'web function': (stack: Stack, environment: Variables) =>
     new WebFunction(stack, 'Work', {
-      runtime: WebFunctionRuntime.NODEJS_24_X,
+      runtime: WebFunctionRuntime.NODEJS_26_X,
       code: WebFunctionCode.fromBucket(
         new Bucket(stack, 'Code', { versioned: true }) as IBucket,
         'work.zip',

@@ -76,6 +76,10 @@ describe('VirtualClock', () => {
     await expect(clock.run(failing)).rejects.toThrow('as planned');
   });
 
+  test('waits for a Blob, which Node reads without a timer', async () => {
+    expect(await new VirtualClock().run(new Response(new Blob(['a'])).text())).toBe('a');
+  });
+
   test('reports that a promise can never settle if no timer is left', async () => {
     const clock = new VirtualClock();
     await expect(clock.run(new Promise(() => {}))).rejects.toThrow('no timers left');

@@ -7,8 +7,6 @@ const DEFAULTS: Variables = {
   AWS_CONFIG_FILE: devNull,
   AWS_SHARED_CREDENTIALS_FILE: devNull,
   AWS_EC2_METADATA_DISABLED: 'true',
-  // On Node 20, this notice would fill the output in each report.
-  AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true',
 };
 
 /** Returns the variables of the function under test, which inherits none from the test's process. */

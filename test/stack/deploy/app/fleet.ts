@@ -15,7 +15,7 @@ const coordination = new Holdfast(stack, 'Holdfast', {
 });
 
 function createFunction(handler: string, id = handler): NodejsFunction {
-  const common = { runtime: Runtime.NODEJS_24_X, memorySize: 256, timeout: Duration.minutes(1) };
+  const common = { runtime: Runtime.NODEJS_26_X, memorySize: 256, timeout: Duration.minutes(1) };
   const entry = handler === 'client' ? 'app/client.ts' : 'app/functions.ts';
   return new NodejsFunction(stack, id, { entry, handler, ...common });
 }

@@ -19,7 +19,7 @@ const coordination = new Holdfast(data, 'Holdfast', {
 const service = new Stack(app, 'Service', { env: { region: 'us-east-1' } });
 
 function createFunction(handler: string): NodejsFunction {
-  const common = { runtime: Runtime.NODEJS_24_X, memorySize: 256, timeout: Duration.minutes(1) };
+  const common = { runtime: Runtime.NODEJS_26_X, memorySize: 256, timeout: Duration.minutes(1) };
   const entry = handler === 'client' ? 'app/client.ts' : 'app/functions.ts';
   return new NodejsFunction(service, handler, { entry, handler, ...common });
 }

@@ -14,7 +14,7 @@ const coordination = new Holdfast(stack, 'Holdfast', {
 const follower = new NodejsFunction(stack, 'follower', {
   entry: 'app/functions.ts',
   handler: 'follower',
-  runtime: Runtime.NODEJS_24_X,
+  runtime: Runtime.NODEJS_26_X,
   memorySize: 256,
   timeout: Duration.minutes(1),
 });

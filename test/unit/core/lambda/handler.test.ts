@@ -1,5 +1,6 @@
-import { createHook } from 'node:async_hooks';
-import { describe, expect, test } from 'vitest';
+import crypto from 'node:crypto';
+import { syncBuiltinESMExports } from 'node:module';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { adopt, barrier, exportHold } from '../../../../lib/api/recipes.ts';
 import { systemRandom } from '../../../../lib/core/util/random.ts';
 import type { Hold } from '../../../../lib/index.ts';
@@ -205,11 +206,14 @@ test('each invocation ends with an error of its own, and later errors keep their
 });
 
 test('no random id is drawn before it is needed', () => {
-  const requests: string[] = [];
-  const hook = createHook({ init: (_, type) => requests.push(type) }).enable();
+  const fill = vi.spyOn(crypto, 'randomFillSync');
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    fill.mockRestore();
+    syncBuiltinESMExports();
+  });
   const drawn = [systemRandom.id(), systemRandom.id()];
-  hook.disable();
-  expect(requests).toEqual(drawn.map(() => 'RANDOMBYTESREQUEST'));
+  expect(fill.mock.calls.map(([bytes]) => bytes.byteLength)).toEqual(drawn.map((id) => id.length));
 });
 
 guarantee(

@@ -365,7 +365,7 @@ describe('view() in a function, when no process sweeps', () => {
   });
 });
 
-// On Node 24.16, `AbortSignal.any` loses an abort if its source is collected before anybody looks.
+// On Node 26.8, `AbortSignal.any` loses an abort if its source is collected before anybody looks.
 test('a sweeper that is stopped during its turn stays stopped after a garbage collection', async () => {
   const stage = new GroupStage();
   const [member, follower] = await stage.processes('member', 'follower');

@@ -13,7 +13,7 @@ export interface Broker extends AsyncDisposable {
 const HOST = '127.0.0.1';
 
 /**
- * Starts a broker. Returns `undefined` if the optional peer `aedes` 1 is not installed. Processes
+ * Starts a broker. Returns `undefined` if the optional peer `aedes` is missing or older than 1. Processes
  * then find changes by polling.
  *
  * @throws HoldfastError `local-table-in-use` when the port is taken
