@@ -136,3 +136,23 @@ describe('what is stored', () => {
     expect(await send(post('k'), mustNotRun)).toEqual({ ...stored, headers });
   });
 });
+
+describe('a body that a middleware has transformed', () => {
+  test('is compared by what its collections hold', async () => {
+    class Search {
+      declare query: URLSearchParams;
+    }
+    const body = (query: string) =>
+      Object.assign(new Search(), { query: new URLSearchParams(query) });
+    expect(await digest(body('a=1'))).toEqual(await digest(body('a=1')));
+    expect(await digest(body('a=1'))).not.toEqual(await digest(body('a=2')));
+  });
+
+  test('is refused if it has private fields', async () => {
+    class Money {
+      #cents = 1;
+      format = () => `${this.#cents}`;
+    }
+    await expect(digest({ amount: new Money() })).rejects.toThrow(/private fields.*`fingerprint`/);
+  });
+});

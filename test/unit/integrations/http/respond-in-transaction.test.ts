@@ -22,6 +22,22 @@ async function sell(tx: Transaction, count = 1): Promise<number> {
 }
 
 describe('respondInTransaction', () => {
+  test("doesn't write an item of other code that the work only reads", async () => {
+    const { send, table } = openShop();
+    const address = { table: 'shop', key: { id: { S: 'tea' } } };
+    const item = { ...address.key, price: { N: '3' } };
+    await table.engine.write({ kind: 'put', ...address, item });
+    const { body } = await send(post('k'), async (tx) => {
+      const price = (await tx.get('shop', TEA))?.price;
+      tx.put('shop', { id: 'order', price });
+      return { statusCode: 201, body: `${price}` };
+    });
+    expect(body).toBe('3');
+    expect(await table.engine.get({ ...address, consistent: true })).toEqual(
+      expect.objectContaining({ item }),
+    );
+  });
+
   guarantee(
     'commits no write with a response of 400 or more',
     { without: 'http-error-response-commits' },

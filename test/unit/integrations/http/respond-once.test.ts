@@ -121,3 +121,16 @@ test('a plain once refuses a Response, in its types and with advice', async () =
   const all = Promise.all([generic(async () => 1), literal]);
   expect(await clock.run(all)).toEqual([1, { kind: 'paid' }]);
 });
+
+guarantee(
+  'a run that has failed binds its key to its request',
+  { without: 'http-failure-frees-the-payload' },
+  async (library) => {
+    const { send, start, clock } = setUp('respondOnce', library);
+    await send(post('k', '5'), counting(504));
+    await clock.advance(86_400_000);
+    const other = await start('second').send(post('k', '500'), counting());
+    const retry = await send(post('k', '5'), counting());
+    return other.statusCode === 422 && retry.statusCode === 201;
+  },
+);
