@@ -27,7 +27,12 @@ export function escaped(text: string): string {
 
 /** JSON for people, in which nothing is invisible or out of place. It stays the same JSON. */
 export function jsonLines(value: unknown): readonly string[] {
-  return JSON.stringify(value, null, 2).split('\n').map(escaped);
+  return JSON.stringify(value, listCollections, 2).split('\n').map(escaped);
+}
+
+/** A replacer for JSON, which would show a set or a map in a stored result as `{}`. */
+export function listCollections(_name: string, value: unknown): unknown {
+  return value instanceof Set || value instanceof Map ? [...value] : value;
 }
 
 /** Formats rows under a header. Put long or right-to-left text in the last column. */

@@ -3,6 +3,7 @@ import {
   columns,
   duration,
   formatFacts,
+  jsonLines,
   printable,
 } from '../../../../../tools/admin/format/text.ts';
 
@@ -72,4 +73,9 @@ describe('facts', () => {
       'Deleted as a function yes',
     ]);
   });
+});
+
+test('JSON lists the members of a set and the entries of a map', () => {
+  const lines = jsonLines({ ids: new Set([7]), prices: new Map([['tea', 3]]) });
+  expect(JSON.parse(lines.join(''))).toEqual({ ids: [7], prices: [['tea', 3]] });
 });
