@@ -56,6 +56,10 @@ const CONTROLS: Record<keyof typeof RULES, readonly [bug: MutantName, call: stri
     'wait-ignores-closing',
     'Latch.wait',
   ],
+  'after close(), a callback that keeps its hold gets what is free, and waits for nobody': [
+    'kept-callback-cannot-commit',
+    'Transactions.transact',
+  ],
   'a read that a handler leaves gets its answer, also after a freeze': [
     'read-ends-with-its-handler',
     'Names.resolve',

@@ -38,8 +38,13 @@ const AFTER_SIGNAL = {
 const READS =
   /^endings$|^Config\.(ready|get|valueFor|diff|readers)$|\.(isHeld|explain|holders|leader|remaining|waiting|resolve|list|history|status|view|follow|read|peek)$/;
 
-const isRead = (subject: Subject) =>
-  Object.entries(SUBJECTS).some(([name, each]) => each === subject && READS.test(name));
+/** These take a further hold, meet other processes, or start background work. `close()` ends them. */
+const ENDS_WITH_CLOSE =
+  /(?<!Claims)\.(tryAcquire|acquire|using|campaign|resize|use|shouldRun|cancel|atLeast|converged)$|^(once|Latch\.wait|\w*Barrier\.(arrive|enter|leave)|Config\.ready|Membership\.update)$/;
+
+const isAmong = (names: RegExp, subject: Subject) =>
+  Object.entries(SUBJECTS).some(([name, each]) => each === subject && names.test(name));
+const isRead = (subject: Subject) => isAmong(READS, subject);
 const always = () => true;
 const givesUp = ({ awaitsTable }: Subject) => awaitsTable !== 'always';
 const canWait = ({ occupy, supply }: Subject) => (occupy ?? supply) !== undefined;
@@ -77,6 +82,19 @@ async function giveUpMs(lib: Library, subject: Subject, callers: number): Promis
   const calls = Array.from({ length: callers }, (_, number) => trial.call({}, number));
   const outcomes = await trial.stage.run(Promise.all(calls), 600_000);
   return Math.max(...outcomes.map(({ ms }) => ms));
+}
+
+/** Makes the call in a callback that has a lock, `afterMs` after the start of `close()`. */
+function afterClose(trial: Trial, afterMs: number): Promise<Outcome> {
+  const { holdfast, sleep } = trial.context;
+  const closing = sleep(1_000).then(() => void holdfast.close());
+  return trial.end(
+    holdfast.lock('around').using(async () => {
+      await closing;
+      await sleep(afterMs);
+      return trial.call();
+    }),
+  );
 }
 
 /** Stores a value in one of `STORES`, and returns what another process finds. */
@@ -320,6 +338,20 @@ export const RULES = {
       const { holdfast } = trial.stage.process('next');
       const start = await subject.open({ ...trial.context, holdfast });
       await assert.doesNotReject(trial.stage.run(start({ timeoutMs: 0 }, 0)));
+    },
+  },
+
+  'after close(), a callback that keeps its hold gets what is free, and waits for nobody': {
+    appliesTo: (subject) => !subject.isLongRunning,
+    async check(lib, subject) {
+      // While `close()` waits, and after it has given up.
+      for (const afterMs of [0, 11_000]) {
+        const expected = isAmong(ENDS_WITH_CLOSE, subject) ? /^closed$/ : /^returned$/;
+        ends(await afterClose(await new Trial(lib).free(subject), afterMs), expected);
+        if (!canWait(subject)) continue;
+        const blocked = await new Trial(lib).blocked(subject);
+        ends(await afterClose(blocked, afterMs), /^closed$/, AT_ONCE_MS);
+      }
     },
   },
 

@@ -107,6 +107,13 @@ export const SCOPE_MUTANTS = [
     replace: 'false',
   },
   {
+    name: 'kept-callback-cannot-commit',
+    realBug: 'a charge that outlasts close() is not recorded, and the next holder charges again',
+    file: 'lib/core/scope/call.ts',
+    find: 'this.#ending.goesOnInCallback && around.some(this.host.keeps)',
+    replace: 'false',
+  },
+  {
     name: 'failed-call-keeps-listening',
     realBug: 'a call that fails at its start stays subscribed to the signal of its caller',
     file: 'lib/core/scope/call.ts',
