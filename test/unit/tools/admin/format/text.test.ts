@@ -75,7 +75,7 @@ describe('facts', () => {
   });
 });
 
-test('JSON lists the members of a set and the entries of a map', () => {
+it('JSON lists the members of a set and the entries of a map', () => {
   const lines = jsonLines({ ids: new Set([7]), prices: new Map([['tea', 3]]) });
   expect(JSON.parse(lines.join(''))).toEqual({ ids: [7], prices: [['tea', 3]] });
 });
