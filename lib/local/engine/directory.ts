@@ -17,7 +17,7 @@ const RECORD_TYPE = { offset: 6, max: 4 };
 
 /**
  * Returns the folder that has the store of `directory`, or will get it. The store deletes files with
- * names like its own, so it gets a subfolder. Releases up to 1.0.0-rc.23 stored in `directory` itself.
+ * names like its own, so it gets a subfolder. A store in `directory` itself stays there.
  */
 export function storeFolderOf(directory: string): string {
   return hasStore(listNames(directory)) ? directory : join(directory, SUBFOLDER);
