@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { isDeepStrictEqual } from 'node:util';
 import { OUTAGE_MAX_MS } from '../../lib/core/request/retry-loop.ts';
 import { DEFAULT_REQUEST_TIMEOUT_MS as REQUEST_MS } from '../../lib/core/runtime/options.ts';
 import type { Failure } from '../../lib/core/table/engine.ts';
@@ -105,14 +104,10 @@ export function roundTrip(lib: Library, store: string, value: unknown): Promise<
 
 /** Checks that a store keeps an unusual value, or refuses it with its path. */
 export async function checkValue(lib: Library, store: string, inner: unknown): Promise<void> {
-  // The function of `once` has run by then, so what it can't keep is converted as JSON does it.
-  const allowed = [{ inner }, ...(store === 'once' ? [JSON.parse(JSON.stringify({ inner }))] : [])];
+  // The function of `once` has run by then, so a function in its result is left out, and not refused.
+  const expected = store === 'once' && typeof inner === 'function' ? {} : { inner };
   await roundTrip(lib, store, { inner }).then(
-    (found) =>
-      assert.deepEqual(
-        found,
-        allowed.find((each) => isDeepStrictEqual(found, each)) ?? allowed.at(-1),
-      ),
+    (found) => assert.deepEqual(found, expected),
     (error) => assert.match(`${error.code}: ${error.message}`, /^invalid-argument: .*inner/),
   );
 }

@@ -13,7 +13,7 @@ const MINUTE_MS = 60_000;
 const work: WorkflowOptions['work'] = ({ sleep }, _, signal) => sleep(MINUTE_MS, signal);
 const edited = (find: string, replace: string) => applyEdit(PAGE, { find, replace });
 
-/** The retries of rc.8. */
+/** Too few retries, and none for a throttled function. */
 const FEW_RETRIES = edited('"MaxAttempts": 6 }', '"MaxAttempts": 3 }').replace(
   /.*TooMany.*\n/g,
   '',
@@ -42,7 +42,7 @@ describe('the iterations of a Map state', () => {
 
   test('keep to the limit', async () => expect(await mostScanning(PAGE)).toBe(10));
 
-  test("share one claim with rc.8's owner and scan", async () => {
+  test('share one claim with the execution as owner, and a scan without a lock', async () => {
     const page = withoutLock(edited('"$.claim.owner"', '"$$.Execution.Id"'));
     expect(await mostScanning(page)).toBe(25);
   });
@@ -72,7 +72,7 @@ describe('a scan of 45 seconds with a timeout of a minute, which crashes once,',
     expect(await results(PAGE)).toEqual(['succeeded after 2 starts']);
   });
 
-  test("can fail its execution with rc.9's interval", async () => {
+  test('can fail its execution with a short interval', async () => {
     captureWarnings();
     const page = edited('"IntervalSeconds": 70', '"IntervalSeconds": 20');
     expect(await results(page)).toContain('ScanFailed after 3 starts');
@@ -98,7 +98,7 @@ describe('a failed execution releases its claim, and its redrive', () => {
 
   test('waits for a new one', async () => expect(await redrive(PAGE)).toBe('succeeded'));
 
-  test('fails again if the last state always fails, as in rc.8', async () => {
+  test('fails again if the last state always fails', async () => {
     expect(await redrive(edited('restarts >= 10', 'true'))).toBe('ScanFailed');
   });
 });
@@ -126,11 +126,11 @@ describe('the function of a stopped execution', () => {
     expect(await mostScanning(PAGE, next, afterMs)).toBe(1);
   });
 
-  test("overlaps its redrive with rc.8's scan", async () => {
+  test('overlaps its redrive with a scan without a lock', async () => {
     expect(await mostScanning(withoutLock(PAGE), 'redrive')).toBe(2);
   });
 
-  test("overlaps another execution with rc.8's cleanUp", async () => {
+  test('overlaps another execution with a cleanUp that releases at once', async () => {
     const cleanUp =
       'holdfast.handler(({ detail }) => scans.release({ owner: detail.executionArn }))';
     const page = applyEdit(edited('"$.claim.owner"', '"$$.Execution.Id"'), {
@@ -166,7 +166,7 @@ describe('30 executions in an account with a concurrency of 10', () => {
 
   test('all succeed', async () => expect(await results(PAGE)).toEqual(['succeeded']));
 
-  test("fail with rc.8's retries", async () => {
+  test('fail with too few retries', async () => {
     expect(await results(FEW_RETRIES)).toContain('Lambda.TooManyRequestsException');
   });
 });
@@ -184,7 +184,7 @@ describe('in an outage of three minutes, a waiting execution', () => {
 
   test('keeps waiting', async () => expect(await result(PAGE)).toBe('succeeded'));
 
-  test("gives up with rc.8's retries", async () => {
+  test('gives up with too few retries', async () => {
     expect(await result(FEW_RETRIES)).toBe('StoreUnavailableError');
   });
 });

@@ -91,20 +91,6 @@ export function nameScenes(title: string, hold: Act<unknown>): Record<string, Sc
       hold,
       async (own) => (await inspectName(own, { scope: 'hosts', name: 'db' })) !== undefined,
     ),
-    // The claim keeps the end of a living claim, and must not take over one that has passed.
-    ...atBothAges(`shorten: false ${title}`, hold, async (own, cast) => {
-      const { stage } = cast;
-      const under = await own.lock('other').acquire({ leaseMs: 600_000 });
-      const reserve = () =>
-        hosts(own, cast).claim('db', { owner: 'holder', under, shorten: false });
-      // The holder's renewal can hide whether a write without a response was applied.
-      const entry = await reserve().catch((error) =>
-        error.code === 'outcome-unknown' ? reserve() : Promise.reject(error),
-      );
-      const seen = await hosts(stage.process('rival').holdfast, cast).resolve('db');
-      if (seen === undefined) throw new Error('claimed, but free');
-      return entry.hold?.id !== under.grant.id;
-    }),
   };
 }
 

@@ -37,6 +37,7 @@ const BUGS: readonly (readonly [MutantName, ThemeName, Check])[] = [
 const CAREFUL_BUGS: readonly (readonly [MutantName, Check, RegExp])[] = [
   ['background-call-keeps-the-lock', 'promptness', /has not settled/],
   ['throw-waits-for-its-calls', 'promptness', /has not settled/],
+  ['first-pause-is-the-longest', 'promptness', /nor started again/],
   ['background-call-keeps-the-lock', 'handover', /still has/],
   ['waiter-sleeps-beside-a-free-lock', 'handover', /still waits/],
   ['background-call-keeps-the-lock', 'warning', /is still in use/],

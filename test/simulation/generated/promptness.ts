@@ -12,6 +12,8 @@ import type { Verdict } from './verdict.ts';
 const PROMPT_MS = 100;
 /** The longest pause between two polls of a waiter in the queue. */
 const POLL_MS_MAX = 1_000;
+/** The manual's pauses before a function that has thrown starts again. */
+const RESTART = { firstMs: 1_000, longestMs: 30_000 };
 const DEFAULT_LEASE_MS = 15_000;
 /** The manual gives a waiter this long after the end of a lease. */
 const TAKEOVER_MS = 5_000;
@@ -52,6 +54,7 @@ export class Promptness {
   /** By row, and by the id of a grant, which callers in one process share and pass on. */
   readonly #usages = new Map<string, Usage>();
   readonly #waiting = new Map<Span, Resource>();
+  readonly #throws = new Map<Span, number>();
   readonly #viewers = new Set<Instance>();
 
   constructor(world: World) {
@@ -114,6 +117,7 @@ export class Promptness {
         const untilMs = verdict.nowMs + CLOSE_TIMEOUT_MS + leaseMs + TAKEOVER_MS;
         for (const usage of usages) usage.staysUntilMs = Math.max(usage.staysUntilMs, untilMs);
       });
+      if (mayRestart) this.#checkRestart(span, held);
       throw error;
     } finally {
       count(-1);
@@ -129,6 +133,26 @@ export class Promptness {
         }
       });
     }
+  }
+
+  /** A `lead` whose function has thrown pauses, and then ends, or starts that function again. */
+  #checkRestart(span: Span, { tenures }: Held): void {
+    const { verdict } = this.#world;
+    const throws = (this.#throws.get(span) ?? 0) + 1;
+    this.#throws.set(span, throws);
+    const pauseMs = Math.min(RESTART.firstMs * 2 ** (throws - 1), RESTART.longestMs);
+    this.#world.after(0, () => {
+      for (const { claim } of tenures) {
+        const usage = this.#usage(claim.row);
+        const isIdle = usage.watchIdle();
+        const staysMs = Math.max(0, usage.staysUntilMs - verdict.nowMs);
+        this.#world.after(staysMs + pauseMs + POLL_MS_MAX + PROMPT_MS, () => {
+          if (span.endedAtMs !== NEVER || !isIdle()) return;
+          const what = `lead of ${span.instance.host.label} has neither settled nor started again`;
+          verdict.fail('promptness', `${what}, after a pause of ${pauseMs} ms`);
+        });
+      }
+    });
   }
 
   #checkReleased({ claim: { row, resource }, hold, label }: Tenure): void {

@@ -76,11 +76,10 @@ test.each([
   expect(await run('Rollout guard')).toMatch(expected);
 });
 
-test.each<[(string | undefined)[], RegExp]>([
-  [['Shop/Holdfast', undefined], /^holds/],
-  [['Shop/Holdfast'], /^broken: .* in vain for the event no-origin/],
-  [[undefined], /^broken: .* in vain for the event own-origin/],
-  [['Shop/Holdfast', undefined, 'OtherShop/Holdfast'], /^broken: .* another table's event/],
+test.each<[string[], RegExp]>([
+  [['Shop/Holdfast'], /^holds/],
+  [[], /^broken: .* in vain for the event own-origin/],
+  [['Shop/Holdfast', 'OtherShop/Holdfast'], /^broken: .* another table's event/],
 ])('Origins, if the rule passes %j: %s', async (origins, expected) => {
   const { deployment, run } = setUp();
   const received = new Set<string>([WATCHED.first]);

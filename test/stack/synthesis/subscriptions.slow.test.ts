@@ -103,13 +103,10 @@ describe('tables on one bus', () => {
     return heardIn(stack, ...details).map((detail) => Reflect.get(detail, 'origin'));
   }
 
-  test.each(['supplied', 'created'] as const)(
-    "that is %s don't get each other's events, but get those without an origin",
-    (bus) => {
-      expect(hear({}, bus)).toEqual([ofShop.origin, undefined]);
-      expect(hear({ namespaces: ['shop'] }, bus)).toEqual([ofShop.origin, undefined]);
-    },
-  );
+  test.each(['supplied', 'created'] as const)("that is %s don't get each other's events", (bus) => {
+    expect(hear({}, bus)).toEqual([ofShop.origin]);
+    expect(hear({ namespaces: ['shop'] }, bus)).toEqual([ofShop.origin]);
+  });
 
   test.each<[PatternOptions['namespaces']]>([[['shop', 'billing']], ['all'], [['billing']]])(
     'must be named by a subscription to the namespaces %j',
@@ -121,10 +118,7 @@ describe('tables on one bus', () => {
   test('are heard as origins says', () => {
     const namespaces = ['shop', 'billing'];
     expect(hear({ namespaces, origins: 'all' })).toHaveLength(3);
-    expect(hear({ namespaces, origins: [ofBilling.origin] })).toEqual([
-      ofBilling.origin,
-      undefined,
-    ]);
+    expect(hear({ namespaces, origins: [ofBilling.origin] })).toEqual([ofBilling.origin]);
   });
 
   test('are named by their origins, and not by their constructs', () => {

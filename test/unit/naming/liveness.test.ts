@@ -3,10 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { Call } from '../../support/stage/call.ts';
-import { isForSession } from '../../support/stage/request-name.ts';
 import { Stage } from '../../support/stage/stage.ts';
-
-const HOUR_MS = 3_600_000;
 
 async function begin(library: Library) {
   const stage = new Stage(library);
@@ -83,55 +80,6 @@ guarantee(
   },
 );
 
-guarantee(
-  'a claim that inherits an upgraded hold stores its new token',
-  { without: 'name-keeps-the-old-token' },
-  async (library) => {
-    const { stage, a, hosts, reading } = await beginReading(library);
-    const writing = await stage.run(reading.tryUpgrade());
-    const claim = hosts(a).claim('db', { owner: 'a', leaseMs: 5_000, shorten: false });
-    return (await stage.run(claim)).hold?.token === writing?.token;
-  },
-);
-
-guarantee(
-  "a claim with shorten: false doesn't succeed under a dead hold that it can't check",
-  { without: 'name-tied-to-an-unchecked-hold' },
-  async (library) => {
-    const { stage, a, b, hosts, isTaken } = await beginReading(library);
-    await stage.advance(30_000);
-    a.die();
-    await stage.advance(HOUR_MS);
-    const under = await stage.run(b.holdfast.lock('other').acquire());
-    b.network.onEvery({ kind: 'reject', reason: 'throttled' }, isForSession);
-    const claim = new Call(hosts(b).claim('db', { owner: 'a', under, shorten: false }));
-    await stage.until(() => claim.isOver);
-    if (claim.error === undefined) return isTaken();
-    expect(claim.error).toMatchObject({ code: 'store-unavailable' });
-    return true;
-  },
-);
-
-guarantee(
-  "a claim with shorten: false learns the table's time before it inherits a lease",
-  { without: 'name-inherits-an-unchecked-lease' },
-  async (library) => {
-    const { stage, a, b, hosts, isTaken } = await begin(library);
-    await stage.run(hosts(a).claim('db', { owner: 'a', leaseMs: 5_000 }));
-    await stage.advance(HOUR_MS);
-    const under = await stage.run(b.holdfast.lock('it').acquire({ leaseMs: 600_000 }));
-    await stage.advance(70_000);
-    stage.dated = false;
-    // Long enough to forget the time that a verification of the hold has brought.
-    await stage.advance(70_000);
-    const claim = hosts(b).claim('db', { owner: 'a', under, shorten: false });
-    await stage.advance(12);
-    stage.dated = true;
-    await stage.run(claim);
-    return isTaken();
-  },
-);
-
 for (const lookUp of ['resolve', 'list'] as const) {
   for (const change of ['confirmed', 'moved'] as const) {
     guarantee(
@@ -153,18 +101,6 @@ for (const lookUp of ['resolve', 'list'] as const) {
     );
   }
 }
-
-test('a claim with shorten: false outlasts brief throttling of a living session', async () => {
-  const { stage, b, hosts } = await beginReading(await loadLibrary());
-  await stage.advance(30_000);
-  const throttling = b.network.onEvery({ kind: 'reject', reason: 'throttled' }, isForSession);
-  stage.clock.startTimer(2_000, () => throttling.end());
-  const entry = await stage.run(
-    hosts(b).claim('db', { owner: 'a', leaseMs: 5_000, shorten: false }),
-  );
-  expect(throttling.hit).toBe(true);
-  expect(entry).toMatchObject({ expiresAt: undefined, hold: { name: 'it' } });
-});
 
 describe('a lookup of a name whose hold ended long ago', () => {
   test.each(['release', 'death'])('reads the name once after a %s, on a far table', async (end) => {

@@ -10,7 +10,6 @@ type Terms = Omit<ClaimOptions, 'owner'>;
 const owner = 'ada';
 const SHORT = { leaseMs: 10_000 };
 const LONG = { leaseMs: 60_000 };
-const RESERVE = { ...SHORT, shorten: false };
 
 function setUp(library?: Library) {
   const stage = new TransactionStage(library);
@@ -69,61 +68,14 @@ describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
     expect([await isKeptAfter(30_000), await isKeptAfter(40_000)]).toEqual([true, false]);
   });
 
-  guarantee(
-    'with shorten: false does not tie a present right to another hold',
-    { without: 'name-shortened-by-a-hold' },
-    async (library) => {
-      for (const present of [{}, LONG, undefined]) {
-        const { [call]: claim, isKeptAfter, lock, stage } = setUp(library);
-        const first = await claim(present ?? { under: await lock('first') });
-        const under = await lock('second');
-        const second = await claim({ under, shorten: false });
-        await stage.run(under.release());
-        if (!(await isKeptAfter(30_000))) return false;
-        expect(second).toEqual(first);
-      }
-      return true;
-    },
-  );
-
-  test('with shorten: false leaves a name under its hold', async () => {
+  test("doesn't inherit the lease of a right that has ended with its hold", async () => {
     const { [call]: claim, isKeptAfter, lock, stage } = setUp();
     const under = await lock('it');
-    await claim({ ...SHORT, under });
-    await claim({ under, shorten: false });
-    await claim(RESERVE);
-    expect(await isKeptAfter(30_000)).toBe(true);
+    await claim({ ...LONG, under });
     await stage.run(under.release());
-    expect(await isKeptAfter(0)).toBe(false);
-  });
-
-  test('with shorten: false and a hold still extends a lease', async () => {
-    const { [call]: claim, isKeptAfter, lock } = setUp();
     await claim(SHORT);
-    await claim({ ...LONG, under: await lock('it'), shorten: false });
-    expect([await isKeptAfter(30_000), await isKeptAfter(40_000)]).toEqual([true, false]);
+    expect([await isKeptAfter(5_000), await isKeptAfter(25_000)]).toEqual([true, false]);
   });
-
-  guarantee(
-    'with shorten: false replaces a right that has ended',
-    { without: { 'name-keeps-a-past-end': 'isKeptUnderHold' } },
-    async (library) => {
-      const { [call]: claim, isKeptAfter, lock, stage } = setUp(library);
-      await claim(SHORT);
-      await stage.advance(30_000);
-      const under = await lock('it');
-      await claim({ under, shorten: false });
-      const isKeptUnderHold = await isKeptAfter(0);
-      await stage.run(under.release());
-      // Otherwise the name has another owner by now.
-      if (isKeptUnderHold) await claim(RESERVE);
-      return {
-        isKeptUnderHold,
-        isKeptForLease: await isKeptAfter(5_000),
-        endsWithLease: !(await isKeptAfter(30_000)),
-      };
-    },
-  );
 
   test.each(['false', 0, null])('refuses shorten: %j', async (shorten) => {
     const refusal = { code: 'invalid-argument', argument: 'shorten' };

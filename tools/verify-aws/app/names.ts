@@ -13,7 +13,6 @@ export const WATCHED = {
   rollout: 'rolled-out',
   ownOrigin: 'own-origin',
   otherOrigin: 'other-origin',
-  noOrigin: 'no-origin',
 } as const;
 export const HOLDER_MEMORY_MB = 128;
 /** Some new accounts refuse a function with more, and Service Quotas doesn't show that limit. */

@@ -31,7 +31,6 @@ export interface ScheduleGap extends DueRange {
   readonly isUncertain?: true | undefined;
 }
 
-// 1.0.0-rc.22 never touches this row.
 export interface GapRow {
   readonly revision: number;
   /** Revision of the newest history that the row includes. */
@@ -127,7 +126,7 @@ function applyRun(
     const doubt = (mayGoOn(run) || isInDoubt(run)) && ({ isUncertain: true } as const);
     return [...others, { ...alone, reason: 'failed', at: endedAt, ...doubt }];
   }
-  // A retry's success may never be copied, as when 1.0.0-rc.22 serves it and the next 20 runs.
+  // A retry's success may never be copied, if no copy succeeds during the next 20 runs.
   const retried = isOpen(run) && gaps.find((gap) => includes(gap, dueAt));
   return retried ? [...others, { ...retried, ...alone, isUncertain: true }] : others;
 }

@@ -238,11 +238,11 @@ const RECORDS = {
     await work();
     return imports.release(key, { ...options, owner: id });
   }),
-  /** A sign-up is repeated after its confirmation, every other time without `shorten: false`. */
-  signUp: visiting(async ({ lib, holdfast, id, key, isSecond, note }, options) => {
+  /** A sign-up is repeated after its confirmation. */
+  signUp: visiting(async ({ lib, holdfast, id, key, note }, options) => {
     const users = lib.names(holdfast, 'users');
     const own = { ...options, owner: id };
-    const reservation = { ...own, leaseMs: 60_000, shorten: isSecond ? undefined : false };
+    const reservation = { ...own, leaseMs: 60_000 };
     note('reserves', await users.claim(key, reservation));
     note('confirms', await users.claim(key, own));
     note('reserves', await users.claim(key, reservation));
@@ -258,7 +258,7 @@ const RECORDS = {
     await holdDuring(under, visit, async () => {
       note('finds', await hosts.resolve(key, options));
       note('claims', await hosts.claim(key, { ...own, under }));
-      note('keeps', await hosts.claim(key, { ...own, leaseMs: 5_000, shorten: false }));
+      note('keeps', await hosts.claim(key, { ...own, leaseMs: 5_000 }));
       // Often past the entry's own lease, so that others have to check its session.
       for (let step = 0; step < 12; step += 1) await work();
       if (isSecond) await lock.end((await lock.explain(options)).holders[0]?.id ?? '', options);

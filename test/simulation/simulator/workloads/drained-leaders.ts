@@ -45,7 +45,7 @@ interface Server {
  * Servers run `lead` or `keep`, mostly without `onError`. Their work fails now and then, their
  * role loses its permissions for a while, and in the end an operator resigns for them or shuts them
  * down, during a step that can't be interrupted. Only that may end a call, and the hold must last
- * through the step. An earlier release competes with work that stops at once.
+ * through the step.
  */
 export class DrainedLeadersWorkload implements Workload {
   readonly #habits: Habits;
@@ -69,7 +69,7 @@ export class DrainedLeadersWorkload implements Workload {
         client,
         world,
         name: `${client.name}.${client.incarnation}.${number}`,
-        failuresLeft: client.isPrevious ? 0 : client.random.integer(0, 2),
+        failuresLeft: client.random.integer(0, 2),
         stopMs: 0,
         isDenied: false,
         hasRun: false,
@@ -104,7 +104,7 @@ export class DrainedLeadersWorkload implements Workload {
       mode: 'service',
       requestTimeoutMs: world.faultProfile.hasSlowPeriods ? undefined : requestTimeoutMs,
     });
-    const options = { leaseMs, ...(!client.isPrevious && random.chance(0.3) && { onError() {} }) };
+    const options = { leaseMs, ...(random.chance(0.3) && { onError() {} }) };
     const body = (hold: Hold) => this.#work(hold, server);
     const call =
       this.#call === 'lead'
@@ -120,9 +120,9 @@ export class DrainedLeadersWorkload implements Workload {
 
   /** Plays the operator: perhaps a faulty policy, perhaps a resignation, and then the shutdown. */
   async #operate(holdfast: Holdfast, server: Server): Promise<void> {
-    const { clock, random, isPrevious } = server.client;
+    const { clock, random } = server.client;
     await sleep(clock, random.between(0, 40_000));
-    if (!isPrevious && server.hasRun && random.chance(0.5)) {
+    if (server.hasRun && random.chance(0.5)) {
       this.#traffic.denials += 1;
       server.isDenied = true;
       await sleep(clock, random.between(0, 40_000));
@@ -130,14 +130,14 @@ export class DrainedLeadersWorkload implements Workload {
       await sleep(clock, random.between(0, 20_000));
     }
     const { run } = server;
-    if (!isPrevious && this.#call === 'lead' && run?.claim.observe() && random.chance(0.5)) {
+    if (this.#call === 'lead' && run?.claim.observe() && random.chance(0.5)) {
       this.#traffic.resignations += 1;
       server.isDrained = true;
       server.stopMs = random.between(0, SHORT_STOP_MS);
       await run.hold.release();
       await sleep(clock, random.between(0, 20_000));
     }
-    if (!isPrevious) server.stopMs = random.pick([0, LONG_STOP_MS, LONG_STOP_MS]);
+    server.stopMs = random.pick([0, LONG_STOP_MS, LONG_STOP_MS]);
     server.closedAtMs = clock.monotonicMs();
     await holdfast.close();
   }
@@ -187,11 +187,11 @@ export class DrainedLeadersWorkload implements Workload {
     }
   }
 
-  #noteEnd({ name, client, hasRun, isDrained, closedAtMs }: Server, end: unknown): void {
+  #noteEnd({ name, hasRun, isDrained, closedAtMs }: Server, end: unknown): void {
     const wasStopped = isDrained || closedAtMs !== undefined;
     if (wasStopped && (end === 'returned' || end === BAD_BATCH)) return;
-    // An outage ends the call if the table has never answered, and in some earlier releases.
-    if (isHoldfastError(end, 'store-unavailable') && (!hasRun || client.isPrevious)) return;
+    // An outage ends the call if the table has never answered.
+    if (isHoldfastError(end, 'store-unavailable') && !hasRun) return;
     this.#violate('ended', `the call of ${name} has ended: ${end}`);
   }
 

@@ -84,10 +84,8 @@ export class QuotaWorkload implements Workload {
     return { ...this.#endings.counts, uses: this.#uses.length };
   }
 
-  #drawOptions({ random }: SimulatedClient, world: World): QuotaOptions {
-    // The last release doesn't look for other limits, so a mixed fleet keeps its limit.
-    const isMixed = world.clients.some(({ release }) => release !== 'current');
-    if (!this.#changesLimit || isMixed) return this.#options;
+  #drawOptions({ random }: SimulatedClient): QuotaOptions {
+    if (!this.#changesLimit) return this.#options;
     const { limit, perMs, concurrency } = this.#options;
     const part = random.pick([0.3, 0.8, 1]);
     const lowered = concurrency && Math.ceil(part * concurrency);
@@ -96,7 +94,7 @@ export class QuotaWorkload implements Workload {
 
   async #spend(client: SimulatedClient, world: World, holdfast: Holdfast, signal: AbortSignal) {
     const { name, clock, random } = client;
-    const options = this.#drawOptions(client, world);
+    const options = this.#drawOptions(client);
     const budget = quota(holdfast, 'api', options);
     const largest = Math.min(options.limit, this.#sizes.get(name) ?? 1);
     while (!signal.aborted) {

@@ -22,6 +22,7 @@ export class RetriedScheduleChecker {
   readonly #executed = new Set<string>();
   /** Each call has an author of its own, which its request shows. */
   readonly #calls = new Map<string, RetryCall & { isCovered: boolean; hasStored?: true }>();
+  readonly #skips: NonNullable<Run['skipped']>[] = [];
   #row: Schedule | undefined;
   #pausedSince = Infinity;
   #violation: Verdict | undefined;
@@ -68,6 +69,7 @@ export class RetriedScheduleChecker {
     for (const run of row.runs) {
       const id = idOf(run);
       const isNew = !this.#recorded.has(id);
+      if (isNew && run.skipped) this.#skips.push(run.skipped);
       if (isNew && run.token < 0) this.#onRequest(run);
       else if (isNew) this.#onStart(run);
       this.#recorded.add(id);
@@ -101,8 +103,9 @@ export class RetriedScheduleChecker {
 
   #isEntitled({ dueAt, force, again }: RetryCall): boolean {
     const last = this.#latest.get(dueAt);
-    // A skipped time needs no option. If its own run starts after all, `#onStart` reports that.
-    if (last === undefined) return true;
+    // A time that has had no run needs no option if the schedule has yet to reach it, or has skipped it.
+    const isSkipped = this.#skips.some(({ from, to }) => from <= dueAt && dueAt <= to);
+    if (last === undefined) return force || isSkipped || dueAt > (this.#row?.upTo ?? -Infinity);
     const isInHistory = this.#row?.runs.map(idOf).includes(idOf(last));
     if (last.outcome === 'succeeded') return isInHistory ? again : force;
     return last.outcome === 'failed' || ((hasEnded(last) || !isInHistory) && force);

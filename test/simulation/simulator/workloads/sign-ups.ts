@@ -54,9 +54,7 @@ export class SignUpsWorkload implements Workload {
     const name = `name-${round}-${random.integer(1, 3)}`;
     const { name: owner } = client;
     const meta = { profile: owner };
-    // The last release keeps a name and its data only if it is told to.
-    const care = client.release === 'current' ? {} : { shorten: false, meta };
-    const terms = random.chance(0.2) ? { meta } : { leaseMs: random.pick(LEASES_MS), ...care };
+    const terms = random.chance(0.2) ? { meta } : { leaseMs: random.pick(LEASES_MS) };
     const before = this.#promised.get(name);
     try {
       const entry = await names(holdfast, 'users').claim(name, { owner, ...terms });
