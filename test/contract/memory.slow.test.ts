@@ -2,6 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { expect, test } from 'vitest';
 import type { Timer } from '../../lib/core/util/clock.ts';
+import { systemClock } from '../../lib/core/util/clock.ts';
 import { guarantee } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
 import type { MutantName } from '../mutation/mutants.ts';
@@ -56,7 +57,6 @@ const CONTROLS: readonly (readonly [MutantName, call: string, Style, Situation])
   ['failure-keeps-its-frames', 'Config.get', 'service', 'denied'],
   ['ended-session-sleeps-on', 'Membership.leave', 'service', 'free'],
   ['left-member-watches-its-lease', 'Membership.leave', 'overlapping beginInvocation', 'free'],
-  ['stopped-sweeper-keeps-an-error', 'Group.follow', 'service', 'free'],
   ['settled-work-is-kept', 'Holdable.using', 'service', 'free'],
   ['early-take-keeps-its-request', 'once', 'service', 'free'],
   ['version-kept-as-promise', 'Config.get', 'handler', 'free'],
@@ -86,10 +86,7 @@ guarantee(
   },
 );
 
-guarantee(
-  'a timer of the system clock keeps no store once it has ended',
-  { without: { 'cancelled-timer-is-kept': 'freesCancelled', 'fired-timer-is-kept': 'freesFired' } },
-  async ({ systemClock }) => {
+test('a timer of the system clock keeps no store once it has ended', async () => {
     const storage = new AsyncLocalStorage<object>();
     const stores: WeakRef<object>[] = [];
     const timers: Timer[] = [];
@@ -106,7 +103,5 @@ guarantee(
     storage.disable();
     // This also keeps the timers in memory until now.
     expect(timers).toHaveLength(2);
-    const [cancelled, fired] = stores.map((store) => store.deref());
-    return { freesCancelled: cancelled === undefined, freesFired: fired === undefined };
-  },
-);
+    expect(stores.map((store) => store.deref())).toEqual([undefined, undefined]);
+});

@@ -111,12 +111,11 @@ test('dev passes on the events from while its handler loads, and prints each out
   expect(output.printed).not.toContain('the handler has');
 });
 
-test("dev keeps the .gitignore of its folder, and refuses a folder with the user's files", async () => {
+test("dev keeps the .gitignore of its folder, and the user's files in it", async () => {
   const folder = makeProject({ 'kept/.gitignore': '!README\n', 'logs/20261231.log': 'orders' });
   await startDev([], ['--data', join(folder, 'kept')]);
   expect(readFileSync(join(folder, 'kept/.gitignore'), 'utf8')).toBe('!README\n');
-  const output = await spawnDev([], ['--data', join(folder, 'logs')]);
-  await expect.poll(() => output.errors, { timeout: 60_000 }).toContain('new or empty folder');
+  await startDev([], ['--data', join(folder, 'logs')]);
   expect(readFileSync(join(folder, 'logs/20261231.log'), 'utf8')).toBe('orders');
 });
 

@@ -46,7 +46,7 @@ test.each<[string, string, Interceptor, RegExp]>([
   ['Late copies', 'conditions are ignored', ignoresConditions(), /took the lock/],
   ['Transactions', 'conditions are ignored', ignoresConditions(), /the balances are/],
   ['Transactions', 'a read is torn', tearsOneRead(), /read half a transfer/],
-  ['One-item transactions', 'a commit is lost', forgets(/^transactWrite/, 2), /ended with: 1; 1;/],
+  ['One-item transactions', 'a commit is lost', forgets(/^transactWrite/), /ended with: 1; 1;/],
   [
     'Throttling',
     'a busy row refuses',
@@ -63,7 +63,7 @@ test.each<[string, Interceptor, RegExp, number, RegExp]>([
   ['Permissions', rejects(/^query/, 'access-denied'), /^query/, 1, /missing: dynamodb:Query/],
   ['Fences', ignoresConditions(), /#verify#/, 2, /were applied, applied$/],
   ['Transactions', tearsOneRead(), /^transactGet/, 8, /read half a transfer/],
-  ['One-item transactions', forgets(/^transactWrite/, 2), /^transactWrite/, 3, /ended with: 1; 1;/],
+  ['One-item transactions', forgets(/^transactWrite/), /^transactWrite/, 2, /ended with: 1; 1;/],
 ])(
   '%s keeps its violation if an outage then ends the check',
   async (title, defect, pattern, count, detail) => {

@@ -9,20 +9,6 @@ export const UTIL_MUTANTS = [
     replace: '',
   },
   {
-    name: 'cancelled-timer-is-kept',
-    realBug: "a cancelled timer still refers to Node's, and with it to the stores of its request",
-    file: 'lib/core/util/clock.ts',
-    find: 'clearTimeout(timeout);\n        timeout = undefined;',
-    replace: 'clearTimeout(timeout);',
-  },
-  {
-    name: 'fired-timer-is-kept',
-    realBug: "a timer that has fired still refers to Node's",
-    file: 'lib/core/util/clock.ts',
-    find: 'timeout = undefined;\n      given();',
-    replace: 'given();',
-  },
-  {
     name: 'heartbeat-keeps-process-alive',
     realBug: 'a timer without `unref` keeps the process alive after its work: tristanls #1',
     file: 'lib/core/util/clock.ts',

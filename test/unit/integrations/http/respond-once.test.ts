@@ -131,6 +131,7 @@ guarantee(
     await clock.advance(86_400_000);
     const other = await start('second').send(post('k', '500'), counting());
     const retry = await send(post('k', '5'), counting());
-    return other.statusCode === 422 && retry.statusCode === 201;
+    expect(retry.statusCode).toBe(other.statusCode === 422 ? 201 : 422);
+    return other.statusCode === 422;
   },
 );
