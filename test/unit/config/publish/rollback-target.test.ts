@@ -39,6 +39,27 @@ guarantee(
     (await (await after(['good', 'bad', 1, 'bad'], library)).rollBack()) === 'good',
 );
 
+guarantee(
+  'a launch that fails again after a repair by hand is rolled back',
+  { without: 'second-launch-cannot-roll-back' },
+  async (library) =>
+    (await (await after(['off', 'on', 'off', 'on'], library)).rollBack()) === 'off',
+);
+
+guarantee(
+  'a rollback after the second repair by hand is refused',
+  { without: 'second-repair-is-rolled-back' },
+  async (library) => {
+    const { rollBack } = await after(['off', 'on', 'off', 'on', 'off'], library);
+    return library.isHoldfastError(await rollBack(), 'config-conflict');
+  },
+);
+
+test('a rollback is refused if the first of many switches is too far back to tell', async () => {
+  const { rollBack } = await after(Array.from({ length: 14 }, (_, n) => (n % 2 ? 'on' : 'off')));
+  expect(await rollBack()).toMatchObject({ code: 'config-conflict' });
+});
+
 test.each<[string, unknown[], unknown[]]>([
   ['a rollback', ['old', 'good', 'bad', 2], ['good', 'bad', 'old']],
   ['a repair by hand', ['good', 'bad', 'good'], ['good', 'bad']],
@@ -56,6 +77,8 @@ test.each<[string, unknown[], unknown[]]>([
 
 test.each<[string, unknown[], object]>([
   ['with `expectedVersion`', ['other', 'wanted', 1], { expectedVersion: 3 }],
+  ['of a third launch', ['wanted', 'on', 'wanted', 'on', 'wanted', 'on'], {}],
+  ['of a launch after a rollback and a repair', ['wanted', 'on', 1, 'on', 'wanted', 'on'], {}],
   ['of a deletion', ['wanted', undefined], {}],
   ['of a new version after a rollback', ['wanted', 'bad', 1, 'worse'], {}],
   ['of a rollback that has undone a rollback', ['wanted', 'bad', 1, 2], {}],
