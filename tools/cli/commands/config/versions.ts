@@ -1,7 +1,7 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import { chainOf } from '../../../../lib/config/chain.ts';
 import type { Config } from '../../../../lib/config/index.ts';
-import { standing } from '../../../../lib/config/rollout/rollout.ts';
+import { predecessorOf, standing } from '../../../../lib/config/rollout/rollout.ts';
 import { documentOf, NOTHING, type Version } from '../../../../lib/config/rows.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import type { CommandResult } from '../../terminal/result.ts';
@@ -40,4 +40,16 @@ export async function differences(
   };
   const changes = findChanges(...(await Promise.all([read(before), read(after)])));
   return { data: changes, text: formatChanges(changes).join('\n') };
+}
+
+/** Shows what a version has changed in the one that the fleet ran before it. */
+export async function changesOf(holdfast: Holdfast, name: string, number: number): Promise<string> {
+  const chain = chainOf(runtimeOf(holdfast), name);
+  // After a publication, this process has the head and both versions at hand.
+  const head = chain.poller.state?.head ?? (await chain.freshHead());
+  const after = await (head.version === number
+    ? chain.load(head, () => head)
+    : chain.findOrThrow(number, head));
+  const before = await chain.load(head, () => predecessorOf(after, head));
+  return formatChanges(findChanges(documentOf(before), documentOf(after))).join('\n');
 }
