@@ -3,6 +3,7 @@ import { type Config, config } from '../../../../lib/config/index.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { VirtualTable } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { collectUntilStable } from '../../../support/garbage.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
 
@@ -12,7 +13,11 @@ type Handler = (
   event: unknown,
   context: { getRemainingTimeInMillis(): number },
 ) => Promise<unknown>;
-type Start = (flag: Config<string>, holdfast: Holdfast) => Promise<Handler> | Handler;
+type Start = (
+  flag: Config<string>,
+  holdfast: Holdfast,
+  sleep: (durationMs: number) => Promise<unknown>,
+) => Promise<Handler> | Handler;
 
 function currentOf(flag: Config<string>): string {
   try {
@@ -30,8 +35,9 @@ async function deploy(start: Start, { library = { VirtualTable, config }, concur
   await clock.run(admin.publish('on'));
   const fn = table.function(
     'fn',
-    ({ holdfast }) => start(library.config(holdfast, 'flag', { fallback: 'fallback' }), holdfast),
-    { concurrency },
+    ({ holdfast, sleep }) =>
+      start(library.config(holdfast, 'flag', { fallback: 'fallback' }), holdfast, sleep),
+    { concurrency, timeoutMs: 60_000 },
   );
   const switchOff = () => clock.run(admin.publish('off')).then(() => clock.advance(60_000));
   const invoke = (event?: string) => clock.run(fn.invoke(event));
@@ -78,6 +84,57 @@ describe('in Lambda, `current`', () => {
       const first = await invoke();
       await switchOff();
       return `${first} ${await invoke()}` === 'on off';
+    },
+  );
+
+  for (const concurrency of [1, 4]) {
+    guarantee(
+      `accepts the read of middleware late in a long handler, with a concurrency of ${concurrency}`,
+      { without: 'read-of-middleware-expires' },
+      async (library) => {
+        const start: Start = (flag, holdfast, sleep) => {
+          const inner = holdfast.handler(() => sleep(40_000).then(() => currentOf(flag)));
+          return (event, context) => flag.get().then(() => inner(event, context));
+        };
+        const { invoke } = await deploy(start, { library, concurrency });
+        return `${await invoke()} ${await invoke()}` === 'on on';
+      },
+    );
+
+    guarantee(
+      `accepts one read for all records of a batch, with a concurrency of ${concurrency}`,
+      { without: { 'each-record-is-a-request': 'servesBatch' } },
+      async (library) => {
+        const start: Start = (flag, holdfast, sleep) => {
+          const inner = holdfast.handler(() => sleep(10_000).then(() => currentOf(flag)));
+          return async (event, context) => {
+            if (event === 'get') await flag.get();
+            const seen = new Set<string>();
+            for (let record = 0; record < 4; record += 1) seen.add(await inner(event, context));
+            return [...seen].join();
+          };
+        };
+        const { invoke } = await deploy(start, { library, concurrency });
+        return {
+          servesBatch: (await invoke('get')) === 'on',
+          refusesNextBatch: (await invoke()) === REFUSED,
+        };
+      },
+    );
+  }
+
+  guarantee(
+    "needs another read in Lambda's retry, which has the same request id",
+    { without: 'retry-is-the-same-request' },
+    async (library) => {
+      const start: Start = async (flag, holdfast, sleep) => {
+        const inner = await readingOnRequest(flag, holdfast, sleep);
+        return (event, context) => inner(event, Object.assign(context, { awsRequestId: 'same' }));
+      };
+      const { switchOff, invoke } = await deploy(start, { library });
+      await invoke('get');
+      await switchOff();
+      return (await invoke()) === REFUSED;
     },
   );
 
@@ -152,21 +209,91 @@ describe('in a service, `current`', () => {
   });
 
   guarantee(
-    'starts one read for an old value that nothing polls',
+    'polls from its first use on, and not before',
     { without: { 'unpolled-current-stays-old': 'followsChange' } },
     async (library) => {
       const { flag, server, stage, switchOff } = await begin(library, new Stage(library));
       await stage.run(flag.get());
-      await switchOff();
-      const before = server.sent.length;
+      server.sent.length = 0;
+      await stage.advance(30_000);
+      const isQuietBefore = server.sent.length === 0;
       for (let use = 0; use < 50; use += 1) expect(flag.current).toBe('on');
-      await stage.advance(1_000);
-      const followsChange = flag.current === 'off';
-      await stage.advance(3_600_000);
-      // The head and its version.
-      return { followsChange, readsOnce: server.sent.length - before <= 2 };
+      await stage.advance(600_000);
+      const pollsOnce = server.sent.length < 200;
+      await switchOff();
+      return { isQuietBefore, pollsOnce, followsChange: currentOf(flag) === 'off' };
     },
   );
+
+  guarantee(
+    'throws until the first poll if nothing has refreshed it for a minute',
+    { without: { 'first-use-gets-an-old-value': 'refusesOld' } },
+    async (library) => {
+      const { flag, stage, switchOff } = await begin(library, new Stage(library));
+      await stage.run(flag.get());
+      await switchOff();
+      await stage.advance(60_000);
+      const refusesOld = [currentOf(flag), currentOf(flag)].every((seen) => seen === REFUSED);
+      await stage.advance(1_000);
+      return { refusesOld, recovers: currentOf(flag) === 'off' };
+    },
+  );
+
+  test.each<[string, (flag: Config<string>) => unknown]>([
+    ['ready()', (flag) => flag.ready()],
+    ['get()', (flag) => flag.get()],
+    ['stop()', (flag) => flag.stop()],
+  ])('names ready() for an old value, and serves that in an outage after %s', async (_, act) => {
+    allowWarning('HOLDFAST_KEEPS_FAILING');
+    const { flag, server, stage } = await begin();
+    await stage.run(flag.get());
+    await stage.advance(86_400_000);
+    server.isCutOff = () => true;
+    expect(() => flag.current).toThrow('await ready()');
+    await stage.run(Promise.resolve(act(flag)));
+    expect(flag.current).toBe('on');
+  });
+
+  test('catches up at once with a head that another reader polls', async () => {
+    const { flag, server, stage, switchOff } = await begin();
+    await stage.run(flag.get());
+    await stage.run(config(server.holdfast, 'flag').ready());
+    await switchOff();
+    await stage.advance(120_000);
+    expect(currentOf(flag)).toBe(REFUSED);
+    await stage.advance(100);
+    expect(flag.current).toBe('off');
+  });
+
+  guarantee(
+    'ends the polls of an object that a request has made and dropped',
+    { without: 'polls-keep-a-dropped-reader' },
+    async (library) => {
+      const { server, stage } = await begin(library, new Stage(library));
+      const serve = async () => {
+        const flag = library.config(server.holdfast, 'flag');
+        await stage.run(flag.get());
+        expect(flag.current).toBe('on');
+        return new WeakRef(flag.reader.cache);
+      };
+      await collectUntilStable([await serve()]);
+      await stage.advance(10_000);
+      server.sent.length = 0;
+      await stage.advance(60_000);
+      return server.sent.length === 0;
+    },
+  );
+
+  test('ends the polls of its first use with stop()', async () => {
+    const { flag, server, stage, switchOff } = await begin();
+    await stage.run(flag.get());
+    void flag.current;
+    flag.stop();
+    server.sent.length = 0;
+    await switchOff();
+    await stage.advance(120_000);
+    expect([flag.current, server.sent]).toEqual(['on', []]);
+  });
 
   test('stays as it is after stop(), until the program reads again', async () => {
     const { flag, stage, switchOff } = await begin();

@@ -21,25 +21,36 @@ test('a service that has never read the group gets no answer', async () => {
 });
 
 guarantee(
-  'a pick among old members starts one read, and a pick among fresh ones none',
+  'the first pick starts to follow the group',
   { without: { 'balancer-keeps-old-members': 'findsNewMember' } },
   async (library) => {
     const { stage, old, client, images, servers } = await openService(library);
     await stage.run(images.view());
     client.sent.length = 0;
-    await stage.run(old.leave());
-    await stage.enters(stage.process('new'));
-    servers.owner(1);
-    await stage.advance(6_000);
+    await stage.advance(30_000);
     const sendsNothingEarly = client.sent.length === 0;
     for (let key = 0; key < 50; key += 1) servers.owner(key);
+    await stage.run(old.leave());
+    await stage.enters(stage.process('new'));
     await stage.advance(60_000);
-    const { length: requests } = client.sent;
-    return {
-      sendsNothingEarly,
-      findsNewMember: servers.owner(1).id === 'new',
-      readsOnce: requests < 5,
-    };
+    const pollsOnce = client.sent.filter((request) => request === 'read').length < 20;
+    return { sendsNothingEarly, pollsOnce, findsNewMember: servers.owner(1).id === 'new' };
+  },
+);
+
+guarantee(
+  'picks throw until the first poll if nothing has refreshed the members for a minute',
+  { without: { 'first-pick-gets-old-members': 'namesFollow' } },
+  async (library) => {
+    const { stage, old, images, servers } = await openService(library);
+    await stage.run(images.view());
+    await stage.run(old.leave());
+    await stage.enters(stage.process('new'));
+    await stage.advance(61_000);
+    const pick = () => servers.using(({ id }) => id).catch(String);
+    const namesFollow = (await stage.run(pick())).includes('await follow()');
+    await stage.advance(1_000);
+    return { namesFollow, recovers: (await stage.run(pick())) === 'new' };
   },
 );
 
@@ -102,4 +113,19 @@ test('without the wrapper, a pick throws after more time than an invocation can 
     'a',
   ]);
   expect(await invoke({ reads: false }, 3_600_000)).toBe('no-member');
+});
+
+test("one view() serves the picks for all records of an invocation's batch", async () => {
+  const { VirtualTable, group } = await loadLibrary();
+  const table = new VirtualTable();
+  await table.clock.run(group(table.process('a').holdfast, 'it').join({ id: 'a' }));
+  const upload = table.function('upload', ({ holdfast }) => {
+    const images = group(holdfast, 'it');
+    const forRecord = holdfast.handler(async () => images.balancer().owner(1).id);
+    return async (event, context) => {
+      await images.view();
+      return [await forRecord(event, context), await forRecord(event, context)];
+    };
+  });
+  expect(await table.clock.run(upload.invoke({}))).toEqual(['a', 'a']);
 });
