@@ -14,6 +14,7 @@ export * from '../../lib/api/recipes.ts';
 export * from '../../lib/api/schedule.ts';
 export * from '../../lib/api/sharing.ts';
 export * from '../../lib/config/index.ts';
+export { findUndoneEdits } from '../../lib/config/publish/edits.ts';
 export { decide, watchFront } from '../../lib/core/hold/decide.ts';
 export * as holdStatements from '../../lib/core/hold/row/statements.ts';
 export { proposeToken } from '../../lib/core/hold/row/tokens.ts';

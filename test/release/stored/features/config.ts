@@ -191,4 +191,20 @@ export const CONFIG = {
       expect(findUndoneEdits(edited, { payouts: false, uploads: 2 })).toEqual([]);
     },
   }),
+
+  'a document whose edits have removed a key and an element': feature({
+    since: 25,
+    async write({ library, start }) {
+      const providers = library.config(start('editor').holdfast, 'providers');
+      await providers.publish({ key: 'secret', names: ['a', 'c'] });
+      await providers.update(() => ({ names: ['a'] }));
+    },
+    async open({ library, holdfast }) {
+      const chain = chainOf(library.runtimeOf(holdfast), 'providers');
+      const edited = await chain.findOrThrow(2, await chain.freshHead());
+      expect(findUndoneEdits(edited, { key: 'secret', names: ['a'] })).toEqual([['key']]);
+      expect(findUndoneEdits(edited, { names: ['a', 'b', 'c'] })).toEqual([['names']]);
+      expect(findUndoneEdits(edited, { names: ['a', 'b'] })).toEqual([]);
+    },
+  }),
 };

@@ -1,0 +1,130 @@
+/** The record of edits, which both releases write and check. */
+import { join } from 'node:path';
+import * as fc from 'fast-check';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import type { Config } from '../../../lib/config/index.ts';
+import type { Version } from '../../../lib/config/rows.ts';
+import { startLocalTable } from '../../../lib/local/index.ts';
+import { expectRejection } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { propertySeed } from '../../support/runner/seed.ts';
+import { Stage } from '../../support/stage/stage.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
+import { command, load, RELEASED, TODAY } from './releases.ts';
+
+const today = await loadLibrary();
+const earlier = load(RELEASED, '', '/config');
+/** The check of the release's `config set`, which its package doesn't export. */
+const theirCheck: Pick<Library, 'findUndoneEdits'> = await import(
+  join(RELEASED, 'lib/config/publish/edits.ts')
+);
+
+// Few keys and values, so that a file often has what an edit has replaced.
+const scalars = fc.constantFrom(true, false, null, 1, 'a', 'b');
+const lists = fc.array(fc.oneof(scalars, fc.record({ on: fc.boolean() })), { maxLength: 3 });
+const members = fc.oneof(scalars, lists, fc.record({ on: scalars }, { requiredKeys: [] }));
+const documents = fc.record({ x: members, y: fc.boolean() }, { requiredKeys: [] });
+
+const STAGED = { rollout: { steps: [{ percent: 10, forMs: 600_000 }] } };
+const CHANGES = {
+  update: (ours, value) => ours.update(() => value),
+  'file by hand': async (ours, value) => {
+    const { version: expectedVersion } = await ours.get({ maxAgeMs: 0 });
+    await ours.publishFile(value, { expectedVersion }, () => {});
+  },
+  rollback: (ours) => ours.rollback({ to: 1 }),
+  'restored deletion': async (ours) => {
+    const { version } = await ours.get({ maxAgeMs: 0 });
+    await ours.delete();
+    await ours.rollback({ to: version });
+  },
+  'update after an abort': async (ours, value) => {
+    await ours.publish(value, STAGED);
+    await ours.rollout.abort();
+    await ours.update((stored) => ({ ...stored }));
+  },
+} satisfies Record<string, (ours: Config<object>, value: object) => Promise<unknown>>;
+
+/** Returns the newest version, as a release passes it to the check of a file. */
+async function baseOf(document: Config<object>): Promise<Version> {
+  await document.get({ maxAgeMs: 0 });
+  const stop = (base: Version) => {
+    throw Object.assign(new Error('only a look'), { base });
+  };
+  return (await document.publishFile({}, {}, stop).catch((error) => error)).base;
+}
+
+function checkHistories(library: Library, seed: number): Promise<void> {
+  allowWarning('HOLDFAST_ROLLBACK_UNCHANGED');
+  const steps = fc.tuple(fc.constantFrom(...Object.keys(CHANGES)), documents);
+  const property = fc.asyncProperty(
+    documents,
+    fc.array(steps, { minLength: 1, maxLength: 4 }),
+    fc.array(documents, { minLength: 10, maxLength: 10 }),
+    async (first, history, others) => {
+      const stage = new Stage(library);
+      const ours = library.config<object>(stage.process('today').holdfast, 'it');
+      const theirs = earlier.config(stage.process('earlier', { library: earlier }).holdfast, 'it');
+      const files = [first, ...history.map(([, value]) => value), ...others];
+      await stage.run(ours.publish(first));
+      for (const [change, value] of history) {
+        await stage.run<unknown>(CHANGES[change as keyof typeof CHANGES](ours, value));
+        const [ourBase, theirBase] = await stage.run(Promise.all([baseOf(ours), baseOf(theirs)]));
+        expect([theirs.version, theirs.current]).toEqual([ours.version, ours.current]);
+        for (const file of files) {
+          const isRefusedToday = library.findUndoneEdits(ourBase, file).length > 0;
+          if (!isRefusedToday || theirCheck.findUndoneEdits(theirBase, file).length > 0) continue;
+          throw new Error(`the release lets a file undo an edit: ${JSON.stringify(file)}`);
+        }
+      }
+      expect(await stage.run(theirs.history())).toEqual(await stage.run(ours.history()));
+    },
+  );
+  return fc.assert(property, { seed, numRuns: 300 });
+}
+
+describe('the latest release', { timeout: 120_000 }, () => {
+  test("reads every version of today's code, and refuses each file that today's code refuses", () =>
+    checkHistories(today, propertySeed()));
+
+  test('would let a file undo an edit if it took digests for values', async () => {
+    const bug = 'digests-pass-for-values';
+    const checking = checkHistories(await loadLibrary(bug), 1);
+    await expectRejection(
+      bug,
+      checking.catch(({ cause }) => Promise.reject(cause)),
+      'lets a file undo',
+    );
+  });
+
+  test("has its record converted by today's next edit", async () => {
+    const stage = new Stage();
+    const ours = today.config<object>(stage.process('today').holdfast, 'it');
+    const theirs = earlier.config(stage.process('earlier', { library: earlier }).holdfast, 'it');
+    await stage.run(theirs.publish({ password: 'secret', hosts: ['a', 'b', 'c'] }));
+    await stage.run(theirs.update(() => ({ hosts: ['a', 'c'] })));
+    expect(JSON.stringify(await stage.run(baseOf(ours)))).toContain('secret');
+    await stage.run(ours.update((value) => ({ ...value })));
+    const base = await stage.run(baseOf(ours));
+    expect(JSON.stringify(base)).not.toContain('secret');
+    const file = { password: 'secret', hosts: ['0', 'a', 'b', 'c'] };
+    expect(today.findUndoneEdits(base, file).flat().sort()).toEqual(['hosts', 'password']);
+  });
+
+  test("keeps today's edit on its command line, also after an edit of its own", async () => {
+    const local = await startLocalTable();
+    onTestFinished(() => local.stop());
+    const run = async (folder: string, line: string, file?: object) =>
+      (await command(folder, local, line.split(' '), JSON.stringify(file))).code;
+    const file = { uploads: 10, tag: 'v1' };
+    await run(TODAY, 'table create');
+    expect(await run(TODAY, 'config set limits', file)).toBe(0);
+    expect(await run(TODAY, 'config update limits uploads=0')).toBe(0);
+    expect(await run(RELEASED, 'config set limits', file)).toBe(1);
+    expect(await run(RELEASED, 'config update limits tag=v2')).toBe(0);
+    for (const folder of [RELEASED, TODAY]) {
+      expect(await run(folder, 'config set limits', { ...file, tag: 'v2' })).toBe(1);
+    }
+    expect(await run(RELEASED, 'config set limits --expect 3', file)).toBe(0);
+  });
+});
