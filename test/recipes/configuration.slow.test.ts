@@ -55,7 +55,7 @@ describe('the admin page', () => {
     expect(await save(older)).toEqual({ pages: 20, timeout: 30 });
     expect(await save(converting)).toEqual({ pages: 20, timeout: 30 });
     const readsOutput = { find: 'stored.get', replace: 'search.get' };
-    expect(await save(older, readsOutput)).toEqual({ pages: 20 });
+    await expect(save(older, readsOutput)).rejects.toThrow('timeout: the schema hides');
     expect(await save(converting, readsOutput)).toEqual({ pages: 20, timeout: 30_000 });
     expect(await save(older, { find: '...value, ', replace: '' })).toEqual({ pages: 20 });
   });

@@ -107,6 +107,39 @@ describe('an update', () => {
     expect(await refusalOf(admin.update((value) => ({ ...value, ...added })))).toMatch(outcome);
   });
 
+  const tenantsOf = (count: number) =>
+    Object.fromEntries(Array.from({ length: count }, (_, seats) => [`tenant-${seats}`, { seats }]));
+
+  guarantee(
+    'runs the schema a few times for hundreds of new keys',
+    { without: 'update-probes-every-key' },
+    async (library) => {
+      let runs = 0;
+      const tenant = z.object({ seats: z.number(), isBlocked: z.boolean().default(false) });
+      const count = (value: unknown) => {
+        runs += 1;
+        return value;
+      };
+      const schema = z.preprocess(count, z.record(z.string(), tenant));
+      const { stage, admin } = begin(library, { schema });
+      await stage.run(admin.update(() => tenantsOf(500)));
+      return runs <= 20;
+    },
+  );
+
+  guarantee(
+    'finds one misspelled key among many keys that the schema renames',
+    { without: 'probes-go-to-one-name' },
+    async (library) => {
+      const tenant = z.object({ seats: z.number() }).transform(({ seats }) => ({ size: seats }));
+      const { admin, refusalOf } = begin(library, { schema: z.record(z.string(), tenant) });
+      const tenants = { ...tenantsOf(500), last: { seats: 1, isBloked: true } };
+      return /last\.isBloked: the schema ignores/.test(
+        await refusalOf(admin.update(() => tenants)),
+      );
+    },
+  );
+
   const [plain, explained] = [{ block: 'a' }, { block: 'b', comment: 'a crawler' }];
   test.each([
     ['removes the first rule', [explained], /^$/],
@@ -148,6 +181,81 @@ describe('an update', () => {
     const { admin, refusalOf } = begin();
     const options = { expectedVersion: 7, note: 'from a form' };
     expect(await refusalOf(admin.update(switchOff, options))).toContain('Pass it to publish()');
+  });
+});
+
+describe('an edit of the value of get()', () => {
+  const rule = z.object({ block: z.string() });
+  const schema = z.object({
+    pool: z.number(),
+    banner: z.string().optional(),
+    bank: z.object({ host: z.string() }).optional(),
+    rules: z.array(rule).optional(),
+  });
+
+  async function open(library: Library, first: Settings) {
+    const world = begin(library);
+    const { holdfast } = world.stage.process('page');
+    await world.stage.run(world.colleague.publish(first));
+    const page = library.config<Settings>(holdfast, 'settings', { schema } as object);
+    const plain = library.config<Settings>(holdfast, 'settings');
+    const save = (value: Settings) => world.refusalOf(page.publish(value, { expectedVersion: 1 }));
+    return { ...world, holdfast, page, plain, save };
+  }
+
+  guarantee(
+    'is refused if it would remove a key that the schema hides',
+    {
+      without: {
+        'edit-drops-hidden-keys': 'refuses',
+        'any-plain-read-excuses-an-edit': 'refusesBesidePlainRead',
+      },
+    },
+    async (library) => {
+      const { stage, page, plain, save } = await open(library, FIRST);
+      const { value } = await stage.run(page.get());
+      const isRefused = async () =>
+        /payouts: the schema hides.*update\(\)/.test(await save({ ...value, pool: 1 }));
+      const refuses = await isRefused();
+      await stage.run(plain.get());
+      return { refuses, refusesBesidePlainRead: await isRefused() };
+    },
+  );
+
+  test.each<[string, Settings, Settings, RegExp]>([
+    ['removes a setting that it has seen', { banner: 'sale' }, {}, /^$/],
+    ['removes an object with a hidden key', { bank: { host: 'a', off: true } }, {}, /^$/],
+    ['keeps a hidden key', { off: true, banner: 'sale' }, { off: true }, /^$/],
+    [
+      'loses a key of an object',
+      { bank: { host: 'a', off: true } },
+      { bank: { host: 'b' } },
+      /bank\.off/,
+    ],
+    [
+      'loses a key of a rule that has moved',
+      { rules: [{ block: 'a' }, { block: 'b', off: true }] },
+      { rules: [{ block: 'b' }] },
+      /rules\.1\.off/,
+    ],
+    ['repairs a rejected version', { pool: 'many', off: true }, {}, /^$/],
+  ])('that %s, saved by a process that has read nothing', async (_, stored, edited, outcome) => {
+    const { save } = await open(asItIs, { pool: 1, ...stored });
+    expect(await save({ pool: 2, ...edited })).toMatch(outcome);
+  });
+
+  test('may remove a hidden key after a read without a schema', async () => {
+    const { stage, plain, save } = await open(asItIs, FIRST);
+    await stage.run(plain.get());
+    expect(await save({ pool: 1 })).toBe('');
+  });
+
+  test('is checked in a transaction too', async () => {
+    const { holdfast, page, refusalOf } = await open(asItIs, FIRST);
+    const committing = asItIs
+      .transactions(holdfast, { tables: {} })
+      .transact((tx) => tx.publish(page, { pool: 1 }, { expectedVersion: 1 }));
+    expect(await refusalOf(committing)).toContain('payouts: the schema hides');
   });
 });
 
