@@ -171,6 +171,15 @@ describe('editing in the console', { timeout: TIME_LIMIT_MS }, () => {
     },
   );
 
+  it('refuses a doubtful value that changes the stored type', async () => {
+    await config(operator, 'doubtful').publish({ payouts: false });
+    const page = await edit('doubtful');
+    await page.getByLabel('Format').selectOption('yaml');
+    await page.getByLabel('The document as').fill('payouts: off');
+    await page.getByText('The stored value is a boolean').waitFor();
+    expect(await page.getByRole('button', { name: 'Publish' }).isDisabled()).toBe(true);
+  });
+
   it('reads a file as the command line does', async () => {
     const document = config(operator, 'loaded');
     await document.publish({});

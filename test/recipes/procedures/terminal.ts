@@ -14,6 +14,8 @@ export interface Keyboard {
   readonly edit?: (content: string) => string;
   /** The document in the file that the command names. */
   readonly file?: unknown;
+  /** The text of that file, in place of a document. */
+  readonly text?: string;
   /** Whether the command sees a terminal. `answer` works either way. @default false */
   readonly isTTY?: boolean;
 }
@@ -47,8 +49,8 @@ class ScriptedTerminal extends TestTerminal {
   }
 
   override async *read(path: string): AsyncIterable<Uint8Array> {
-    const { file } = this.#keyboard;
-    yield file === undefined ? readFileSync(path) : Buffer.from(JSON.stringify(file));
+    const { file, text = JSON.stringify(file) } = this.#keyboard;
+    yield text === undefined ? readFileSync(path) : Buffer.from(text);
   }
 
   override printResult({ data, text }: CommandResult): void {

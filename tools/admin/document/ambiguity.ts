@@ -41,3 +41,14 @@ export function explainText(written: string): string | undefined {
   const [, type, fix] = OLD_TYPES.find(([pattern]) => pattern.test(written)) ?? [];
   return type && `is read as text, but as ${type} by other YAML readers: ${QUOTE}, or ${fix}`;
 }
+
+/** Joiners and selectors belong to emoji and to some scripts, but never follow a plain letter. */
+const PART_OF_A_SIGN =
+  /(?<=\P{ASCII})[\p{Join_Control}\p{Variation_Selector}\u{e0020}-\u{e007f}]|\ufe0f\u20e3/gu;
+/** A no-break space at the edge of a key looks like indentation. */
+const INVISIBLE = /\p{Default_Ignorable_Code_Point}|^\u00a0|\u00a0$/u;
+
+/** True if a key looks the same without one of its characters. */
+export function hasInvisibleCharacter(key: string): boolean {
+  return INVISIBLE.test(key.replace(PART_OF_A_SIGN, ''));
+}

@@ -35,7 +35,7 @@ export async function readTables(
 ): Promise<Record<string, LocalTableDefinition>> {
   try {
     const tables = new Map<string, LocalTableDefinition>();
-    const content = await readInput(terminal, file, { advice: ADVICE });
+    const { value: content } = await readInput(terminal, file, { advice: ADVICE });
     for (const [name, definition] of listEntries(content, file)) {
       if (tables.has(name)) throw invalid(`${file} defines the table ${printable(name)} twice`);
       tables.set(name, parseDefinition(name, definition));

@@ -7,6 +7,7 @@ import {
   readBytes,
   readDocument,
 } from '../../../../../tools/admin/document/read.ts';
+import { loadWithBug } from '../schemas/with-bug.ts';
 
 function read(name: string, input: string | Uint8Array) {
   return readDocument(Buffer.from(input), { name, format: formatOf(name) });
@@ -22,18 +23,28 @@ test.each<[string, string | Uint8Array]>([
   ['plain.YML', '---\r# a\rcity: München 🥨\rzones:\r  - 0x1\r  - 2.50\r---\r'],
   ['merged.yaml', '<<: [{city: München 🥨, zones: &one 1}, {city: Bonn}]\nzones: [*one, 2.5]'],
 ])('%s gives the same document as clean JSON', (name, input) => {
-  expect(read(name, input)).toEqual({ value: JSON.parse(CLEAN), warnings: [] });
+  expect(read(name, input)).toEqual({ value: JSON.parse(CLEAN), warnings: [], doubts: [] });
 });
 
 test('any JSON value is read back from JSON and from YAML', async () => {
   const stringUnit = fc.constantFrom(...'a1 ü🥨\u2028\r\n\0"\\/*#:-');
   const readsBack = fc.property(fc.jsonValue({ stringUnit }), (member) => {
     const text = JSON.stringify({ member });
-    const expected = { value: JSON.parse(text), warnings: [] };
+    const expected = { value: JSON.parse(text), warnings: [], doubts: [] };
     expect(read('a.json', text)).toEqual(expected);
     expect(read('a.yaml', stringify(expected.value))).toEqual(expected);
   });
   await fc.assert(readsBack, { seed: 1, numRuns: 100 });
+});
+
+test('the byte order mark of a joined file hides no override', async () => {
+  const joined = 'payouts: true\r\n\uFEFFpayouts: false\r\n';
+  const source = { name: 'a.yaml', format: 'yaml' } as const;
+  expect(readDocument(joined, source).value).toEqual({ payouts: false });
+  const file = 'tools/admin/document/read.ts';
+  const bug = { file, find: '(?<=^|\\n)', replace: '^' };
+  const broken = await loadWithBug<{ readDocument: typeof readDocument }>(file, bug);
+  expect(broken.readDocument(joined, source).value).toMatchObject({ payouts: true });
 });
 
 test('text in YAML stays text, and keys stay as they were written', () => {
@@ -101,7 +112,11 @@ test.each([
   ['alias.yaml', 'a: [&b [on], *b]', [['on'], ['on']], 'but as true'],
   ['merges.yaml', '<<: {a: 1}\n<<: {a: 2}', 1, 'line 2, key <<: duplicate key: the first'],
 ])('%s is read with a warning', (name, input, a, warning) => {
-  expect(read(name, input)).toEqual({ value: { a }, warnings: [expect.stringContaining(warning)] });
+  expect(read(name, input)).toEqual({
+    value: { a },
+    warnings: [expect.stringContaining(warning)],
+    doubts: expect.any(Array),
+  });
 });
 
 test.each([

@@ -1,12 +1,13 @@
 import { HoldfastError } from '../../../../../lib/core/util/errors.ts';
 import { excerpt } from '../../../../admin/document/checks.ts';
+import type { ParsedDocument } from '../../../../admin/document/read.ts';
 import type { Terminal } from '../../../terminal/terminal.ts';
 import { parseJsonValue } from './parse-value.ts';
 
 /** A change of one setting, as it was typed. `parts` are the pieces of its key between the dots. */
 export type Edit = { readonly parts: readonly string[] } & (
   | { readonly kind: 'text'; readonly text: string }
-  | { readonly kind: 'json'; readonly value: unknown }
+  | { readonly kind: 'json'; readonly json: ParsedDocument }
   | { readonly kind: 'unset' }
 );
 
@@ -28,7 +29,7 @@ export function parseEdits(
   const edits = [
     ...words.map(splitAssignment).map((each): Edit => ({ kind: 'text', ...each })),
     ...setJson.map(splitAssignment).map(({ parts, text }): Edit => {
-      return { kind: 'json', parts, value: parseJsonValue(terminal, parts, text) };
+      return { kind: 'json', parts, json: parseJsonValue(terminal, parts, text) };
     }),
     ...unset.map((key): Edit => ({ kind: 'unset', parts: splitKey(key) })),
   ];

@@ -1,3 +1,5 @@
+import { rmSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { config } from '../../../../../../lib/config/index.ts';
 import { findUndoneEdits } from '../../../../../../lib/config/publish/edits.ts';
@@ -27,6 +29,7 @@ describe('a file that would switch payouts back on', () => {
     ['update()', (fleet) => fleet.run(fleet.colleague.update(() => OFF))],
     ['an admin page', (fleet) => fleet.run(fleet.colleague.publish(OFF, { expectedVersion: 1 }))],
     ['a transaction', inTransaction],
+    ['a file with --expect', (fleet) => set(fleet, OFF, '--expect 1')],
     [
       'a rollback',
       async (fleet) => {
@@ -92,6 +95,44 @@ describe('a file that would switch payouts back on', () => {
       return (await fleet.newest())[1].payouts === false;
     },
   );
+});
+
+test('a file with the value of an aborted rollout is refused, and its way ahead works', async () => {
+  const fleet = await Fleet.with();
+  const bad = { ...LIMITS, uploads: 2_000 };
+  await set(fleet, bad, '--rollout 10%:10m');
+  await fleet.type('rollout limits abort --version 2');
+  const next = { ...bad, tag: 'v2' };
+  expect((await set(fleet, next, '--dry-run')).text).toMatch(/would be refused: .*uploads/);
+  const { exitCode, text } = await set(fleet, next);
+  expect([exitCode, await fleet.newest()]).toEqual([1, [1, LIMITS]]);
+  expect(text).toContain('uploads. The abort of version 2 counts as an edit');
+  await set(fleet, next, /--expect \d+$/.exec(text)?.[0]);
+  expect(await fleet.newest()).toEqual([3, next]);
+});
+
+describe('a file that may not say what it means', () => {
+  const STORED = { payouts: false, minClient: '2.9.1' };
+
+  test.each([
+    ['payouts: off', '', /line 1, key payouts: off .*write false.*stored value is a boolean/],
+    ['payouts: off', '--dry-run', /stored value is a boolean/],
+    ['minClient: 2.10', '--expect 1', /put it in quotes.*stored value is a string/],
+    ['pay\u200bouts: true', '', /invisible character/],
+  ])('is refused for %j %s', async (text, options, reason) => {
+    const fleet = await Fleet.with(STORED);
+    const output = await fleet.type(`set limits limits.yaml ${options}`, { text });
+    expect(output).toMatchObject({ exitCode: 1, text: expect.stringMatching(reason) });
+    expect(await fleet.newest()).toEqual([1, STORED]);
+  });
+
+  test('is refused after an editor too', async () => {
+    const fleet = await Fleet.with(STORED);
+    const edit = (text: string) => text.replace('payouts', 'payouts\u200b');
+    const { exitCode, text } = await fleet.type('edit limits', { edit });
+    expect([exitCode, text]).toEqual([1, expect.stringContaining('invisible character')]);
+    rmSync(dirname(/still in (.+)/.exec(text)?.[1] ?? expect.fail(text)), { recursive: true });
+  });
 });
 
 describe('--rollout', () => {

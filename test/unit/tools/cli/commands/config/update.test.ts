@@ -53,6 +53,8 @@ test.each([
   ['--unset payuots', 1, 'did you mean payouts?'],
   ['--unset hosts.0', 1, 'Set the whole array'],
   ['uploads=20 --expect 7', 1, 'expected version 7, found 1'],
+  ['--set-json pay\u200bouts=false', 1, 'invisible character'],
+  ['--set-json pool={"max\u200b":1}', 1, 'invisible character'],
   ['--unset pool.', 2, 'empty part'],
   ['pool.max=1 --unset pool', 2, 'changed twice'],
   ['tag=two words', 2, 'in quotes'],
