@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { verdictOf } from '../../../../lib/group/balancer/verdict.ts';
+import { verdictOf, verdictOfError } from '../../../../lib/group/balancer/verdict.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
 import { inTurn, openRetryStage, refuse } from './retry-stage.ts';
@@ -10,6 +10,8 @@ test.each([
   [respond(500), 'failed'],
   [respond(503), 'shed'],
   [{ ok: false, status: 502, headers: {} }, 'failed'],
+  [respond(429), 'limited'],
+  [{ order: 7, status: 429 }, 'done'],
   [respond(499), 'done'],
   [{ order: 7, status: 500 }, 'done'],
   [{ ok: false, status: '500' }, 'done'],
@@ -17,6 +19,18 @@ test.each([
   [null, 'done'],
 ])('the result %o counts as %s', (result, verdict) => {
   expect(verdictOf(result)).toBe(verdict);
+});
+
+test.each([
+  [{ response: respond(429) }, 'limited'],
+  [{ response: { statusCode: 429 } }, 'limited'],
+  [{ status: 429, response: null }, 'limited'],
+  [{ statusCode: 429 }, 'limited'],
+  [{ response: respond(500) }, 'failed'],
+  [429, 'failed'],
+  [undefined, 'failed'],
+])('the error %o counts as %s', (error, verdict) => {
+  expect(verdictOfError(error)).toBe(verdict);
 });
 
 describe.each(['using', 'withRetries'] as const)('%s', (method) => {
@@ -31,7 +45,7 @@ describe.each(['using', 'withRetries'] as const)('%s', (method) => {
       }
       return statuses.filter((each) => each !== 200);
     }
-    return { stage, errorsOf };
+    return { stage, servers, errorsOf };
   }
 
   guarantee(
@@ -41,6 +55,31 @@ describe.each(['using', 'withRetries'] as const)('%s', (method) => {
       const { errorsOf } = await setUp(library);
       await errorsOf(200);
       return (await errorsOf(500)).join() === '500,500,500,500,500';
+    },
+  );
+
+  guarantee(
+    'rests no member for a response of 429',
+    { without: 'limited-member-rests' },
+    async (library) => {
+      const { errorsOf } = await setUp(library);
+      return (await errorsOf(429)).length === 10;
+    },
+  );
+
+  guarantee(
+    'rests no member for an error that has a 429',
+    { without: 'thrown-429-rests' },
+    async (library) => {
+      const { servers } = await setUp(library);
+      let refusals = 0;
+      const work = ({ id }: { readonly id: string }) => {
+        if (id !== 'a') return;
+        refusals += 1;
+        throw Object.assign(new Error('too many requests'), { response: respond(429) });
+      };
+      for (let call = 0; call < 30; call += 1) await servers[method](work).catch(() => {});
+      return refusals >= 10;
     },
   );
 
