@@ -82,7 +82,11 @@ test('a Nest job stays in one instance through an outage of 50 seconds', async (
   for (const afterMs of [0, 10_000, 20_000, 30_000, 35_000, 40_000]) {
     expect(await countStarts(50_000, afterMs)).toBe(1);
   }
-  expect(await countStarts(50_000, 0, { find: ', { leaseMs: 120_000 }', replace: '' })).toBe(2);
+  const shortLease = {
+    find: 'SchedulerRegistry));',
+    replace: 'SchedulerRegistry), { leaseMs: 15_000 });',
+  };
+  expect(await countStarts(50_000, 0, shortLease)).toBe(2);
 });
 
 test('a Nest job overlaps after an outage that exceeds its lease, as the guide warns', async () => {

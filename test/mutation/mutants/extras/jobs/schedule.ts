@@ -493,4 +493,11 @@ export const JOBS_SCHEDULE_MUTANTS = [
     find: 'if (!run.isRetry && !hasFailed(run)) return gaps;',
     replace: 'if (!hasFailed(run)) return gaps;',
   },
+  {
+    name: 'nest-job-has-a-short-lease',
+    realBug: 'a method that gets no signal runs twice at once in an outage of 30 seconds',
+    file: 'lib/extras/jobs/adapters.ts',
+    find: 'leaseMs = NEST_LEASE_MS',
+    replace: 'leaseMs',
+  },
 ] as const satisfies readonly Mutant[];
