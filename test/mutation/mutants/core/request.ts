@@ -338,4 +338,19 @@ export const REQUEST_MUTANTS = [
     find: ' - (waiter.headStart?.byMs ?? 0)',
     replace: '',
   },
+  {
+    name: 'list-starts-over',
+    realBug: 'a long list repeats its first page after each throttled one, and never ends',
+    file: 'lib/core/request/multi-item.ts',
+    find: 'readPages(client, address, prefix, retries) as',
+    replace:
+      'retries.send(() => readPages(client, address, prefix, { send: (read) => read() }) as never) as unknown as',
+  },
+  {
+    name: 'list-dated-by-a-failed-attempt',
+    realBug: 'after an outage, a list shows names that have expired during it',
+    file: 'lib/core/request/multi-item.ts',
+    find: 'if (after === undefined) stamp = client.time.stamp();',
+    replace: '',
+  },
 ] as const satisfies readonly Mutant[];
