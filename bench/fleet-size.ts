@@ -19,6 +19,7 @@ import { coldConfig } from './fleet-size/cold-config.ts';
 import { coldView } from './fleet-size/cold-view.ts';
 import { FLEET_SECTIONS } from './fleet-size/fleet/sections.ts';
 import { onceBurst, schedules } from './fleet-size/jobs.ts';
+import { quotas } from './fleet-size/quotas.ts';
 import { shards } from './fleet-size/shards.ts';
 import { slotBursts } from './fleet-size/slots.ts';
 import { standbys } from './fleet-size/standbys.ts';
@@ -34,6 +35,7 @@ await runBenchmark('fleet-size', [
   atFullSize(shards),
   slotBursts,
   atFullSize(standbys),
+  atFullSize(quotas),
   onceBurst,
   atFullSize(schedules),
   coldConfig,

@@ -87,3 +87,33 @@ test.each([20, 12, 30])(
     expect(new Set(uses.slice(-60).map(({ age }) => age))).toEqual(new Set(['old', 'new']));
   },
 );
+
+test.each([
+  ['old', 'new'],
+  ['new', 'old'],
+] as const)(
+  'nested values of concurrency hold for both releases, the %s one first',
+  async (...ages) => {
+    const stage = new Stage();
+    const uploads = { running: 0, most: 0, ended: 0 };
+    async function upload() {
+      uploads.running += 1;
+      uploads.most = Math.max(uploads.most, uploads.running);
+      await sleep(stage.clock, 500);
+      uploads.running -= 1;
+      uploads.ended += 1;
+    }
+    for (const age of ages) {
+      const library = RELEASES[age];
+      const { holdfast } = stage.process(age, { library });
+      const open = (concurrency: number) =>
+        library.quota(holdfast, 'it', { limit: 1_000, perMs: 1_000, concurrency });
+      const [outer, inner] = [open(10), open(2)];
+      for (let job = 0; job < 20; job += 1) void outer.use(1, () => inner.use(1, upload));
+      for (let call = 0; call < 5; call += 1) void inner.use(1, upload);
+      await stage.advance(2_000);
+    }
+    await stage.advance(60_000);
+    expect(uploads).toMatchObject({ most: 2, ended: 50 });
+  },
+);

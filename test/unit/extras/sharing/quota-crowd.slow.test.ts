@@ -41,3 +41,19 @@ guarantee(
     return new Set(served).size === 203;
   },
 );
+
+guarantee(
+  'a quota: idle processes do not fill its row',
+  { without: 'quota-row-filled-by-the-idle' },
+  async (library) => {
+    const warnings = captureWarnings();
+    const table = new library.VirtualTable();
+    for (let number = 0; number < 205; number += 1) {
+      const { holdfast } = table.process(`p${number}`);
+      const budget = library.quota(holdfast, 'it', { limit: 1_000, perMs: 1_000 });
+      await table.clock.run(budget.use(1, () => {}));
+      await table.clock.advance(100);
+    }
+    return warnings.length === 0;
+  },
+);

@@ -142,24 +142,35 @@ guarantee(
 );
 
 guarantee(
-  'nested values of concurrency do not wait for each other, also while one of them changes',
-  { without: 'nested-calls-share-a-row' },
+  'a concurrency that a running process lowers or raises stays within the larger value',
+  { without: { 'other-limits-ignored': 'staysWithin' } },
   async (library) => {
     const stage = new Stage(library);
-    let ended = 0;
-    for (const [label, inner] of Object.entries({ old: 1, new: 2 })) {
-      const { holdfast } = stage.process(label);
-      const open = (concurrency: number) =>
-        library.quota(holdfast, 'it', { limit: 1_000, perMs, concurrency });
-      const nested = () => open(inner).use(1, () => sleep(stage.clock, 500));
-      for (let call = 0; call < 10; call += 1)
-        void open(4)
-          .use(1, nested)
-          .then(() => (ended += 1));
-      await stage.advance(1_000);
+    const calls = { concurrency: 10, running: 0, most: 0 };
+    async function call(ms: number) {
+      calls.running += 1;
+      calls.most = Math.max(calls.most, calls.running);
+      await sleep(stage.clock, ms);
+      calls.running -= 1;
     }
-    await stage.advance(30_000);
-    return ended === 20;
+    for (const { holdfast } of [stage.process('a'), stage.process('b')]) {
+      const open = () =>
+        library.quota(holdfast, 'it', { limit: 1_000, perMs, concurrency: calls.concurrency });
+      const work = async (ms: number) => {
+        while (true) await open().use(1, () => call(ms));
+      };
+      for (let worker = 0; worker < 12; worker += 1) void work(2_000 + 100 * worker);
+    }
+    const settled: number[] = [];
+    let most = 0;
+    for (const concurrency of [10, 8, 3, 10]) {
+      calls.concurrency = concurrency;
+      await stage.advance(40_000);
+      [most, calls.most] = [Math.max(most, calls.most), 0];
+      await stage.advance(5_000);
+      settled.push(calls.most);
+    }
+    return { staysWithin: most <= 10, reachesEachValue: settled.join() === '10,8,3,10' };
   },
 );
 

@@ -1,0 +1,130 @@
+/**
+ * Gives each call of a quota with `concurrency` its *place*. A burst of outer calls takes all places
+ * that it can get, so a call inside another call of the same name must not depend on those:
+ *
+ * - With another `concurrency`, it takes a place of its own value, on a deeper level.
+ *   `quota-limits.ts` keeps the levels apart.
+ * - With the same `concurrency` and another `perMs`, it borrows the place of the outer call. A place
+ *   has one borrower at a time, so further calls take whichever is free first: that place or another.
+ * - With the same `concurrency` and `perMs`, it counts beside the outer call, and not inside it. It
+ *   is the next call of a crawler, whose outer call goes on working.
+ */
+
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Runtime } from '../../core/runtime/runtime.ts';
+import { sharedByCopies } from '../../core/util/copies.ts';
+import type { Limit } from './quota-limits.ts';
+import type { Wait } from './quota-load.ts';
+import { poolOf } from './quota-pools.ts';
+
+/** What decides how a call nests in another. */
+export interface Variant {
+  readonly runtime: Runtime;
+  readonly name: string;
+  readonly perMs: number;
+  readonly concurrency: number;
+}
+
+/** The places of the calls that the running code was called from, outermost first. */
+const AROUND = sharedByCopies('quota places', () => new AsyncLocalStorage<readonly Place[]>());
+
+/** Ends the wait of an inner call that can now borrow a place. */
+const OFFERED = 'offered';
+
+/** The place of one call. It is given back when the call and its borrower have both ended. */
+class Place {
+  readonly variant: Variant;
+  isRunning = true;
+  /** Inner calls that wait for a place of their own, and would borrow this one instead. */
+  readonly waiters = new Set<AbortController>();
+  #isLent = false;
+  readonly #giveBack: () => void;
+
+  constructor(variant: Variant, giveBack: () => void) {
+    this.variant = variant;
+    this.#giveBack = giveBack;
+  }
+
+  get canLend(): boolean {
+    return this.isRunning && !this.#isLent;
+  }
+
+  lend(variant: Variant): Place {
+    this.#isLent = true;
+    return new Place(variant, () => {
+      this.#isLent = false;
+      if (this.isRunning) this.offer();
+      else this.#giveBack();
+    });
+  }
+
+  /** Wakes the first waiter, if it can borrow this place. */
+  offer(): void {
+    const [first] = this.waiters;
+    if (this.canLend) first?.abort(OFFERED);
+  }
+
+  end(): void {
+    this.isRunning = false;
+    if (!this.#isLent) this.#giveBack();
+  }
+}
+
+/**
+ * Waits for a place, and keeps it while `run` runs.
+ *
+ * @throws the error of `run`, or what has ended the wait
+ */
+export async function runInPlace<Result>(
+  own: Variant,
+  wait: Wait,
+  run: () => Promise<Result>,
+): Promise<Result> {
+  const { runtime, name, perMs, concurrency } = own;
+  const running = AROUND.getStore()?.filter(({ isRunning }) => isRunning) ?? [];
+  const related = running.filter(
+    ({ variant }) => variant.runtime === runtime && variant.name === name,
+  );
+  const same = related.findIndex(
+    ({ variant }) => variant.perMs === perMs && variant.concurrency === concurrency,
+  );
+  const beside = same === -1 ? [] : related.splice(same);
+  const values = new Set([...related.map(({ variant }) => variant.concurrency), concurrency]);
+  const level = [...values].indexOf(concurrency);
+  const lender = related.findLast(({ variant }) => variant.concurrency === concurrency);
+  const limit = { name, units: concurrency, perMs: undefined, level };
+  const place = await (lender ? borrowOrTake(own, limit, wait, lender) : take(own, limit, wait));
+  try {
+    return await AROUND.run([...running.filter((each) => !beside.includes(each)), place], run);
+  } finally {
+    place.end();
+  }
+}
+
+async function take(
+  own: Variant,
+  limit: Limit,
+  wait: Wait,
+  withdrawn?: AbortSignal,
+): Promise<Place> {
+  const pool = poolOf(own.runtime, limit);
+  await pool.take(1, wait, withdrawn);
+  return new Place(own, () => pool.free(1));
+}
+
+async function borrowOrTake(own: Variant, limit: Limit, wait: Wait, lender: Place): Promise<Place> {
+  if (lender.canLend && lender.waiters.size === 0) return lender.lend(own);
+  const offered = new AbortController();
+  lender.waiters.add(offered);
+  try {
+    return await take(own, limit, wait, offered.signal);
+  } catch (error) {
+    if (error !== OFFERED) throw error;
+    // The outer call may have ended since its offer.
+    return lender.canLend ? lender.lend(own) : await take(own, limit, wait);
+  } finally {
+    lender.waiters.delete(offered);
+    // An offer may have come just as this wait ended for another reason.
+    lender.offer();
+  }
+}
