@@ -36,7 +36,7 @@ export function navigation(version, repository) {
     ],
     sidebar: {
       '/api/': [{ text: 'API', items: imports }],
-      // Some pages of the reference are in the guides' folder, so each page is named.
+      // The table of contents says which pages belong to the reference.
       ...Object.fromEntries(linksOf(reference).map((link) => [`${link}.md`, reference])),
       '/': [...guides, { text: 'Releases', items: RELEASES }],
     },

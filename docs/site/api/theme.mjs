@@ -56,7 +56,7 @@ class Page extends MarkdownThemeContext {
   #import(module) {
     const { main, others, usedFor } = describeImport(module);
     const purpose = this.helpers.getCommentParts(module.comment?.summary ?? []);
-    const guides = `Use it for ${usedFor.replaceAll('](', '](/')}.`;
+    const guides = `Use it for ${usedFor}.`;
     const rest = (module.children ?? []).filter((symbol) => symbol !== main);
     const links = [...others.map((symbol) => this.#link(symbol)), '[all exports](#all-exports)'];
     return paragraphs(

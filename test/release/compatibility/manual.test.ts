@@ -30,13 +30,13 @@ describe("the manual of the latest release, with today's package", () => {
     const source = readFileSync(path, 'utf8');
     onTestFinished(() => writeFileSync(path, source));
     writeFileSync(path, source.replaceAll('acquired: false', 'acquired: true'));
-    const examples = readExamples(manual).filter(({ name }) => name.startsWith('docs.claims.md'));
+    const examples = readExamples(manual).filter(({ name }) => name.includes('.claims.md.'));
     const { failures } = await runExamples(consumer, examples);
     expect(failures).toContainEqual(expect.stringMatching(/but its page shows.*must wait/s));
   }, 120_000);
 
   it('gets its upgrade steps, each of which must find its text', () => {
-    const step = { path: 'docs/locks.md', find: 'tryAcquire', replace: 'tryOnce' };
+    const step = { path: 'README.md', find: 'tryAcquire', replace: 'tryOnce' };
     const folder = join(manual, 'control');
     copyUpgraded(RELEASED, folder, [step]);
     expect(readFileSync(join(folder, step.path), 'utf8')).toContain('tryOnce');

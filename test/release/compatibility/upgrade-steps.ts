@@ -6,7 +6,7 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface UpgradeStep {
-  /** A page of the release's manual, or a file of its example, such as `docs/locks.md`. */
+  /** A page of the release's manual, or a file of its example, by its path in that release. */
   readonly path: string;
   /** Each occurrence is replaced. */
   readonly find: string;

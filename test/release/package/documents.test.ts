@@ -16,22 +16,22 @@ const documents = [
 
 /** The guides of the features. Each shows a program at work. */
 const GUIDES = [
-  'claims',
-  'configuration',
-  'events',
-  'flags',
-  'idempotency',
-  'leaders',
-  'locks',
-  'membership',
-  'naming',
-  'rate-limits',
-  'semaphores',
-  'rollouts',
-  'schedules',
-  'share-work',
-  'transactions',
-].map((page) => `docs/${page}.md`);
+  'docs/claims.md',
+  'docs/configuration.md',
+  'docs/events.md',
+  'docs/flags.md',
+  'docs/idempotency.md',
+  'docs/leaders.md',
+  'docs/locks.md',
+  'docs/membership.md',
+  'docs/naming.md',
+  'docs/rate-limits.md',
+  'docs/semaphores.md',
+  'docs/rollouts.md',
+  'docs/schedules.md',
+  'docs/share-work.md',
+  'docs/transactions.md',
+];
 
 describe('links in the documents', () => {
   it('all lead somewhere', () => {
@@ -94,7 +94,7 @@ describe('commands in the documents', () => {
 });
 
 describe('the manual', () => {
-  const pages = documents.filter((path) => /^docs\/(reference\/|recipes\/)?[\w-]+\.md$/.test(path));
+  const pages = documents.filter((path) => path.startsWith('docs/'));
 
   it('is listed in llms.txt, page by page', () => {
     const index = readText('llms.txt');
@@ -121,7 +121,7 @@ describe('the manual', () => {
     expect(shown?.language).toBe('js');
     // A reader has no table yet, so the program brings its own.
     expect(shown?.text).toMatch(/from 'holdfast\/(local|testing)'/);
-    expect(page).toMatch(/\[install\sHoldfast\]\(install\.md\)/);
+    expect(page).toMatch(/\[install\sHoldfast\]\([\w./]*install\.md\)/);
     expect(page).toMatch(/`node [\w-]+\.mjs` prints/);
   });
 

@@ -3,13 +3,9 @@ import type { Consumer } from './consumer.ts';
 import { readDocuments } from './markdown.ts';
 import { compileExamples, type Example, examplesOf, GROUPS, runExamples } from './run-examples.ts';
 
-const PAGES = /^(README|docs\/(reference\/|recipes\/)?[\w-]+)\.md$/;
-
 /** Returns the programs of the manual in a folder. */
 export function readExamples(folder = '.'): readonly Example[] {
-  return readDocuments(folder)
-    .filter((path) => PAGES.test(path))
-    .flatMap((path) => examplesOf(path, folder));
+  return readDocuments(folder).flatMap((path) => examplesOf(path, folder));
 }
 
 /**

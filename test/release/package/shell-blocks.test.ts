@@ -5,7 +5,10 @@ import { findComments, findPosixOnly } from './shell-blocks.ts';
 
 const FIRST_STEPS = [
   'README.md',
-  ...['install', 'cdk-app', 'sell-a-seat', 'first-hour'].map((page) => `docs/${page}.md`),
+  'docs/install.md',
+  'docs/cdk-app.md',
+  'docs/sell-a-seat.md',
+  'docs/first-hour.md',
 ];
 
 const fence = (code: string, language = 'sh') => `\`\`\`${language}\n${code}\n\`\`\`\n`;
