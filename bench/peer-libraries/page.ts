@@ -82,7 +82,7 @@ export function filesOf(report: Report): [string, string][] {
     tableOf(rowsOf(sections, section), columns),
   ]);
   return [
-    fill('docs/comparison.md', { summary: summaryOf(sections) }),
+    fill('docs/comparison.md', { summary: summaryOf(sections), machine: machineOf(report) }),
     fill('bench/results/peers.md', { machine: machineOf(report), ...Object.fromEntries(tables) }),
     ...plotsOf(sections),
   ];

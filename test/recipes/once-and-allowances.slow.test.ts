@@ -36,10 +36,7 @@ test('a monthly allowance starts again in a server that keeps running', async ()
     class Calendar {
       toISOString = () => today;
     }
-    const start = findBlock<Declared>(
-      { path: 'docs/reference/rate-limits.md', has: 'takeImage' },
-      edit,
-    );
+    const start = findBlock<Declared>({ path: 'docs/rate-limits.md', has: 'takeImage' }, edit);
     const { holdfast } = table.process('server');
     const { takeImage } = await table.clock.run(start({ holdfast, console, Date: Calendar }));
     today = '2027-02-01';

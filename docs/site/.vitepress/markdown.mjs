@@ -1,13 +1,21 @@
 /** Lets the site show pages that are written for GitHub. */
-import { posix } from 'node:path';
+import { globSync } from 'node:fs';
+import { join, posix } from 'node:path';
 import { slug } from 'github-slugger';
-import { listImports } from '../imports.mjs';
+import { listImports, ROOT } from '../imports.mjs';
 import { OUTSIDE_PAGES } from '../outside-pages.mjs';
 
 /** @import { MarkdownOptions, MarkdownRenderer } from 'vitepress' */
 /** @typedef {ReturnType<MarkdownRenderer['parse']>[number]} Token */
 
 const MODULES = listImports().map(({ name }) => name);
+/** The address of each class, interface, and type that has an API page, by its name. */
+const TYPE_PAGES = new Map(
+  globSync('api/**/{class,interface,type}-*.md', { cwd: join(ROOT, 'docs') }).map((path) => [
+    path.replace(/.*-|\.md$/g, ''),
+    `/${path.replaceAll('\\', '/')}`,
+  ]),
+);
 
 /**
  * @param {string | undefined} repository its address, for links to what is not on the site
@@ -43,6 +51,7 @@ function linkApi(md) {
     const { relativePath = '' } = state.env;
     if (relativePath.startsWith('api/')) state.src = withGuideLinks(state.src);
     else if (!/^(index|README)\.md$/.test(relativePath)) state.src = withApiLinks(state.src);
+    if (relativePath.startsWith('reference/')) state.src = withTypeLinks(state.src);
   });
 }
 
@@ -69,6 +78,19 @@ function withApiLinks(page) {
     .sort((a, b) => isTool(a) - isTool(b))
     .map((name) => `[\`${name}\`](/api/${name}.md)`);
   return links.length === 0 ? page : page.replace(/^# .*\n/, `$&\nAPI: ${links.join(', ')}\n`);
+}
+
+/**
+ * The reference leaves options and methods to the doc comments, and names their types.
+ *
+ * @param {string} page
+ */
+function withTypeLinks(page) {
+  // Blocks of code, headings, and links stay as they are.
+  return page.replace(/^ *```[\s\S]*?```|^#.*|\[[^\]]*\]\(|`([A-Z]\w+)`/gm, (text, name) => {
+    const address = TYPE_PAGES.get(name);
+    return address === undefined ? text : `[${text}](${address})`;
+  });
 }
 
 /**

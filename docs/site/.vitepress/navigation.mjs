@@ -14,7 +14,8 @@ const RELEASES = [{ text: 'Changelog', link: '/changelog' }];
  * @returns {Pick<DefaultTheme.Config, 'nav' | 'sidebar'>}
  */
 export function navigation(version, repository) {
-  const groups = readContents();
+  // The numbered path has no list of its own pages.
+  const groups = readContents().filter(({ items }) => items.length > 0);
   const reference = groups.filter(({ text }) => /^(Reference|Design)/.test(text));
   const guides = groups.filter((group) => !reference.includes(group));
   const imports = listImports().map(({ name }) => ({ text: name, link: `/api/${name}` }));

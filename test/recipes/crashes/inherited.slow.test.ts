@@ -1,11 +1,10 @@
-/** The crash tests that users copy with "Sell a seat" and the ticket shop, on the packed package. */
+/** The crash tests of "Sell a seat" and the ticket shop, on the packed package. */
 import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Consumer, installPackage } from '../../release/package/consumer.ts';
-import { codeBlocks } from '../../release/package/markdown.ts';
+import { bundleSeller } from '../../release/package/sell-a-seat-cases.ts';
 import { runProcess } from '../../support/system/processes.ts';
-import { readBlock } from '../blocks.ts';
 import { applyEdit, type Edit } from '../load.ts';
 import { TIMEOUT_MS } from './program.ts';
 
@@ -13,6 +12,33 @@ interface Outcome {
   readonly hasPassed: boolean;
   readonly output: string;
 }
+
+const SEAT_TEST = `
+  import assert from 'node:assert/strict';
+  import { test } from 'node:test';
+  import { DynamoDB } from '@aws-sdk/client-dynamodb';
+  import { startLocalStack } from 'holdfast/local';
+
+  test('a seat is sold once, whatever fails', { timeout: 600_000 }, async (t) => {
+    const stack = await startLocalStack({ tables: { data: ['id'] } });
+    t.after(() => stack.stop());
+    const dynamo = new DynamoDB(stack.clientConfig);
+
+    await stack.crashTest('dist/sell.cjs', {
+      env: { DATA_TABLE: 'data' },
+      events: ['ada', 'bob'].map((userId) => ({
+        headers: { 'idempotency-key': 'k1' },
+        requestContext: { authorizer: { iam: { userId } } },
+        body: JSON.stringify({ seat: 'A7' }),
+      })),
+      async check(responses) {
+        assert.deepEqual(responses.map(({ statusCode }) => statusCode).sort(), [201, 409]);
+        const { orderId } = JSON.parse(responses.find(({ statusCode }) => statusCode === 201).body);
+        const { Items } = await dynamo.scan({ TableName: 'data' });
+        assert.deepEqual(Items.map(({ id }) => id.S).sort(), [\`order/\${orderId}\`, 'seat/A7']);
+      },
+    });
+  });`;
 
 let consumer: Consumer;
 
@@ -32,28 +58,22 @@ async function runShell(cwd: string, script: string): Promise<Outcome> {
 }
 
 describe('the crash test of "Sell a seat"', { timeout: TIMEOUT_MS }, () => {
-  const path = 'docs/sell-a-seat.md';
-  const source = readBlock({ path, has: 'export const handler' });
-
-  function followPage(handler: string): Promise<Outcome> {
+  async function crashSeller(edit?: (source: string) => string): Promise<Outcome> {
     const folder = mkdtempSync(join(consumer.folder, 'seats-'));
-    writeFileSync(join(folder, 'sell.ts'), handler);
-    writeFileSync(join(folder, 'crash.test.mjs'), readBlock({ path, has: 'stack.crashTest' }));
-    const commands = codeBlocks(readFileSync(path, 'utf8'))
-      .filter(({ language, code }) => language === 'sh' && /esbuild|crash\.test/.test(code))
-      .map(({ code }) => code.replace('npx ', ''));
-    return runShell(folder, commands.join('\n'));
+    await bundleSeller(folder, edit);
+    writeFileSync(join(folder, 'crash.test.mjs'), SEAT_TEST);
+    return runShell(folder, 'node --test crash.test.mjs');
   }
 
-  test('passes with the printed commands', async () => {
-    const { hasPassed, output } = await followPage(source);
+  test('passes with the printed function', async () => {
+    const { hasPassed, output } = await crashSeller();
     expect(hasPassed, output).toBe(true);
     expect(output).toMatch(/pass 1\n/);
     expect(output).not.toContain('HOLDFAST_');
   });
 
   test('shows a refused buyer without the idempotency key', async () => {
-    const { hasPassed, output } = await followPage(
+    const { hasPassed, output } = await crashSeller((source) =>
       source.replace(/^ +(key|fingerprint): .*/gm, ''),
     );
     expect(hasPassed).toBe(false);

@@ -161,7 +161,7 @@ procedure(
   "changing a claim's limit and removing expired claims ends no running job",
   {
     // Plays docs/claims.md, "See it work".
-    // Plays docs/reference/claims.md, "Throughput".
+    // Plays docs/under-load.md, "Claims".
     faults: { duplicated: 0.2, 'answer-lost': 0.05 },
     slowMs: 10_000,
     controls: [{ variation: "releases an expired claim's owner", violation: 'over the limit' }],

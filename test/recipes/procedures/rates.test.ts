@@ -45,7 +45,7 @@ procedure(
 procedure(
   'a new limit with the same refill time gives no key a second bucket',
   {
-    // Plays docs/reference/rate-limits.md, "Options".
+    // Plays docs/rate-limits.md, "Change a limit".
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'changes perMs', violation: 'a second bucket' }],

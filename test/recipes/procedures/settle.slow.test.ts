@@ -13,7 +13,7 @@ interface Work {
 procedure(
   'settling failed keys does the wanted work, and charges no card twice',
   {
-    sections: ['docs/payments.md#Settle the payments that are in doubt'],
+    sections: ['docs/payments.md#Settle unfinished payments'],
     faults: {},
     controls: [
       { variation: 'cancels what is safe to repeat', violation: 'wanted work is skipped' },

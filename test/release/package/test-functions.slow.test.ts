@@ -7,7 +7,10 @@ import { freePort } from '../../support/system/servers.ts';
 import { type Consumer, installPackage } from './consumer.ts';
 import { codeBlocks } from './markdown.ts';
 
-const page = readFileSync('docs/testing.md', 'utf8');
+/** The second page continues the first. */
+const page = ['docs/testing.md', 'docs/advanced-testing.md']
+  .map((path) => readFileSync(path, 'utf8'))
+  .join('\n');
 let consumer: Consumer;
 
 beforeAll(async () => {

@@ -1,23 +1,22 @@
-import { readFileSync } from 'node:fs';
+/**
+ * The reference's tables of commands and options are made from `--help`. After a change of a
+ * command, run this file with `--update`.
+ */
+import { resolve } from 'node:path';
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { expect, test } from 'vitest';
+import { fill } from '../../../../bench/common/markdown.ts';
 import { createProgram } from '../../../../tools/cli/program.ts';
 import { TestCli } from '../../../support/system/command-line.ts';
 
-const page = readFileSync('docs/reference/commands.md', 'utf8');
+const PAGE = 'docs/reference/commands.md';
 
-/** Returns the code in each row of the table under a heading. */
-function readRows(heading: string): string[][] {
-  const section = page.split('\n## ').find((each) => each.startsWith(`${heading}\n`)) ?? '';
-  return section
-    .split('\n')
-    .filter((line) => /^\| \[?`/.test(line))
-    .map((line) => line.split('`').filter((_, index) => index % 2 === 1));
-}
+const asCode = (texts: readonly string[]) => texts.map((text) => `\`${text}\``).join(', ');
 
-/** Returns the usage, the aliases, and the options of each command that `--help` shows. */
+/** Returns the usage with its aliases, the summary, and the options of each visible command. */
 function listCommands(parent: CommandUnknownOpts, prefix = ''): string[][] {
-  const visible = parent.createHelp().visibleCommands(parent);
+  const help = parent.createHelp();
+  const visible = help.visibleCommands(parent);
   return parent.commands
     .filter((command) => visible.includes(command))
     .flatMap((command) => {
@@ -25,20 +24,41 @@ function listCommands(parent: CommandUnknownOpts, prefix = ''): string[][] {
       if (command.commands.length > 0) return listCommands(command, `${path} `);
       const usage = path + command.usage().replace('[options]', '');
       const aliases = command.aliases().map((alias) => prefix + alias);
-      return [[usage, ...aliases, ...command.options.map(({ flags }) => flags)]];
+      const options = command.options.filter(({ hidden }) => !hidden).map(({ flags }) => flags);
+      return [[asCode([usage, ...aliases]), help.subcommandDescription(command), asCode(options)]];
     });
 }
 
-test('the reference lists exactly the commands and options of --help', () => {
-  const rows = readRows('All commands');
-  expect(rows).toEqual(listCommands(createProgram(new TestCli())));
-  expect(rows).toContainEqual(['table migrate', '--dry-run']);
-});
+function listGlobalOptions(program: CommandUnknownOpts): string[][] {
+  const help = program.createHelp();
+  return help
+    .visibleOptions(program)
+    .map((option) => [asCode([option.flags]), help.optionDescription(option)]);
+}
 
-test('the reference lists exactly the options of every command', () => {
-  const program = createProgram(new TestCli()).version('1');
-  const options = program.createHelp().visibleOptions(program);
-  expect(
-    readRows('Options of every command').map((row) => row.filter((code) => code.startsWith('-'))),
-  ).toEqual(options.map(({ short, long }) => (short === undefined ? [long] : [short, long])));
+function tableOf(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const rule = `${'|---'.repeat(head.length)}|\n`;
+  const [first, ...rest] = [head, ...rows].map((cells) => `| ${cells.join(' | ')} |\n`);
+  return first + rule + rest.join('');
+}
+
+function renderPage(program: CommandUnknownOpts): string {
+  const [, page] = fill(PAGE, {
+    commands: tableOf(['command', 'purpose', 'options'], listCommands(program)),
+    options: tableOf(['option', 'meaning'], listGlobalOptions(program)),
+  });
+  return page;
+}
+
+const createVersioned = () => createProgram(new TestCli()).version('1');
+
+test('the reference has the commands and options of --help', () =>
+  expect(renderPage(createVersioned())).toMatchFileSnapshot(resolve(PAGE)));
+
+test('a new subcommand, its option, and a new global option each change the reference', () => {
+  const program = createVersioned().option('--loud', 'say more');
+  program.command('parent').command('child <name>').description('grow').option('--slow');
+  const page = renderPage(program);
+  expect(page).toContain('| `parent child <name>` | grow | `--slow` |\n');
+  expect(page).toContain('| `--loud` | say more |\n');
 });
