@@ -1,7 +1,10 @@
+import { expect, test } from 'vitest';
 import { rateLimit } from '../../lib/api/rate-limit.ts';
+import { VirtualTable } from '../../lib/testing/index.ts';
+import { type Edit, findRecipe } from './load.ts';
 import { promise } from './promise.ts';
 
-/** The most refill that a caller gets early, by the reference for rate limits. */
+/** The most refill that a caller gets early, by the guide to rate limits. */
 const EARLY_MS = 14_000;
 
 promise<(event: object) => Promise<{ statusCode: number }>>(
@@ -72,3 +75,25 @@ promise<(url: string) => Promise<Response>>(
     world.check(!refused.hasPaused || resumedMs >= 90_000 - EARLY_MS, 'call during the pause');
   },
 );
+
+test("four busy processes stay within the partner's 10 calls in every second", async () => {
+  const countBusiestSecond = async (edit?: Edit) => {
+    const table = new VirtualTable();
+    const recipe = findRecipe<(url: string) => Promise<Response>>(['callCrm'], edit);
+    const callsMs: number[] = [];
+    const fetch = async () => {
+      callsMs.push(table.clock.monotonicMs());
+      return new Response();
+    };
+    const callers = ['a', 'b', 'c', 'd'].map(async (label) => {
+      const callCrm = recipe({ holdfast: table.process(label).holdfast, fetch });
+      for (let call = 0; call < 100; call += 1) await callCrm('url');
+    });
+    await table.clock.run(Promise.all(callers));
+    const countFrom = (startMs: number) =>
+      callsMs.filter((atMs) => atMs >= startMs && atMs < startMs + 1_000).length;
+    return Math.max(...callsMs.map(countFrom));
+  };
+  expect(await countBusiestSecond()).toBe(10);
+  expect(await countBusiestSecond({ find: 'limit: 9', replace: 'limit: 10' })).toBeGreaterThan(10);
+});
