@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { runProcess, startProcess } from '../../support/system/processes.ts';
@@ -30,6 +30,16 @@ const link = (name: string) =>
     'junction',
   );
 
+/** Runs Vitest in the project, and returns its report. */
+async function runVitest(argument: string): Promise<unknown> {
+  const report = join(consumer.folder, 'report.json');
+  rmSync(report, { force: true });
+  const options = ['--reporter=json', `--outputFile=${report}`, '--testTimeout=30000'];
+  const command = ['node_modules/vitest/vitest.mjs', 'run', argument, ...options];
+  await runProcess(process.execPath, command, { cwd: consumer.folder });
+  return JSON.parse(readFileSync(report, 'utf8'));
+}
+
 it("the manual's tests of functions pass in a new project, in parallel files", async () => {
   write('worker.mjs', findBlock('js'));
   // The page's later blocks add tests to its first.
@@ -45,11 +55,7 @@ it("the manual's tests of functions pass in a new project, in parallel files", a
   // The control: a CommonJS file can't have the test's top-level await.
   const commonJs = { 'control.ts': findBlock('typescript') };
   expect((await consumer.compile(commonJs, ['--skipLibCheck'])).join()).toContain('TS1309');
-  const vitest = ['node_modules/vitest/vitest.mjs', 'run', '--maxWorkers=2', '--reporter=json'];
-  const { stdout } = await runProcess(process.execPath, [...vitest, '--testTimeout=30000'], {
-    cwd: consumer.folder,
-  });
-  expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 3 });
+  expect(await runVitest('--maxWorkers=2')).toMatchObject({ success: true, numPassedTests: 3 });
 });
 
 it("a unit test that mocks the SDK passes with the manual's table in memory", async () => {
@@ -72,9 +78,7 @@ it("a unit test that mocks the SDK passes with the manual's table in memory", as
     });`;
   const runWith = async (recipe: string) => {
     write('mocked.test.ts', recipe + test);
-    const vitest = ['node_modules/vitest/vitest.mjs', 'run', 'mocked', '--reporter=json'];
-    const { stdout } = await runProcess(process.execPath, vitest, { cwd: consumer.folder });
-    return JSON.parse(stdout);
+    return runVitest('mocked');
   };
   const recipe = codeBlocks(page).find(({ code }) => code.includes('resetMemory'))?.code ?? '';
   expect(await runWith(recipe)).toMatchObject({ success: true, numPassedTests: 3 });
@@ -128,9 +132,5 @@ it.each([
   const [file = ''] = new RegExp(`${name}\\.test\\.\\w+`).exec(guide) ?? [];
   const tests = { [file]: find("from 'vitest'") };
   expect(await consumer.compile(tests, ['--skipLibCheck'])).toEqual([]);
-  const vitest = ['node_modules/vitest/vitest.mjs', 'run', name, '--reporter=json'];
-  const { stdout } = await runProcess(process.execPath, [...vitest, '--testTimeout=30000'], {
-    cwd: consumer.folder,
-  });
-  expect(JSON.parse(stdout)).toMatchObject({ success: true, numPassedTests: 1 });
+  expect(await runVitest(name)).toMatchObject({ success: true, numPassedTests: 1 });
 });
