@@ -25,7 +25,12 @@ afterAll(() => {
 
 describe.each([
   { path: 'docs/flags.md', name: 'flags', expected: 0, good: { to: 1, from: 'file' } },
-  { path: 'docs/command-line.md', name: 'limits', expected: 7, good: { to: 7, from: 'before' } },
+  {
+    path: 'docs/change-configuration.md',
+    name: 'limits',
+    expected: 7,
+    good: { to: 7, from: 'before' },
+  },
 ])('the commands of $path', ({ path, name, expected, good }) => {
   const document = config<{ from: string }>(stack.holdfast, name);
 

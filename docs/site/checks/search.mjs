@@ -26,11 +26,11 @@ const DEFINITIONS = {
   refund: 'payments.html#refund-a-payment',
   ConsistentRead: 'locks.html#read-under-a-lock',
   Windows: 'install.html#on-windows-and-macos',
-  pipeline: 'command-line.html#publish-from-a-pipeline',
+  pipeline: 'change-configuration.html#publish-from-a-pipeline',
   cron: 'schedules.html#schedules-cron-jobs',
   'rerun a job': 'schedules.html#rerun-a-job',
   'lock stuck': 'locks.html#free-a-stuck-lock',
-  'kill switch': 'command-line.html#change-one-setting-such-as-a-kill-switch',
+  'kill switch': 'change-configuration.html#change-one-setting-such-as-a-kill-switch',
   changelog: 'changelog.html#changelog',
 };
 /** A page that only points to others. The check must report that the search doesn't find it. */

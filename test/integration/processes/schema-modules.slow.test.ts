@@ -1,8 +1,9 @@
 /** The schema check with its real process, in the kinds of project that users have. */
-import { readdirSync, readFileSync, symlinkSync } from 'node:fs';
+import { readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { config } from '../../../lib/config/index.ts';
+import { readSection } from '../../recipes/section.ts';
 import { codeBlocks } from '../../release/package/markdown.ts';
 import { resultOf } from '../../support/system/processes.ts';
 import { type Files, makeProject } from '../../support/system/project-folder.ts';
@@ -162,7 +163,9 @@ describe('a wrong value is refused by a module', () => {
   });
 
   it('of the reference, unless the check is turned off', async () => {
-    const blocks = codeBlocks(readFileSync('docs/reference/schema-checks.md', 'utf8'));
+    const blocks = codeBlocks(
+      readSection('docs/change-configuration.md#Check changes against your schema'),
+    );
     const [manifest = '', source = ''] = blocks.map(({ code }) => code);
     const root = makeProject({ 'package.json': manifest, 'src/schemas.ts': source }, TYPED);
     expect(await update(root, 'uploads=0')).toMatchObject(REFUSED);

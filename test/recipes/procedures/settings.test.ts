@@ -101,7 +101,7 @@ procedure(
 procedure(
   'undoing the deletion of a document erases no change unseen',
   {
-    sections: ['docs/command-line.md#Roll back a configuration'],
+    sections: ['docs/change-configuration.md#Roll back a configuration'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -133,7 +133,7 @@ procedure(
 procedure(
   'the advice of a rollback during a rollout takes the bad version back, and spares its fix',
   {
-    sections: ['docs/command-line.md#Roll back a configuration'],
+    sections: ['docs/change-configuration.md#Roll back a configuration'],
     faults: {},
     slowMs: 10_000,
     controls: [
