@@ -104,7 +104,7 @@ promise<Promise<unknown>>(
     faults: { duplicated: 0.3 },
     controls: [
       { find: 'if (isStopping) break;', replace: '', violation: 'killed by the platform' },
-      { find: '(isStopping = true)', replace: 'holdfast.close()', violation: 'an attempt is lost' },
+      { find: '(isStopping = true)', replace: 'process.exit()', violation: 'an attempt is lost' },
     ],
   },
   async (world, worker) => {

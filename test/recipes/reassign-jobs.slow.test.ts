@@ -50,21 +50,21 @@ const WRONG: readonly (Program & { title: string; seed: number; violation: strin
     title: "a subscriber that moves the jobs of the event's member",
     form: 'lambda',
     formEdit: { find: HANDLER, replace: subscribe(`({ member }) => ${moveJobsOf('member')}`) },
-    seed: 1,
+    seed: 3,
     violation: STRANDED,
   },
   {
     title: 'a function without a schedule',
     form: 'lambda',
     lacksSchedule: true,
-    seed: 3,
+    seed: 5,
     violation: STRANDED,
   },
   {
     title: 'a function inside onChanges',
     form: 'lambda',
     formEdit: { find: HANDLER, replace: subscribe('reassign') },
-    seed: 3,
+    seed: 5,
     violation: STRANDED,
   },
   {
@@ -72,7 +72,7 @@ const WRONG: readonly (Program & { title: string; seed: number; violation: strin
     form: 'leader',
     checksSignal: true,
     coreEdit: { find: CHECK, replace: CHECK.replace('(', '(set.isDone || ') },
-    seed: 2,
+    seed: 12,
     violation: TWICE,
   },
   {
