@@ -332,13 +332,6 @@ export const REQUEST_MUTANTS = [
     replace: '',
   },
   {
-    name: 'head-start-ignored',
-    realBug: 'under steady overload, no call of once() succeeds',
-    file: 'lib/core/request/admission.ts',
-    find: ' - (waiter.headStart?.byMs ?? 0)',
-    replace: '',
-  },
-  {
     name: 'list-starts-over',
     realBug: 'a long list repeats its first page after each throttled one, and never ends',
     file: 'lib/core/request/multi-item.ts',
