@@ -341,7 +341,8 @@ export const RULES = {
     async check(lib, subject) {
       // While `close()` waits, and after it has given up.
       for (const afterMs of [0, 11_000]) {
-        const expected = isAmong(ENDS_WITH_CLOSE, subject) ? /^closed$/ : /^returned$/;
+        const isRefused = subject.takesHold || isAmong(ENDS_WITH_CLOSE, subject);
+        const expected = isRefused ? /^closed$/ : /^returned$/;
         ends(await afterClose(await new Trial(lib).free(subject), afterMs), expected);
         if (!canWait(subject)) continue;
         const blocked = await new Trial(lib).blocked(subject);

@@ -16,10 +16,12 @@ async function occupy(context: Context) {
   return () => holds[0]?.release();
 }
 
+const WAITS = { takes: BOTH, occupy, takesHold: true };
+
 const SUBJECTS: Readonly<Record<string, Subject>> = {
-  tryAcquire: on(open, (it) => it.tryAcquire()),
-  acquire: on(open, (it, options) => it.acquire(options), { takes: BOTH, occupy }),
-  using: direct((c, options) => open(c).using(c.work, options), { takes: BOTH, occupy }),
+  tryAcquire: on(open, (it) => it.tryAcquire(), { takesHold: true }),
+  acquire: on(open, (it, options) => it.acquire(options), WAITS),
+  using: direct((c, options) => open(c).using(c.work, options), WAITS),
   explain: on(open, (it) => it.explain()),
   end: on(open, (it) => it.end('nobody')),
 };

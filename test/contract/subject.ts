@@ -34,6 +34,8 @@ export interface Subject {
   readonly awaitsTable?: 'always' | 'with-timeout';
   /** Reports failures and timeouts in its result, or just ends, instead of throwing. */
   readonly neverThrows?: boolean;
+  /** Takes a hold. Only needed for a subject that the rules don't know by its name. */
+  readonly takesHold?: boolean;
   /** Is refused in Lambda. */
   readonly needsService?: boolean;
   /** What it does after its signal: finds out if its write was applied, or releases its holds. */
