@@ -3,6 +3,7 @@ import { CONFIG } from './features/config.ts';
 import { EXPORTS } from './features/exports.ts';
 import { GROUPS } from './features/groups.ts';
 import { HOLDS } from './features/holds.ts';
+import { HTTP } from './features/http.ts';
 import { MEETINGS } from './features/meetings.ts';
 import { NAMING } from './features/naming.ts';
 import { ONCE } from './features/once.ts';
@@ -14,6 +15,7 @@ import { TRANSACTIONS } from './features/transactions.ts';
 /** Dumps know a feature by its name, so never rename or remove one. */
 export const FEATURES: Readonly<Record<string, Feature>> = {
   ...HOLDS,
+  ...HTTP,
   ...EXPORTS,
   ...MEETINGS,
   ...CONFIG,

@@ -9,7 +9,7 @@ import { FORMAT_0_RELEASE } from './dump.ts';
 
 /** The entry points that store something. */
 const ENTRY_POINT =
-  /^\.(\/(config|group|local|naming|once|rate-limit|recipes|schedule|sharing|transaction))?$/;
+  /^\.(\/(config|group|http|local|naming|once|rate-limit|recipes|schedule|sharing|transaction))?$/;
 
 /** Where releases have had `runtimeOf`, which the sentinel needs. */
 const RUNTIMES = ['core/runtime/runtime', 'runtime/runtime', 'hold/runtime', 'runtime'];

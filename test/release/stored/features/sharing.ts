@@ -113,6 +113,23 @@ export const SHARING = {
     },
   }),
 
+  'a rate limit that was raised, and lowered again': feature({
+    since: 25,
+    async write({ library, start }) {
+      const { holdfast } = start('plans');
+      for (const limit of [10, 20, 10]) {
+        const plan = library.rateLimit(holdfast, 'plans', { limit, perMs: 300 * DAY_MS });
+        await plan.tryTake('ada', { units: 2 });
+      }
+    },
+    async open({ library, holdfast }) {
+      const plan = library.rateLimit(holdfast, 'plans', { limit: 20, perMs: 300 * DAY_MS });
+      const { allowed, remaining } = await plan.tryTake('ada');
+      expect(allowed).toBe(true);
+      expect(remaining).toBeLessThanOrEqual(20 - 7);
+    },
+  }),
+
   'a quota whose processes have two limits': feature({
     since: 23,
     async write({ library, start, sleep, now }) {
