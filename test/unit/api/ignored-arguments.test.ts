@@ -1,6 +1,7 @@
 /** JavaScript programs that pass a function or a number where other libraries take one. */
 import { expect, test } from 'vitest';
 import type { Holdfast } from '../../../lib/index.ts';
+import { guarantee } from '../../mutation/control.ts';
 import { loadUnusedLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
@@ -61,6 +62,23 @@ test.each<[string, string, Program]>([
   expect(stage.ledger.arrivals).toEqual([]);
 });
 
+guarantee(
+  'a number after the name of a lock is refused, also if it counts up from 0',
+  { without: 'number-taken-for-an-index' },
+  async (library) => {
+    const { holdfast } = new Stage(library).process('a');
+    const open = async (shard: number) => call(holdfast, 'lock', 'shard', shard);
+    const results = await Promise.allSettled([0, 1, 2, 1].map(open));
+    return results.every((it) => it.status === 'rejected' && it.reason.code === 'invalid-argument');
+  },
+);
+
+test.each([0, 1, 2])('%i in place of options is refused, as any other number is', async (count) => {
+  const { holdfast } = new Stage(lib).process('a');
+  const explain = async () => call(holdfast.lock('a'), 'explain', count);
+  await expect(explain).rejects.toMatchObject({ code: 'invalid-argument' });
+});
+
 test('release({ permits }) warns that it frees all permits', async () => {
   const warnings = captureWarnings();
   const stage = new Stage(lib);
@@ -77,13 +95,13 @@ test('indexes, elements, results, and the context of a hook are valid', async (c
     const lock = holdfast.lock.bind(holdfast);
     const names = Array<string>(1_200).fill('a');
     names.map(lock);
-    Array.from(names, lock);
     new Map([[8_080, 'a']]).forEach(lock);
     new Map([['first', 'a']]).forEach(lock);
     new Set(['a']).forEach(lock);
     // As the `mapValues` of a library calls it.
     call(holdfast, 'lock', 'a', 'first', { first: 'a' });
-    Array.from(names, lib.onceControl.bind(null, holdfast));
+    names.map(lib.onceControl.bind(null, holdfast));
+    Array.prototype.map.call({ 0: 'a', length: 1 }, lock);
     const limits = lib.config(holdfast, 'a', { fallback: 1 });
     for (const id of [7, { toString: () => 'ada' }, undefined]) await call(limits, 'valueFor', id);
     const permits = pool(holdfast);

@@ -36,4 +36,11 @@ export const RUNTIME_MUTANTS = [
     find: 'if (failure?.retryable) this.#outage',
     replace: 'if (false) this.#outage',
   },
+  {
+    name: 'number-taken-for-an-index',
+    realBug: "lock('shard', n) gives every shard the same lock",
+    file: 'lib/core/runtime/misplaced-options.ts',
+    find: 'collection === null) return false;',
+    replace: 'collection === null) return Number.isInteger(value);',
+  },
 ] as const satisfies readonly Mutant[];

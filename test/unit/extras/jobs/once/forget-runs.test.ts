@@ -155,26 +155,27 @@ guarantee(
   },
 );
 
-test.each([[true], ['unfinished'], [['unfinished']], [{ force: true }], [{ unfinshed: false }]])(
-  'forget(%o) throws, and erases nothing',
-  async (wrong) => {
-    const stage = new Payments(await loadLibrary());
-    await stage.pay('first');
-    const forgetting = stage.run(stage.control.forget(wrong as never));
-    await expect(forgetting).rejects.toMatchObject({ code: 'invalid-argument' });
-    expect(await stage.pay('second')).toBe('first');
-  },
-);
+test.each([
+  [true],
+  [0],
+  ['unfinished'],
+  [['unfinished']],
+  [{ force: true }],
+  [{ unfinshed: false }],
+])('forget(%o) throws, and erases nothing', async (wrong) => {
+  const stage = new Payments(await loadLibrary());
+  await stage.pay('first');
+  const forgetting = stage.run(stage.control.forget(wrong as never));
+  await expect(forgetting).rejects.toMatchObject({ code: 'invalid-argument' });
+  expect(await stage.pay('second')).toBe('first');
+});
 
-test.each([undefined, null, 0, 1])(
-  'forget(%o), as a callback may be called, erases a success',
-  async (argument) => {
-    const stage = new Payments(await loadLibrary());
-    await stage.pay('first');
-    expect(await stage.run(stage.control.forget(argument as never))).toBe(true);
-    expect(await stage.pay('second')).toBe('second');
-  },
-);
+test.each([undefined, null])('forget(%o) erases a success', async (argument) => {
+  const stage = new Payments(await loadLibrary());
+  await stage.pay('first');
+  expect(await stage.run(stage.control.forget(argument as never))).toBe(true);
+  expect(await stage.pay('second')).toBe('second');
+});
 
 /** An operator whose first writes of the lock's row each wait for one of these steps. */
 function overtakenBy(stage: Payments, steps: (() => Promise<unknown>)[]): Process {
