@@ -70,9 +70,9 @@ guarantee(
 
 test.each([
   ['an operator ends the leadership', 'end', 'b begins, a ends'],
-  ['the leader resigns', 'resign', 'b begins, a ends'],
-  ['the leader transfers the leadership', 'transfer', 'b begins, a ends'],
-  ["the signal of the leader's call aborts (the control)", 'abort', 'a ends, b begins'],
+  ['the leader resigns', 'resign', 'a ends, b begins'],
+  ['the leader transfers the leadership', 'transfer', 'a ends, b begins'],
+  ["the signal of the leader's call aborts", 'abort', 'a ends, b begins'],
 ] as const)('a leader takes 3 s to stop after %s (%s): %s', async (_, way, order) => {
   const stage = new Stage();
   const [a, b, operator] = await stage.processes('a', 'b', 'operator');

@@ -1,9 +1,9 @@
 /** `resign()` and `transferTo()` beside the callback of `lead`. */
 import { describe, expect, test } from 'vitest';
 import { sleep } from '../../../lib/core/util/clock.ts';
-import type { Leadership, RestartOptions } from '../../../lib/index.ts';
+import type { Election, Leadership, RestartOptions } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { type Library, loadLibrary } from '../../mutation/load.ts';
+import { type Library, loadLibrary, loadUnusedLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
 import { allowWarning, captureWarnings } from '../../support/stage/warnings.ts';
 
@@ -55,6 +55,22 @@ describe.each(Object.entries(WAYS))('%s', (_, giveUp) => {
   );
 
   guarantee(
+    "from the callback's own timer lets the callback finish its step",
+    { without: 'own-resignation-overtakes-the-callback' },
+    async (library) => {
+      let endMs = Infinity;
+      const { stage, seen } = await lead(library, async (own, { clock }) => {
+        void sleep(clock, 2_000).then(() => giveUp(own));
+        while (!own.signal.aborted) await sleep(clock, 8_000);
+        endMs = clock.monotonicMs();
+      });
+      await stage.advance(12_000);
+      expect(seen.nextMs).toBeLessThan(Infinity);
+      return seen.nextMs >= endMs;
+    },
+  );
+
+  guarantee(
     'from outside waits for closeTimeoutMs at most',
     { without: 'resignation-waits-for-good' },
     async (library) => {
@@ -67,7 +83,7 @@ describe.each(Object.entries(WAYS))('%s', (_, giveUp) => {
   );
 
   guarantee(
-    'inside the callback releases at once',
+    "in the callback's last line doesn't delay the next leader",
     { without: 'resignation-waits-for-itself' },
     async (library) => {
       const { stage, seen } = await lead(library, async (own, { clock }) => {
@@ -105,16 +121,80 @@ guarantee(
   },
 );
 
-test('a callback that resigns too ends the wait of a resignation from outside', async () => {
+test('a callback that resigns and hangs is replaced after closeTimeoutMs, with a warning', async () => {
   const warnings = captureWarnings();
-  const { stage, leadership } = await lead(await loadLibrary(), async (own) => {
-    await own.whenEnded();
+  const { stage, seen } = await lead(await loadUnusedLibrary(), async (own) => {
     await own.resign();
     await new Promise(() => {});
   });
-  const results = await stage.run(Promise.all([leadership.resign(), leadership.resign()]), 1_000);
-  expect(results).toEqual([{ outcome: 'released' }, { outcome: 'released' }]);
-  expect(warnings).toEqual([]);
+  await stage.advance(8_000);
+  expect(seen.nextMs).toBe(Infinity);
+  await stage.advance(4_000);
+  expect(seen.nextMs).toBeLessThan(Infinity);
+  expect(warnings).toEqual([expect.stringContaining('has not ended in time')]);
+});
+
+guarantee(
+  'a release with a commit lets the callback finish its step',
+  { without: 'commit-resigns-at-once' },
+  async (library) => {
+    const stage = new Stage(library, { memory: ['pk', 'sk'], items: ['id'] });
+    const [blue, green] = await stage.processes('blue', 'green');
+    let isWorking = true;
+    void blue.holdfast.election('it').lead('blue', async (own) => {
+      await library.transactions(blue.holdfast, { tables: { items: ['id'] } }).transact((tx) => {
+        tx.put('items', { id: 'last' });
+        tx.release(own);
+      });
+      await sleep(stage.clock, 3_000);
+      isWorking = false;
+    });
+    await stage.advance(100);
+    return stage.run(green.holdfast.election('it').lead('green', () => !isWorking)).then(Boolean);
+  },
+);
+
+guarantee(
+  'a process can exit as soon as its resignation, or its lead(), has returned',
+  {
+    without: {
+      'resignation-returns-before-the-release': 'afterHandler',
+      'lead-returns-before-the-release': 'afterLead',
+    },
+  },
+  async (library) => {
+    const isFreeAfter = async (exit: (election: Election) => Promise<unknown>) => {
+      const stage = new Stage(library);
+      const [blue] = await stage.processes('blue');
+      await stage.run(exit(blue.holdfast.election('it')));
+      return stage.ledger.count('released') > 0;
+    };
+    const resignInHandler = (election: Election) =>
+      new Promise((exit) => {
+        void election.lead('blue', (own) => {
+          queueMicrotask(() => void own.resign().then(exit));
+          return own.whenEnded();
+        });
+      });
+    return {
+      afterHandler: await isFreeAfter(resignInHandler),
+      afterLead: await isFreeAfter((election) => election.lead('blue', (own) => own.resign())),
+    };
+  },
+);
+
+test("the release of a slot under keep() waits for the callback's step too", async () => {
+  const library = await loadLibrary();
+  const stage = new Stage(library);
+  const open = (label: string) => library.slots(stage.process(label).holdfast, 'it', { size: 1 });
+  let isWorking = true;
+  void open('first').keep(async (slot) => {
+    void sleep(stage.clock, 500).then(() => slot.release());
+    await sleep(stage.clock, 9_000);
+    isWorking = false;
+  });
+  await stage.advance(100);
+  expect(await stage.run(open('next').keep(() => isWorking))).toBe(false);
 });
 
 test('the step that a resignation from outside waits for can still guard its commit', async () => {

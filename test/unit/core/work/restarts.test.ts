@@ -381,7 +381,8 @@ guarantee(
       const server = serve('lambda');
       const beforeRival: Work = async (hold) => {
         await server.sleep(8_000);
-        await hold.release();
+        // Unlike a program's release, this lets the rival in before the callback has failed.
+        await hold.state.release();
         const rival = server.stage.process('rival');
         await new Promise<void>((resolve) => {
           void server.hold(rival, () =>
