@@ -9,6 +9,11 @@ export function holdsAround(isWanted: IsWanted, around = Callback.around<Hold>()
   return [...holds].filter((hold) => hold.ended === undefined && isWanted(hold));
 }
 
+/** Returns the holds that haven't ended, each as the hold that it was last converted into. */
+export function stillHeld(holds: readonly Hold[]): readonly Hold[] {
+  return holds.map(({ state }) => state.latest).filter(({ ended }) => ended === undefined);
+}
+
 /**
  * Finds room for a request beside the holds of the same resource that the running code already has.
  * If only functions that have ended are in the way, their holds stop waiting for the request: had

@@ -257,29 +257,33 @@ describe('after a failed conversion', () => {
   });
 });
 
+function abortsIn({ clock }: Pick<HoldStage, 'clock'>, delayMs: number): AbortSignal {
+  const controller = new AbortController();
+  clock.startTimer(delayMs, () => controller.abort('too late'));
+  return controller.signal;
+}
+
 guarantee(
   "the repair of a failed upgrade does not reach the next caller's hold",
   { without: 'changes-reach-the-next-caller' },
   async (library) => {
-    for (let outageMs = 7_000; outageMs < 10_000; outageMs += 100) {
-      const table = new library.VirtualTable();
-      const run = <Result>(work: Promise<Result>) => table.clock.run(work);
-      const [own, other] = [table.process('own'), table.process('other')];
-      const read = () =>
-        library.readWriteLock(own.holdfast, 'it').read.acquire({ leaseMs: 120_000 });
-      const first = await run(read());
-      own.network.isolate();
-      table.clock.startTimer(outageMs, () => own.network.heal());
-      const second = read().then((hold) => hold.tryUpgrade());
-      await expect(run(first.tryUpgrade())).rejects.toMatchObject({ code: 'store-unavailable' });
-      await table.clock.advance(500);
-      void first.release();
-      const writing = await run(second);
-      await table.clock.advance(3_000);
-      const reader = await run(library.readWriteLock(other.holdfast, 'it').read.tryAcquire());
-      if (reader.acquired && writing?.remainingMs()) return false;
-    }
-    return true;
+    const table = new library.VirtualTable();
+    const run = <Result>(work: Promise<Result>) => table.clock.run(work);
+    const [own, other] = [table.process('own'), table.process('other')];
+    const read = () => library.readWriteLock(own.holdfast, 'it').read.acquire({ leaseMs: 120_000 });
+    const first = await run(read());
+    // Only a young grant is passed on, so the upgrade has to fail early.
+    await expect(run(first.tryUpgrade({ signal: abortsIn(table, 1) }))).rejects.toBe('too late');
+    // The repair's first request.
+    own.network.onNext({ kind: 'delay', byMs: 600 });
+    await table.clock.advance(100);
+    const second = read();
+    void first.release();
+    await table.clock.advance(100);
+    const writing = await run((await run(second)).tryUpgrade());
+    await table.clock.advance(3_000);
+    const reader = await run(library.readWriteLock(other.holdfast, 'it').read.tryAcquire());
+    return !(reader.acquired && writing?.remainingMs());
   },
 );
 
@@ -292,11 +296,12 @@ guarantee(
     const [own, other] = [table.process('own'), table.process('other')];
     const read = () => library.readWriteLock(own.holdfast, 'it').read.acquire({ leaseMs: 120_000 });
     const first = await run(read());
-    const upgrade = first.tryUpgrade().catch(({ code }) => code);
+    // Only a young grant is passed on, so the upgrade has to fail early.
+    const upgrade = first.tryUpgrade({ signal: abortsIn(table, 300) }).catch((error) => error);
     own.network.onNextWrite({ kind: 'lose-answer' });
     await table.clock.advance(200);
     own.network.isolate();
-    expect(await run(upgrade)).toBe('store-unavailable');
+    expect(await run(upgrade)).toBe('too late');
     const second = read();
     void first.release();
     own.network.heal();

@@ -234,18 +234,20 @@ describe('a waiter', () => {
 });
 
 describe('code that already holds permits', () => {
-  guarantee('waits for the shards of others', { without: 'own-shard-awaited' }, async (library) => {
+  guarantee('queues at the shards of others', { without: 'own-shard-awaited' }, async (library) => {
     const { stage, open } = setUp(2, 2, library);
     const [it, other] = [open('a'), open('other')];
-    const outcomes = new Set<string>();
+    let wasOvertaken = false;
     for (let round = 0; round < 8; round += 1) {
       const hold = await stage.run(other.acquire());
-      const nested = outcomeOf(it.using(() => it.using(() => undefined)));
+      const nested = outcomeOf(it.using(() => it.using(() => sleep(stage.clock, 500))));
       await stage.advance(200);
-      await stage.run(hold.release());
-      outcomes.add(await stage.run(nested));
+      const again = await stage.run(hold.release().then(() => other.tryAcquire()));
+      wasOvertaken ||= again.acquired;
+      if (again.acquired) await stage.run(again.hold.release());
+      expect(await stage.run(nested)).toBe('returned');
     }
-    return [...outcomes].join() === 'returned';
+    return !wasOvertaken;
   });
 
   test('is refused if it holds them all', async () => {

@@ -66,7 +66,7 @@ for (const renews of [true, false]) {
       const stage = new HoldStage(library);
       const process = stage.process('a', { mode: renews ? 'service' : 'lambda' });
       const parts = await stage.run(
-        Promise.all([1, 2, 3, 4].map(() => use(process, 10_000, 3_000))),
+        Promise.all([1, 2, 3, 4].map(() => use(process, 6_000, 1_200))),
       );
       return Math.min(...parts) > 0.85;
     },

@@ -28,6 +28,10 @@ function statementsOf({ holdStatements: rows }: Library) {
         { need, order: 1e15 },
         2_000,
       ),
+    takeAhead: (id: string, units: number, token: number, need = units) =>
+      rows.takeAhead(ROW, request(id, units), entry(units, token), need, 2_000),
+    passOn: (from: string, id: string, units: number, token: number) =>
+      rows.passOn(ROW, from, { ...entry(units, token), id }, 3_000),
     release: (id: string) => rows.release(ROW, id, 3_000),
     handOver: (from: string, to: string, token: number) =>
       rows.handOver(
@@ -115,6 +119,54 @@ clause(
   (table, client) => {
     table.send(client.take('a', 2, 100), client.join('b', 1), client.join('c', 1));
     return table.send(client.takeTurn('c', 1, 200, 2)) === 'refused';
+  },
+);
+
+clause('a late copy of a take in a turn does nothing', 'take-ahead-again', (table, client) => {
+  const late = client.takeAhead('c', 1, 200);
+  table.send(client.take('a', 1, 100), client.join('b', 3));
+  expect(table.send(late, client.release('c'))).toBe('applied applied');
+  return table.send(late) === 'refused';
+});
+
+clause(
+  'a turn leaves the permits that an earlier waiter can use',
+  'take-ahead-more-than-free',
+  (table, client) => {
+    table.send(client.take('a', 2, 100), client.join('b', 1));
+    return table.send(client.takeAhead('c', 1, 200, 2)) === 'refused';
+  },
+);
+
+clause('a turn takes once for each id', 'take-ahead-twice', (table, client) => {
+  table.send(
+    client.take('a', 1, 100),
+    client.takeAhead('b', 1, 200),
+    client.takeAhead('b', 1, 300),
+  );
+  return table.row().free === 1;
+});
+
+clause(
+  'a late take in a turn does nothing once its caller has joined the queue',
+  'take-ahead-from-a-place',
+  (table, client) => {
+    table.send(client.take('a', 1, 100), client.join('b', 1));
+    return table.send(client.takeAhead('b', 1, 200)) === 'refused';
+  },
+);
+
+clause('only a current holder can pass its units on', 'pass-on-what-is-gone', (table, client) => {
+  table.send(client.take('a', 3, 100), client.release('a'), client.take('b', 3, 200));
+  return table.send(client.passOn('a', 'c', 3, 300)) === 'refused';
+});
+
+clause(
+  'units are passed on with a larger token than all before',
+  'pass-on-with-an-old-token',
+  (table, client) => {
+    table.send(client.take('a', 1, 100), client.take('b', 1, 300));
+    return table.send(client.passOn('a', 'c', 1, 200)) === 'refused';
   },
 );
 

@@ -1,0 +1,34 @@
+/**
+ * A process has one place in a row's queue. So that its callers wait no longer than those of other
+ * processes, a grant from the table serves all of them that wait by then, before its units go back.
+ */
+
+/** A burst of callers keeps other processes waiting for this long. */
+const BURST_MS = 2_000;
+
+/** When a caller has asked. */
+export interface Arrival {
+  /** Counts the callers of its queue, from 1. */
+  readonly number: number;
+  /** Monotonic time of its call. */
+  readonly startMs: number;
+}
+
+/** The callers that were waiting when a grant came. */
+export interface Turn {
+  /** Monotonic time of the grant. */
+  readonly startMs: number;
+  /** Time for which the first caller had waited by then. */
+  readonly waitedMs: number;
+  /** Number of the last caller. */
+  readonly last: number;
+}
+
+/**
+ * True if a caller may still be served in a turn. The turn ends when its next caller has waited two
+ * seconds longer than its first one. A steady load that the row can serve never gets there, because
+ * its callers are served faster than they arrived. A burst does, so it can't shut others out.
+ */
+export function isInTurn(turn: Turn, caller: Arrival, nowMs: number): boolean {
+  return caller.number <= turn.last && nowMs - caller.startMs < turn.waitedMs + BURST_MS;
+}
