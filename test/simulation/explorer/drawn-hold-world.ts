@@ -41,6 +41,15 @@ export function drawHoldWorld(seed: number): HoldWorldPlan {
       ...(limit === 64 && isSometimes(2) && { changes: random.integer(1, 3) }),
     };
   });
+  // A stream of its own, so that the rest of a seed's world doesn't depend on these callers.
+  const backlog = new SeededRandom(`backlog ${seed}`);
+  if (backlog.chance(0.4)) {
+    const { name, units, startMs, leaseMs } = jobs[0] as Job;
+    for (let callers = backlog.integer(2, 5); callers > 0; callers -= 1) {
+      const work = { workMs: backlog.pick([5, 50, 1_000]), isGuarded: backlog.chance(0.6) };
+      jobs.push({ name, units, startMs, leaseMs, ...work, with: 0 } as Job);
+    }
+  }
   const fromMs = random.integer(0, 20_000);
   const toMs = fromMs + random.integer(500, 9_500);
   const outage = { client: 'P0', fromMs, toMs, arriveMs: toMs + random.integer(0, 15_000) };

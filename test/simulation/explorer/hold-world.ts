@@ -1,5 +1,5 @@
 import type { Hold } from '../../../lib/core/hold/hold.ts';
-import { rowOf, unitsOf } from '../../../lib/core/hold/row/rows.ts';
+import { labelOf, rowOf, unitsOf } from '../../../lib/core/hold/row/rows.ts';
 import { originalId } from '../../../lib/core/hold/row/tombstone.ts';
 import { Holdable } from '../../../lib/core/holdable/holdable.ts';
 import { Holds } from '../../../lib/core/holdable/holds.ts';
@@ -23,6 +23,8 @@ import { Network, type NetworkOptions } from './network.ts';
 
 export const LEASE_MS = 6_000;
 const TIMEOUT_MS = 1_000;
+/** Longest time between two entries of one turn, without faults. */
+const TURN_GAP_MS = 100;
 /** Time at which all late requests have arrived, and all jobs have ended unless they plan more. */
 const PROBE_MS = 150_000;
 /** A world ends this long after its probe. */
@@ -53,6 +55,8 @@ export interface Job {
   readonly timeoutMs?: number;
   readonly isTry?: boolean;
   readonly leaseMs?: number;
+  /** Uses a guard, so that the next caller of its process needs another entry. */
+  readonly isGuarded?: boolean;
   /** Number of conversions between reading and writing, for a read-write lock with 64 units. */
   readonly changes?: number;
   /** Work before each conversion. @default {@link workMs} */
@@ -102,6 +106,10 @@ export class HoldWorld {
   readonly #totals = new Set<number>();
   readonly #beliefs = new Set<Belief>();
   readonly #lastTokens = new Map<string, number>();
+  /** Ids of the entries that guards have named. */
+  readonly #guarded = new Set<string>();
+  /** For each process with several callers, the last time at which a row has shown its entry. */
+  readonly #lastHeldMs = new Map<string, number>();
   #hasOperator = false;
   #violation: string | undefined;
 
@@ -127,6 +135,7 @@ export class HoldWorld {
     const running: { readonly process: Process; isOver: boolean }[] = [];
     for (const [index, job] of jobs.entries()) {
       const process = running[job.with ?? index]?.process ?? this.#process(`P${index}`, job);
+      if (job.with !== undefined) this.#lastHeldMs.set(process.name, -Infinity);
       const state = { process, isOver: false };
       running.push(state);
       const done = () => {
@@ -194,6 +203,7 @@ export class HoldWorld {
     const { workMs = 50, changes = 0, changeAfterMs = workMs } = job;
     const { process } = belief;
     this.#beliefs.add(belief);
+    this.#checkGuards(belief, job);
     for (let change = 0; change <= changes; change += 1) {
       await sleep(process.clock, change < changes ? changeAfterMs : workMs, belief.hold.signal);
       if (change < changes) await this.#change(belief);
@@ -203,6 +213,14 @@ export class HoldWorld {
     const { outcome } = await belief.hold.release();
     const isLost = !isHeld || outcome !== 'released';
     if (isLost && this.#isFlawless) this.#fail(`${process.name} lost its hold: ${outcome}`);
+  }
+
+  /** Checks that no guard of an earlier hold would pass under this one. */
+  #checkGuards({ process, hold }: Belief, { isGuarded }: Job): void {
+    if (this.#guarded.has(hold.grant.id)) this.#fail(`${process.name} got a guarded entry`);
+    if (!isGuarded || hold.ended !== undefined) return;
+    hold.guard();
+    this.#guarded.add(hold.grant.id);
   }
 
   async #change(belief: Belief): Promise<void> {
@@ -308,6 +326,11 @@ export class HoldWorld {
     const waiting = Number((after.waiting as { N: string }).N);
     if (waiting !== row.queue.length) this.#fail(`${row.queue.length} wait, not ${waiting}`);
     const old = before && rowOf(before);
+    if (old && row.revision < old.revision) this.#fail(`revision fell from ${old.revision}`);
+    const nowMs = this.#clock.monotonicMs();
+    for (const label of old?.holders.map(({ id }) => labelOf(id)) ?? []) {
+      if (this.#lastHeldMs.has(label)) this.#lastHeldMs.set(label, nowMs);
+    }
     for (const holder of row.holders) {
       // An operator's end renames the entry, which is no new grant.
       const earlier = old?.holders.find(({ id }) => originalId(id) === originalId(holder.id));
@@ -315,6 +338,8 @@ export class HoldWorld {
       if (row.queue.some(({ id }) => id === holder.id)) this.#fail(`${holder.id} also waits`);
       if (holder.units === this.#limit) this.#checkToken(JSON.stringify(key), holder.token);
       if (earlier !== undefined) continue;
+      // A turn passes the queue. Its take may arrive just after the release of its last hold.
+      if (nowMs - (this.#lastHeldMs.get(labelOf(holder.id)) ?? -Infinity) < TURN_GAP_MS) continue;
       const place = old?.queue.findIndex(({ id }) => id === holder.id) ?? -1;
       const ahead = old?.queue.slice(0, place < 0 ? undefined : place) ?? [];
       if (this.#network.calmMs === 0 && unitsOf(ahead) > (old?.free ?? 0)) {

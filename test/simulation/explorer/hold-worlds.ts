@@ -6,6 +6,10 @@ export interface HoldWorldPlan {
   readonly jobs: readonly Job[];
 }
 
+const GUARDED: Job = { isGuarded: true };
+/** A further caller in the process of the second job. */
+const READER: Job = { with: 1, startMs: 5 };
+
 /**
  * Scenarios that are small enough to explore all or most executions. Those with `kinds` each test
  * one clause of the protocol, and fail without it.
@@ -215,5 +219,40 @@ export const HOLD_WORLDS = {
   'passed on in a process': {
     options: { slackMs: 12 },
     jobs: [{}, { with: 0 }, { with: 0 }, { startMs: 2 }],
+  },
+  'a turn of guarded callers': {
+    options: { slackMs: 12 },
+    jobs: [GUARDED, { ...GUARDED, with: 0 }, { with: 0 }, { startMs: 2 }],
+  },
+  'a turn that an operator ends': {
+    options: { slackMs: 4 },
+    jobs: [{ ...GUARDED, workMs: 300 }, { with: 0 }, { startMs: 100, isOperator: true }],
+  },
+  'a turn beside another holder': {
+    // The other holder takes while the write that passes the permits on is under way.
+    options: { slackMs: 4, limit: 3, outage: { client: 'P0', fromMs: 4, toMs: 90, arriveMs: 800 } },
+    jobs: [
+      { ...GUARDED, units: 2 },
+      { units: 2, with: 0 },
+      { startMs: 100, rounds: 3 },
+    ],
+  },
+  'a turn that passes a larger waiter': {
+    options: { limit: 3, kinds: ['late', 'twice'], latenessMs: [1_003] },
+    jobs: [{ workMs: 200 }, { with: 0 }, { with: 0 }, { with: 0 }, { units: 3, startMs: 1 }],
+  },
+  'a turn of readers before a writer': {
+    options: { slackMs: 8, limit: 64 },
+    jobs: [{ units: 64, rounds: 2, restMs: 0 }, { startMs: 5 }, READER, READER],
+  },
+  'two turns that want the last permit': {
+    options: { slackMs: 12, limit: 3 },
+    jobs: [
+      { units: 3, rounds: 2, restMs: 0, workMs: 200 },
+      { startMs: 5, workMs: 500 },
+      READER,
+      { startMs: 5, workMs: 500 },
+      { ...READER, with: 3 },
+    ],
   },
 } satisfies Readonly<Record<string, HoldWorldPlan>>;

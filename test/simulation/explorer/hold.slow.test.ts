@@ -5,7 +5,7 @@ import { type Library, loadChanged, loadLibrary } from '../../mutation/load.ts';
 import { DrawnChooser, drawHoldWorld } from './drawn-hold-world.ts';
 import { explore } from './explore.ts';
 import { HoldWorld } from './hold-world.ts';
-import { HOLD_WORLDS } from './hold-worlds.ts';
+import { HOLD_WORLDS, type HoldWorldPlan } from './hold-worlds.ts';
 
 /** Number of random scenarios. `.ci/checks/holds` runs more, and the small ones for each clause. */
 const DRAWN = 60;
@@ -54,7 +54,31 @@ describe('processes that hold resources', () => {
     });
   });
 
+  describe.each([
+    ['a turn of guarded callers', 'pass-on-after-guard', 'guarded entry'],
+    ['a turn that an operator ends', 'pass-on-what-is-gone', 'free and 2 held'],
+    ['a turn beside another holder', 'pass-on-with-an-old-token', 'revision fell'],
+    ['a turn that passes a larger waiter', 'take-ahead-again', 'revision fell'],
+    ['two turns that want the last permit', 'take-ahead-more-than-free', 'units are free'],
+  ] as const)('with %s', (world, bug, violation) => {
+    const { options, jobs }: HoldWorldPlan = HOLD_WORLDS[world];
+    const play = (library?: Library) =>
+      explore((chooser) => new HoldWorld(chooser, { faults: 1, ...options }, library).play(jobs), {
+        limit: 100,
+      });
+
+    test('every guarantee is kept', () => play());
+
+    test(`control: one is broken with the bug ${bug}`, async () => {
+      await expectRejection(bug, play(await loadLibrary(bug)), violation);
+    });
+  });
+
   test('fail in the same scenarios if the library has a bug', async () => {
-    await expectRejection('take-again', playDrawn(await loadLibrary('take-again')), 'token');
+    await expectRejection(
+      'take-again',
+      playDrawn(await loadLibrary('take-again')),
+      'revision fell',
+    );
   });
 });

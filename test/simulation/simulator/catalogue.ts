@@ -3,6 +3,7 @@ import type { FaultProfile } from './faults.ts';
 import { FewSockets } from './few-sockets.ts';
 import { TransactionsWorkload } from './transactions/workload.ts';
 import type { Workload, WorkloadFactory } from './workload.ts';
+import { BacklogsWorkload } from './workloads/backlogs.ts';
 import { CancelWorkload } from './workloads/cancel/workload.ts';
 import { longHolds, quickTurns, variedCalls } from './workloads/careless-callers/styles.ts';
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
@@ -61,6 +62,7 @@ export const WORKLOADS = {
   untidy: (random) => new UntidyWorkload(random, variedCalls),
   election: (random) => new ElectionWorkload(random),
   permits: (random) => new PermitsWorkload(random),
+  backlogs: (random) => new BacklogsWorkload(random),
   meetings: (random) => new MeetingsWorkload(random),
   lambda: (random) => new LambdaWorkload(random),
   naming: (random) => new NamingWorkload(random),

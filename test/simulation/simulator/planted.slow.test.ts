@@ -6,6 +6,7 @@ import { type QueueingName, WORKLOADS, withFewSockets } from './catalogue.ts';
 import type { FaultProfile } from './faults.ts';
 import { withBuild } from './releases.ts';
 import { type RunOptions, runSeed } from './run.ts';
+import { BacklogsWorkload } from './workloads/backlogs.ts';
 import {
   longHolds,
   quickTurns,
@@ -60,6 +61,7 @@ const LATE_JOINS = only(
 
 const LOST_CHANGES = only({ rates: { 'request-dropped': 0.6 } }, CHECKED);
 
+const BACKLOGS: Search = { workload: (random) => new BacklogsWorkload(random, 'semaphore') };
 const STUCK: Search = { workload: WORKLOADS.stuck };
 const RESTARTS: Search = { workload: WORKLOADS.restarts };
 const DRAINED: Search = { workload: WORKLOADS['drained-leaders'] };
@@ -71,6 +73,11 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['lost-hold-left-behind', 'cleanup', 'orphan', only({}, untidy({ ...TRIES, memberships: 1 }))],
   ['removal-sent-once', 'cleanup', 'orphan', untidy()],
   ['used-lease-passed-on', 'leases', 'short-lease', only({}, TURNS)],
+  ['pass-on-what-is-gone', 'entries', 'miscounted', BACKLOGS],
+  ['pass-on-with-an-old-token', 'entries', 'revision-lowered', BACKLOGS],
+  ['pass-on-after-guard', 'entries', 'shared-guard', BACKLOGS],
+  ['take-ahead-again', 'entries', 'revision-lowered', BACKLOGS],
+  ['take-ahead-more-than-free', 'entries', 'miscounted', BACKLOGS],
   ['guess-believed', 'progress', 'starved', IDLE],
   ['end-before-the-signal', 'signals', 'two-holders', untidy(TRIES)],
   ['refused-release-believed', 'releases', 'wrong-outcome', LONG],

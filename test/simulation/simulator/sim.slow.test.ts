@@ -28,6 +28,7 @@ const PLANS: Readonly<Record<string, Plan>> = {
   footprint: { seeds: 3, operations: 600, traffic: { batches: 4, awaited: 1, forgotten: 1 } },
   election: { seeds: 6, operations: 1_000, facts: 70, traffic: { terms: 14 } },
   permits: { seeds: 4, operations: 1_000, facts: 75, traffic: { grants: 75 } },
+  backlogs: { seeds: 6, operations: 600, traffic: { grants: 80, passedOn: 40, takenAhead: 2 } },
   crowd: {
     seeds: 4,
     operations: 1_000,
