@@ -87,21 +87,21 @@ guarantee(
 );
 
 test('a timer of the system clock keeps no store once it has ended', async () => {
-    const storage = new AsyncLocalStorage<object>();
-    const stores: WeakRef<object>[] = [];
-    const timers: Timer[] = [];
-    const start = (callback: () => void) => {
-      const store = {};
-      stores.push(new WeakRef(store));
-      const options = { keepsProcessAlive: true };
-      timers.push(storage.run(store, () => systemClock.startTimer(1, callback, options)));
-    };
-    start(() => {});
-    timers[0]?.cancel();
-    await new Promise<void>(start);
-    await collectUntilStable(stores);
-    storage.disable();
-    // This also keeps the timers in memory until now.
-    expect(timers).toHaveLength(2);
-    expect(stores.map((store) => store.deref())).toEqual([undefined, undefined]);
+  const storage = new AsyncLocalStorage<object>();
+  const stores: WeakRef<object>[] = [];
+  const timers: Timer[] = [];
+  const start = (callback: () => void) => {
+    const store = {};
+    stores.push(new WeakRef(store));
+    const options = { keepsProcessAlive: true };
+    timers.push(storage.run(store, () => systemClock.startTimer(1, callback, options)));
+  };
+  start(() => {});
+  timers[0]?.cancel();
+  await new Promise<void>(start);
+  await collectUntilStable(stores);
+  storage.disable();
+  // This also keeps the timers in memory until now.
+  expect(timers).toHaveLength(2);
+  expect(stores.map((store) => store.deref())).toEqual([undefined, undefined]);
 });

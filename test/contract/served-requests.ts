@@ -31,7 +31,7 @@ const DENIED = { reason: 'access-denied', retryable: false, message: 'denied' } 
 /** Stands for the storage of a logger or a tracer. */
 const STORAGE = new AsyncLocalStorage<object>();
 
-/** Makes each promise refer to its store on every Node, as it does by itself before Node 24. */
+/** Makes each promise refer to its store as a tracer with async hooks does. */
 const PROMISES = createHook({
   init(_id, type, _trigger, resource) {
     if (type === 'PROMISE') Object.assign(resource, { store: STORAGE.getStore() });

@@ -1,6 +1,6 @@
 /**
- * The promise of the latest work, which is forgotten once it has settled. Before Node 24, a promise
- * refers to its asynchronous context, and would keep the stores of a finished request in memory.
+ * The promise of the latest work, which is forgotten once it has settled. A tracer with async hooks
+ * attaches its request to each promise, so a kept promise would keep a finished request in memory.
  */
 export class LatestWork {
   #pending: Promise<unknown> | undefined;

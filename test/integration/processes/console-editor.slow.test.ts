@@ -2,7 +2,6 @@
 import type { Browser } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { config } from '../../../lib/config/index.ts';
-import { createDeferred } from '../../../lib/core/util/deferred.ts';
 import { startBrowser } from './support/browser.ts';
 import { openDialog, startScene } from './support/console-scene.ts';
 
@@ -28,7 +27,7 @@ async function openEditor(...values: readonly object[]) {
 describe("the console's editor", { timeout: TIME_LIMIT_MS }, () => {
   it('keeps what is typed during a slow publication, as an edit of the new version', async () => {
     const { limits, page, editor } = await openEditor({ a: 1 });
-    const typed = createDeferred<void>();
+    const typed = Promise.withResolvers<void>();
     await page.route('**/publish', (route) => typed.promise.then(() => route.continue()));
     await editor.fill('{ "a": 2 }');
     const { dialog, confirm } = await openDialog(page, 'Publish');

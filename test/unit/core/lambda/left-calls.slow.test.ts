@@ -1,7 +1,6 @@
 /** What a handler leaves behind, and how much of its time the library takes. */
 
 import { expect, test } from 'vitest';
-import { createDeferred } from '../../../../lib/core/util/deferred.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { names } from '../../../../lib/naming/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
@@ -173,7 +172,7 @@ test('calls that need no wait still work 200 ms before the deadline', async () =
 test('a write that begins as the wrapper returns fails with closed, and sends nothing', async () => {
   const stage = new Stage();
   const { holdfast, sent } = stage.process('fn', { mode: 'lambda' });
-  const returned = createDeferred<void>();
+  const returned = Promise.withResolvers<void>();
   const left: Promise<unknown>[] = [];
   const claim = () => names(holdfast, 'users').claim('ada', { owner: '7' });
   const handler = holdfast.handler(() => void left.push(returned.promise.then(claim)));

@@ -1,6 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { createDeferred } from '../../../../lib/core/util/deferred.ts';
 import { startWireServer } from '../../../support/system/wire-server.ts';
 import { absent, set, type WriteRequest } from '../../../support/tables/language.ts';
 import { WireTable } from '../../../support/tables/wire-table.ts';
@@ -45,8 +44,8 @@ describe('giving up', () => {
 
   test('while credentials are fetched returns at once, and nothing is sent later', async () => {
     const server = await startWireServer(() => ({ status: 200, body: {} }));
-    const asked = createDeferred<void>();
-    const fetched = createDeferred<{ accessKeyId: string; secretAccessKey: string }>();
+    const asked = Promise.withResolvers<void>();
+    const fetched = Promise.withResolvers<{ accessKeyId: string; secretAccessKey: string }>();
     const credentials = () => {
       asked.resolve();
       return fetched.promise;

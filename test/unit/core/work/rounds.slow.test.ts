@@ -1,4 +1,3 @@
-import { createDeferred } from '../../../../lib/core/util/deferred.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
@@ -28,7 +27,7 @@ for (const [name, round] of Object.entries(ROUNDS)) {
       // Real timers, because those in virtual time carry no asynchronous context.
       const holdfast = new library.Holdfast({ engine: new library.MemoryEngine() });
       const holds: WeakRef<object>[] = [];
-      const kept = createDeferred<number>();
+      const kept = Promise.withResolvers<number>();
       const count = () => {
         collectInThisTurn();
         kept.resolve(holds.filter((hold) => hold.deref() !== undefined).length);

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { createDeferred } from '../../../../lib/core/util/deferred.ts';
 import { reportOf, startRig } from './rig.ts';
 
 describe('an event that fails in every retry', () => {
@@ -133,7 +132,7 @@ describe('a crash test that its runner has given up', () => {
 
   it("leaves none of its setup's items to the next test, and can't reset that test", async () => {
     const { crash, stack, put, get } = await startRig();
-    const [begun, lateReset] = [createDeferred<void>(), createDeferred<unknown>()];
+    const [begun, lateReset] = [Promise.withResolvers<void>(), Promise.withResolvers<unknown>()];
     async function setup() {
       begun.resolve();
       for (const id of 'abcdefgh') await put(id);

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
-import { createDeferred } from '../../../../../lib/core/util/deferred.ts';
 import type { Interceptor } from '../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { loadLibrary } from '../../../../mutation/load.ts';
@@ -229,7 +228,7 @@ guarantee(
     await stage.interrupt('first');
     const second = stage.process('second');
     const retry = async () => {
-      const started = createDeferred<void>();
+      const started = Promise.withResolvers<void>();
       void stage.call(second, (hold) => {
         started.resolve();
         return untilAborted(hold);

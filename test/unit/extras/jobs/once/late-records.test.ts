@@ -1,5 +1,4 @@
 import { beforeEach, expect, test } from 'vitest';
-import { createDeferred } from '../../../../../lib/core/util/deferred.ts';
 import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import { guarantee } from '../../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../../mutation/load.ts';
@@ -267,7 +266,7 @@ guarantee(
 
 test('close() waits for work that goes on without its lock, and stores its success', async () => {
   const stage = new Shutdowns(await loadLibrary());
-  const charged = createDeferred<string>();
+  const charged = Promise.withResolvers<string>();
   const shop = await stage.begin('shop', () => charged.promise);
   await stage.run(stage.loseLock(shop));
   stage.clock.startTimer(8_000, () => charged.resolve('paid'));
@@ -286,7 +285,7 @@ test('close() waits only closeTimeoutMs for work that hangs without its lock', a
 
 test('close() does not wait for an outage to end if the run throws at the loss of its lock', async () => {
   const stage = new Shutdowns(await loadLibrary());
-  const lost = createDeferred<void>();
+  const lost = Promise.withResolvers<void>();
   const shop = await stage.begin('shop', async ({ signal }) => {
     signal.addEventListener('abort', () => lost.resolve());
     await lost.promise;
@@ -304,7 +303,7 @@ test('close() does not wait for an outage to end if the run throws at the loss o
 test('a handler does not wait for an outage to end if the run throws at the loss of its lock', async () => {
   const stage = new Shutdowns(await loadLibrary());
   const shop = stage.process('shop', { mode: 'lambda' });
-  const lost = createDeferred<number>();
+  const lost = Promise.withResolvers<number>();
   await stage.invoke(shop, () => {
     void stage.call(shop, async ({ signal }) => {
       shop.network.isolate();

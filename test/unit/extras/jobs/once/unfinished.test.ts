@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { sleep } from '../../../../../lib/core/util/clock.ts';
-import { createDeferred } from '../../../../../lib/core/util/deferred.ts';
 import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
 import type { Interceptor } from '../../../../../lib/testing/index.ts';
 import { guarantee } from '../../../../mutation/control.ts';
@@ -205,7 +204,7 @@ guarantee(
     const states = [];
     for (const hasRival of [true, false]) {
       const stage = new Payments(library, { keepMs: 60_000 });
-      const paid = createDeferred<string>();
+      const paid = Promise.withResolvers<string>();
       await stage.begin('first', () => paid.promise);
       await stage.run(stage.end({ immediate: true }));
       if (hasRival) await stage.interrupt('second');
@@ -222,7 +221,7 @@ guarantee(
   { without: { 'only-own-success-clears': 'hasNoDeath' } },
   async (library) => {
     const stage = new Payments(library);
-    const paid = createDeferred<string>();
+    const paid = Promise.withResolvers<string>();
     await stage.begin('first', () => paid.promise);
     await stage.run(stage.end({ immediate: true }));
     await stage.begin('second', async (hold) => {
@@ -244,7 +243,7 @@ guarantee(
   { without: 'duplicate-keeps-a-false-trace' },
   async (library) => {
     const stage = new Payments(library, { leaseMs: 3_000 });
-    const paid = createDeferred<string>();
+    const paid = Promise.withResolvers<string>();
     const first = await stage.begin('first', () => paid.promise);
     first.isCutOff = (name) => name === 'released';
     const second = stage.process('second');
