@@ -23,7 +23,7 @@ const FOREIGN_RULE = 'of-another-app';
 export async function runBeforeUpgrade(stack: DeployedStack): Promise<string[]> {
   await using holdfast = open(stack);
   await config(holdfast, 'limits').publish(1);
-  await untilLogged(stack, 'undefined: limits is 1');
+  await untilLogged(stack, 'Upgrade/Holdfast: limits is 1');
   await new EventBridge(stack.gateway.clientConfig()).putRule({
     Name: FOREIGN_RULE,
     EventBusName: stack.nameOf('Events::EventBus', 'Holdfast'),
