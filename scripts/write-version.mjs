@@ -7,7 +7,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 const PATH = 'lib/core/util/copies.ts';
 const DECLARATION = /^export const VERSION = '.*';$/m;
 /** These pages can't write `*`: Windows doesn't expand it, and it also matches an old tarball. */
-const PAGES = ['README.md', 'docs/install.md', 'docs/cdk-app.md', 'examples/serverless/README.md'];
+const PAGES = [
+  'README.md',
+  'docs/start/install.md',
+  'docs/start/cdk-app.md',
+  'examples/serverless/README.md',
+];
 const TARBALL = /\bholdfast-\d[\w.+-]*\.tgz/g;
 
 const { version } = JSON.parse(readFileSync('package.json', 'utf8'));

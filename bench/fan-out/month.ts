@@ -10,7 +10,7 @@ import { Fleet } from '../fleet-size/fleet/fleet.ts';
 import { BILLED_MS } from '../fleet-size/fleet/steady.ts';
 import { MODEL } from '../fleet-size/world.ts';
 
-/** The prices of docs/costs.md. */
+/** The prices of docs/operating/costs.md. */
 const DOLLARS_PER_MILLION_EVENTS = 1.3;
 /** The fan-out's nine metrics and the six of its mapping, if each had a value in every hour. */
 const METRICS_DOLLARS = 15 * 0.3;

@@ -82,7 +82,10 @@ export function filesOf(report: Report): [string, string][] {
     tableOf(rowsOf(sections, section), columns),
   ]);
   return [
-    fill('docs/comparison.md', { summary: summaryOf(sections), machine: machineOf(report) }),
+    fill('docs/reference/comparison.md', {
+      summary: summaryOf(sections),
+      machine: machineOf(report),
+    }),
     fill('bench/results/peers.md', { machine: machineOf(report), ...Object.fromEntries(tables) }),
     ...plotsOf(sections),
   ];

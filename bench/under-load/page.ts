@@ -102,7 +102,7 @@ export function pageFiles(): [string, string][] {
   ]);
   const plot = plotCurves('Sales of one product, in a model of DynamoDB', new Map(curves));
   return [
-    fill('docs/under-load.md', blocks),
+    fill('docs/operating/under-load.md', blocks),
     fill('bench/results/load.md', badDays),
     ['docs/images/popular-item.svg', plot],
   ];

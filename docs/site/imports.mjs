@@ -15,7 +15,7 @@ import { fileURLToPath } from 'node:url';
 /** The repository's folder. */
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-const PAGE = 'docs/entry-points.md';
+const PAGE = 'docs/reference/entry-points.md';
 
 /** @returns {Import[]} in the order of the manual's page of entry points */
 export function listImports() {

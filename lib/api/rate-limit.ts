@@ -1,7 +1,7 @@
 /**
  * Rate limits by key, which all processes of a fleet count together.
  *
- * Guide: `docs/rate-limits.md`.
+ * Guide: `docs/extras/rate-limits.md`.
  *
  * @module
  */

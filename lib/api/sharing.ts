@@ -1,7 +1,7 @@
 /**
  * Partitions and quotas, which the processes of a fleet divide among themselves.
  *
- * Guide: `docs/share-work.md`.
+ * Guide: `docs/extras/share-work.md`.
  *
  * @module
  */

@@ -39,6 +39,6 @@ describe('the checks that a change deserves', () => {
   it("include what a path can't tell, for the author to judge", () => {
     const { possible } = findRows(['lib/transaction/draft/draft.ts']);
     expect(possible.map(commandOf)).toContain('.ci/release compatibility');
-    expect(findRows(['docs/locks.md']).possible).toEqual([]);
+    expect(findRows(['docs/features/locks.md']).possible).toEqual([]);
   });
 });

@@ -88,8 +88,8 @@ export const ROWS: readonly Row[] = [
     parts: ['install'],
   },
   {
-    subject: "docs/cdk-app.md, or the construct's API",
-    files: anyOf('docs/cdk-app\\.md', 'infra/index\\.ts'),
+    subject: "docs/start/cdk-app.md, or the construct's API",
+    files: anyOf('docs/start/cdk-app\\.md', 'infra/index\\.ts'),
     perhaps: anyOf('infra/'),
     parts: ['cdk-app'],
   },

@@ -12,7 +12,10 @@ import { SYNCHRONOUS } from './synchronous-subjects.ts';
 
 const CALLS = { ...SUBJECTS, ...SYNCHRONOUS, ...NESTED, ...RESTARTING };
 
-/** The argument that a call must go on reading, as `docs/calls.md` says. Programs change it on purpose. */
+/**
+ * The argument that a call must go on reading, as `docs/reference/calls.md` says. Programs change
+ * it on purpose.
+ */
 const LIVE: Readonly<Record<string, number>> = {
   'Config.update': 2,
   config: 3,

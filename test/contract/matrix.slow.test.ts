@@ -1,4 +1,7 @@
-/** Every public asynchronous call against every rule of `docs/calls.md` that applies to it. */
+/**
+ * Every public asynchronous call against every rule of `docs/reference/calls.md` that applies to
+ * it.
+ */
 import { describe, expect, test } from 'vitest';
 import { loadLibrary } from '../mutation/load.ts';
 import { checkValue, passingFaults, RULES, roundTrip } from './rules.ts';

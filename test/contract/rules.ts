@@ -8,7 +8,10 @@ import type { Subject } from './subject.ts';
 import { STORES, SUBJECTS } from './subjects.ts';
 import { type Outcome, REASON, Trial } from './trial.ts';
 
-/** One sentence of `docs/calls.md`. `check` throws an `AssertionError` if a call breaks it. */
+/**
+ * One sentence of `docs/reference/calls.md`. `check` throws an `AssertionError` if a call breaks
+ * it.
+ */
 interface Rule {
   readonly appliesTo: (subject: Subject) => boolean | undefined;
   readonly check: (lib: Library, subject: Subject) => Promise<void>;

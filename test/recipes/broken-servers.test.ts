@@ -12,7 +12,7 @@ for (const path of [
   'lib/group/balancer/balancer.ts',
   'lib/group/group.ts',
   'lib/group/index.ts',
-  'docs/membership.md',
+  'docs/features/membership.md',
 ]) {
   promise<Promise<{ getThumbnail?: () => Promise<unknown> }>>(
     `${path}: a request to a silent server fails, and any response is returned`,
@@ -61,7 +61,7 @@ for (const path of [
 promise<Promise<unknown>>(
   'a server whose disk is full goes out, and comes back',
   {
-    block: { path: 'docs/membership.md', has: 'statfs' },
+    block: { path: 'docs/features/membership.md', has: 'statfs' },
     faults: { duplicated: 0.3 },
     controls: [{ find: '> 1_000', replace: '>= 0', violation: 'not draining' }],
   },
@@ -80,7 +80,7 @@ promise<Promise<unknown>>(
 promise<Promise<unknown>>(
   'the check of a disk that hangs blocks only one thread, and passes again afterward',
   {
-    block: { path: 'docs/membership.md', has: 'statfs' },
+    block: { path: 'docs/features/membership.md', has: 'statfs' },
     faults: {},
     controls: [
       {

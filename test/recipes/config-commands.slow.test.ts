@@ -24,9 +24,9 @@ afterAll(() => {
 });
 
 describe.each([
-  { path: 'docs/flags.md', name: 'flags', expected: 0, good: { to: 1, from: 'file' } },
+  { path: 'docs/extras/flags.md', name: 'flags', expected: 0, good: { to: 1, from: 'file' } },
   {
-    path: 'docs/change-configuration.md',
+    path: 'docs/operating/change-configuration.md',
     name: 'limits',
     expected: 7,
     good: { to: 7, from: 'before' },

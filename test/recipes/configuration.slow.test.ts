@@ -10,7 +10,7 @@ import { captureWarnings } from '../support/stage/warnings.ts';
 import { findBlock, type Place } from './blocks.ts';
 import type { Edit } from './load.ts';
 
-const DEPLOYMENT_SCRIPT = { path: 'docs/change-configuration.md', has: '.converged(' };
+const DEPLOYMENT_SCRIPT = { path: 'docs/operating/change-configuration.md', has: '.converged(' };
 
 const { z } = zod;
 const CLOSES_WITH_MODULE = { find: 'const holdfast', replace: 'await using holdfast' };
@@ -41,7 +41,7 @@ function setUp(name: string) {
 }
 
 describe('the admin page', () => {
-  const PAGE = { path: 'docs/configuration.md', has: 'reload the page' };
+  const PAGE = { path: 'docs/features/configuration.md', has: 'reload the page' };
   const older = z.object({ pages: z.number() });
   const converting = older.extend({ timeout: z.number().transform((seconds) => seconds * 1_000) });
 
@@ -121,7 +121,7 @@ test('the first program keeps the settings of others, and rolls back to its own 
       await document.publish({ uploads: 1, downloads: 3 });
       return update(change);
     };
-    await start({ path: 'docs/configuration.md', has: 'rolled back' }, edit, { limits });
+    await start({ path: 'docs/features/configuration.md', has: 'rolled back' }, edit, { limits });
     const [rolledBack, updated] = (await run(document.history())).map(({ value }) => value);
     return { updated, rolledBack };
   };
@@ -140,7 +140,7 @@ test("the script for flagd's rules keeps what an operator has published", async 
   const runScript = async (edit?: Edit) => {
     const { run, document, start, read } = setUp('rules');
     await run(document.publish(published));
-    await start({ path: 'docs/flags.md', has: 'fractional' }, edit, { rules: document });
+    await start({ path: 'docs/extras/flags.md', has: 'fractional' }, edit, { rules: document });
     return read();
   };
   expect(await runScript()).toMatchObject(published);
@@ -151,7 +151,7 @@ describe('a deployment that waits for its readers', () => {
   test('reaches a server whose module has loaded', async () => {
     const limitOf = async (edit?: Edit) => {
       const { table, run, document, start } = setUp('limits');
-      const place = { path: 'docs/configuration.md', has: 'report: true' };
+      const place = { path: 'docs/features/configuration.md', has: 'report: true' };
       const { limits } = await start<{ limits: Config<{ uploads: number }> }>(place, edit);
       await run(document.publish({ uploads: 20 }));
       await table.clock.advance(6_000);

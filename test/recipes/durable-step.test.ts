@@ -6,7 +6,7 @@ const DAY_MS = 86_400_000;
 promise<Promise<{ receipt: number }>>(
   'the executions of one order charge once, after a crash and days later',
   {
-    block: { path: 'docs/durable-functions.md', has: "context.step('charge'" },
+    block: { path: 'docs/extras/durable-functions.md', has: "context.step('charge'" },
     controls: [
       { find: ', { idempotencyKey: key }', replace: '', violation: 'a retry has charged' },
       { find: 'Infinity', replace: '86_400_000', violation: 'a late duplicate has charged' },

@@ -25,7 +25,7 @@ function eventOf(type: string, detail: object) {
 }
 
 test.each([
-  ['docs/events.md', 'workers'],
+  ['docs/features/events.md', 'workers'],
   ['examples/serverless/stack.ts', 'printers'],
 ])('the subscriber of %s receives only the events of its namespace', (path, name) => {
   const [call = ''] = /^coordination\.subscribe\([^;]+;/m.exec(readFileSync(path, 'utf8')) ?? [];
@@ -48,7 +48,7 @@ test.each([
 /** Publishes 500 and then 50 uploads. Applying the first is slow. Returns what is applied last. */
 async function lastApplied(fault: 'none' | 'lost lock', edit?: Edit) {
   captureWarnings();
-  const place = { path: 'docs/events.md', has: 'users may now have' };
+  const place = { path: 'docs/features/events.md', has: 'users may now have' };
   const { code = '' } = BLOCKS.find((block) => block.code.includes(place.has)) ?? {};
   // The log line stands for work that takes time.
   const replace = applyEdit(applyEdit(code, edit), {
@@ -177,7 +177,7 @@ test('a service with hints is connected until SIGTERM, and no longer', async () 
     const close = vi.spyOn(hints, 'close');
     const holdfast = new Holdfast({ engine: new MemoryEngine(), hints });
     const process = new EventEmitter();
-    const start = findBlock({ path: 'docs/events.md', has: 'new MqttHints' }, edit);
+    const start = findBlock({ path: 'docs/features/events.md', has: 'new MqttHints' }, edit);
     // The block takes only credentials from the SDK, and this broker needs none.
     const dynamodb = {
       DynamoDBClient: class {

@@ -57,7 +57,7 @@ describe.each([
       listen: () => server.listen(0, '127.0.0.1'),
     };
     const listening = once(server, 'listening');
-    await findBlock({ path: 'docs/frameworks.md', has }, edit)(
+    await findBlock({ path: 'docs/extras/frameworks.md', has }, edit)(
       { holdfast, resize, process: Object.assign(new EventEmitter(), { env: {} }) },
       { express: () => observed, 'holdfast/web-adapter': webAdapter },
     );

@@ -11,7 +11,7 @@ import { captureWarnings } from '../support/stage/warnings.ts';
 import { BLOCKS, findBlock } from './blocks.ts';
 import { applyEdit, type Edit } from './load.ts';
 
-const PLACE = { path: 'docs/frameworks.md', has: 'NestFactory' };
+const PLACE = { path: 'docs/extras/frameworks.md', has: 'NestFactory' };
 
 /** Like `NestFactory.create`, returns an application that is not initialized yet. */
 async function createApplicationContext(module: common.Type) {

@@ -7,7 +7,7 @@ import type { World } from './world.ts';
 type Charge = (signal: AbortSignal) => Promise<unknown>;
 type Payments = Promise<{ pay(account: string, order: string, charge: Charge): Promise<unknown> }>;
 
-const block = { path: 'docs/stuck-work.md', has: 'export const pay' };
+const block = { path: 'docs/extras/stuck-work.md', has: 'export const pay' };
 const faults = { duplicated: 0.3 };
 const LOCK = `holdfast.lock(\`account/\${account}\`).using(`;
 const ONCE = `once(holdfast, \`payment/\${order}\`,`;

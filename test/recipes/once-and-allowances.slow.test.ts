@@ -36,7 +36,10 @@ test('a monthly allowance starts again in a server that keeps running', async ()
     class Calendar {
       toISOString = () => today;
     }
-    const start = findBlock<Declared>({ path: 'docs/rate-limits.md', has: 'takeImage' }, edit);
+    const start = findBlock<Declared>(
+      { path: 'docs/extras/rate-limits.md', has: 'takeImage' },
+      edit,
+    );
     const { holdfast } = table.process('server');
     const { takeImage } = await table.clock.run(start({ holdfast, console, Date: Calendar }));
     today = '2027-02-01';

@@ -46,7 +46,7 @@ const PROGRAMS: readonly (readonly [string, number, Program])[] = [
     'lead',
     1,
     () => {
-      const block = findBlock({ path: 'docs/leaders.md', has: 'keepIndexing' });
+      const block = findBlock({ path: 'docs/features/leaders.md', has: 'keepIndexing' });
       return ({ holdfast, setTimeout, step }) =>
         block(
           { holdfast, indexNextPhotos: step, console: QUIET, process: { once() {} } },

@@ -79,7 +79,7 @@ async function expireBesideOtherClaims(): Promise<Scene> {
   return scene;
 }
 
-/** A check for each row of the table in docs/operations.md, by that row's subject. */
+/** A check for each row of the table in docs/operating/operations.md, by that row's subject. */
 const ROWS: Readonly<Record<string, () => Promise<void>>> = {
   async "a key, a unique name, a lock's name, or a member's id"() {
     const owner = { owner: 'user-7' };

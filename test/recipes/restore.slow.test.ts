@@ -10,7 +10,7 @@ import { contextOf } from '../support/system/command-line.ts';
 import { runProcess } from '../support/system/processes.ts';
 
 /** Without the indentation of numbered steps, which would hide their blocks. */
-const page = readFileSync('docs/restore.md', 'utf8').replace(/^ {3}/gm, '');
+const page = readFileSync('docs/operating/restore.md', 'utf8').replace(/^ {3}/gm, '');
 const commands = codeBlocks(page).flatMap(({ language, code }) => (language === 'sh' ? code : []));
 
 /** Stands in for the AWS CLI, with a table that is active after 45 minutes. */

@@ -20,7 +20,7 @@ async function tokenArguments(commands: string, token: string): Promise<string[]
 }
 
 describe.each([
-  ['docs/sell-a-seat.md', 1],
+  ['docs/recipes/sell-a-seat.md', 1],
   ['examples/serverless/README.md', 3],
 ])('the signed requests of %s', (path, count) => {
   const page = readFileSync(path, 'utf8');

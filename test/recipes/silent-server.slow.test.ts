@@ -47,7 +47,7 @@ async function outcomeOf(place: Place, edit?: Edit): Promise<unknown> {
 }
 
 test.each<Place>([
-  { path: 'docs/locks.md', has: 'PutCommand' },
+  { path: 'docs/features/locks.md', has: 'PutCommand' },
   { path: 'docs/reference/holds.md', has: 'TransactWriteCommand' },
   { path: 'lib/locks/lock.ts', has: 'UpdateCommand' },
   { path: 'lib/core/hold/hold.ts', has: 'UpdateCommand' },

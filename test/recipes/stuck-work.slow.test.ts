@@ -14,7 +14,7 @@ const hang = () => new Promise<never>(() => {});
 promise<Promise<unknown>>(
   'a leader that reports progress stays while it works, and is replaced when it hangs',
   {
-    block: { path: 'docs/stuck-work.md', has: 'keepRelaying' },
+    block: { path: 'docs/extras/stuck-work.md', has: 'keepRelaying' },
     faults: { duplicated: 0.3 },
     controls: [
       { find: 'leadership.reportProgress();', replace: '', violation: 'a healthy leader goes' },

@@ -201,7 +201,7 @@ test('without the lock, each tenant of a burst costs more as the burst grows', a
 promise<Promise<{ results: PromiseSettledResult<unknown>[] }>>(
   'a group commit sells each order once, whatever the ids of its messages are',
   {
-    block: { path: 'docs/transactions.md', has: 'shop.transactAllSettled(' },
+    block: { path: 'docs/features/transactions.md', has: 'shop.transactAllSettled(' },
     tables,
     controls: [
       { find: 'record.orderId', replace: 'record.messageId', violation: 'wrong stock' },
@@ -233,7 +233,7 @@ promise<Promise<{ results: PromiseSettledResult<unknown>[] }>>(
 );
 
 test('a group commit reports the messages that have failed, and no others', async () => {
-  const path = 'docs/transactions.md';
+  const path = 'docs/features/transactions.md';
   const failuresOf = async (edit?: Edit) => {
     const table = new VirtualTable({ tables });
     const shop = transactions(table.process('seller').holdfast, { tables });

@@ -25,7 +25,7 @@ export interface WorkflowOptions {
   work(environment: VirtualEnvironment, owner: string, signal: AbortSignal): Promise<unknown>;
 }
 
-export const PAGE = readFileSync('docs/step-functions.md', 'utf8');
+export const PAGE = readFileSync('docs/extras/step-functions.md', 'utf8');
 
 const blockOf = (page: string, has: string) =>
   codeBlocks(page).find(({ code }) => code.includes(has))?.code ?? '';

@@ -41,7 +41,7 @@ export const CALL_TABLES: readonly CostTable[] = Object.entries({
 }).map(([block, cases]) => ({ page: 'bench/results/calls.md', block, heading: 'call', cases }));
 
 export const COMMON_TABLE: CostTable = {
-  page: 'docs/costs.md',
+  page: 'docs/operating/costs.md',
   block: 'common',
   heading: 'call',
   cases: common,

@@ -69,8 +69,8 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
   const delays = seriesOf(STEADY).filter(({ unit }) => unit === 's');
   const churn = seriesOf(CHURN);
   return new Map([
-    fill('docs/costs.md', { bills: billsTableOf(results) }),
-    fill('docs/limits.md', { ceilings: ceilingsOf('ceiling') }),
+    fill('docs/operating/costs.md', { bills: billsTableOf(results) }),
+    fill('docs/reference/limits.md', { ceilings: ceilingsOf('ceiling') }),
     fill(FLEET_PAGE, {
       worst: ceilingsOf('ceilingUnshared'),
       month: tableOf(costs, [10, ...CLIFF, 100, 1_000]),
@@ -79,7 +79,7 @@ export function filesOf(results: Results): ReadonlyMap<string, string> {
       prices: markdownOf(priceTable(results, SIZES)),
       jobs: jobsTableOf(results),
     }),
-    fill('docs/comparison.md', {
+    fill('docs/reference/comparison.md', {
       prices: markdownOf(priceTable(results, [100]).filter(([name]) => !name?.includes('hints'))),
     }),
     [

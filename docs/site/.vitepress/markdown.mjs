@@ -177,7 +177,8 @@ function anchorRows(md) {
       const cell = tokens[index + 2];
       const anchor = `row-${slug(textOf(cell))}`;
       const isDefinition =
-        env.relativePath === 'glossary.md' || /^`[^`]+`(, `[^`]+`)*$/.test(cell?.content ?? '');
+        env.relativePath === 'reference/glossary.md' ||
+        /^`[^`]+`(, `[^`]+`)*$/.test(cell?.content ?? '');
       if (!isDefinition || anchors.has(anchor)) continue;
       anchors.add(anchor);
       token.attrSet('id', anchor);

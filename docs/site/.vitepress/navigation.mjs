@@ -21,14 +21,14 @@ export function navigation(version, repository) {
   const imports = listImports().map(({ name }) => ({ text: name, link: `/api/${name}` }));
   return {
     nav: [
-      { text: 'Guides', link: '/install', activeMatch: `^(${linksOf(guides).join('|')})$` },
+      { text: 'Guides', link: '/start/install', activeMatch: `^(${linksOf(guides).join('|')})$` },
       {
         text: 'Reference',
-        link: '/entry-points',
+        link: '/reference/entry-points',
         activeMatch: `^(${linksOf(reference).join('|')})$`,
       },
       { text: 'API', link: '/api/', activeMatch: '^/api/' },
-      { text: 'Errors', link: '/errors' },
+      { text: 'Errors', link: '/reference/errors' },
       {
         text: version,
         // A link with an icon can ask another host for the picture.

@@ -50,7 +50,9 @@ export function describeImport(module) {
     return symbol;
   });
   if (entry === undefined || main === undefined || main.isReference()) {
-    throw new Error(`docs/entry-points.md must name an export of ${module.name}'s own first.`);
+    throw new Error(
+      `docs/reference/entry-points.md must name an export of ${module.name}'s own first.`,
+    );
   }
   return { main, others, usedFor: entry.usedFor };
 }

@@ -5,11 +5,11 @@ import { ROOT } from '../imports.mjs';
 
 /** Pages, each with a page of another part of the site, which its sidebar must leave out. */
 const SAMPLES = {
-  'locks.html': 'errors.html',
-  'changelog.html': 'errors.html',
-  'errors.html': 'locks.html',
-  'reference/groups.html': 'locks.html',
-  'api/holdfast.html': 'locks.html',
+  'features/locks.html': 'reference/errors.html',
+  'changelog.html': 'reference/errors.html',
+  'reference/errors.html': 'features/locks.html',
+  'reference/groups.html': 'features/locks.html',
+  'api/holdfast.html': 'features/locks.html',
 };
 /** Each has one fault as the page `a` of version 1.0, where `b` belongs to another part. */
 const CONTROLS = [

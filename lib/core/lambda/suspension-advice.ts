@@ -47,5 +47,5 @@ export function explainSuspension(holds: readonly Hold[], openTransactions: numb
     advice.push(TRANSACTION);
   }
   const mistake = `the durable execution has suspended ${open.join(', and ')}.`;
-  return [mistake, ...new Set(advice), 'See docs/durable-functions.md'].join(' ');
+  return [mistake, ...new Set(advice), 'See docs/extras/durable-functions.md'].join(' ');
 }

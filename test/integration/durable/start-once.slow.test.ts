@@ -42,7 +42,7 @@ async function startLambda(): Promise<ReadonlyMap<string, string>> {
 
 /** Runs the example, with the Lambda client that the durable SDK brings. */
 async function loadExample(): Promise<StartOnce> {
-  const blocks = codeBlocks(readFileSync('docs/durable-functions.md', 'utf8'));
+  const blocks = codeBlocks(readFileSync('docs/extras/durable-functions.md', 'utf8'));
   const example = blocks.find(({ code }) => code.includes('function startOnce'));
   const { code } = await transform(example?.code ?? '', { loader: 'ts', format: 'cjs' });
   const module = { exports: {} as { startOnce: StartOnce } };

@@ -107,6 +107,8 @@ describe('a Lambda function behind EventBridge Scheduler', () => {
 
   test('explains how to set the input of the schedule', async () => {
     const [handler] = instances(1, 'lambda').map((holdfast) => onSchedule(holdfast, () => 1));
-    await expect(handler?.({} as ScheduledEvent, context)).rejects.toThrow(/docs\/schedules\.md/);
+    await expect(handler?.({} as ScheduledEvent, context)).rejects.toThrow(
+      /docs\/extras\/schedules\.md/,
+    );
   });
 });

@@ -37,7 +37,7 @@ beforeAll(async () => {
 export const handler = async (event, context) => context.getRemainingTimeInMillis() && ${write};`,
   );
   const { code = '' } =
-    codeBlocks(readFileSync('docs/develop-locally.md', 'utf8')).find(
+    codeBlocks(readFileSync('docs/extras/develop-locally.md', 'utf8')).find(
       ({ language }) => language === 'json',
     ) ?? {};
   writeFileSync(join(folder, 'tables.json'), code);

@@ -165,7 +165,7 @@ it('fetches the credentials of IAM Identity Center through the proxy', async () 
 
 it("runs the manual's recipe for programs behind a proxy", async () => {
   using proxy = await startProxy();
-  const page = readFileSync('docs/options.md', 'utf8');
+  const page = readFileSync('docs/reference/options.md', 'utf8');
   const [, recipe = ''] = /## Behind a proxy.*?```typescript\n(.*?)```/s.exec(page) ?? [];
   const use = `for (let i = 0; i < 10; i += 1) await holdfast.lock('a').using(() => {});
 await holdfast.close();`;

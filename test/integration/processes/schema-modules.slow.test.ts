@@ -164,7 +164,7 @@ describe('a wrong value is refused by a module', () => {
 
   it('of the reference, unless the check is turned off', async () => {
     const blocks = codeBlocks(
-      readSection('docs/change-configuration.md#Check changes against your schema'),
+      readSection('docs/operating/change-configuration.md#Check changes against your schema'),
     );
     const [manifest = '', source = ''] = blocks.map(({ code }) => code);
     const root = makeProject({ 'package.json': manifest, 'src/schemas.ts': source }, TYPED);

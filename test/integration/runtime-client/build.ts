@@ -29,9 +29,10 @@ export function readHandler(name: string): string {
 
 /** Returns the first program under a heading of the manual's page on frameworks. */
 export function readRecipe(heading: string): string {
-  const section = readFileSync('docs/frameworks.md', 'utf8').split(`\n### ${heading}`)[1];
+  const section = readFileSync('docs/extras/frameworks.md', 'utf8').split(`\n### ${heading}`)[1];
   const [block] = codeBlocks(section ?? '');
-  if (block === undefined) throw new Error(`docs/frameworks.md has no recipe for ${heading}`);
+  if (block === undefined)
+    throw new Error(`docs/extras/frameworks.md has no recipe for ${heading}`);
   return block.code;
 }
 

@@ -8,7 +8,7 @@ import { readDeclarations } from './source.ts';
 import { startTables } from './tables.ts';
 
 const { stack, scan } = await startTables({ jobs: ['id'] });
-const path = 'docs/claims.md';
+const path = 'docs/extras/claims.md';
 const JOBS = readDeclarations({ path, has: 'function startJob' });
 const CRASH_AFTER_ADMISSION = {
   faults: ['kill-after'],

@@ -7,7 +7,7 @@ import { readDeclarations } from './source.ts';
 import { startTables } from './tables.ts';
 
 const { stack, put, scan } = await startTables({ stock: ['sku'] });
-const path = 'docs/idempotency.md';
+const path = 'docs/features/idempotency.md';
 const KEY = 'payment/7';
 
 /** What a service has done that ignores a repeated idempotency key. */
@@ -52,7 +52,7 @@ describeProgram<{ statusCode: number }>(stack, 'the HTTP handler that charges a 
 });
 
 describeProgram<number>(stack, 'the HTTP handler that sells in a transaction', {
-  source: `${readDeclarations({ path: 'docs/http.md', has: 'function orderTea' })}
+  source: `${readDeclarations({ path: 'docs/extras/http.md', has: 'function orderTea' })}
     export const handler = async ({ headers }) =>
       (await orderTea(new Request('http://127.0.0.1', { method: 'POST', headers }), 'ada')).status;`,
   events: [{ headers: { 'idempotency-key': 'k1' } }],
@@ -146,7 +146,7 @@ describeProgram(stack, 'the payment that continues after a crash', {
 
 const cancellation = {
   source: `${readDeclarations(
-    { path: 'docs/payments.md', has: 'function cancel(' },
+    { path: 'docs/operating/payments.md', has: 'function cancel(' },
     {
       isCompleted: "(key) => callService('isCompleted', key)",
       undo: "(key) => callService('refund', key)",

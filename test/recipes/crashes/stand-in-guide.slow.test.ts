@@ -11,7 +11,7 @@ import { applyEdit, type Edit } from '../load.ts';
 import { TIMEOUT_MS } from './program.ts';
 import { bundle } from './source.ts';
 
-const path = 'docs/advanced-testing.md';
+const path = 'docs/extras/advanced-testing.md';
 const HANDLER = `
   import { DynamoDB } from '@aws-sdk/client-dynamodb';
   import { EventBridge } from '@aws-sdk/client-eventbridge';

@@ -15,7 +15,7 @@ type Body = (context: { after(cleanUp: () => void): void }) => Promise<void>;
 async function runPrintedTest(edit?: Edit): Promise<void> {
   const file = await bundle(applyEdit(SUBSCRIBER, edit));
   const start = findBlock(
-    { path: 'docs/events.md', has: 'stack.crashTest' },
+    { path: 'docs/features/events.md', has: 'stack.crashTest' },
     { find: "'dist/members.cjs'", replace: JSON.stringify(file) },
   );
   const bodies: Body[] = [];

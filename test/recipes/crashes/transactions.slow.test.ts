@@ -26,7 +26,7 @@ const { stack, put, scan } = await startTables({
     ],
   },
 });
-const path = 'docs/transactions.md';
+const path = 'docs/features/transactions.md';
 const SHOP = readDeclarations({ path, has: 'function placeOrder' });
 const stockTea = () => put('stock', { sku: 'tea', left: 5 });
 

@@ -10,7 +10,7 @@ const CUSTOMERS = ['ada', 'bob'];
 const publish = (salesOpen: boolean) => config(stack.holdfast, 'sales').publish({ salesOpen });
 
 describeProgram<string>(stack, "the CDK app's checkout, which sells a seat once", {
-  source: readBlock({ path: 'docs/cdk-app.md', has: 'await sales.get()' }),
+  source: readBlock({ path: 'docs/start/cdk-app.md', has: 'await sales.get()' }),
   events: CUSTOMERS.map((customer) => ({ seat: 'A7', customer })),
   setup: () => publish(true),
   async check(answers) {

@@ -6,7 +6,7 @@ const LEASE_MS = 900_000;
 procedure(
   "releasing a crashed job's claim spares the job's next run",
   {
-    sections: ['docs/operations.md#Release a claim'],
+    sections: ['docs/operating/operations.md#Release a claim'],
     faults: {},
     slowMs: 15_000,
     controls: [{ variation: 'checks before the command', violation: 'two jobs run' }],
@@ -47,7 +47,7 @@ for (const call of ['extend', 'tryAcquire'] as const) {
   procedure(
     `releasing a crashed job's claim spares a retry that calls ${call} within the lease`,
     {
-      sections: ['docs/operations.md#Release a claim'],
+      sections: ['docs/operating/operations.md#Release a claim'],
       faults: {},
       slowMs: 15_000,
       controls: [

@@ -6,7 +6,7 @@ type Message = Record<string, unknown>;
 procedure(
   "a replay of a subscriber's dead letters loses no event",
   {
-    sections: ["docs/reference/monitoring.md#Replay a subscriber's events"],
+    sections: ["docs/operating/monitoring.md#Replay a subscriber's events"],
     faults: {},
     slowMs: 10_000,
     controls: [

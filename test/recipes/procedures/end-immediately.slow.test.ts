@@ -6,7 +6,7 @@ for (const source of ['page', 'output']) {
   procedure(
     `\`end --immediate\` from the ${source} spares a holder in another process`,
     {
-      sections: ['docs/operations.md#Free the lock of a stopped holder'],
+      sections: ['docs/operating/operations.md#Free the lock of a stopped holder'],
       faults: {},
       slowMs: 30_000,
       controls: [

@@ -9,7 +9,7 @@ import { Servers } from './servers.ts';
 procedure(
   'taking a lock back spares a holder in another process',
   {
-    sections: ['docs/operations.md#Take a lock back'],
+    sections: ['docs/operating/operations.md#Take a lock back'],
     faults: {},
     controls: [{ edits: [{ find: ' <id>', replace: '' }], violation: 'two deployments run' }],
   },
@@ -86,7 +86,7 @@ procedure(
 procedure(
   'raising the size of slots gives no number two holders',
   {
-    // Plays docs/errors.md.
+    // Plays docs/reference/errors.md.
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'uses a new name', violation: 'two holders' }],
@@ -160,8 +160,8 @@ procedure(
 procedure(
   "changing a claim's limit and removing expired claims ends no running job",
   {
-    // Plays docs/claims.md, "See it work".
-    // Plays docs/under-load.md, "Claims".
+    // Plays docs/extras/claims.md, "See it work".
+    // Plays docs/operating/under-load.md, "Claims".
     faults: { duplicated: 0.2, 'answer-lost': 0.05 },
     slowMs: 10_000,
     controls: [{ variation: "releases an expired claim's owner", violation: 'over the limit' }],

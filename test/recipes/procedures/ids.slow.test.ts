@@ -26,7 +26,7 @@ procedure(
   'replacing an id generator repeats no id',
   {
     // Plays docs/reference/naming.md, "Replace an id generator".
-    // Plays docs/errors.md.
+    // Plays docs/reference/errors.md.
     faults: {},
     slowMs: 2_000,
     controls: [
@@ -120,7 +120,7 @@ procedure(
 procedure(
   'the advice of ids-exhausted gives a layout without timestamps new ids, and repeats none',
   {
-    // Plays docs/errors.md.
+    // Plays docs/reference/errors.md.
     faults: {},
     slowMs: 2_000,
     controls: [

@@ -58,8 +58,8 @@ procedure(
 procedure(
   'changing the namespace repeats no number',
   {
-    // Plays docs/options.md, "Change the namespace or the table".
-    sections: ['docs/restore.md#4. Move the sequences forward'],
+    // Plays docs/reference/options.md, "Change the namespace or the table".
+    sections: ['docs/operating/restore.md#4. Move the sequences forward'],
     faults: {},
     slowMs: 5_000,
     controls: [

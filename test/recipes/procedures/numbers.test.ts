@@ -8,7 +8,7 @@ import { Servers } from './servers.ts';
 procedure(
   'an import, advanceTo, start, and ordered repeat no number',
   {
-    // Plays docs/naming.md, "Number tickets or orders".
+    // Plays docs/features/naming.md, "Number tickets or orders".
     faults: { duplicated: 0.2, 'answer-lost': 0.05 },
     slowMs: 10_000,
     controls: [{ variation: 'uses the skipped numbers', violation: 'a number repeats' }],
@@ -49,7 +49,7 @@ procedure(
 procedure(
   'the advice of sequence-exhausted repeats no id',
   {
-    // Plays docs/errors.md.
+    // Plays docs/reference/errors.md.
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'omits the prefix', violation: 'an id repeats' }],
@@ -90,7 +90,7 @@ const tables = { stock: ['sku'] };
 procedure(
   'correcting a count keeps the sales, and applies once',
   {
-    // Plays docs/transactions.md, "Under a lock".
+    // Plays docs/features/transactions.md, "Under a lock".
     tables,
     faults: {},
     slowMs: 10_000,
@@ -133,7 +133,7 @@ procedure(
 procedure(
   'parties that move to a new barrier one by one still wait for each other',
   {
-    // Plays docs/semaphores.md, "Replace a party that never restarts".
+    // Plays docs/extras/semaphores.md, "Replace a party that never restarts".
     faults: {},
     slowMs: 20_000,
     controls: [{ variation: 'goes on counting the rounds', violation: 'the job fails' }],

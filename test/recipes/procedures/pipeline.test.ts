@@ -12,7 +12,7 @@ const COUNT = '--at-least "$RUNNING"';
 procedure(
   'a pipeline passes beside a crashed server, and fails beside a stuck or a rejecting one',
   {
-    sections: ['docs/change-configuration.md#Publish from a pipeline'],
+    sections: ['docs/operating/change-configuration.md#Publish from a pipeline'],
     faults: {},
     slowMs: 10_000,
     controls: [
@@ -60,7 +60,7 @@ test.each([
   { uploads: 500, exitCode: 1, served: 1 },
 ])('a pipeline that rolls out $uploads leaves all servers with $served', async (row) => {
   allowWarning('HOLDFAST_CONFIG_REJECTED');
-  const page = readFileSync('docs/change-configuration.md', 'utf8');
+  const page = readFileSync('docs/operating/change-configuration.md', 'utf8');
   const [command = ''] = /holdfast config set .* --rollout .*/.exec(page) ?? [];
   const table = new VirtualTable();
   const { clock } = table;

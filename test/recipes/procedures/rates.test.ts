@@ -26,7 +26,8 @@ procedure(
     await world.sleep(20_000);
     const before = countOf('user/7');
     // The table's commands lack the program's name, by which `text.command` finds a command.
-    const [, printed = ''] = /`(reset [^`]*user\/7)`/.exec(readSection('docs/operations.md')) ?? [];
+    const [, printed = ''] =
+      /`(reset [^`]*user\/7)`/.exec(readSection('docs/operating/operations.md')) ?? [];
     const command = varies('omits the key') ? printed.replace(' user/7', '') : printed;
     let resets = 0;
     await person.follow([
@@ -45,7 +46,7 @@ procedure(
 procedure(
   'a new limit with the same refill time gives no key a second bucket',
   {
-    // Plays docs/rate-limits.md, "Change a limit".
+    // Plays docs/extras/rate-limits.md, "Change a limit".
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'changes perMs', violation: 'a second bucket' }],

@@ -12,7 +12,7 @@ type Version = (id: string) => Promise<unknown>;
 procedure(
   'a move from `ClientRequestToken` to `key` applies each request once',
   {
-    // Plays docs/migrate.md, "Keep the requests that your code has handled".
+    // Plays docs/extras/migrate.md, "Keep the requests that your code has handled".
     tables,
     faults: {},
     slowMs: 10_000,

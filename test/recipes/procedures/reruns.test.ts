@@ -29,7 +29,7 @@ for (const name of ['once', 'transact'] as const) {
   procedure(
     `the advice of fingerprint-mismatch from ${name} repeats no request`,
     {
-      // Plays docs/errors.md.
+      // Plays docs/reference/errors.md.
       tables: { orders: ['id'] },
       faults: {},
       slowMs: 5_000,
@@ -97,7 +97,7 @@ procedure(
 procedure(
   'the advice of run-in-doubt finishes work that is safe to repeat, and no other',
   {
-    // Plays docs/errors.md, where "Finish interrupted work" has the same steps.
+    // Plays docs/reference/errors.md, where "Finish interrupted work" has the same steps.
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'forgets every key', violation: 'mailed twice' }],
@@ -139,7 +139,7 @@ procedure(
 procedure(
   'a paused job that is resumed and deleted makes up no run after a rollback',
   {
-    sections: ['docs/schedules.md#Delete a job'],
+    sections: ['docs/extras/schedules.md#Delete a job'],
     faults: {},
     slowMs: 30_000,
     controls: [{ variation: 'skips the resume', violation: 'the job stays paused' }],

@@ -21,8 +21,8 @@ function backUp({ table: { engine } }: World): () => void {
 procedure(
   'no invoice number repeats after a restore',
   {
-    // Plays docs/restore.md, "1. Stop your applications".
-    sections: ['docs/restore.md#4. Move the sequences forward'],
+    // Plays docs/operating/restore.md, "1. Stop your applications".
+    sections: ['docs/operating/restore.md#4. Move the sequences forward'],
     faults: {},
     controls: [
       { edits: [{ find: ' --namespace <namespace>', replace: '' }], violation: 'a number repeats' },
@@ -55,7 +55,7 @@ procedure(
 procedure(
   'a job that is newer than the backup stays paused',
   {
-    sections: ['docs/restore.md#Check the schedules'],
+    sections: ['docs/operating/restore.md#Check the schedules'],
     faults: {},
     controls: [
       { variation: 'skips the script', violation: 'the paused job runs' },
@@ -97,7 +97,7 @@ procedure(
 procedure(
   'a run that was retried after the backup is not repeated, and another failed run is',
   {
-    sections: ['docs/restore.md#Check the schedules'],
+    sections: ['docs/operating/restore.md#Check the schedules'],
     faults: {},
     controls: [
       { variation: 'takes every offered retry', violation: 'a period is paid twice' },
@@ -147,7 +147,7 @@ procedure(
 procedure(
   'a key that was forgotten after the backup runs its work once more',
   {
-    sections: ['docs/restore.md#Check the idempotency keys'],
+    sections: ['docs/operating/restore.md#Check the idempotency keys'],
     faults: {},
     controls: [
       { variation: 'forgets no key', violation: 'the work never runs again' },
@@ -182,7 +182,7 @@ procedure(
 procedure(
   'after a restore, a completed payment stays paid, and a cancelled one stays cancelled',
   {
-    sections: ['docs/restore.md#Check the idempotency keys'],
+    sections: ['docs/operating/restore.md#Check the idempotency keys'],
     faults: {},
     controls: [
       { variation: 'never forces', violation: 'a cancelled order counts as paid' },

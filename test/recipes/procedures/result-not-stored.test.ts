@@ -6,7 +6,7 @@ import { procedure } from './procedure.ts';
 procedure(
   'the answer to `result-not-stored` charges each card once',
   {
-    // Plays docs/errors.md.
+    // Plays docs/reference/errors.md.
     faults: {},
     slowMs: 10_000,
     controls: [

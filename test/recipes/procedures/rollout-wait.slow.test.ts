@@ -5,7 +5,7 @@ import { config } from '../../../lib/config/index.ts';
 import { VirtualTable } from '../../../lib/testing/index.ts';
 import { runCommand } from './terminal.ts';
 
-const PAGE = readFileSync('docs/rollouts.md', 'utf8');
+const PAGE = readFileSync('docs/extras/rollouts.md', 'utf8');
 const [ADVISED = ''] = /holdfast config status pool --wait --timeout \w+/.exec(PAGE) ?? [];
 
 test.each([

@@ -35,7 +35,7 @@ function colleagues(world: World) {
 procedure(
   'retiring a flag switches nothing on',
   {
-    sections: ['docs/flags.md#Retire a flag'],
+    sections: ['docs/extras/flags.md#Retire a flag'],
     faults: {},
     slowMs: 10_000,
     controls: [{ variation: 'removes the flag at once', violation: 'the feature is on again' }],
@@ -101,7 +101,7 @@ procedure(
 procedure(
   'undoing the deletion of a document erases no change unseen',
   {
-    sections: ['docs/change-configuration.md#Roll back a configuration'],
+    sections: ['docs/operating/change-configuration.md#Roll back a configuration'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -133,7 +133,7 @@ procedure(
 procedure(
   'the advice of a rollback during a rollout takes the bad version back, and spares its fix',
   {
-    sections: ['docs/change-configuration.md#Roll back a configuration'],
+    sections: ['docs/operating/change-configuration.md#Roll back a configuration'],
     faults: {},
     slowMs: 10_000,
     controls: [
@@ -159,7 +159,7 @@ procedure(
 procedure(
   'without a sentinel, a subscriber ends a rollout with the version that stands',
   {
-    // Plays docs/rollouts.md, "Roll out to a subscriber".
+    // Plays docs/extras/rollouts.md, "Roll out to a subscriber".
     faults: {},
     slowMs: 10_000,
     controls: [
@@ -210,7 +210,7 @@ procedure(
 procedure(
   'answering RolloutNotAborted hides no other failed abort',
   {
-    sections: ["docs/reference/monitoring.md#Abort a rollout that an alarm couldn't abort"],
+    sections: ["docs/operating/monitoring.md#Abort a rollout that an alarm couldn't abort"],
     faults: {},
     controls: [{ variation: 'purges the queue', violation: 'a bad rollout goes on unnoticed' }],
   },
@@ -240,7 +240,7 @@ procedure(
 procedure(
   'answering RolloutNotAborted late spares the rollout of the fix',
   {
-    sections: ["docs/reference/monitoring.md#Abort a rollout that an alarm couldn't abort"],
+    sections: ["docs/operating/monitoring.md#Abort a rollout that an alarm couldn't abort"],
     faults: {},
     controls: [{ edits: [{ find: ' --version 8', replace: '' }], violation: 'the fix is aborted' }],
   },

@@ -13,7 +13,7 @@ interface Work {
 procedure(
   'settling failed keys does the wanted work, and charges no card twice',
   {
-    sections: ['docs/payments.md#Settle unfinished payments'],
+    sections: ['docs/operating/payments.md#Settle unfinished payments'],
     faults: {},
     controls: [
       { variation: 'cancels what is safe to repeat', violation: 'wanted work is skipped' },
@@ -93,7 +93,7 @@ procedure(
 procedure(
   'the examples for looking at a key and forgetting one repeat no payment',
   {
-    sections: ['docs/idempotency.md#Look at a key, or forget it'],
+    sections: ['docs/features/idempotency.md#Look at a key, or forget it'],
     faults: {},
     controls: [{ edits: [{ find: "'rates'", replace: "'payment/7'" }], violation: 'two charges' }],
   },

@@ -70,7 +70,7 @@ class MemoryPersistence extends BasePersistenceLayer {
 procedure(
   'the move from Powertools handles no request twice',
   {
-    sections: ['docs/migrate.md#Keep the keys that Powertools has stored'],
+    sections: ['docs/extras/migrate.md#Keep the keys that Powertools has stored'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -141,7 +141,7 @@ function runExclusiveJobs({ world, traffic }: Play, servers: Servers<Version>) {
 procedure(
   'a switch of locks in two releases leaves one holder',
   {
-    sections: ['docs/migrate.md#Switch locks in a running system'],
+    sections: ['docs/extras/migrate.md#Switch locks in a running system'],
     faults: {},
     slowMs: 20_000,
     controls: [
@@ -162,7 +162,7 @@ procedure(
 procedure(
   'a switch of locks with downtime leaves one holder',
   {
-    sections: ['docs/migrate.md#Switch locks with downtime'],
+    sections: ['docs/extras/migrate.md#Switch locks with downtime'],
     faults: {},
     slowMs: 20_000,
     controls: [

@@ -1,7 +1,7 @@
 /**
- * Follows docs/cdk-app.md as printed, in a real project from `cdk init`. The local stack stands in
- * for the deployment. The checkout must work before the project has Vitest. Each control then
- * makes one mistake, which the page's commands must report.
+ * Follows docs/start/cdk-app.md as printed, in a real project from `cdk init`. The local stack
+ * stands in for the deployment. The checkout must work before the project has Vitest. Each control
+ * then makes one mistake, which the page's commands must report.
  */
 import assert from 'node:assert/strict';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { codeBlocks } from '../package/markdown.ts';
 import { TARBALL, withCandidate } from './candidate.ts';
 import { copyRepository, OFFLINE } from './readme.ts';
 
-const page = readFileSync('docs/cdk-app.md', 'utf8');
+const page = readFileSync('docs/start/cdk-app.md', 'utf8');
 const [checkoutPart = '', vitestPart = ''] = page.split(/^## Test with Vitest instead$/m);
 assert.doesNotMatch(checkoutPart, /subscriber|sentinel|fanOut|vitest/i);
 

@@ -126,7 +126,7 @@ async function withNewestSdk(published: readonly Published[]): Promise<void> {
 async function withGit(...npm: readonly string[]): Promise<void> {
   const folder = makeProject();
   const source = `git+${pathToFileURL('.')}`;
-  // By default, npm 12 refuses a dependency from git. docs/install.md names this option.
+  // By default, npm 12 refuses a dependency from git. docs/start/install.md names this option.
   const options = ['--prefer-offline', '--allow-git=root'];
   await execute(folder, 'env', ...npm, 'install', ...options, source, PINNED_SDK);
   await lockByNode(process.execPath, folder);
@@ -180,7 +180,7 @@ async function withDeno(folder: string, deno: string): Promise<void> {
   const endpoint = local.endpoint.replace('127.0.0.1', 'localhost');
   const config = `CLIENT_CONFIG=${JSON.stringify({ ...local.clientConfig, endpoint })}`;
   const documented =
-    readFileSync('docs/install.md', 'utf8').match(/(?<=^\| `)--allow-[^`]+/gm) ?? [];
+    readFileSync('docs/start/install.md', 'utf8').match(/(?<=^\| `)--allow-[^`]+/gm) ?? [];
   const permissions = documented.map((flag) =>
     flag
       .replace(/^(--allow-net=).*/, '$1localhost')
@@ -234,7 +234,8 @@ async function withTypeScript(folder: string): Promise<void> {
 
 /** Compiles the declarations with the oldest TypeScript that the guide names. */
 async function withOldestTypeScript(): Promise<void> {
-  const [, oldest] = /TypeScript (\d+\.\d+)/.exec(readFileSync('docs/install.md', 'utf8')) ?? [];
+  const [, oldest] =
+    /TypeScript (\d+\.\d+)/.exec(readFileSync('docs/start/install.md', 'utf8')) ?? [];
   const packages = [`${SDK}@${SDK_VERSIONS[0]}`, `typescript@~${oldest}`, NODE_TYPES];
   const folder = await installByNpm(tarball, ...packages);
   writeImports(folder);

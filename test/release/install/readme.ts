@@ -23,13 +23,13 @@ export async function followReadme(
 ): Promise<void> {
   const { pack, steps } = scriptsOf(readme);
   const [byNpm, ...laterSteps] = steps;
-  const manual = scriptsOf(readFileSync('docs/install.md', 'utf8'));
+  const manual = scriptsOf(readFileSync('docs/start/install.md', 'utf8'));
   const [manualsNpm, byPnpm] = manual.steps;
   if (!byPnpm?.startsWith('pnpm')) {
     throw new Error('The commands are not in the order that this check expects.');
   }
   if (manual.pack !== pack || manualsNpm !== byNpm) {
-    throw new Error('docs/install.md and the README install with different commands.');
+    throw new Error('docs/start/install.md and the README install with different commands.');
   }
   const env = { ...variables, ...OFFLINE };
   const shell = (cwd: string, script: string) => runOrThrow('sh', ['-ec', script], { cwd, env });

@@ -4,7 +4,7 @@ import type { Case } from '../../../bench/fleet-size/calls/metered-world.ts';
 import { COMMON_TABLE } from '../../../bench/fleet-size/calls/section.ts';
 import { expectPublishedTable } from './remeasure.ts';
 
-test('each common call takes the requests and units that docs/costs.md shows', () =>
+test('each common call takes the requests and units that docs/operating/costs.md shows', () =>
   expectPublishedTable(COMMON_TABLE));
 
 test.each(['requests', 'writeUnits', 'readUnits'] as const)(
@@ -16,6 +16,6 @@ test.each(['requests', 'writeUnits', 'readUnits'] as const)(
       return { ...cost, [count]: cost[count] + 1 };
     };
     const table = { ...COMMON_TABLE, cases: { ...COMMON_TABLE.cases, [label]: costlier } };
-    await expect(expectPublishedTable(table)).rejects.toThrow('docs/costs.md differs');
+    await expect(expectPublishedTable(table)).rejects.toThrow('docs/operating/costs.md differs');
   },
 );

@@ -6,7 +6,7 @@ import { runProcess } from '../../support/system/processes.ts';
 import { type Consumer, installPackage } from './consumer.ts';
 import { codeBlocks } from './markdown.ts';
 
-const [, section = ''] = readFileSync('docs/testing.md', 'utf8').split('## Crash a handler');
+const [, section = ''] = readFileSync('docs/start/testing.md', 'utf8').split('## Crash a handler');
 const [test = '', wrong = '', commands = '', report = '', repaired = ''] = codeBlocks(section).map(
   ({ code }) => code,
 );

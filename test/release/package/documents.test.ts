@@ -16,21 +16,21 @@ const documents = [
 
 /** The guides of the features. Each shows a program at work. */
 const GUIDES = [
-  'docs/claims.md',
-  'docs/configuration.md',
-  'docs/events.md',
-  'docs/flags.md',
-  'docs/idempotency.md',
-  'docs/leaders.md',
-  'docs/locks.md',
-  'docs/membership.md',
-  'docs/naming.md',
-  'docs/rate-limits.md',
-  'docs/semaphores.md',
-  'docs/rollouts.md',
-  'docs/schedules.md',
-  'docs/share-work.md',
-  'docs/transactions.md',
+  'docs/extras/claims.md',
+  'docs/features/configuration.md',
+  'docs/features/events.md',
+  'docs/extras/flags.md',
+  'docs/features/idempotency.md',
+  'docs/features/leaders.md',
+  'docs/features/locks.md',
+  'docs/features/membership.md',
+  'docs/features/naming.md',
+  'docs/extras/rate-limits.md',
+  'docs/extras/semaphores.md',
+  'docs/extras/rollouts.md',
+  'docs/extras/schedules.md',
+  'docs/extras/share-work.md',
+  'docs/features/transactions.md',
 ];
 
 describe('links in the documents', () => {
@@ -72,12 +72,12 @@ describe('pages that the code names', () => {
         .filter((file) => /\.(ts|json|tf)$/.test(file))
         .flatMap((file) => readText(`${folder}/${file}`).match(/\bdocs\/[\w/-]+\.md/g) ?? []),
     );
-    expect(named).toContain('docs/operations.md');
+    expect(named).toContain('docs/operating/operations.md');
     expect(named.filter((path) => !packed.includes(path))).toEqual([]);
   });
 
   it('include the section that the alarms name', () => {
-    expect(readText('docs/operations.md')).toMatch(/^#+ Throttled$/m);
+    expect(readText('docs/operating/operations.md')).toMatch(/^#+ Throttled$/m);
   });
 });
 
@@ -106,7 +106,7 @@ describe('the manual', () => {
   it('names the oldest SDK that the package accepts', () => {
     const { peerDependencies } = JSON.parse(readText('package.json'));
     const [oldest] = /\d+\.\d+/.exec(peerDependencies['@aws-sdk/client-dynamodb']) ?? [];
-    expect(readText('docs/install.md')).toContain(`client-dynamodb\` ${oldest} or newer`);
+    expect(readText('docs/start/install.md')).toContain(`client-dynamodb\` ${oldest} or newer`);
   });
 
   it('has examples that take their table from the environment', () => {

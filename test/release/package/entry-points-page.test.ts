@@ -9,6 +9,6 @@ test('the page of entry points lists each import path of the package once', () =
   const exported = Object.keys(manifest.exports)
     .filter((subpath) => subpath !== './package.json')
     .map((subpath) => posix.join(manifest.name, subpath));
-  const listed = readFileSync('docs/entry-points.md', 'utf8').match(/(?<=^\| `)[^`]+/gm);
+  const listed = readFileSync('docs/reference/entry-points.md', 'utf8').match(/(?<=^\| `)[^`]+/gm);
   expect(listed?.sort()).toEqual(exported.sort());
 });

@@ -21,7 +21,7 @@ describe('earlier releases', () => {
   it('appear in the manual only on the upgrade page', () => {
     const manual = readDocuments().filter((path) => path.startsWith('docs/'));
     const withHistory = manual.filter((path) => hasHistory(readFileSync(path, 'utf8')));
-    expect(withHistory).toEqual(['docs/upgrade.md']);
+    expect(withHistory).toEqual(['docs/operating/upgrade.md']);
   });
 
   it('appear in no --help', () => {

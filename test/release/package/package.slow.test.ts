@@ -66,7 +66,7 @@ describe('the package', () => {
   it('has a manual whose links work where it is installed', () => {
     const read = (path: string) => readIfAny(join(consumer.packageFolder, path));
     const pages = consumer.packedFiles.filter((path) => /\.(md|txt)$/.test(path));
-    expect(pages).toContain('docs/locks.md');
+    expect(pages).toContain('docs/features/locks.md');
     expect(pages.flatMap((path) => brokenLinks(path, read(path) ?? '', read))).toEqual([]);
   });
 

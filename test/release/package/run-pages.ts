@@ -1,4 +1,6 @@
-/** Compiles and runs the programs of some pages: `npm run docs:programs -- docs/locks.md`. */
+/**
+ * Compiles and runs the programs of some pages: `npm run docs:programs -- docs/features/locks.md`.
+ */
 import { installPackage } from './consumer.ts';
 import { compileExamples, examplesOf, GROUPS, runExamples } from './run-examples.ts';
 
@@ -7,7 +9,8 @@ const examples = process.argv.slice(2).flatMap((page) => {
   if (found.length === 0) console.warn(`${page} has no programs.`);
   return found;
 });
-if (examples.length === 0) throw new Error('Name a page that has programs, such as docs/locks.md.');
+if (examples.length === 0)
+  throw new Error('Name a page that has programs, such as docs/features/locks.md.');
 
 const consumer = await installPackage();
 try {

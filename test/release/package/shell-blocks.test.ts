@@ -5,10 +5,10 @@ import { findComments, findPosixOnly } from './shell-blocks.ts';
 
 const FIRST_STEPS = [
   'README.md',
-  'docs/install.md',
-  'docs/cdk-app.md',
-  'docs/sell-a-seat.md',
-  'docs/first-hour.md',
+  'docs/start/install.md',
+  'docs/start/cdk-app.md',
+  'docs/recipes/sell-a-seat.md',
+  'docs/start/first-hour.md',
 ];
 
 const fence = (code: string, language = 'sh') => `\`\`\`${language}\n${code}\n\`\`\`\n`;

@@ -8,7 +8,7 @@ import { type Consumer, installPackage } from './consumer.ts';
 import { codeBlocks } from './markdown.ts';
 
 /** The second page continues the first. */
-const page = ['docs/testing.md', 'docs/advanced-testing.md']
+const page = ['docs/start/testing.md', 'docs/extras/advanced-testing.md']
   .map((path) => readFileSync(path, 'utf8'))
   .join('\n');
 let consumer: Consumer;
@@ -122,8 +122,8 @@ it('calls name the fake timers of node:test if those came first, and work after 
 });
 
 it.each([
-  ['docs/flags.md', 'checkout'],
-  ['docs/events.md', 'dead-workers'],
+  ['docs/extras/flags.md', 'checkout'],
+  ['docs/features/events.md', 'dead-workers'],
 ])('the function of %s passes the test on that page', async (path, name) => {
   const guide = readFileSync(path, 'utf8');
   const blocks = codeBlocks(guide);

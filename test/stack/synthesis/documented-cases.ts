@@ -4,7 +4,7 @@ import { tableStatement } from '../../../infra/grants.ts';
 import { codeBlocks } from '../../release/package/markdown.ts';
 import { only, type StackTemplate } from './stack-runner.ts';
 
-const PAGE = 'docs/provisioning.md';
+const PAGE = 'docs/operating/provisioning.md';
 
 /** Checks that the manual steps in the docs match the construct. */
 export function describeDocumented(stack: () => StackTemplate): void {

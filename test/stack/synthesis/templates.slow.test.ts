@@ -64,7 +64,7 @@ test.each(['table', 'complete'])('only a preview of %s.json leaves nothing behin
 });
 
 test("the manual gives the Serverless Framework table.json's resources without conditions", () => {
-  const manual = readFileSync('docs/provisioning.md', 'utf8');
+  const manual = readFileSync('docs/operating/provisioning.md', 'utf8');
   const [, included = ''] = /\$\{file\(node_modules\/holdfast\/(.+?)\)/.exec(manual) ?? [];
   const { Resources } = JSON.parse(readFileSync(included, 'utf8'));
   expect(Resources).toEqual(resourcesOf(readFileSync('templates/table.json', 'utf8'), 'lasting'));

@@ -97,7 +97,7 @@ test("no time limit cuts the program's own function short", async () => {
 });
 
 test('the manual prints the table of kinds', () => {
-  const page = readFileSync('docs/calls.md', 'utf8');
+  const page = readFileSync('docs/reference/calls.md', 'utf8');
   for (const [kind, { timeout, close, handlerEnd }] of Object.entries(KINDS)) {
     const cells = page
       .match(new RegExp(`^\\| \\*\\*${kind}\\*\\* \\|(.*)\\|$`, 'm'))?.[1]

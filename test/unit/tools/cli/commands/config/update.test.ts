@@ -190,7 +190,7 @@ test.each([...CHANGES, 'edit limits'])(
 );
 
 test('the commands of the first hour print what the page says', async () => {
-  const page = readFileSync('docs/first-hour.md', 'utf8');
+  const page = readFileSync('docs/start/first-hour.md', 'utf8');
   const [create = '', change = '', undo = ''] =
     page.match(/(?<=npx holdfast config )[^`\n]+/g) ?? [];
   const file = JSON.parse(/echo '(.*)'/.exec(page)?.[1] ?? '');
