@@ -42,7 +42,7 @@ const READS =
 
 /** These take a further hold, meet other processes, or start background work. `close()` ends them. */
 const ENDS_WITH_CLOSE =
-  /(?<!Claims)\.(tryAcquire|acquire|using|campaign|resize|use|shouldRun|cancel|atLeast|converged)$|^(once|Latch\.wait|\w*Barrier\.(arrive|enter|leave)|Config\.ready|Membership\.update)$/;
+  /(?<!Claims)\.(tryAcquire|acquire|using|campaign|resize|use|shouldRun|cancel|atLeast|converged|join)$|^(once|adopt|Latch\.wait|\w*Barrier\.(arrive|enter|leave)|Config\.ready|Membership\.update)$/;
 
 const isAmong = (names: RegExp, subject: Subject) =>
   Object.entries(SUBJECTS).some(([name, each]) => each === subject && names.test(name));

@@ -89,7 +89,7 @@ export async function adopt<From extends Exported = ExportedHold>(
   const adoption = new Adoption(queue, exported.id, { repeatable, failed });
   const discard = (hold: Hold) => hold.release();
   const hold = await runtime.call(
-    { kind: 'write', name: queue.row.name, discard },
+    { kind: 'write', name: queue.row.name, worksWhile: 'open', discard },
     options,
     (call) => {
       const work = adoption.run(call);

@@ -110,7 +110,7 @@ export const SCOPE_MUTANTS = [
     name: 'kept-callback-cannot-commit',
     realBug: 'a charge that outlasts close() is not recorded, and the next holder charges again',
     file: 'lib/core/scope/call.ts',
-    find: 'this.#ending.goesOnInCallback && around.some(this.host.keeps)',
+    find: 'maySpare && around.some(this.host.keeps)',
     replace: 'false',
   },
   {
