@@ -11,6 +11,8 @@ test.each([
   [respond(503), 'shed'],
   [{ ok: false, status: 502, headers: {} }, 'failed'],
   [respond(429), 'limited'],
+  [{ status: 429, headers: {}, data: '' }, 'limited'],
+  [{ statusCode: 429, headers: {} }, 'limited'],
   [{ order: 7, status: 429 }, 'done'],
   [respond(499), 'done'],
   [{ order: 7, status: 500 }, 'done'],

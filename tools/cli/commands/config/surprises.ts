@@ -18,9 +18,12 @@ export function pointOutSurprises(
   after: unknown,
 ): void {
   if (before === undefined) terminal.inform(`created the new ${title(name)}`);
-  const found = differencesOf(before, after);
-  for (const line of describeChangedKeys(found)) terminal.inform(line);
-  const warnings = found.flatMap((difference) => {
+  for (const line of describeChangedKeys(differencesOf(before, after))) terminal.inform(line);
+  warnOfTypeChanges(terminal, before, after);
+}
+
+export function warnOfTypeChanges(terminal: Terminal, before: unknown, after: unknown): void {
+  const warnings = differencesOf(before, after).flatMap((difference) => {
     const change = typeChangeOf(difference);
     return change
       ? [`${formatPath(difference.path)} was ${change.before}, and is now ${change.after}`]

@@ -8,6 +8,7 @@ const read = (text: string) => readDocument(text, { name: 'a.yaml', format: 'yam
 test.each<[string, unknown, string]>([
   ['on: off', { on: false }, 'The stored value is a boolean'],
   ['client: 2.10', { client: '2.9' }, 'The stored value is a string'],
+  ['api: 2.0', { api: '1.9' }, 'The stored value is a string'],
   ['zip: 01234', { zip: '99999' }, 'The stored value is a string'],
   ['limit: 1_000', { limit: 10 }, 'The stored value is a number'],
   ['clients: ["2.9", 2.10]', { clients: ['2.9'] }, 'key clients.1'],
@@ -22,6 +23,7 @@ test.each<[string, unknown, string]>([
 
 test.each<[string, unknown]>([
   ['fee: 0.10', { fee: 0.2 }],
+  ['factor: 2.0', { factor: 1.5 }],
   ['country: NO', { country: 'SE' }],
   ['on: off', {}],
   ['on: off', { on: null }],

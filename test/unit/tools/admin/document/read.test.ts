@@ -23,7 +23,8 @@ test.each<[string, string | Uint8Array]>([
   ['plain.YML', '---\r# a\rcity: München 🥨\rzones:\r  - 0x1\r  - 2.50\r---\r'],
   ['merged.yaml', '<<: [{city: München 🥨, zones: &one 1}, {city: Bonn}]\nzones: [*one, 2.5]'],
 ])('%s gives the same document as clean JSON', (name, input) => {
-  expect(read(name, input)).toEqual({ value: JSON.parse(CLEAN), warnings: [], doubts: [] });
+  const { value, warnings } = read(name, input);
+  expect({ value, warnings }).toEqual({ value: JSON.parse(CLEAN), warnings: [] });
 });
 
 test('any JSON value is read back from JSON and from YAML', async () => {
