@@ -84,7 +84,7 @@ describe('the pattern of a rule', () => {
   test.each([
     [{ origins: ['Shop/Coordination'] }, 'Shop/Coordination', true],
     [{ origins: ['Shop/Coordination'] }, 'Staging/Coordination', false],
-    [{ origins: ['Shop/Coordination'] }, undefined, true],
+    [{ origins: ['Shop/Coordination'] }, undefined, false],
     [{ origins: 'all', namespaces: 'all' } as const, 'Staging/Coordination', true],
   ])('%j matches an event from %s: %s', (options, origin, expected) => {
     const detail = { ...resource, ...(origin && { origin }) };

@@ -4,7 +4,6 @@ import { config } from '../../../lib/config/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import type { Library } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
-import { captureWarnings } from '../../support/stage/warnings.ts';
 
 const detail = { v: 1, namespace: 'default', name: 'it' };
 const RELEASED = { source: 'holdfast', 'detail-type': 'lock.released', detail };
@@ -70,12 +69,8 @@ describe('refreshOthers', () => {
     );
   });
 
-  test('is not confused by the index that map() passes, in types or at run time', async () => {
-    const warnings = captureWarnings();
-    const seen: string[] = [];
-    const reactions = { 'lock.released': () => seen.push('released') };
-    for (const handler of [reactions, reactions].map(onChanges)) await handler(RELEASED);
-    expect(seen).toHaveLength(2);
-    expect(warnings).toEqual([]);
+  test('refuses the index that map() passes', () => {
+    const reactions = { 'lock.released': () => {} };
+    expect(() => [reactions].map(onChanges)).toThrow('options: expected an object');
   });
 });

@@ -202,6 +202,7 @@ export const CONFIG = {
     async open({ library, holdfast }) {
       const chain = chainOf(library.runtimeOf(holdfast), 'providers');
       const edited = await chain.findOrThrow(2, await chain.freshHead());
+      expect(await chain.findOrThrow(1, await chain.freshHead())).toBeDefined();
       expect(findUndoneEdits(edited, { key: 'secret', names: ['a'] })).toEqual([['key']]);
       expect(findUndoneEdits(edited, { names: ['a', 'b', 'c'] })).toEqual([['names']]);
       expect(findUndoneEdits(edited, { names: ['a', 'b'] })).toEqual([]);
