@@ -81,6 +81,12 @@ function run(words: readonly string[], variables: NodeJS.ProcessEnv, file = prog
   return runProcess(process.execPath, [file, ...words], { env: { ...env, ...aws, ...variables } });
 }
 
+/** The program may exit before the handshake in a spare tunnel has ended. */
+function expectAllTunneled(connections: number, tunnels: readonly string[]): void {
+  expect(connections).toBeGreaterThan(0);
+  expect(connections).toBeLessThanOrEqual(tunnels.length);
+}
+
 it('tunnels HTTPS through the proxy, which the doctor shows without its password', async () => {
   using proxy = await startProxy();
   const before = tls.seen.connections;
@@ -88,7 +94,7 @@ it('tunnels HTTPS through the proxy, which the doctor shows without its password
   expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' });
   expect(stdout).toMatch(new RegExp(`proxy +HTTPS through http://${proxy.host}, HTTP directly`));
   expect(stdout).not.toContain('cret');
-  expect(proxy.seen).toHaveLength(tls.seen.connections - before);
+  expectAllTunneled(tls.seen.connections - before, proxy.seen);
   // Its twenty requests share their tunnels.
   expect(proxy.seen.length).toBeLessThan(10);
 });
@@ -177,5 +183,5 @@ await holdfast.close();`;
   const before = tls.seen.connections;
   expect(await run([], variables, file)).toMatchObject({ code: 0 });
   expect(proxy.seen.length).toBeLessThan(10);
-  expect(proxy.seen).toHaveLength(tls.seen.connections - before);
+  expectAllTunneled(tls.seen.connections - before, proxy.seen);
 });
