@@ -58,7 +58,7 @@ export class NamingModel {
     const addsEnd =
       (claim.isLeased && !kept?.isLeased) || (claim.under && claim.under !== kept?.under);
     const isPermanent = !kept?.isLeased && !kept?.under;
-    const keepsEnd = shorten === undefined ? isPermanent : !shorten;
+    const keepsEnd = isPermanent && !shorten;
     const terms = kept !== undefined && addsEnd && keepsEnd ? kept : claim;
     this.#claims.set(FORMS[spelling] as string, { ...terms, name });
     return name;
