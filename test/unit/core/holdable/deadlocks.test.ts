@@ -134,3 +134,19 @@ guarantee(
     return ends.ok === 3;
   },
 );
+
+test('a deadlock costs later callbacks that only start their calls at most one error', async () => {
+  const { stage, use, wait, ends, track, request } = openStage(await loadLibrary(), pool(2));
+  request(2, { afterMs: 500 });
+  await stage.advance(12_000);
+  const startAndWork = async () => {
+    await wait(100);
+    void track(use(async () => {}));
+    await wait(900);
+  };
+  for (let round = 0; round < 20; round += 1) {
+    for (const _ of [1, 2]) void use(startAndWork);
+    await stage.advance(3_000);
+  }
+  expect(ends).toEqual({ 'already-held': 2, ok: 40 });
+});
