@@ -1,10 +1,7 @@
 /** A background task forgets its failures when it succeeds, so short troubles never add up. */
 
-import { holdsOf } from '../../../../lib/core/holdable/holds.ts';
-import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
 import type { Failure } from '../../../../lib/core/table/engine.ts';
 import { aborted } from '../../../../lib/core/util/abort.ts';
-import { proposalOf } from '../../../../lib/extras/sharing/assignment.ts';
 import type { Hold } from '../../../../lib/index.ts';
 import type { EngineCall } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
@@ -84,17 +81,13 @@ guarantee(
     void library.partitions(scene.subject.holdfast, 'it', work, { count: 1 });
     for (const round of ROUNDS) {
       const { holdfast } = scene.process(`canary ${round}`);
-      // A process of the last release joins whatever the count of the members is.
-      const member = {
-        kind: 'partitions',
-        name: 'it',
-        units: 1,
-        limit: 64,
-        value: proposalOf(2, 0),
-      };
-      const membership = await scene.run(holdsOf(runtimeOf(holdfast)).queue(member).acquire());
-      await scene.advance(120_000);
-      await scene.run(membership.release());
+      // The canary starts while the subject is away, which then has to stand by.
+      scene.subject.isCutOff = () => true;
+      void library.partitions(holdfast, 'it', work, { count: 2 });
+      await scene.advance(60_000);
+      scene.subject.isCutOff = () => false;
+      await scene.advance(180_000);
+      await scene.run(holdfast.close());
       await scene.advance(30_000);
     }
     return !scene.hasWarned('Use the same count');
