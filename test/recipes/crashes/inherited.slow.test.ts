@@ -102,8 +102,11 @@ describe("the ticket shop's crash test", { timeout: TIMEOUT_MS }, () => {
 
   test("fails if a replay doesn't queue its order", async () => {
     const { hasPassed, output } = await testCopy([
-      { file: 'src/orders.ts', find: 'value: order', replace: 'value: order, isReplay' },
-      { file: 'src/orders.ts', find: 'await enqueue(', replace: 'if (!isReplay) await enqueue(' },
+      {
+        file: 'src/orders.ts',
+        find: 'await enqueue(',
+        replace: "if (!response.headers?.['idempotent-replayed']) await enqueue(",
+      },
       { file: 'test/crash.test.ts', find: 'events: ', replace: "faults: ['kill-after'], events: " },
     ]);
     expect(hasPassed).toBe(false);
