@@ -15,7 +15,7 @@ const VARIANTS: Readonly<Record<string, Subject>> = {
   'take() with ordered': on(ordered, (it, options) => it.take(3, options), { takes: BOTH }),
   'once() with onReplay': direct(
     (c, options) => c.lib.once(c.holdfast, 'it', c.work, { ...options, onReplay }),
-    { takes: BOTH, occupy: SUBJECTS.once?.occupy },
+    { takes: BOTH, occupy: SUBJECTS.once?.occupy, takesHold: true },
   ),
 };
 

@@ -135,7 +135,6 @@ const ELECTIONS: Subjects = {
   'Election.explain': on(election, (it, options) => it.explain(options), TIMED),
   'Election.end': on(election, (it, options) => it.end('nobody', options), TIMED),
   'Leadership.proclaim': on(term, (it, options, n) => it.proclaim(n, options), TIMED),
-  'Leadership.release': onEach(term, (it) => it.release(), QUIET),
   'Leadership.resign': onEach(term, (it) => it.resign(), QUIET),
   'Leadership.transferTo': onEach(
     term,

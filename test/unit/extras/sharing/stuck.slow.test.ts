@@ -41,7 +41,10 @@ describe('work that ignores its signal', () => {
     },
   );
 
-  test.each(['stops within two minutes', 'has resigned'])('is no problem if it %s', async (how) => {
+  test.each([
+    ['stops within two minutes', []],
+    ['has resigned', [expect.stringContaining('the next holder starts beside it')]],
+  ])('is not reported as stuck if it %s', async (how, expected) => {
     const stage = new Stage();
     const warnings = captureWarnings();
     const stop = new AbortController();
@@ -54,6 +57,6 @@ describe('work that ignores its signal', () => {
     await stage.advance(5_000);
     stop.abort();
     await stage.advance(10 * MINUTE);
-    expect(warnings).toEqual([]);
+    expect(warnings).toEqual(expected);
   });
 });
