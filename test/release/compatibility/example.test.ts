@@ -20,7 +20,8 @@ describe("the example of the latest release, with today's package", () => {
 
   function runTests() {
     const env = { PATH: process.env.PATH, AWS_EC2_METADATA_DISABLED: 'true', NO_COLOR: '1' };
-    return runProcess(process.execPath, [VITEST, 'run'], { cwd: shop, env });
+    // The cache would keep the imports that an earlier run has resolved.
+    return runProcess(process.execPath, [VITEST, 'run', '--no-fsModuleCache'], { cwd: shop, env });
   }
 
   beforeAll(async () => {
