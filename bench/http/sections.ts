@@ -13,6 +13,7 @@ import {
   withEngine,
 } from '../common/engines.ts';
 import { atMost, type Figure, type Section, timed } from '../common/report.ts';
+import { withRoundTrip } from '../common/round-trip-proxy.ts';
 import { median, middleHalf } from '../common/statistics.ts';
 
 type Event = ReturnType<typeof buildEvent>;
@@ -21,22 +22,36 @@ const CONTEXT = { getRemainingTimeInMillis: () => 30_000 } as Context;
 const BODY_BYTES = { small: 1_024, large: 100 * 1_024 };
 const ENGINE = WIRE_ENGINES[0] as WireEngine;
 
+/** Over loopback, only processor time counts. The other is a round trip within a Region. */
+const ROUND_TRIPS_MS = [0, 4.5];
+
 export const SECTIONS: readonly Section[] = Object.entries(BODY_BYTES).map(([name, bytes]) => ({
   name,
   async run(scale) {
-    const requests = scale === 'full' ? 500 : 10;
+    const requests = scale === 'full' ? 200 : 10;
+    const figures: Figure[] = [];
+    for (const ms of ROUND_TRIPS_MS) {
+      const found = await withEngine(ENGINE, ({ client, port }) => {
+        const measureAt = (near: number) =>
+          measure({ ...client, endpoint: `http://127.0.0.1:${near}` }, bytes, requests);
+        return ms === 0 ? measureAt(port) : withRoundTrip(port, ms, measureAt);
+      });
+      figures.push(
+        ...found.map((figure) => ({ ...figure, name: `${ms} ms away, ${figure.name}` })),
+      );
+    }
     return {
       title: `A warm request whose body and response have ${bytes / 1_024} KB of JSON`,
       method:
         `real time on ${ENGINE.name}, over loopback; medians of ${requests} requests with new ` +
         'random bodies, after as many to warm up; the libraries take turns',
-      figures: await withEngine(ENGINE, (engine) => measure(engine, bytes, requests)),
+      figures,
     };
   },
 }));
 
 async function measure(
-  { client }: RunningWireEngine,
+  client: RunningWireEngine['client'],
   bytes: number,
   requests: number,
 ): Promise<Figure[]> {
