@@ -183,26 +183,32 @@ describe('the package', () => {
     expect(importers).toEqual(['holdfast/local']);
   });
 
+  async function bundleOf(name: string, entry: string) {
+    const stdin = { contents: `export { ${name} } from '${entry}';`, resolveDir: consumer.folder };
+    const external = ['@aws-sdk/*'];
+    const options = { stdin, external, bundle: true, platform: 'node', write: false } as const;
+    const { outputFiles } = await build(options);
+    return outputFiles[0]?.text;
+  }
+
   it("adds none of the table's statements to a subscriber that only reads its events", async () => {
-    const contents = "export { onChanges } from 'holdfast/functions';";
-    const stdin = { contents, resolveDir: consumer.folder };
-    const { outputFiles } = await build({ stdin, bundle: true, platform: 'node', write: false });
-    expect(outputFiles[0]?.text).toContain('refreshOthers');
-    expect(outputFiles[0]?.text).not.toContain('attribute_not_exists');
+    const bundle = await bundleOf('onChanges', 'holdfast/functions');
+    expect(bundle).toContain('refreshOthers');
+    expect(bundle).not.toContain('attribute_not_exists');
   });
 
   it.each([
     ['typedTable', 'the table that is keyed by', 'transactions', 'holdfast/transaction'],
     ['onceControl', 'no run is on record', 'once', 'holdfast/once'],
   ])('adds %s only to a program that imports it', async (optional, itsText, usual, entry) => {
-    const bundleOf = async (name: string) => {
-      const contents = `export { ${name} } from '${entry}';`;
-      const stdin = { contents, resolveDir: consumer.folder };
-      const { outputFiles } = await build({ stdin, bundle: true, platform: 'node', write: false });
-      return outputFiles[0]?.text;
-    };
-    expect(await bundleOf(optional)).toContain(itsText);
-    expect(await bundleOf(usual)).not.toContain(itsText);
+    expect(await bundleOf(optional, entry)).toContain(itsText);
+    expect(await bundleOf(usual, entry)).not.toContain(itsText);
+  });
+
+  it('adds a query to a program with once, but neither batches nor transactions', async () => {
+    const bundle = await bundleOf('once', 'holdfast/once');
+    expect(bundle).toContain('KeyConditionExpression');
+    expect(bundle).not.toMatch(/RequestItems|TransactItems/);
   });
 
   describeDeclarations(() => consumer);

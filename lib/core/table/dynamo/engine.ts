@@ -18,7 +18,8 @@ import type {
 import type { SocketPool } from '../socket-pool.ts';
 import type { ConnectionOptions, DynamoConnection } from './connection.ts';
 import { DynamoItemEngine, notSent } from './item-engine.ts';
-import { batchGet, query, transactGet, transactWrite } from './multi-item.ts';
+import { batchGet, transactGet, transactWrite } from './multi-item.ts';
+import { query } from './query.ts';
 
 /**
  * Engine for DynamoDB, for all tables that the credentials allow. Sets no time limit except for
@@ -57,8 +58,7 @@ export class DynamoEngine implements Engine {
     return batchGet(this.#connection, request, signal);
   }
 
-  async query(request: Query, { signal }: CallOptions = {}): Promise<QueryResult> {
-    if (signal?.aborted === true) return notSent(signal);
+  query(request: Query, { signal }: CallOptions = {}): Promise<QueryResult> {
     return query(this.#connection, request, signal);
   }
 

@@ -1,5 +1,6 @@
 import type { AttributeValue } from '@aws-sdk/client-dynamodb';
 import type { Attributes } from '../attribute.ts';
+import type { Statement } from '../engine.ts';
 
 /** The SDK's types differ only in not being `readonly`. */
 export function rawOf(attributes: Attributes): Record<string, AttributeValue> {
@@ -10,4 +11,8 @@ export function rawOf(attributes: Attributes): Record<string, AttributeValue> {
 export function shownItem(item: Record<string, AttributeValue> | undefined) {
   const isShown = item !== undefined && Object.keys(item).length > 0;
   return isShown ? (item as Attributes) : undefined;
+}
+
+export function placeholders({ names, values }: Pick<Statement, 'names' | 'values'>) {
+  return { ExpressionAttributeNames: names, ExpressionAttributeValues: values && rawOf(values) };
 }

@@ -1,10 +1,8 @@
-/** DynamoDB's requests for several items: batches, queries and transactions. */
+/** DynamoDB's requests for several items: batches and transactions. */
 
 import type {
   BatchGetItemInput,
   BatchGetItemOutput,
-  QueryInput,
-  QueryOutput,
   TransactGetItemsInput,
   TransactGetItemsOutput,
   TransactWriteItem,
@@ -18,17 +16,14 @@ import type {
   Failure,
   ItemAddress,
   ItemReadResult,
-  Query,
-  QueryResult,
   Statement,
   TransactGetResult,
   TransactionResult,
 } from '../engine.ts';
-import type { Exchange } from './attempt.ts';
 import { reasonsOf } from './cancellation.ts';
 import type { DynamoConnection } from './connection.ts';
 import { failureOfRead, outcomeOfError, TABLE_SEPARATOR } from './errors.ts';
-import { rawOf, shownItem } from './items.ts';
+import { placeholders, rawOf, shownItem } from './items.ts';
 
 export async function batchGet(
   connection: DynamoConnection,
@@ -60,25 +55,6 @@ export async function batchGet(
     return unread.has(text) ? { kind: 'failed', failure: OVER_CAPACITY } : { kind: 'missing' };
   });
   return { kind: 'read', items, dateMs };
-}
-
-export async function query(
-  connection: DynamoConnection,
-  request: Query,
-  signal: AbortSignal | undefined,
-): Promise<QueryResult> {
-  const { table, where, consistent, descending, limit, after } = request;
-  const input: QueryInput = {
-    ...connection.common(table),
-    KeyConditionExpression: where,
-    ...placeholders(request),
-    ConsistentRead: consistent,
-    ScanIndexForward: descending !== true,
-    Limit: limit,
-    ExclusiveStartKey: after && rawOf(after),
-  };
-  const exchange = { operation: 'query', table, input } as const;
-  return pageOf(await connection.exchange<QueryOutput>(exchange, signal), table);
 }
 
 export async function transactWrite(
@@ -139,10 +115,6 @@ function conditional(statement: Statement) {
   } as const;
 }
 
-function placeholders({ names, values }: Pick<Statement, 'names' | 'values'>) {
-  return { ExpressionAttributeNames: names, ExpressionAttributeValues: values && rawOf(values) };
-}
-
 function transactItem(statement: Statement): TransactWriteItem {
   const common = { TableName: statement.table, ...conditional(statement) };
   switch (statement.kind) {
@@ -177,15 +149,4 @@ function keyText(item: Attributes, key: Attributes = {}): string {
 
 function tablesOf(items: readonly Pick<ItemAddress, 'table'>[]): string {
   return [...new Set(items.map(({ table }) => table))].join(TABLE_SEPARATOR);
-}
-
-/** Converts the response to a query or a scan. */
-export function pageOf(result: Exchange<QueryOutput>, table: string): QueryResult {
-  const { dateMs } = result;
-  if (result.kind === 'error') {
-    return { kind: 'failed', failure: failureOfRead({ ...result, table }), dateMs };
-  }
-  const { Items = [], LastEvaluatedKey } = result.output;
-  const next = LastEvaluatedKey as Attributes | undefined;
-  return { kind: 'page', items: Items as Attributes[], next, dateMs };
 }

@@ -8,7 +8,7 @@ import type {
 import type { Attributes } from '../attribute.ts';
 import type { QueryResult } from '../engine.ts';
 import type { DynamoConnection } from './connection.ts';
-import { pageOf } from './multi-item.ts';
+import { pageOf } from './query.ts';
 
 /** Selects rows across the partitions of a table. */
 export interface Scan {
