@@ -1,3 +1,4 @@
+import { runInThisContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import type { Transaction } from '../../../../lib/transaction/index.ts';
 import { TransactionStage } from '../../../support/features/transactions.ts';
@@ -28,4 +29,34 @@ test('no part of an item is dropped silently', async () => {
     new TransactionStage().client().transact((tx) => tx.put('items', item));
   await expect(put({ ...key, _v: 3 })).rejects.toThrow(/^item._v: /);
   await expect(put(new Account())).rejects.toThrow('expected plain data');
+});
+
+/** Puts an instance of a class with these members, which no compiler has rewritten. */
+async function putInstanceWith(members: string) {
+  const { stage, shop, end } = open();
+  const source = `new (class extends class { ${members} } { id = 'a'; value = 2; })()`;
+  const instance = runInThisContext(source);
+  const ending = await end(shop.transact((tx) => tx.put('items', instance)).then(() => 'stored'));
+  return [ending, stage.storedValue('a')];
+}
+
+test.each([
+  '/* Not this.#value, which could not be stored. */',
+  'read() { return this.value; } // was this.#value\n',
+  "help() { return 'use this.#value for a private field'; }",
+  '#check() {} run() { this.#check(); } /* was this.#checked */',
+])('an instance is stored if its class only mentions a private field: %s', async (members) => {
+  expect(await putInstanceWith(members)).toEqual(['stored', '2']);
+});
+
+test.each([
+  '#sum=1;covers(a){return a<=this.#sum}',
+  'covers(a) { return a <= this.#sum; } #sum = 1;',
+  '#sum\n add() { this.#sum ??= 1; }',
+  '// In cents.\n#sum = 1; add() { this.#sum += 1; }',
+  '/* was this.#old */ #sum = 1; add() { this.#sum += 1; }',
+  '#größe = 1; add() { this.#größe += 1; }',
+  '#sum$ = 1; add() { this.#sum$ += 1; }',
+])('an instance is refused if its class declares a private field: %j', async (members) => {
+  expect(await putInstanceWith(members)).toEqual(['invalid-argument', '1']);
 });
