@@ -4,7 +4,7 @@
  */
 import type { Attribute, Attributes } from '../../core/table/attribute.ts';
 import type { ItemAddress } from '../../core/table/engine.ts';
-import { VERSION } from '../../core/table/schema.ts';
+import { VERSION, VERSION_LENGTH } from '../../core/table/schema.ts';
 import type { HoldfastError } from '../../core/util/errors.ts';
 import { escapeName } from '../../core/util/escape.ts';
 import { conflictOfSteps } from '../errors.ts';
@@ -40,7 +40,8 @@ export function findMisfit(
   if (version !== undefined && !('S' in version) && replacesVersion(row)) {
     const why =
       `the write would erase your own attribute ${VERSION}, where transactions keep their ` +
-      'version. Rename it in all items first. If it only marks writes, store a random string';
+      'version. Rename it in all items first. If it only marks writes, store ' +
+      `${VERSION_LENGTH} new random characters with each write`;
     return conflictOfSteps(address, why);
   }
   return change?.kind === 'update' ? findPath(address, change, stored) : undefined;

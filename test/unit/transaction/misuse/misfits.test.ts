@@ -65,6 +65,15 @@ describe.each(WAYS)("the user's own _v in an item %s", (_, way) => {
   });
 });
 
+test('a marker of the length that the error advises is removed by a fenced put', async () => {
+  const { stage, shop } = setUp({ _v: 3 });
+  const refusal = await stage.run(shop.transact((tx) => tx.put('items', key)).catch(String));
+  const length = Number(/store (\d+) new random characters/.exec(`${refusal}`)?.[1]);
+  const hold = await stage.run(stage.process('writer').holdfast.lock('a').acquire());
+  const copied = { ...key, _v: 'x'.repeat(length) };
+  expect(hold.fence({ TableName: 'items', Item: copied }).Item).not.toHaveProperty('_v');
+});
+
 describe.each(WAYS)('a dotted name in an item %s', (_, way) => {
   const ITEM = { address: { city: 'Bern' }, lines: [1], example: 'text' };
   const set = (name: string) => way((tx) => tx.update('items', key, { set: { [name]: 1 } }));
