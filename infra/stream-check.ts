@@ -1,6 +1,8 @@
 import { Stack } from 'aws-cdk-lib';
 import { type CfnTable, type ITableV2, StreamViewType } from 'aws-cdk-lib/aws-dynamodb';
 import type { Construct } from 'constructs';
+import type { StreamFilter } from '../functions/fanout/filters.ts';
+import { SORT_KEY } from '../lib/core/table/schema.ts';
 import { refuseUnlessAcknowledged } from './refusal.ts';
 
 const INCOMPLETE = {
@@ -22,4 +24,25 @@ export function refuseIncompleteStream(scope: Construct, table: ITableV2): void 
       "Changes of locks, leaders and members can't be announced until you set that type"
     );
   });
+}
+
+/**
+ * Returns the filter that an imported table needs besides `filters`, if any. A filter on the new
+ * image drops every record of a stream without that image, so the function would have nothing to
+ * report. This filter passes those records, and matches none of a complete stream.
+ */
+export function filtersForIncompleteStream(
+  table: ITableV2,
+  filters: readonly StreamFilter[],
+): readonly object[] {
+  if (table.node.defaultChild !== undefined) return [];
+  const sortKeys = filters
+    .filter(({ dynamodb }) => dynamodb.NewImage !== undefined)
+    .flatMap(({ dynamodb }) => dynamodb.Keys[SORT_KEY]?.S ?? []);
+  if (sortKeys.length === 0) return [];
+  const dynamodb = {
+    Keys: { [SORT_KEY]: { S: sortKeys } },
+    StreamViewType: [StreamViewType.KEYS_ONLY, StreamViewType.OLD_IMAGE],
+  };
+  return [{ eventName: ['INSERT', 'MODIFY'], dynamodb }];
 }

@@ -17,7 +17,8 @@ export type AttributePattern = Readonly<
  * configurations and groups, releases of locks, and changes of leadership. Everything else, such as
  * heartbeats, does not invoke the function and costs nothing.
  *
- * A record is delivered if it matches one of the filters. Lambda allows five of them.
+ * A record is delivered if it matches one of the filters. Lambda allows five of them, and the
+ * construct adds the fifth for an imported table.
  */
 export const STREAM_FILTERS: Readonly<Record<string, StreamFilter>> = {
   heads: {

@@ -5,7 +5,7 @@ import type { StreamRecord } from '../../../../functions/fanout/stream-record.ts
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
-import { change, join, leave, publish, recordsOf, transition, type Written } from './records.ts';
+import { change, join, leave, publish, recordsOf, transition, viewedAs } from './records.ts';
 
 const BACKLOG = recordsOf(...Array.from({ length: 100 }, (_, n) => publish(`c${n}`, 1)));
 const TEN_MINUTES_LATER_MS = 1_700_000_600_000;
@@ -64,21 +64,6 @@ describe('a backlog', () => {
     expect([offered.length, new Set(offered).size]).toEqual([100, 100]);
   });
 });
-
-/** The records of a stream that has only one image, or none. */
-function viewedAs(StreamViewType: string, ...writes: readonly Written[]): StreamRecord[] {
-  return recordsOf(...writes).map(
-    ({ dynamodb: { NewImage, OldImage, ...rest } = {}, ...record }) => ({
-      ...record,
-      dynamodb: {
-        ...rest,
-        StreamViewType,
-        ...(StreamViewType === 'NEW_IMAGE' && NewImage && { NewImage }),
-        ...(StreamViewType === 'OLD_IMAGE' && OldImage && { OldImage }),
-      },
-    }),
-  );
-}
 
 guarantee(
   'fan-out: a change without its old image is not announced as a join',

@@ -29,6 +29,21 @@ export function recordsOf(...writes: readonly Written[]): StreamRecord[] {
   return writes.map((written, index) => recordOf(written, 100 + index));
 }
 
+/** The records of a stream that has only one image, or none. */
+export function viewedAs(StreamViewType: string, ...writes: readonly Written[]): StreamRecord[] {
+  return recordsOf(...writes).map(
+    ({ dynamodb: { NewImage, OldImage, ...rest } = {}, ...record }) => ({
+      ...record,
+      dynamodb: {
+        ...rest,
+        StreamViewType,
+        ...(StreamViewType === 'NEW_IMAGE' && NewImage && { NewImage }),
+        ...(StreamViewType === 'OLD_IMAGE' && OldImage && { OldImage }),
+      },
+    }),
+  );
+}
+
 export function byTimeToLive(record: StreamRecord): StreamRecord {
   return { ...record, userIdentity: TIME_TO_LIVE_IDENTITY };
 }
