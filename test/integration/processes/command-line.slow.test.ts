@@ -92,7 +92,8 @@ describe('holdfast lock', { timeout: TIME_LIMIT_MS }, () => {
       '--',
       'sh',
       '-c',
-      'trap "exit 9" TERM; echo up; sleep 60 & wait',
+      // The child reports, because a signal that comes before its start would leave it running.
+      'trap "exit 9" TERM; (echo up; exec sleep 60) & wait',
     );
     await firstLine(asked);
     asked.kill('SIGTERM');
