@@ -59,6 +59,8 @@ type StatusEvent = ProviderEvents.Ready | ProviderEvents.Stale | ProviderEvents.
  * while the schema rejects the version that is due, ERROR if waiting can't help or there are no
  * flags to serve, and READY when that is over.
  *
+ * ERROR includes denied access, and rules that the evaluator rejects.
+ *
  * @example
  * ```ts
  * const flags = config<HoldfastFlags>(holdfast, 'flags', { fallback: {} });
