@@ -57,9 +57,8 @@ type StatusEvent = ProviderEvents.Ready | ProviderEvents.Stale | ProviderEvents.
  *
  * Emits CONFIGURATION_CHANGED with the names of the members that changed, STALE during an outage or
  * while the schema rejects the version that is due, ERROR if waiting can't help or there are no
- * flags to serve, and READY when that is over.
- *
- * ERROR includes denied access, and rules that the evaluator rejects.
+ * flags to serve, and READY when that is over. ERROR includes denied access, and rules that the
+ * evaluator rejects.
  *
  * @example
  * ```ts
