@@ -50,7 +50,7 @@ export function addScheduleCommands(program: Program, cli: Cli): void {
     .option('--again', 'also if it has succeeded, which repeats all its work')
     .addHelpText(
       'after',
-      '\nOne of your instances runs the job again from its beginning, under its lock.',
+      '\nOne of your processes runs the job again from its beginning, under its lock.',
     )
     .addHelpText('after', EXAMPLES.retry)
     .action(
