@@ -111,6 +111,5 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/release/compatibility/manual.test.ts',
   'test/release/compatibility/mixed-fleet.test.ts',
   'test/release/compatibility/mixed-queue.test.ts',
-  'test/release/compatibility/skipped-release.test.ts',
   'test/release/compatibility/stack.test.ts',
 ];
