@@ -12,7 +12,9 @@ const TableName = 'data';
 const Key = { id: 'total' };
 
 export const byTransaction = holdfast.handler(async (key: string) => {
-  await shop.transact((tx) => tx.update(TableName, Key, { add: { count: 1 } }), { key });
+  await shop.transact((tx) => tx.update(TableName, Key, { add: { count: 1 }, mustExist: false }), {
+    key,
+  });
 });
 
 /** Takes only one event. */

@@ -114,7 +114,7 @@ async function makeThumbnails(leadership: Leadership): Promise<void> {
       (tx) => {
         tx.guard(leadership);
         tx.update('site', { id: `photo/${next}` }, { set: { thumbnail, term } });
-        tx.update('site', { id: 'thumbnails' }, { set: { upTo: next } });
+        tx.update('site', { id: 'thumbnails' }, { set: { upTo: next }, mustExist: false });
       },
       { signal },
     );

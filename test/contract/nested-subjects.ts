@@ -73,7 +73,7 @@ export const NESTED: Readonly<Record<string, Subject>> = {
   'nested Transaction.put': step((tx) => tx.put('items', ITEM)),
   'nested Transaction.insert': step((tx) => tx.insert('items', ITEM)),
   'nested Transaction.update': step((tx) =>
-    tx.update('items', KEY, { set: VALUE, remove: ['old'] }),
+    tx.update('items', KEY, { set: VALUE, remove: ['old'], mustExist: false }),
   ),
   'nested Transaction.claim': step((tx, c) => tx.claim(names(c), 'ada', CLAIM)),
   'nested Transaction.publish': step((tx, c) => tx.publish(config(c), VALUE, {})),

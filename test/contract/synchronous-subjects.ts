@@ -60,7 +60,9 @@ export const SYNCHRONOUS: Readonly<Record<string, Subject>> = {
   onceControl: call(({ lib, holdfast }) => lib.onceControl(holdfast, 'it').status()),
   transactions: step((tx) => tx.put('items', KEY)),
   'Transaction.put': step((tx) => tx.put('items', KEY)),
-  'Transaction.update': step((tx) => tx.update('items', KEY, { set: { count: 1 } })),
+  'Transaction.update': step((tx) =>
+    tx.update('items', KEY, { set: { count: 1 }, mustExist: false }),
+  ),
   'Transaction.delete': step((tx) => tx.delete('items', KEY)),
   'Transaction.add': step((tx) => tx.add({ Put: { TableName: 'items', Item: KEY } })),
   'Transaction.guard': step(async (tx, c) => tx.guard(await hold(c))),

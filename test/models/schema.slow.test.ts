@@ -66,7 +66,7 @@ function property(library: Library, name: string) {
     const [table, key] = [step.isChecked ? items : unchecked, { id: step.id }];
     if (step.kind === 'get') return items.get(tx, key);
     if (step.kind === 'delete') return table.delete(tx, key);
-    if (step.kind === 'update') return table.update(tx, key, step.changes);
+    if (step.kind === 'update') return table.update(tx, key, { ...step.changes, mustExist: false });
     return table[step.kind](tx, { ...step.values, ...key });
   }
 

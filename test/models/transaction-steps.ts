@@ -75,21 +75,21 @@ const onItem = (id: string, n: number, note: unknown): Record<string, Omit<Step,
   },
   set: {
     expect: (draft) => write(draft, id, { ...read(draft, id), id, note }),
-    run: (tx) => tx.update('items', { id }, { set: { note, n: undefined } }),
+    run: (tx) => tx.update('items', { id }, { set: { note, n: undefined }, mustExist: false }),
   },
   remove: {
     expect: (draft) => {
       const { note: _, ...rest }: Item = read(draft, id) ?? { id };
       write(draft, id, rest);
     },
-    run: (tx) => tx.update('items', { id }, { remove: ['note'] }),
+    run: (tx) => tx.update('items', { id }, { remove: ['note'], mustExist: false }),
   },
   count: {
     expect: (draft) => {
       const item = read(draft, id);
       write(draft, id, { ...item, id, n: Number(item?.n ?? 0) + n });
     },
-    run: (tx) => tx.update('items', { id }, { add: { n } }),
+    run: (tx) => tx.update('items', { id }, { add: { n }, mustExist: false }),
   },
   countExisting: {
     // The read comes first, so that the step's error doesn't depend on what the run has read.

@@ -1,4 +1,4 @@
-import { decodeItem } from '../../lib/core/table/codec.ts';
+import { decodeItem, encodeItem } from '../../lib/core/table/codec.ts';
 import { type Transactions, transactions } from '../../lib/transaction/index.ts';
 import { promise, QUIET } from './promise.ts';
 
@@ -40,6 +40,12 @@ promise<MoveInOrder>(
       return (moves) => moveInOrder(transactions(holdfast, { tables }), moves, check);
     });
     const customers = ['ada', 'bob', 'eve'];
+    for (const id of customers)
+      world.table.engine.tables.write({
+        kind: 'put',
+        table: 'customers',
+        item: encodeItem({ id }),
+      });
     let queue = ['A', 'B', 'C'].flatMap((address) =>
       customers.map((customer): Move => {
         const id = `${customer}/${address}`;
@@ -55,7 +61,7 @@ promise<MoveInOrder>(
     await world.sleep(20 * 60_000);
     const items = world.table.engine.tables.itemsOf('customers');
     const addresses = items.map((item) => decodeItem(item, Number).address);
-    world.check(addresses.length === customers.length, 'a message is lost');
+    world.check(!addresses.includes(undefined), 'a message is lost');
     world.check(
       addresses.every((address) => address === 'C'),
       'an older address has won',

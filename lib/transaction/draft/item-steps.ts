@@ -100,6 +100,7 @@ export class ItemSteps {
       const row = this.#current(table, key);
       const before = row.change;
       const schema = this.#schema;
+      this.#draft.noteKnown(row);
       const reading = needsRead(before) ? this.#draft.read(row) : undefined;
       // Yield once, so that a caller who doesn't await the check makes its next write first.
       await undefined;
@@ -168,6 +169,7 @@ export class ItemSteps {
     const row = this.#current(table, key);
     const schema = this.#schema;
     if (needsRead(row.change)) await this.#draft.read(row);
+    this.#draft.noteKnown(row);
     return this.#draft.show(row, row.change, schema);
   }
 }

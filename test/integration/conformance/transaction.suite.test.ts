@@ -67,7 +67,9 @@ describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('transactions: $n
     const { holdfast, shop } = open();
     const key = { id: 'sum' };
     const add = (balance: number) =>
-      shop.transact((tx) => tx.update('accounts', key, { add: { balance, count: 1 } }));
+      shop.transact((tx) =>
+        tx.update('accounts', key, { add: { balance, count: 1 }, mustExist: false }),
+      );
     await Promise.all([0.1, 0.2].map(add));
     expect(await shop.read([['accounts', key]])).toEqual([{ ...key, balance: 0.3, count: 2 }]);
     const { value } = await shop.transact((tx) => {

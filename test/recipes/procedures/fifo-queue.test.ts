@@ -2,6 +2,7 @@ import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import { type Transactions, transactions } from '../../../lib/transaction/index.ts';
 import { findRecipe } from '../load.ts';
 import { QUIET } from '../promise.ts';
+import type { World } from '../world.ts';
 import { procedure } from './procedure.ts';
 import { Servers } from './servers.ts';
 
@@ -27,6 +28,10 @@ const NUMBERED = findRecipe<MoveInOrder>(['moveInOrder'], {
         tx.update('customers', { id: customer }, { set: { address, number } });`,
 });
 
+function addCustomer({ table }: World, id: string): void {
+  table.engine.tables.write({ kind: 'put', table: 'customers', item: encodeItem({ id }) });
+}
+
 procedure(
   "a redrive of a FIFO queue's dead letters keeps the last address",
   {
@@ -40,6 +45,7 @@ procedure(
     const recipe = varies("doesn't number the moves") ? ORDERED : NUMBERED;
     const moveInOrder = recipe({ console: QUIET });
     const db = transactions(world.process('mover').holdfast, { tables });
+    addCustomer(world, 'ada');
     const deadLetters: Move[] = [];
     let queue = Promise.resolve();
     const enqueue = (move: Move, check: () => Promise<void>) => {
@@ -98,6 +104,7 @@ procedure(
     const stop = traffic(6_000, async (index) => {
       const id = `${index}`;
       const move = { messageId: id, group: id, moveId: id, customer: id, address: 'Elm Street' };
+      addCustomer(world, id);
       const deliver = async () => {
         await servers.serve((holdfast, handle) =>
           handle(transactions(holdfast, { tables }), [move], () => {}),

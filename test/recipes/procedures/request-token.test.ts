@@ -45,7 +45,7 @@ procedure(
           async (tx) => {
             if (hasItem && (await tx.get('requests', { id }))) return;
             if (hasItem) tx.put('requests', { id });
-            tx.update('accounts', { id }, { add: { withdrawals: 1 } });
+            tx.update('accounts', { id }, { add: { withdrawals: 1 }, mustExist: false });
           },
           { key: id },
         );

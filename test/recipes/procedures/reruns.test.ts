@@ -78,7 +78,10 @@ procedure(
   async ({ world, person, traffic, varies }) => {
     const bank = transactions(world.process('bank').holdfast, { tables: { accounts: ['id'] } });
     const pay = (key: string) =>
-      bank.transact((tx) => tx.update('accounts', { id: 'ada' }, { add: { cents: 5 } }), { key });
+      bank.transact(
+        (tx) => tx.update('accounts', { id: 'ada' }, { add: { cents: 5 }, mustExist: false }),
+        { key },
+      );
     await pay('payout/7');
     const stop = traffic(5_000, () => pay('payout/7'));
     await person.follow([

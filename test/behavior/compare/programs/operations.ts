@@ -199,7 +199,7 @@ const RECORDS = {
     const shop = lib.transactions(holdfast, { tables: stock.definition });
     const sell = async (tx: Transaction) => {
       if (isSecond) note('finds', await stock.get(tx, { id: key }));
-      stock.update(tx, { id: key }, { add: { left: -1 } });
+      stock.update(tx, { id: key }, { add: { left: -1 }, mustExist: false });
     };
     note('sells', await shop.transact(sell, options));
     return shop.transact((tx) => stock.get(tx, { id: key }), options);

@@ -45,7 +45,8 @@ export class Stock {
       return { key: `move/${step}/${index}`, id, add };
     });
     const products = loadRelease(release).typedTable(ITEMS, { schema }).keyedBy('id');
-    const body = (tx: Transaction, { id, add }: Move) => products.update(tx, { id }, { add });
+    const body = (tx: Transaction, { id, add }: Move) =>
+      products.update(tx, { id }, { add, mustExist: false });
     const results = isGroup
       ? await shop.transactAllSettled(moves, body, { key: ({ key }) => key })
       : await Promise.allSettled(moves.map((move) => shop.transact((tx) => body(tx, move))));

@@ -96,7 +96,8 @@ guarantee(
 );
 
 const BANK_TABLES = { accounts: ['id'] } as const;
-const debit = (tx: Transaction) => tx.update('accounts', { id: 'a' }, { add: { credit: -3 } });
+const debit = (tx: Transaction) =>
+  tx.update('accounts', { id: 'a' }, { add: { credit: -3 }, mustExist: false });
 
 /** Returns the message of a transaction whose item changes while its function awaits a helper. */
 async function conflictWith(prepareHelper: (shop: Transactions) => () => Promise<unknown>) {

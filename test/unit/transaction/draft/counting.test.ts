@@ -8,7 +8,9 @@ const KEY = { id: 'a' };
 test('add counts exactly from 0, without a read', async () => {
   const stage = new TransactionStage();
   for (const value of [0.1, 0.2, 10n ** 20n, new ExactNumber('1e-10'), undefined]) {
-    await stage.client().transact((tx) => tx.update('items', KEY, { add: { value } }));
+    await stage
+      .client()
+      .transact((tx) => tx.update('items', KEY, { add: { value }, mustExist: false }));
   }
   expect(stage.storedValue('a')).toBe('100000000000000000000.3000000001');
   expect(stage.capacity.bill().readUnits).toBe(0);
@@ -80,13 +82,13 @@ test('a sum with an exact number throws, instead of appending digits', async () 
 });
 
 guarantee(
-  'mustExist creates no item, and needs no read',
-  { without: 'must-exist-unchecked' },
+  'an update creates no item, and needs no read',
+  { without: ['must-exist-unchecked', 'update-creates-by-default'] },
   async (library) => {
     const stage = new TransactionStage(library);
     stage.write(keyOf('a'));
     const count = (tx: Transaction, id: string) =>
-      tx.update('items', { id }, { add: { value: 1 }, mustExist: true });
+      tx.update('items', { id }, { add: { value: 1 } });
     await stage.client().transact((tx) => count(tx, 'a'));
     expect([stage.storedValue('a'), stage.capacity.bill().readUnits]).toEqual(['1', 0]);
     const results = await stage.run(
@@ -94,6 +96,73 @@ guarantee(
     );
     expect(stage.storedValue('a')).toBe('2');
     return results[0]?.status === 'rejected' ? results[0].reason.code === 'check-failed' : false;
+  },
+);
+
+const deposit = (tx: Transaction) => tx.update('items', KEY, { add: { value: 2 } });
+const Delete = { TableName: 'items', Key: KEY };
+
+test.each<[string, (tx: Transaction) => unknown]>([
+  ['alone', () => {}],
+  ['after the read of another item', (tx) => tx.get('items', { id: 'payer' })],
+  ['before a read', (tx) => [deposit(tx), tx.get('items', KEY)][1]],
+  ['before a delete', (tx) => [deposit(tx), tx.delete('items', KEY)]],
+])('a deposit to a missing account takes no money, %s', async (_, before) => {
+  const stage = new TransactionStage();
+  stage.write({ ...keyOf('payer'), value: { N: '5' } });
+  const transfer = stage.client().transact(async (tx) => {
+    await before(tx);
+    tx.update('items', { id: 'payer' }, { add: { value: -2 } });
+    deposit(tx);
+  });
+  await expect(stage.run(transfer)).rejects.toMatchObject({
+    code: 'check-failed',
+    key: KEY,
+    message: expect.stringContaining('pass `mustExist: false`'),
+  });
+  expect(stage.tables.itemsOf('items')).toEqual([{ ...keyOf('payer'), value: { N: '5' } }]);
+});
+
+test.each<[string, (tx: Transaction) => unknown]>([
+  ['get', (tx) => tx.get('items', KEY)],
+  ['getAll', (tx) => tx.getAll([['items', KEY]])],
+  ['check', (tx) => tx.check('items', KEY, (item) => item === undefined)],
+  [
+    'a check that is not awaited',
+    (tx) => [tx.check('items', KEY, (item) => !item), tx.update('items', KEY, {})],
+  ],
+  ['put', (tx) => tx.put('items', KEY)],
+  ['insert', (tx) => tx.insert('items', KEY)],
+  ['delete', (tx) => tx.delete('items', KEY)],
+  ['an added Delete', (tx) => tx.add({ Delete })],
+  ['an update that creates it', (tx) => tx.update('items', KEY, { mustExist: false })],
+])('an update creates its item after %s', async (_, before) => {
+  const stage = new TransactionStage();
+  const call = stage.client().transact(async (tx) => {
+    await before(tx);
+    deposit(tx);
+  });
+  await stage.run(call);
+  expect(stage.storedValue('a')).toBe('2');
+});
+
+guarantee(
+  "an update doesn't create an item that only another input of a group commit has read or deleted",
+  { without: 'update-trusts-another-input' },
+  async (library) => {
+    const stage = new TransactionStage(library);
+    const read = (tx: Transaction) => tx.get('items', KEY);
+    const remove = (tx: Transaction) => tx.delete('items', KEY);
+    for (const first of [read, remove]) {
+      const call = stage
+        .client()
+        .transactAllSettled([first, deposit], (tx, body): unknown => body(tx), {
+          key: (body) => `${first.name}/${body.name}`,
+        });
+      expect((await stage.run(call))[0]?.status).toBe('fulfilled');
+      if (stage.storedValue('a') !== undefined) return false;
+    }
+    return true;
   },
 );
 

@@ -14,7 +14,8 @@ import {
 const STOCK = { id: 'stock' };
 const byInput = { key: (input: unknown) => `key-${input}` };
 const range = (length: number) => Array.from({ length }, (_, index) => index);
-const count = (tx: Transaction) => tx.update('items', STOCK, { add: { value: 1 } });
+const count = (tx: Transaction) =>
+  tx.update('items', STOCK, { add: { value: 1 }, mustExist: false });
 
 async function sell(tx: Transaction) {
   const stock = await tx.get<{ value: number }>('items', STOCK);

@@ -19,7 +19,7 @@ async function deliver(
         if (reads) await tx.get('reports', { id: `${index}` });
         await sleep(durationsMs[index] ?? 0);
         tx.put('reports', { id: `${index}` });
-        tx.update('reports', { id: 'total' }, { add: { count: 1 } });
+        tx.update('reports', { id: 'total' }, { add: { count: 1 }, mustExist: false });
       };
       const handler = async () => {
         const records = [...durationsMs.keys()];

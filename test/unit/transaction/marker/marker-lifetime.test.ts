@@ -9,7 +9,8 @@ import { TransactionStage } from '../../../support/features/transactions.ts';
 
 const DAY_MS = 86_400_000;
 const key = 'payment';
-const credit = (tx: Transaction) => tx.update('items', { id: 'ada' }, { add: { value: 10 } });
+const credit = (tx: Transaction) =>
+  tx.update('items', { id: 'ada' }, { add: { value: 10 }, mustExist: false });
 
 describe.each<[string, (bank: Transactions, keepMs?: number) => Promise<unknown>]>([
   ['transact', (bank, keepMs) => bank.transact(credit, { key, keepMs })],

@@ -8,7 +8,8 @@ import { increment, key, open } from '../shop.ts';
 
 type Body = (tx: Transaction) => unknown;
 
-const takeFee: Body = (tx) => tx.update('items', { id: 'fees' }, { add: { value: 3 } });
+const takeFee: Body = (tx) =>
+  tx.update('items', { id: 'fees' }, { add: { value: 3 }, mustExist: false });
 
 describe('a transaction inside a callback', () => {
   guarantee(

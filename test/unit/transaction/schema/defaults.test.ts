@@ -110,7 +110,7 @@ guarantee(
       .extend({ limit: z.int() })
       .refine(({ credits, limit }) => credits <= limit, { path: ['credits'] });
     const { items, run } = withSchema(schema, undefined, library);
-    const changes = { set: { name: 'Ada', limit: 50 }, ...bonus };
+    const changes = { set: { name: 'Ada', limit: 50 }, ...bonus, mustExist: false };
     return (await run((tx) => items.update(tx, KEY, changes))) === 'item-invalid';
   },
 );
@@ -181,7 +181,7 @@ guarantee(
 
 test('an add that creates its item starts a required attribute from 0', async () => {
   const { items, transact, stored } = withSchema(user.extend({ visits: z.int() }));
-  const changes = { set: { name: 'Ada' }, add: { visits: 1, credits: -5 } };
+  const changes = { set: { name: 'Ada' }, add: { visits: 1, credits: -5 }, mustExist: false };
   await transact((tx) => items.update(tx, KEY, changes));
   expect(stored()).toEqual({ ...KEY, name: 'Ada', visits: 1, credits: 95 });
 });

@@ -86,7 +86,7 @@ test('the error of a read advises a migration', async () => {
 
 test('the error of an update says if the item is missing', async () => {
   const { items, transact } = withSchema(z.object({ id, name: z.string(), visits: z.int() }));
-  const update = transact((tx) => items.update(tx, KEY, { add: { visits: 1 } }));
+  const update = transact((tx) => items.update(tx, KEY, { add: { visits: 1 }, mustExist: false }));
   await expect(update).rejects.toThrow(/the item that an update would create .*name \(missing\)/);
 });
 

@@ -38,7 +38,8 @@ test.each(['put', 'insert', 'update'] as const)(
     let seen: string[] = [];
     const writing = run((tx) => {
       seen = spyOn(tx);
-      if (step === 'update') return items.update(tx, KEY, { set: { credits: -1 } });
+      if (step === 'update')
+        return items.update(tx, KEY, { set: { credits: -1 }, mustExist: false });
       return items[step](tx, { ...KEY, credits: -1 });
     });
     expect(await writing).toBe('item-invalid');

@@ -22,7 +22,7 @@ const value = { list: [long], map: { long }, set: new Set([long]) };
 test.each<[string, (tx: Transaction) => unknown]>([
   ['put', (tx) => tx.put('items', { ...KEY, value })],
   ['insert', (tx) => tx.insert('items', { ...KEY, value })],
-  ['update', (tx) => tx.update('items', KEY, { set: { value } })],
+  ['update', (tx) => tx.update('items', KEY, { set: { value }, mustExist: false })],
 ])('tx.%s stores every digit of a NumberValue, at any depth', async (_, body) => {
   expect((await stored(body))?.value).toEqual({
     M: { list: { L: [{ N: LONG }] }, map: { M: { long: { N: LONG } } }, set: { NS: [LONG] } },
@@ -31,7 +31,7 @@ test.each<[string, (tx: Transaction) => unknown]>([
 
 test('a NumberValue is added exactly', async () => {
   const item = await stored((tx) => {
-    tx.update('items', KEY, { add: { value: long } });
+    tx.update('items', KEY, { add: { value: long }, mustExist: false });
     tx.update('items', KEY, { add: { value: NumberValue.from('1e-19') } });
   });
   expect(item?.value).toEqual({ N: `${LONG.slice(0, -1)}9` });
