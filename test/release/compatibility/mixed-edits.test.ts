@@ -57,6 +57,7 @@ async function baseOf(document: Config<object>): Promise<Version> {
   return (await document.publishFile({}, {}, stop).catch((error) => error)).base;
 }
 
+/** Makes the same changes to three documents: by today's code, by the release, and by both in turn. */
 function checkHistories(library: Library, seed: number): Promise<void> {
   allowWarning('HOLDFAST_ROLLBACK_UNCHANGED');
   const steps = fc.tuple(fc.constantFrom(...Object.keys(CHANGES)), documents);
@@ -66,52 +67,62 @@ function checkHistories(library: Library, seed: number): Promise<void> {
     fc.array(documents, { minLength: 10, maxLength: 10 }),
     async (first, history, others) => {
       const stage = new Stage(library);
-      const ours = library.config<object>(stage.process('today').holdfast, 'it');
-      const theirs = earlier.config(stage.process('earlier', { library: earlier }).holdfast, 'it');
+      const ours = stage.process('today').holdfast;
+      const theirs = stage.process('earlier', { library: earlier }).holdfast;
       const files = [first, ...history.map(([, value]) => value), ...others].map(asParsed);
-      await stage.run(ours.publish(first));
-      for (const [change, value] of history) {
-        await stage.run<unknown>(CHANGES[change as keyof typeof CHANGES](ours, value));
-        const [ourBase, theirBase] = await stage.run(Promise.all([baseOf(ours), baseOf(theirs)]));
-        expect([theirs.version, theirs.current]).toEqual([ours.version, ours.current]);
+      const openers = [
+        (name: string) => library.config<object>(ours, name),
+        (name: string): Config<object> => earlier.config(theirs, name),
+      ] as const;
+      const writersAt = (step: number) => [
+        openers[1]('theirs'),
+        openers[0]('ours'),
+        openers[step % 2 === 0 ? 1 : 0]('both'),
+      ];
+      for (const writer of writersAt(0)) await stage.run(writer.publish(first));
+      let isComparable = true;
+      for (const [step, [change, value]] of history.entries()) {
+        const writers = writersAt(step);
+        // The releases differ in which edits such a file overwrites, and so in the later records.
+        if (change === 'file by hand') {
+          const base = await stage.run(baseOf(openers[1]('theirs')));
+          isComparable &&= theirCheck.findUndoneEdits(base, asParsed(value)).length === 0;
+        }
+        const apply = CHANGES[change as keyof typeof CHANGES];
+        for (const writer of writers) await stage.run<unknown>(apply(writer, value));
+        const bases = await stage.run(Promise.all(writers.map(baseOf)));
         for (const file of files) {
-          const isRefusedToday = library.findUndoneEdits(ourBase, file).length > 0;
-          if (!isRefusedToday || theirCheck.findUndoneEdits(theirBase, file).length > 0) continue;
-          throw new Error(`the release lets a file undo an edit: ${JSON.stringify(file)}`);
+          const refuses = (check: typeof theirCheck) =>
+            bases.map((base) => check.findUndoneEdits(base, file).length > 0);
+          const [byUs, byThem] = [refuses(library), refuses(theirCheck)];
+          if (byThem.some((isRefused, at) => isRefused && !byUs[at]))
+            throw undoes("today's code", file);
+          if (isComparable && byThem[0] && byThem.includes(false))
+            throw undoes('the release', file);
         }
       }
-      expect(await stage.run(theirs.history())).toEqual(await stage.run(ours.history()));
+      const histories = await stage.run(Promise.all(openers.map((open) => open('ours').history())));
+      expect(histories[1]).toEqual(histories[0]);
     },
   );
-  return fc.assert(property, { seed, numRuns: 300 });
+  return fc.assert(property, { seed, numRuns: 150 });
 }
 
+const undoes = (who: string, file: object) =>
+  new Error(`${who} lets a file undo an edit: ${JSON.stringify(file)}`);
+
 describe('the latest release', { timeout: 120_000 }, () => {
-  test("reads every version of today's code, and refuses each file that today's code refuses", () =>
+  test("and today's code refuse each file that the release alone refuses, whoever has edited", () =>
     checkHistories(today, propertySeed()));
 
-  test('would let a file undo an edit if it took digests for values', async () => {
-    const bug = 'digests-pass-for-values';
+  test("would let a file undo the edit of a list without that list's elements", async () => {
+    const bug = 'record-lacks-the-elements-of-a-list';
     const checking = checkHistories(await loadLibrary(bug), 1);
     await expectRejection(
       bug,
       checking.catch(({ cause }) => Promise.reject(cause)),
-      'lets a file undo',
+      'the release lets a file undo',
     );
-  });
-
-  test("has its record converted by today's next edit", async () => {
-    const stage = new Stage();
-    const ours = today.config<object>(stage.process('today').holdfast, 'it');
-    const theirs = earlier.config(stage.process('earlier', { library: earlier }).holdfast, 'it');
-    await stage.run(theirs.publish({ password: 'secret', hosts: ['a', 'b', 'c'] }));
-    await stage.run(theirs.update(() => ({ hosts: ['a', 'c'] })));
-    expect(JSON.stringify(await stage.run(baseOf(ours)))).toContain('secret');
-    await stage.run(ours.update((value) => ({ ...value })));
-    const base = await stage.run(baseOf(ours));
-    expect(JSON.stringify(base)).not.toContain('secret');
-    const file = { password: 'secret', hosts: ['0', 'a', 'b', 'c'] };
-    expect(today.findUndoneEdits(base, file).flat().sort()).toEqual(['hosts', 'password']);
   });
 
   test("keeps today's edit on its command line, also after an edit of its own", async () => {

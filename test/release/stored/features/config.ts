@@ -186,9 +186,13 @@ export const CONFIG = {
     async open({ library, holdfast }) {
       expect(await library.config(holdfast, 'switches').history()).toHaveLength(2);
       const chain = chainOf(library.runtimeOf(holdfast), 'switches');
-      const edited = await chain.findOrThrow(2, await chain.freshHead());
-      expect(findUndoneEdits(edited, { payouts: true, uploads: 2 })).toEqual([['payouts']]);
-      expect(findUndoneEdits(edited, { payouts: false, uploads: 2 })).toEqual([]);
+      await library.config(holdfast, 'switches').update(() => ({ payouts: false, uploads: 3 }));
+      // The next edit converts the stored record, and must keep its protection.
+      for (const version of [2, 3]) {
+        const edited = await chain.findOrThrow(version, await chain.freshHead());
+        expect(findUndoneEdits(edited, { payouts: true, uploads: 2 })).toEqual([['payouts']]);
+        expect(findUndoneEdits(edited, { payouts: false, uploads: 2 })).toEqual([]);
+      }
     },
   }),
 
@@ -205,7 +209,7 @@ export const CONFIG = {
       expect(await chain.findOrThrow(1, await chain.freshHead())).toBeDefined();
       expect(findUndoneEdits(edited, { key: 'secret', names: ['a'] })).toEqual([['key']]);
       expect(findUndoneEdits(edited, { names: ['a', 'b', 'c'] })).toEqual([['names']]);
-      expect(findUndoneEdits(edited, { names: ['a', 'b'] })).toEqual([]);
+      expect(findUndoneEdits(edited, { names: ['a'], more: 1 })).toEqual([]);
     },
   }),
 };

@@ -1,11 +1,14 @@
+import { isDeepStrictEqual } from 'node:util';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { isAllEdited } from '../../../../lib/config/publish/edit-record.ts';
 import { findUndoneEdits, recordEdits } from '../../../../lib/config/publish/edits.ts';
 import { NOTHING, type Version } from '../../../../lib/config/rows.ts';
 import { guarantee } from '../../../mutation/control.ts';
-import type { Library } from '../../../mutation/load.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
 import { Configs } from '../../../support/features/configs.ts';
+import { propertySeed } from '../../../support/runner/seed.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
 
 /** Returns the last version of a file and its edits. */
@@ -49,61 +52,30 @@ test.each<[string, unknown[], unknown, string[]]>([
   ['lacks a part of an added object', [{}, { a: { b: 1, c: 1 } }], { a: { b: 2 } }, ['a.c']],
   ['has a removed key', [{ a: 1 }, {}], { a: 1 }, ['a']],
   ['changes a field of a removed object', [{ a: { n: 1 } }, {}], { a: { n: 2 } }, ['a']],
-  [
-    'adds an element to a new order',
-    [
-      ['a', 'b'],
-      ['b', 'a'],
-    ],
-    ['c', 'b', 'a'],
-    [],
-  ],
-  [
-    'adds an element to the old order',
-    [
-      ['a', 'b'],
-      ['b', 'a'],
-    ],
-    ['c', 'a', 'b'],
-    [''],
-  ],
   ['changes a key that was set back', [{ a: 1 }, { a: 2 }, { a: 1 }], { a: 2 }, []],
-  ['appends another element', [['a'], ['a', 'b']], ['a', 'c'], ['']],
-  ['has an appended element elsewhere', [['a'], ['a', 'b']], ['a', 'c', 'b'], []],
   [
-    'has the replaced value in a longer list',
-    [[{ on: true }], [{ on: false }]],
-    [{ on: true }, {}],
-    ['0.on'],
-  ],
-  ['has a removed element beside a new one', [['a', 'c'], ['a']], ['a', 'b', 'c'], ['']],
-  [
-    'has a replaced element at another index',
+    'has the edited list',
     [
-      ['a', 'b'],
-      ['a', 'x'],
+      { a: [1], b: 1 },
+      { a: [1, 2], b: 1 },
     ],
-    ['b', 'c', 'x'],
-    [''],
+    { a: [1, 2], b: 2 },
+    [],
   ],
-  ['has copied both edits of a list', [['a', 'b'], ['a'], ['a', 'x']], ['y', 'x', 'a'], []],
+  ['adds an entry to the edited list', [['a'], ['a', 'b']], ['a', 'b', 'c'], ['']],
+  ['changes the order of the edited list', [['a'], ['a', 'b']], ['b', 'a'], ['']],
+  ['gives an element a third value', [[{ n: 1 }], [{ n: 2 }]], [{ n: 3 }], ['']],
+  ['changes a field of a removed element', [[{ id: 1, n: 1 }], []], [{ id: 1, n: 2 }], ['']],
   ['lacks an element of an added list', [{}, { a: ['x'] }], { a: ['y'] }, ['a']],
-  ['gives an element a third value', [[{ n: 1 }], [{ n: 2 }]], [{ n: 3 }], []],
+  ['changes a list in an added object', [{}, { a: { b: [1] } }], { a: { b: [2] } }, ['a.b']],
+  ['adds a key to an added object', [{}, { a: { b: 1 } }], { a: { b: 1, c: 1 } }, []],
+  ['changes an object in the place of null', [{ a: null }, { a: { b: 1 } }], { a: { b: 2 } }, []],
+  ['turns an edited setting into an object', [{ a: true }, { a: false }], { a: {} }, ['a']],
   [
-    'moves an edited element',
-    [[{ on: true }], [{ on: false }]],
-    [{ on: true, id: 2 }, { on: false }],
-    [],
-  ],
-  [
-    'has copied an edit and a later insertion',
-    [
-      [1, 2],
-      [1, 3],
-      [0, 1, 3],
-    ],
-    [0, 1, 3, 4],
-    [],
+    'has the object that was edited and then set to null',
+    [{ a: {} }, { a: { b: 1 } }, { a: null }],
+    { a: {} },
+    ['a'],
   ],
   [
     'has a replaced object in another order',
@@ -121,6 +93,24 @@ test.each<[string, unknown[], unknown, string[]]>([
   ['lacks a key that every object inherits', [{}, { constructor: 1 }], {}, ['constructor']],
 ])('a file that %s', (_, [first, ...edits], file, paths) => {
   expect(undone(edit(first, ...edits), file)).toEqual(paths);
+});
+
+test('after any edits, the unchanged file passes only if it equals the stored document', () => {
+  const { value } = fc.letrec((tie) => ({
+    value: fc.oneof(
+      { maxDepth: 3 },
+      fc.constantFrom(null, false, 1, 2),
+      fc.array(fc.constantFrom(1, 2), { maxLength: 2 }),
+      fc.record({ a: tie('value'), b: tie('value') }, { requiredKeys: [] }),
+    ),
+  }));
+  const parsed = value.map((each) => JSON.parse(JSON.stringify({ a: each })));
+  const property = fc.property(parsed, fc.array(parsed, { minLength: 1 }), (file, edits) => {
+    const base = edit(file, ...edits);
+    expect(undone(base, file).length === 0).toBe(isDeepStrictEqual(file, edits.at(-1)));
+    expect(undone(base, edits.at(-1))).toEqual([]);
+  });
+  return fc.assert(property, { seed: propertySeed(), numRuns: 2_000 });
 });
 
 test('beyond 100 keys or 4 KB, only a file with all the stored values passes', () => {
@@ -215,35 +205,39 @@ test('the next edit converts a record with values, and keeps its protection', ()
     expect(undoneBy({ password: 'secret' })).toEqual(['password']);
     expect(undoneBy({ pin: 'second secret' })).toEqual(['pin']);
     expect(undoneBy({ hosts: ['0', 'a', 'secret host', 'c'] })).toEqual(['hosts']);
-    expect(undoneBy({ pin: 4, hosts: ['a', 'b', 'c'] })).toEqual([]);
+    expect(undoneBy({ pin: 4 })).toEqual([]);
   }
 });
 
 guarantee(
-  'a process that knows no digests takes the whole document for edited',
-  { without: 'digests-pass-for-values' },
+  'an unchanged file does not bring back an object that was edited, removed, and written anew',
+  { without: 'replaced-object-is-compared-by-key' },
   async (library) => {
-    const { configs, change } = await begin(library, { uploads: 10 });
-    await change({ uploads: 0 });
-    return configs.rows('version#').at(-1)?.edited === 'all';
+    const file = { banner: { text: 'Sale' } };
+    const { change, set } = await begin(library, file);
+    await change({ banner: { text: 'Sale', link: '/sale' } });
+    await change({ banner: null });
+    await change({ banner: { text: 'Closed' } });
+    return !(await set(file));
   },
 );
 
 guarantee(
   'one more entry in a list undoes no edit of that list',
-  {
-    without: {
-      'list-gets-a-removed-element-back': 'keepsRemoval',
-      'list-loses-an-added-element': 'keepsAddition',
-    },
-  },
+  { without: { 'list-passes-as-a-third-value': 'keepsRemoval' } },
   async (library) => {
     const { change, set } = await begin(library, { list: ['b', 'd'] });
     await change({ list: ['b'] });
     const keepsRemoval = !(await set({ list: ['b', 'c', 'd'] }));
-    const acceptsCopy = await set({ list: ['b', 'c'] });
+    const acceptsCopy = await set({ list: ['b'] });
+    const acceptsNextChange = await set({ list: ['b', 'c'] });
     await change({ list: ['a', 'b', 'c'] });
-    return { keepsRemoval, acceptsCopy, keepsAddition: !(await set({ list: ['0', 'b', 'c'] })) };
+    return {
+      keepsRemoval,
+      acceptsCopy,
+      acceptsNextChange,
+      keepsAddition: !(await set({ list: ['0', 'b', 'c'] })),
+    };
   },
 );
 
@@ -263,6 +257,14 @@ describe('a file that names the version that it replaces', () => {
       };
     },
   );
+
+  test('keeps the protection of a list to which it gives a third value', async () => {
+    const { change, set } = await begin(await loadLibrary(), { hosts: ['a', 'b'] });
+    await change({ hosts: ['a'] });
+    await set({ hosts: ['a', 'c'] }, { expectedVersion: 2 });
+    expect(await set({ hosts: ['a', 'b'] })).toBe(false);
+    expect(await set({ hosts: ['a', 'c'] })).toBe(true);
+  });
 
   guarantee(
     'ends the protection of only the edits that it undoes',
