@@ -14,6 +14,7 @@ import * as config from '../../lib/config/index.ts';
 import * as group from '../../lib/group/index.ts';
 import * as core from '../../lib/index.ts';
 import * as http from '../../lib/integrations/http/index.ts';
+import * as sqs from '../../lib/integrations/sqs/index.ts';
 import * as naming from '../../lib/naming/index.ts';
 import * as transaction from '../../lib/transaction/index.ts';
 import { codeBlocks, programs, readDocuments } from '../release/package/markdown.ts';
@@ -25,6 +26,7 @@ const MODULES: Readonly<Record<string, unknown>> = {
   'holdfast/functions': functions,
   'holdfast/group': group,
   'holdfast/http': http,
+  'holdfast/sqs': sqs,
   'holdfast/naming': naming,
   'holdfast/once': once,
   'holdfast/rate-limit': rateLimit,

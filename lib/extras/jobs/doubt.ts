@@ -55,6 +55,11 @@ export function reportLooks(signal: AbortSignal, onLook: () => void): void {
   queueMicrotask(() => shadow('reason', reason));
 }
 
+/** @param value what the callback has returned under {@link watchSignal} */
+export function isInDoubt(hold: Hold, value: unknown): boolean {
+  return value === undefined && NOTICED.has(hold);
+}
+
 /**
  * Returns the error for a run in doubt, or `undefined` if the callback has finished.
  *
@@ -62,7 +67,7 @@ export function reportLooks(signal: AbortSignal, onLook: () => void): void {
  * @param remedy says how to go on with this run
  */
 export function findDoubt(hold: Hold, value: unknown, remedy: string): HoldfastError | undefined {
-  if (value !== undefined || !NOTICED.has(hold)) return undefined;
+  if (!isInDoubt(hold, value)) return undefined;
   const message =
     'the callback found its signal aborted and returned nothing, so its work may be unfinished. ' +
     `${remedy}. In the callback, throw for unfinished work, and return a value for finished work`;

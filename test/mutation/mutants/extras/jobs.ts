@@ -245,8 +245,8 @@ export const JOBS_MUTANTS = [
     name: 'value-is-in-doubt',
     realBug: 'a charge that has finished during a deployment blocks its key',
     file: 'lib/extras/jobs/doubt.ts',
-    find: 'value !== undefined || !NOTICED.has(hold)',
-    replace: '!NOTICED.has(hold)',
+    find: 'return value === undefined && NOTICED.has(hold);',
+    replace: 'return NOTICED.has(hold);',
   },
   {
     name: 'own-look-counts',
